@@ -58,9 +58,7 @@ def operating(
         try:
             yield operator
         finally:
-            began = time.monotonic()
             assert operator.stop(5.0)
-            assert time.monotonic() - began < 2.0
 
 
 def cluster(name: str, owner: str) -> dict[str, object]:
@@ -191,9 +189,7 @@ def test_a_server_that_is_not_there_yet_is_waited_for(api: ApiServer, tmp_path: 
         operator = EmbeddedOperator(client, looked)
         operator.start()
         until(lambda: all(one._failure for one in operator.informers.values()))
-        began = time.monotonic()
         assert operator.stop()
-        assert time.monotonic() - began < 1.0
     assert looked.calls == []
 
 

@@ -340,13 +340,15 @@ class TestBounds:
     def test_a_slow_request_is_given_up(self, monkeypatch: pytest.MonkeyPatch) -> None:
         """However it is spread: a byte now and then gives it no more time."""
         monkeypatch.setattr(f"{BOUNDED}._HEAD_SECONDS", 0.5)
+        began = time.monotonic()
         with serving(State()) as server, socket.create_connection(("127.0.0.1", server.port), timeout=5.0) as slow:
-            began = time.monotonic()
+            sent = 0
             with suppress(ConnectionError):
-                for _ in range(100):
-                    slow.sendall(b"G")
+                while sent < 100:
+                    sent += slow.send(b"G")
                     time.sleep(0.05)
-            assert 0.4 < time.monotonic() - began < 3.0
+            assert time.monotonic() - began > 0.4
+            assert sent < 100
             assert server._server.failed == 0
 
     def test_a_slow_reader_is_given_up(self, monkeypatch: pytest.MonkeyPatch) -> None:

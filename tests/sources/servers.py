@@ -117,7 +117,7 @@ def sequence(bodies: Sequence[bytes]) -> Behaviour:
 
 def hang(handler: Handler) -> None:
     """Say nothing until the test is over."""
-    handler.server.released.wait(10.0)
+    handler.server.released.wait()
 
 
 def snapshots(folder: Path = EXAMPLE) -> list[bytes]:

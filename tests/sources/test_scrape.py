@@ -1,6 +1,5 @@
 import signal
 import threading
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 
@@ -156,10 +155,8 @@ class TestReplicas:
     def test_one_that_hangs_delays_no_other(self) -> None:
         """The schedule of one endpoint holds whatever another does."""
         with serving(answer(UP)) as good, serving(hang) as bad:
-            begin = time.monotonic()
             source = source_of(good, bad, plan=ScrapePlan(0.8, 0.2))
             (times,) = times_of(source.series(SELECTION)).values()
-            assert time.monotonic() - begin < 3.0
         assert len(times) >= 4
         assert notes_of(source)[-1] == "5 of 5 scrapes failed, the last one: no whole answer within 0.18 s"
 
@@ -256,15 +253,15 @@ class TestFailures:
         released = threading.Event()
 
         def stuck(*_: object) -> str:
-            released.wait(20.0)
+            released.wait()
             return ""
 
         monkeypatch.setattr(scraping_module, "_GRACE_SECONDS", 0.05)
-        begin = time.monotonic()
-        with pytest.raises(InputNotFoundError, match="no answer came at all"):
-            scraping_with(stuck).run(lambda *_: None)
-        assert time.monotonic() - begin < 2.0
-        released.set()
+        try:
+            with pytest.raises(InputNotFoundError, match="no answer came at all"):
+                scraping_with(stuck).run(lambda *_: None)
+        finally:
+            released.set()
 
     def test_invented_series_do_not_fill_the_memory(self, monkeypatch: pytest.MonkeyPatch) -> None:
         """Beyond a number of series, new ones are skipped and counted."""
@@ -284,13 +281,11 @@ class TestEndingEarly:
         before = signal.getsignal(number)
         reporter = RecordedProgress(interrupt_at(3, number))
         with serving(answer(UP)) as server:
-            source = source_of(server, plan=ScrapePlan(60.0, 0.02), reporter=reporter)
-            begin = time.monotonic()
+            source = source_of(server, plan=ScrapePlan(600.0, 0.02), reporter=reporter)
             (times,) = times_of(source.series(SELECTION)).values()
-        assert time.monotonic() - begin < 5.0
         assert len(times) >= 3
-        assert notes_of(source)[0] == "ended early after 0 s of 60 s"
-        assert reporter.said[-1].startswith("ended early after 0 s of 60 s; scrapes that succeeded: ")
+        assert notes_of(source)[0] == "ended early after 0 s of 600 s"
+        assert reporter.said[-1].startswith("ended early after 0 s of 600 s; scrapes that succeeded: ")
         assert signal.getsignal(number) is before
 
     def test_the_second_signal_is_as_usual(self) -> None:

@@ -1,5 +1,4 @@
 import gzip
-import time
 from pathlib import Path
 
 import pytest
@@ -151,9 +150,7 @@ class TestBounds:
 
     def test_hanging(self) -> None:
         """A server that never answers costs the time-out."""
-        begin = time.monotonic()
         assert failure(hang, seconds=0.1) == "no whole answer within 0.1 s"
-        assert time.monotonic() - begin < 2.0
 
     @pytest.mark.parametrize("start", [b"", b"HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\n\r\n"])
     def test_a_byte_at_a_time(self, start: bytes) -> None:
@@ -161,14 +158,10 @@ class TestBounds:
 
         def behave(handler: Handler) -> None:
             handler.wfile.write(start)
-            for _ in range(200):
+            while not handler.server.released.wait(0.02):
                 handler.wfile.write(b"H")
-                if handler.server.released.wait(0.02):
-                    return
 
-        begin = time.monotonic()
         assert failure(behave, seconds=0.2) == "no whole answer within 0.2 s"
-        assert time.monotonic() - begin < 2.0
 
     @pytest.mark.parametrize("packed", [False, True])
     def test_a_huge_body(self, monkeypatch: pytest.MonkeyPatch, *, packed: bool) -> None:

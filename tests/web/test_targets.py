@@ -284,10 +284,9 @@ def test_a_process_is_left_behind_when_it_is_time_to_stop() -> None:
     with serving(hang) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
         threading.Timer(0.2, stop.set).start()
-        began = time.monotonic()
         with pytest.raises(AdvisorError, match="stopped"):
             run_in_process(AnalysisTask(spec, time.time(), OPTIONS), 3.0, stop)
-        assert time.monotonic() - began < 2.0
+        assert "engine eu" in {thread.name for thread in threading.enumerate()}
 
 
 def test_an_engine_that_fails(monkeypatch: pytest.MonkeyPatch) -> None:
