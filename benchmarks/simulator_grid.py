@@ -17,9 +17,9 @@ from advisor.simulator.forecast import Forecast, ForecastTask, GridAxes, grid_ta
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.workload import Arrival, Existing, Workload
 from advisor.sources.recording import RecordingSource
-from advisor.whatif.candidate_settings import make_axes_around, parse_candidate
+from advisor.whatif.candidate_settings import parse_candidate
 from advisor.whatif.forecast import GridForecaster, run_forecast
-from advisor.whatif.process import ResultMessage, WhatIfTask, WorkerProcess
+from advisor.whatif.process import ResultMessage, WorkerProcess
 from advisor.whatif.runner import RunLimits
 from advisor.whatif.scenario import take_snapshot
 from benchmarks.builds import ROOT, run_on_each_build
@@ -81,25 +81,14 @@ def print_grid(runs: int) -> None:
 def print_page(runs: int) -> None:
     """Measure a run of the what-if page on the example recording, from the start of its process."""
     snapshot = take_snapshot("example", load_source(RecordingSource(ROOT / "advisor/examples/saturated-one-worker")))
-    limits, candidate = RunLimits(), parse_candidate({"concurrency": "4"}, snapshot.settings)
-    axes = make_axes_around(
-        snapshot.settings, candidate, (None, None), workers=limits.workers, qps_values=limits.qps_values
-    )
-    task = WhatIfTask(
-        snapshot=snapshot,
-        candidate=candidate,
-        around=axes,
-        draws=limits.draws,
-        draws_around=limits.draws_around,
-        seconds=limits.seconds,
-    )
+    task = RunLimits().make_task(snapshot, parse_candidate({"concurrency": "4"}, snapshot.settings), (None, None))
     times = []
     for _ in range(runs):
         begin = time.perf_counter()
         messages = WorkerProcess(task).read_messages()
         times.append([time.perf_counter() - begin for one in messages if isinstance(one, ResultMessage)])
     answer, whole = map(statistics.median, zip(*times, strict=True))
-    count = len(axes.settings(snapshot.settings))
+    count = len(task.around.settings(snapshot.settings))
     print(f"what-if page: the answer after {answer:.2f} s, all {count} combinations after {whole:.2f} s")
 
 

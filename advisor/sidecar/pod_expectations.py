@@ -10,12 +10,11 @@ import math
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from advisor.knowledge.defaults import EXPECTATION_CREATE_TIMEOUT_SECONDS
 from advisor.kubernetes.kinds import ObservedObject
 
 _TERMINATING_SECONDS: Final = 60.0
 """Time after which a terminating Pod is stuck: twice the default grace period."""
-_CREATE_SECONDS: Final = 30.0
-"""Time after which a created Pod is missing; KubeRay's own timeout."""
 _FORGET_SECONDS: Final = 660.0
 """Time after which a log line says nothing of the present: two resyncs."""
 # A Pod's event comes at about the time of its log line, but the line may be read later.
@@ -107,7 +106,7 @@ class PodExpectations:
         unseen = self._find_unseen()
         due = {
             BlockReason.STUCK_TERMINATING: deleted + _TERMINATING_SECONDS,
-            BlockReason.CREATE_NOT_SEEN: unseen + _CREATE_SECONDS,
+            BlockReason.CREATE_NOT_SEEN: unseen + EXPECTATION_CREATE_TIMEOUT_SECONDS,
         }
         self._cause = next((reason for reason, time in due.items() if time <= now), None)
         outdated = max((time + _READ_LATE_SECONDS for _, time in self._appeared), default=math.inf)
@@ -115,7 +114,9 @@ class PodExpectations:
 
     def get_reason(self, now: float) -> BlockReason | None:
         """Return why the key is blocked; skipped groups are known by the log alone."""
-        if self._cause is None and any(now - one.since > _CREATE_SECONDS for one in self._list_skipped(now)):
+        if self._cause is None and any(
+            now - one.since > EXPECTATION_CREATE_TIMEOUT_SECONDS for one in self._list_skipped(now)
+        ):
             return BlockReason.NOT_SATISFIED
         return self._cause
 
@@ -143,7 +144,11 @@ class PodExpectations:
     def _note_appeared(self, now: float, pods: Sequence[ObservedObject]) -> None:
         """Remember new Pods, even after their deletion, while a log line can refer to them."""
         oldest = min(now - _READ_LATE_SECONDS, min(self._creates, default=now) - _SKEW_SECONDS)
-        cached = {pod.name: min(now, pod.created + _CREATE_SECONDS) for pod in pods if pod.created is not None}
+        cached = {
+            pod.name: min(now, pod.created + EXPECTATION_CREATE_TIMEOUT_SECONDS)
+            for pod in pods
+            if pod.created is not None
+        }
         self._appeared = tuple(one for one in (cached | dict(self._appeared)).items() if one[1] > oldest)
 
     def _find_unseen(self) -> float:

@@ -68,6 +68,20 @@ class RunLimits:
     workers: int = 6
     qps_values: int = 5  # maximum number of QPS values in the heat map
 
+    def make_task(
+        self, snapshot: WhatIfSnapshot, candidate: CandidateSettings, advised: tuple[float | None, float | None]
+    ) -> WhatIfTask:
+        """Make the task of a run; its heat map includes the advised concurrency and QPS."""
+        axes = make_axes_around(snapshot.settings, candidate, advised, workers=self.workers, qps_values=self.qps_values)
+        return WhatIfTask(
+            snapshot=snapshot,
+            candidate=candidate,
+            around=axes,
+            draws=self.draws,
+            draws_around=self.draws_around,
+            seconds=self.seconds,
+        )
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WhatIfRun:
@@ -167,10 +181,8 @@ class WhatIfRunner:
         Raises:
             BusyError: the client sent too many requests, or the queue is full.
         """
-        name, effort = make_run_id(snapshot.name, basis_time, candidate), self._effort
-        around = make_axes_around(
-            snapshot.settings, candidate, advised, workers=effort.workers, qps_values=effort.qps_values
-        )
+        name = make_run_id(snapshot.name, basis_time, candidate)
+        task = self._effort.make_task(snapshot, candidate, advised)
         now = self._clock.monotonic()
         with self._lock:
             phase = self._queue.renew(name, now)
@@ -182,14 +194,6 @@ class WhatIfRunner:
             if wait > 0.0:
                 raise BusyError("you have started too many what-if runs in the last minute", wait, is_readers=True)
             self._queue.submit(name, now)
-            task = WhatIfTask(
-                snapshot=snapshot,
-                candidate=candidate,
-                around=around,
-                draws=effort.draws,
-                draws_around=effort.draws_around,
-                seconds=effort.seconds,
-            )
             run = WhatIfRun(
                 id=name, operator=snapshot.name, candidate=candidate, basis_time=basis_time, phase=Phase.WAITING
             )
