@@ -1,28 +1,31 @@
 """Write docs/fidelity.md: forecasts of the simulator compared with recordings of a real operator.
 
 ``python -m scripts.fidelity FOLDER ...`` from the root of the repository, where the folders hold the recordings
-that tests/data/forecasts does not. Other pages have a summary of its tables, marked by ``<!-- fidelity: all -->``
-or ``<!-- fidelity: some -->``; ``python -m scripts.generate_docs`` updates it.
+that tests/data/forecasts does not. Other pages repeat its summary after ``<!-- fidelity -->``;
+``python -m scripts.generate_docs`` updates them.
 """
 
 import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 from functools import cache
 from itertools import combinations
 from pathlib import Path
+from random import Random
 from statistics import median
-from typing import Final, NamedTuple
+from typing import Final
 
 from advisor.analysis.loading import load_source
-from advisor.analysis.operating_points import backtest, get_operating_point
+from advisor.analysis.operating_points import get_operating_point, make_rows
 from advisor.model.comparison import BacktestRow
 from advisor.model.source_data import Selection, SeriesStore
-from advisor.report.comparison_text import backtest_markdown, drop_noise, summarise_rows
+from advisor.report.comparison_text import NOISE_SECONDS, backtest_markdown, drop_noise, summarise_rows
+from advisor.report.markdown_text import markdown_table
 from advisor.signals.client import LIMITER, REQUEST_DURATION
-from advisor.simulator.forecast import QUANTITIES
+from advisor.simulator.calibration import calibrate
+from advisor.simulator.forecast import QUANTITIES, forecast, make_forecast_task
 from advisor.simulator.operating_point import OperatingPoint
 from advisor.sources.recording import RecordingSource
 
@@ -30,50 +33,41 @@ PAGE = Path(__file__).resolve().parent.parent / "docs" / "fidelity.md"
 RECORDINGS: Final = PAGE.parents[1] / "tests" / "data" / "forecasts"
 _DRAWS = 16
 _WORST = 0.30
-_MEDIAN = 0.10
-# Factor of the time to bind a Pod from which the API server counts as saturated.
-_SATURATED = 3.0
+_RUNS: Final = ("-run1", "-run2", "-run3")
+_REPEAT: Final = re.compile(r"-(run|repeat)\d$")
 
 _HEAD = """# Accuracy of forecasts
 
-This page compares forecasts of the simulator with recordings of a real KubeRay operator on a real API server, which
-share two cores. `kuberay-advisor backtest` makes the same tables from any recordings; `make fidelity` writes
-this page.
-
+This page compares forecasts with recordings of a real KubeRay operator and a real API server, which share two cores.
 The simulator is calibrated on the recordings named in each section. Of the others it gets only the settings and the
-load: time and size of each new cluster. The method was developed with most of these recordings at hand. The goal
-is at most {median:.0%} error in the median and {worst:.0%} at worst for figures above noise (0.2 s; 5 ms for limiter
-waits), and intervals that hold 75 to 90% of the measured figures. Without the recordings used for calibration:
+load: the time and size of each new cluster. `kuberay-advisor backtest` makes the same tables from your recordings.
 
-- **All forecasts.** {everything}
-- **The API server has room, or a calibration recording shows its limit.** {within}
-- **The change saturates the API server**: binding a Pod takes over {saturated:g} times as long as in any calibration
-  recording. {beyond} These miss the goal. Record again after the change, and calibrate on both.
+The goal is a median error of at most 10%, a worst error of at most 30% above the noise of equal runs, and 80% intervals
+that hold 75 to 90% of the measured figures. Figures below 0.2 s (5 ms for limiter waits) do not count, and this summary
+leaves out forecasts of the calibration recordings themselves.
+
+{summary}
+
+**Forecasts that depend on an assumed capacity miss the goal.** If a recording shows no queue at the API server, nothing
+in it says how much more the server can handle. The report then states the capacity that it assumes, which is up to
+four times that of these small servers. Rely on the interval, record again after the change, and calibrate on both.
+
+The held-out recordings have other loads and a slower API server. No constant was fitted to them; the
+method was developed with the others.
+
+## Noise of equal runs
+
+Differences between two runs with the same load and settings. "Worst above noise" subtracts the median from each error.
 
 {noise}
 
-The recordings named `classic-*` and `sizing-*` are in `tests/data/forecasts`. To renew one, run
-`make lab-run SCENARIO=NAME` on an idle machine, then
+`make fidelity` writes this page. The recordings named `classic-*`, `sizing-*` and `workers-*` are in
+`tests/data/forecasts`. To renew one, run `make lab-run SCENARIO=NAME` on an idle machine, then
 `python -m scripts.cut_recording lab-recordings/NAME TARGET --without-log`.
 """
 SUMMARY_PAGES: Final = ("README.md", "docs/forecast.md")
-_SUMMARY: Final = re.compile(r"(<!-- fidelity: (all|some) -->\n).*?(?=<!-- end of fidelity -->)", re.DOTALL)
-_SECTION: Final = re.compile(
-    r"^## (?P<title>.+)\n(?:(?!^## )[^\n]*\n)*?.*?(?P<figures>\d+) figures above noise: "
-    r"off by (?P<median>\d+%) \(median\) and (?P<worst>\d+%) \(worst\); the interval held (?P<held>\d+) of them",
-    re.MULTILINE,
-)
-_SOME: Final = (
-    "From one worker, up to four times as many",
-    "From one worker, sixteen times as many",
-    "From two points",
-    "KubeRay 1.6, a higher QPS with 2 workers",
-    "KubeRay 1.6, a higher QPS with 16 workers",
-)
-_TABLE_HEAD: Final = (
-    "| prediction | figures | off by, median | worst | within the interval |",
-    "| --- | --- | --- | --- | --- |",
-)
+_SUMMARY: Final = re.compile(r"(?<=<!-- fidelity -->\n).*?(?=<!-- end of fidelity -->)", re.DOTALL)
+_SUMMARY_HEADS: Final = ("forecasts", "figures", "median error", "worst", "worst above noise", "within the interval")
 
 
 @dataclass(frozen=True)
@@ -87,13 +81,44 @@ class Table:
     but_not: str = "nothing"
     why: str = ""
     hides_requests: bool = False  # whether to calibrate without the series that KubeRay up to 1.6 does not expose
+    is_held_out: bool = False  # each of its recordings then has several runs, which are calibrated and forecast apart
 
 
 _SHORT_BURST: Final = (
     "The burst shows the API server under load for about a second, so its capacity is a rough estimate. Once it is "
     "saturated, Pods start late and cause many short reconciles, which lower the mean queue wait."
 )
+_NO_QUEUE: Final = "shows no queue at the API server, so its capacity is assumed."
 TABLES = (
+    Table(
+        "Held out: KubeRay 1.6, a higher QPS with 2 workers",
+        "200 clusters; QPS 20 and burst 30 are raised to 100 and 200.",
+        ("classic-200x3",),
+        "classic-200x3-c*",
+        is_held_out=True,
+    ),
+    Table(
+        "Held out: KubeRay 1.6, a higher QPS with 6 workers",
+        "QPS 20 is raised to 40 and to 100, which saturates the API server.",
+        ("classic-60x5",),
+        "classic-60x5-c*",
+        is_held_out=True,
+    ),
+    Table(
+        "Held out: KubeRay 1.8, from one worker",
+        "Four workers saturate the API server.",
+        ("workers-70x5",),
+        "workers-70x5-c*",
+        why=f"The first run with one worker {_NO_QUEUE}",
+        is_held_out=True,
+    ),
+    Table(
+        "Held out: KubeRay 1.8, from two points",
+        "",
+        ("workers-70x5", "workers-70x5-c10-q100"),
+        "workers-70x5-c[24]-*",
+        is_held_out=True,
+    ),
     Table(
         "From one worker, up to four times as many",
         "What a user has before the first change.",
@@ -105,11 +130,16 @@ TABLES = (
     ),
     Table(
         "From one worker, sixteen times as many",
-        "Beyond four times the workers a prediction is a guess about contention, which one worker does not show: the "
-        "value assumes that the API server has room, the interval nears the most work that a write can be.",
+        "The capacity of the API server comes from the half second in which the clusters were created.",
         ("grid-1.7.0-c1-q100",),
         "grid-1.7.0-c16-*",
-        why="Without a throttled client the API server is the limit at sixteen workers; one worker does not show it.",
+    ),
+    Table(
+        "From one worker, ten times as many",
+        "",
+        ("saturated-one-worker",),
+        "after-ten-workers",
+        why=f"The run with one worker {_NO_QUEUE}",
     ),
     Table(
         "From two points",
@@ -142,7 +172,7 @@ TABLES = (
         "Calibrated on a hundred clusters with 5 workers; predicted are throttled clients, a CPU quota, a small burst.",
         ("saturated-one-worker", "after-ten-workers"),
         "verbose-log|throttled-client|throttled-one-worker|cpu-limited",
-        why="Which clusters are ready early hangs on whether their second pass comes a few milliseconds too soon.",
+        why="Which clusters are ready early depends on whether their second pass comes a few milliseconds too soon.",
     ),
     Table("A throttled client, from itself", "", ("throttled-client",), "throttled-client"),
     Table("A throttled worker, from itself", "", ("throttled-one-worker",), "throttled-one-worker"),
@@ -185,6 +215,7 @@ TABLES = (
         )
         for workers in (4, 16)
     ),
+    Table("KubeRay 1.8, from one worker to ten", "", ("grid-1.8.0-c1-q100",), "grid-1.8.0-c10-q100"),
     Table(
         "KubeRay 1.8, from two points",
         "",
@@ -196,7 +227,6 @@ TABLES = (
         "",
         ("sizing-100x3",),
         "sizing-100x3-c4-q100",
-        why="With writes this quick, four workers saturate the API server; one worker does not show it.",
     ),
     Table(
         "KubeRay 1.8, its benchmark from two points",
@@ -242,40 +272,48 @@ def make_page(folders: Sequence[Path]) -> str:
         source = RecordingWithoutRequests if hides_requests else RecordingSource
         return get_operating_point(name, load_source(source(paths[name]))).point
 
-    repeats = [point(name) for name in paths if fnmatch(name, "grid-1.7.0-c4-q100*")]
-    parts = []
-    within: list[BacktestRow] = []
-    beyond: list[BacktestRow] = []
+    sections = []
+    development: list[BacktestRow] = []
+    held_out: list[BacktestRow] = []
+    assumed: list[BacktestRow] = []
     for table in TABLES:
         sys.stderr.write(f"{table.title}\n")
-        targets = [point(name) for name in names(paths, table)]
-        known = [point(name, hides_requests=table.hides_requests) for name in table.calibrated_on]
-        rows = list(backtest(known, targets, draws=_DRAWS))
-        parts.append(section(table, rows))
-        limit_seconds = _SATURATED * max(one.measured.pod_bound_seconds or 0.0 for one in known)
-        for row in rows:
-            if row.recording not in table.calibrated_on:
-                is_saturated = (point(row.recording).measured.pod_bound_seconds or 0.0) > limit_seconds
-                (beyond if is_saturated else within).append(row)
+        rows: list[BacktestRow] = []
+        for run in _RUNS if table.is_held_out else ("",):
+            known = [point(name + run, hides_requests=table.hides_requests) for name in table.calibrated_on]
+            calibration = calibrate(known, Random)
+            for name in list_targets(paths, table, run):
+                made = forecast(make_forecast_task(point(name), calibration, _DRAWS), Random)
+                found = list(make_rows(point(name), made))
+                rows += found
+                if name.removesuffix(run) not in table.calibrated_on:
+                    (assumed if made.assumes_capacity else held_out if table.is_held_out else development).extend(found)
+        sections.append(make_section(table, rows))
+    repeated = {_REPEAT.sub("", name) for name in paths if _REPEAT.search(name)}
+    noise = measure_noise([point(name) for name in paths if _REPEAT.sub("", name) == one] for one in repeated)
+    groups = {
+        "All": development + held_out + assumed,
+        "Depending on an assumed API server capacity": assumed,
+        "All others": development + held_out,
+        "All others, held-out recordings only": held_out,
+    }
     head = _HEAD.format(
-        median=_MEDIAN,
-        worst=_WORST,
-        saturated=_SATURATED,
-        everything=summarise_rows(within + beyond),
-        within=summarise_rows(within),
-        beyond=summarise_rows(beyond),
-        noise=noise_floor(repeats),
+        summary=markdown_table(_SUMMARY_HEADS, ((name, *summarise(rows, noise)) for name, rows in groups.items())),
+        noise=markdown_table(
+            ("quantity", "pairs of runs", "median", "most"),
+            ((name, str(len(ratios)), f"{median(ratios):.0%}", f"{max(ratios):.0%}") for name, ratios in noise.items()),
+        ),
     )
-    return "\n".join([head, *parts])
+    return "\n".join([head, *sections])
 
 
-def names(recordings: Iterable[str], table: Table) -> Iterator[str]:
+def list_targets(recordings: Iterable[str], table: Table, run: str) -> Iterator[str]:
     """Yield the names of the recordings to forecast."""
     for pattern in table.targets.split("|"):
-        yield from (name for name in recordings if fnmatch(name, pattern) and table.but_not not in name)
+        yield from (name for name in recordings if fnmatch(name, pattern + run) and table.but_not not in name)
 
 
-def section(table: Table, rows: Sequence[BacktestRow]) -> str:
+def make_section(table: Table, rows: Sequence[BacktestRow]) -> str:
     """Return the section of a table, with its summary and wrong forecasts."""
     failed = [row for row in drop_noise(rows) if abs(row.relative_error or 0.0) > _WORST or not row.holds]
     lines = [f"## {table.title}", ""]
@@ -289,51 +327,32 @@ def section(table: Table, rows: Sequence[BacktestRow]) -> str:
     return "\n".join([*lines, table_text, ""])
 
 
-def noise_floor(points: Sequence[OperatingPoint]) -> str:
-    """Return a sentence about the difference between equal runs of the real operator."""
-    if len(points) < 2:
-        return ""
-    parts = []
-    for quantity in QUANTITIES:
-        values = [value for one in points if (value := getattr(one.measured, quantity)) is not None]
-        ratios = [max(pair) / min(pair) - 1.0 for pair in combinations(values, 2) if min(pair) > 0.005]
-        if ratios:
-            parts.append(f"{quantity} by {median(ratios):.0%} (median) and {max(ratios):.0%} (most)")
-    return f"The noise floor: {len(points)} equal runs of the real operator differ in {', in '.join(parts)}."
+def measure_noise(equal_runs: Iterable[Sequence[OperatingPoint]]) -> dict[str, list[float]]:
+    """Return the relative differences between equal runs by quantity."""
+    ratios: dict[str, list[float]] = {}
+    for points in equal_runs:
+        for quantity in QUANTITIES:
+            values = [getattr(one.measured, quantity) or 0.0 for one in points]
+            for pair in combinations(values, 2):
+                if min(pair) > NOISE_SECONDS.get(quantity, 0.0):
+                    ratios.setdefault(quantity, []).append(max(pair) / min(pair) - 1.0)
+    return ratios
 
 
-class Row(NamedTuple):
-    """Summary of one section of docs/fidelity.md."""
-
-    title: str
-    figures: str
-    median: str
-    worst: str
-    held: str
-
-
-def rows() -> Iterator[Row]:
-    """Yield a row for each section with forecasts."""
-    text = PAGE.read_text(encoding="utf-8")
-    for match in _SECTION.finditer(text):
-        yield Row(
-            match["title"], match["figures"], match["median"], match["worst"], f"{match['held']} of {match['figures']}"
-        )
+def summarise(rows: Sequence[BacktestRow], noise: Mapping[str, Sequence[float]]) -> tuple[str, ...]:
+    """Return the figures of one row of the summary."""
+    rows = drop_noise(rows)
+    errors = [abs(row.relative_error or 0.0) for row in rows]
+    above = (error - median(noise.get(row.quantity, (0.0,))) for row, error in zip(rows, errors, strict=True))
+    shares = (median(errors), max(errors), max(above), sum(row.holds for row in rows) / len(rows))
+    return (str(len(rows)), *(f"{share:.0%}" for share in shares))
 
 
 def update_summary(name: str) -> str:
-    """Return the text of a page with an updated summary."""
-    found = list(rows())
-    assert found, "docs/fidelity.md has no figures"
-
-    def table(match: re.Match[str]) -> str:
-        chosen = [row for row in found if match[2] == "all" or row.title in _SOME]
-        assert match[2] == "all" or len(chosen) == len(_SOME), "a section of docs/fidelity.md has another name"
-        lines = [*_TABLE_HEAD, *(f"| {' | '.join(row)} |" for row in chosen)]
-        return match[1] + "\n" + "\n".join(lines) + "\n\n"
-
-    text, replaced = _SUMMARY.subn(table, (PAGE.parents[1] / name).read_text(encoding="utf-8"))
-    assert replaced == 1, f"{name} has no place for the table of predictions"
+    """Return the text of a page with the summary of docs/fidelity.md, which is its first table."""
+    summary = next(part for part in PAGE.read_text(encoding="utf-8").split("\n\n") if part.startswith("|"))
+    text, replaced = _SUMMARY.subn(f"\n{summary}\n\n", (PAGE.parents[1] / name).read_text(encoding="utf-8"))
+    assert replaced == 1, f"{name} has no place for the table of forecasts"
     return text
 
 

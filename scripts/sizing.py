@@ -54,8 +54,8 @@ _LAB_POD_START_SECONDS: Final = 0.1
 
 _HEAD: Final = """# Sizing the operator
 
-Settings for RayClusters that are created together, {pace:g} a second, before there is an operator to look at. For your
-own numbers:
+Use this table before you have an operator to measure. It is for RayClusters that are created together, {pace:g} a
+second. For your own load, run:
 
 ```
 kuberay-advisor size --clusters 1000 --workers 3 --per-second 100
@@ -67,7 +67,7 @@ KubeRay's own figures for it differ tenfold.
 
 {sizes}
 
-## Beside the real operator
+## Compared with the real operator
 
 KubeRay 1.8.0 ran the loads with three worker Pods in the lab, once each, at the defaults and as advised above. The
 lab's control plane shares two cores with the operator, so it is simulated with the pace at which it accepted the
@@ -81,11 +81,11 @@ Four workers saturate such a small API server, and more gain nothing. Its capaci
 [`whatif --output json`](forecast.md) shows from two recordings with different concurrency. Memory is overestimated
 for the lab's minimal Pods.
 
-## Beside KubeRay's benchmark
+## Compared with KubeRay's benchmark
 
 KubeRay published how long RayClusters and RayJobs take (`benchmark/perf-tests` in its repository, 1.1.1 on GKE). The
 same loads are [workload files](../advisor/examples/workloads) for `simulate` and `whatif`. Flags, CPU and nodes of
-those runs are not known: simulated are the defaults of that release. The start of a Pod is fitted for 100 clusters,
+those runs are unknown, so that release's defaults are simulated. The start of a Pod is fitted for 100 clusters,
 whose images had to be pulled, and the run time of all jobs to the row of 200.
 
 {clusters}

@@ -11,7 +11,7 @@ import msgspec
 
 from advisor.model.advice import Advice, Direction, Prediction
 from advisor.recommend.policy import Policy
-from advisor.simulator.calibration import UNKNOWN_REQUEST_SECONDS, RandomSource, calibrate
+from advisor.simulator.calibration import UNKNOWN_REQUEST_SECONDS, RandomSource, calibrate, describe_assumed_capacity
 from advisor.simulator.forecast import Forecast, forecast, make_forecast_task
 from advisor.simulator.operating_point import MeasuredFigures, OperatingPoint
 from advisor.simulator.parameters import OperatorSettings
@@ -54,12 +54,16 @@ def simulate_advice(
     if not _repeats(now, point.measured):
         return None
     if calibration.only_settings is not None:
-        return SimulatedAdvice(
-            msgspec.structs.replace(advice, actions=(*advice.actions, UNKNOWN_REQUEST_SECONDS)), predictions=()
-        )
+        return SimulatedAdvice(_add_action(advice, UNKNOWN_REQUEST_SECONDS), predictions=())
     advice = _take_fewest_workers(advice, lambda one: _cost(run(_settings(point.settings, one)).result), policy)
     made = run(_settings(point.settings, advice), _DRAWS)
+    if made.assumes_capacity:
+        advice = _add_action(advice, describe_assumed_capacity(calibration.world))
     return SimulatedAdvice(advice, tuple(_predictions(made, now, point.measured)))
+
+
+def _add_action(advice: Advice, action: str) -> Advice:
+    return msgspec.structs.replace(advice, actions=(*advice.actions, action))
 
 
 def _settings(current: OperatorSettings, advice: Advice) -> OperatorSettings:

@@ -96,7 +96,7 @@ def _markdown(comparison: Comparison, *, verbose: bool) -> Iterator[str]:
 NOISE_SECONDS = {"limiter_wait_seconds_mean": 0.005}
 """Noise floors: measured values below these do not judge a prediction; 0.2 s for all other quantities."""
 _NOISE_SECONDS = 0.2
-_HEADS = ("recording", "quantity", "predicted", "80 % between", "and", "measured", "error", "")
+_HEADS = ("recording", "quantity", "predicted", "80 % low", "high", "measured", "error", "")
 
 
 def drop_noise(rows: Iterable[BacktestRow]) -> list[BacktestRow]:

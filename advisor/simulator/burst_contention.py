@@ -1,36 +1,46 @@
-"""Finds how the cluster slows down under load, from the first seconds of a throttled operator.
+"""Finds how the API server slows down under load, from the first seconds of one operating point.
 
-Only while the client's burst lasts does the API server get all that the workers can send, as it would with a higher
-QPS. The time after it shows the same cluster with little load.
+The server has more to do while users create their clusters, or while a throttled client's burst lasts. The time
+afterwards shows the same server with less load.
 """
 
-from bisect import bisect_right
+import math
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass
-from statistics import median, quantiles
+from statistics import fmean, median, quantiles
 
 from advisor.model.demand_trace import PodTimes
 from advisor.simulator.hidden_limiter import HiddenLimiter
 
+FEWEST_STARTERS = 4
+"""Pods that kwok starts at the same time, on all its nodes together (podPlayStageParallelism)."""
+# A Pod that runs within the time of so many writes has no containers: its node is one of kwok.
+_KWOK_START_WRITES = 3.0
 # A quantile of fewer Pods is chance.
 _FEWEST_PODS = 5
-# A lower count only shows that few Pods were under way: even one kwok starts four (podPlayStageParallelism).
-FEWEST_STARTERS = 4
+# With many Pods even a small difference is significant, but caches and batches cause one too.
+_LEAST_SLOWDOWN = 0.25
+_STANDARD_ERRORS = 2.0
+# Below this even a server with one write at a time has no such slowdown (M/M/1), so it has another cause.
+_LEAST_UTILISATION = _LEAST_SLOWDOWN / (1.0 + _LEAST_SLOWDOWN)
+# Creation, binding, the scheduler's event and the status.
+_WRITES_PER_POD = 4
 
 
 @dataclass(frozen=True, slots=True)
 class BurstContention:
-    """The queues that the client's burst caused."""
+    """The queues that a burst of requests caused."""
 
     end_seconds: float
-    queue_seconds: float  # time of a request in the API server's queue
-    quiet_bound_seconds: float  # median time to bind a Pod after the burst
+    queue_seconds: float  # additional time of a request in the API server's queue
+    quiet_bound_seconds: float  # time to bind a Pod without a queue: the mean of the quicker half after the burst
     quiet_running_seconds: float  # median time from bound to ready after the burst
     pod_starters: int | None  # Pods that could start at the same time; None if no limit shows
 
 
 def find_burst_contention(limiter: HiddenLimiter, pods: PodTimes) -> BurstContention | None:
-    """Compare the Pods of the burst with the later ones; None if they show no queue.
+    """Compare the Pods of a throttled client's burst with the later ones; None if they show no queue.
 
     Two other writes show the queue, and the smaller figure counts. A status write has a bucket of its own, so it keeps
     the time of a request without load; but a webhook can make Pods slower than it. The scheduler's binding queues at
@@ -38,41 +48,72 @@ def find_burst_contention(limiter: HiddenLimiter, pods: PodTimes) -> BurstConten
     """
     if not (limiter.is_limiting and limiter.request_seconds and pods.status_seconds):
         return None
-    end = limiter.burst_end_seconds
-    during = [bound - created for created, bound, _ in pods.started if created <= end]
-    after = [bound - created for created, bound, _ in pods.started if created > end]
+    during, after = _split(_list_bindings(pods), limiter.burst_end_seconds)
     if min(len(during), len(after)) < _FEWEST_PODS:
         return None
-    quiet_bound = median(after)
-    quiet_running = median(ready - bound for created, bound, ready in pods.started if created > end)
     # The upper quartile: the first Pods are bound before the queue has built up, the last ones while it drains.
-    queue = min(limiter.request_seconds - pods.status_seconds, quantiles(during, n=4)[-1] - quiet_bound)
-    # Less than the time of one write is no queue.
-    if not 0.0 < quiet_bound < queue:
-        return None
-    # Starts that take longer than the queue vary too much to show a wait for each other.
-    starters = _count_starters(pods.started, queue, quiet_bound, quiet_running) if quiet_running < queue else None
-    return BurstContention(end, queue, quiet_bound, quiet_running, starters)
+    queue = min(limiter.request_seconds - pods.status_seconds, quantiles(during, n=4)[-1] - median(after))
+    # Less than the time of one write can be the difference between a Pod and a status.
+    return _make_contention(pods, limiter.burst_end_seconds, queue) if queue > median(after) else None
 
 
-def _count_starters(
-    started: Sequence[tuple[float, float, float]],
-    queue_seconds: float,
-    quiet_bound_seconds: float,
-    quiet_running_seconds: float,
-) -> int | None:
-    """Return how many Pods start at the same time, by Little's law; None if they did not wait for each other.
+def find_arrival_contention(pods: PodTimes, arrival_seconds: Sequence[float]) -> BurstContention | None:
+    """Compare the Pods up to the last new cluster with the later ones; None if they show no queue.
 
-    With n Pods under way and k starters, a Pod is ready after n / k writes. A write takes as long as the Pod's binding,
-    but waits no longer than the operator's requests did: the rest of a binding is spent in the scheduler.
+    Only for a client that is not throttled. Both its requests and the scheduler's must be slower, and the smaller
+    figure counts: the API server is what they share.
     """
-    bounds, readies = sorted(one[1] for one in started), sorted(one[2] for one in started)
-    own_writes = all_writes = elapsed = 0.0
-    for created, bound, ready in started:
-        write = min(bound - created, quiet_bound_seconds + queue_seconds)
-        if write > 2.0 * quiet_bound_seconds:
-            own_writes += write
-            all_writes += write * (bisect_right(bounds, bound) - bisect_right(readies, bound))
-            elapsed += ready - bound - (quiet_running_seconds - quiet_bound_seconds)
-    starters = round(all_writes / elapsed) if elapsed > own_writes else 0
-    return starters if starters >= FEWEST_STARTERS else None
+    end = max(arrival_seconds, default=0.0)
+    during, after = _split(_list_bindings(pods), end)
+    busy, quiet = _split(_list_requests(pods), end)
+    # Arrivals are a burst if they end before most Pods are created.
+    is_burst = len(after) >= max(_FEWEST_PODS, len(during))
+    if not (is_burst and busy and quiet and _is_slower(during, after)):
+        return None
+    found = _make_contention(pods, end, min(fmean(during) - fmean(after), fmean(busy) - fmean(quiet)))
+    if found is None or found.queue_seconds <= _LEAST_SLOWDOWN * fmean(after):
+        return None
+    write = found.quiet_bound_seconds
+    was_busy = (len(arrival_seconds) + _WRITES_PER_POD * len(during)) * write > _LEAST_UTILISATION * end
+    # If the later writes overlapped, the server handles several at a time or had a queue throughout.
+    was_quiet = _WRITES_PER_POD * len(after) * write < pods.started[-1][0] - end
+    return found if was_busy and was_quiet else None
+
+
+def _make_contention(pods: PodTimes, end_seconds: float, queue_seconds: float) -> BurstContention | None:
+    bindings = sorted(_split(_list_bindings(pods), end_seconds)[1])
+    quiet_bound = fmean(bindings[: len(bindings) // 2])
+    if quiet_bound <= 0.0:
+        return None
+    running = median(ready - bound for created, bound, ready in pods.started if created > end_seconds)
+    starters = FEWEST_STARTERS if running < _KWOK_START_WRITES * median(bindings) else None
+    return BurstContention(end_seconds, queue_seconds, quiet_bound, running, starters)
+
+
+def _list_bindings(pods: PodTimes) -> list[tuple[float, float]]:
+    """Return when each Pod was created, and how long its binding took."""
+    return [(created, bound - created) for created, bound, _ in pods.started]
+
+
+def _list_requests(pods: PodTimes) -> list[tuple[float, float]]:
+    """Return when each Pod was created, and how long after the previous one of its cluster."""
+    previous: dict[str, float] = {}
+    requests = []
+    for cluster, created in pods.created:
+        if cluster in previous:
+            requests.append((created, created - previous[cluster]))
+        previous[cluster] = created
+    return requests
+
+
+def _split(durations: Sequence[tuple[float, float]], end_seconds: float) -> tuple[list[float], list[float]]:
+    """Return the durations up to a time, and those after it."""
+    return [one for at, one in durations if at <= end_seconds], [one for at, one in durations if at > end_seconds]
+
+
+def _is_slower(these: Sequence[float], those: Sequence[float]) -> bool:
+    """Return whether durations are longer than others beyond chance (Mann-Whitney U test)."""
+    ordered = sorted(those)
+    wins = sum(bisect_left(ordered, one) + bisect_right(ordered, one) for one in these) / 2
+    pairs = len(these) * len(those)
+    return wins - pairs / 2 > _STANDARD_ERRORS * math.sqrt(pairs * (len(these) + len(those) + 1) / 12)

@@ -1,7 +1,7 @@
 """Calibration: fits the simulator's parameters to measured operating points.
 
 Each parameter is changed until a simulated run repeats the measured figure that depends on it. Times without load come
-from the point with the fewest workers, contention from the one with the most, or else from the client's burst.
+from the point with the fewest workers, contention from the one with the most, or else from a burst of requests.
 Parameters without data get a default and wide bounds.
 """
 
@@ -14,7 +14,7 @@ from advisor.simulator.burst_contention import FEWEST_STARTERS, BurstContention
 from advisor.simulator.operating_point import OperatingPoint
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
-from advisor.simulator.simulation import simulate
+from advisor.simulator.simulation import Simulation, simulate
 
 # Distribution of a time of which only the mean is known: most of it fixed, the rest exponential.
 _FIXED_SHARE = 0.7
@@ -41,8 +41,8 @@ _UNLIMITED_SHARE = 0.1
 _MANY_STARTERS = 1000
 _STARTERS = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, _MANY_STARTERS)
 _ROUNDS = 2
-# Short runs are repeated until they have created so many Pods.
-_ENOUGH_PODS = 100
+# Length of the API server's queue from which it certainly was at its capacity.
+_SATURATED_WRITES = 2.0
 # Factor between the workers of two points from which they show contention.
 _MORE_WORKERS = 1.5
 
@@ -106,10 +106,21 @@ class Calibration:
     notes: tuple[str, ...]
     # The only settings with a forecast, where the time of a request is unknown; None: all have one.
     only_settings: OperatorSettings | None = None
+    is_capacity_assumed: bool = False  # whether no point shows a queue at the API server
+    fewest_trusted_workers: float = 0.0  # a forecast for fewer is a guess
 
     def parameter(self, name: str) -> Parameter:
         """Return a parameter by name."""
         return next(one for one in self.parameters if one.name == name)
+
+
+def describe_assumed_capacity(world: WorldParameters) -> str:
+    """Return a warning for forecasts that depend on a capacity that was not measured."""
+    writes = float(f"{1.0 / world.server_work_seconds:.2g}")
+    return (
+        f"the forecast assumes that the API server can handle {writes:,.0f} writes a second; if it is slower, expect "
+        "the high end of each interval"
+    )
 
 
 def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibration:
@@ -145,6 +156,7 @@ class _Fit:
         self.burst = None if self.sees_contention else self.low.measured.burst
         if self.burst and self.low.measured.is_limiter_hidden:
             self.write_seconds -= self.burst.queue_seconds
+        self.is_limited = (self.low.measured.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
         self.work_seconds = math.sqrt(self.work_bounds[0] * self.work_bounds[1])
         self.world = self._first_world()
 
@@ -185,11 +197,10 @@ class _Fit:
     def _first_world(self) -> WorldParameters:
         low = self.low.measured
         throttled = max((one.measured.throttled_ratio or 0.0 for one in self.points), default=0.0)
-        is_limited = (low.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
         lag = _UNKNOWN_LAG_SECONDS
         return WorldParameters(
             request_seconds=self._delays(self.work_seconds),
-            request_spread=shape(() if is_limited else low.interval_quantiles),
+            request_spread=shape(() if self.is_limited else low.interval_quantiles),
             server_work_seconds=self.work_seconds,
             pod_work_seconds=self.work_seconds,
             pod_start_seconds=self._pod_start(self.work_seconds, lag),
@@ -242,7 +253,7 @@ class _Fit:
             return
         missing = measured.busy_worker_seconds - result.busy_worker_seconds("raycluster")
         seconds = self.world.reconcile_seconds + missing / sum(main.reconciles.values())
-        if measured.burst and measured.cpu_seconds:
+        if measured.burst and measured.cpu_seconds and self.is_limited:
             # Workers that wait for the limiter are equally busy whatever a reconcile takes.
             seconds = min(seconds, measured.cpu_seconds / sum(main.reconciles.values()))
         self.world = replace(self.world, reconcile_seconds=max(_LEAST_RECONCILE_SECONDS, seconds))
@@ -289,20 +300,21 @@ class _Fit:
         self.world = self._with_work(solve(figure, wanted, low, high))
 
     def _fit_burst(self, burst: BurstContention) -> None:
-        """Fit the work of a request by how long the Pods of the client's burst queued at the API server."""
-        workload = replace(self.low.workload, duration_seconds=burst.end_seconds)
+        """Fit the work of a request by how much longer Pods queued at the API server during a burst than after it.
+
+        The work is at most the time of a write that finds no queue.
+        """
         self.world = replace(self.world, pod_starters=burst.pod_starters or _MANY_STARTERS)
 
         def queue_seconds(work: float) -> float:
-            world = self._with_work(work)
-            pods, seconds = 0, 0.0
-            while pods < _ENOUGH_PODS:
-                requests = simulate(workload, self.low.settings, world, self.random(pods)).requests
-                posts = next((one for one in requests if (one.verb, one.kind) == ("POST", "Pod")), None)
-                if posts is None or not posts.requests:
-                    return math.inf
-                pods, seconds = pods + posts.requests, seconds + posts.api_seconds
-            return seconds / pods - world.request_seconds["POST"] - work
+            # Without a spread of the delays, a few Pods show the queue.
+            world = replace(self._with_work(work), request_spread=(1.0,))
+            run = Simulation(self.low.workload, self.low.settings, world, self.random(1))
+            pods, seconds = _run_pod_requests(run, burst.end_seconds)
+            all_pods, all_seconds = _run_pod_requests(run, None)
+            if not 0 < pods < all_pods:
+                return 0.0 if pods else math.inf
+            return seconds / pods - (all_seconds - seconds) / (all_pods - pods)
 
         self.world = self._with_work(solve(queue_seconds, burst.queue_seconds, 0.0, burst.quiet_bound_seconds))
 
@@ -365,6 +377,16 @@ class _Fit:
 
         self.world = replace(self.world, watch_share=solve(conflicts, wanted, 0.0, 1.5))
 
+    def _count_parallel_requests(self) -> float:
+        """Return how many workers waited for the API server on average; 0 if they waited for the limiter.
+
+        Their requests may have queued behind each other, so the time of a request with fewer workers is unknown.
+        """
+        measured = self.low.measured
+        if self.is_limited or measured.is_limiter_hidden or not measured.makespan_seconds:
+            return 0.0
+        return min(self.low.settings.concurrency, (measured.busy_worker_seconds or 0.0) / measured.makespan_seconds)
+
     def calibration(self) -> Calibration:
         """Return the parameters with their bounds."""
         world, low, high = self.world, self.low, self.high
@@ -385,7 +407,7 @@ class _Fit:
         likely_work = (min(work, least * margin), max(work, most / margin))
         parameters = [
             # The first seconds show fewer requests than a whole run.
-            near("request_seconds", world.request_seconds["POST"], _RUN_TO_RUN ** (4 if is_hidden else 1), floor),
+            near("request_seconds", world.request_seconds["POST"], _RUN_TO_RUN ** (2 if is_hidden else 1), floor),
             Parameter("server_work_seconds", work, *likely_work, "default: a share of a request"),
             near("reconcile_seconds", world.reconcile_seconds, _RUN_TO_RUN**4, busy),
             Parameter("pod_starters", starters, FEWEST_STARTERS, _MANY_STARTERS, "default: no limit"),
@@ -397,13 +419,16 @@ class _Fit:
             parameters[3] = near("pod_starters", starters, _RUN_TO_RUN, f"start of Pods ({high.name})")
             parameters[4] = replace(parameters[4], origin=f"conflicts ({high.name})")
         elif self.burst:
-            parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**4, f"the client's burst ({low.name})")
+            fitted = near("server_work_seconds", work, _RUN_TO_RUN**3, f"the first seconds of the load ({low.name})")
+            # A wait of a write or two also arises where etcd commits in batches, far below the server's capacity.
+            is_saturated = self.burst.queue_seconds > _SATURATED_WRITES * self.burst.quiet_bound_seconds
+            parameters[1] = fitted if is_saturated else replace(fitted, low=min(fitted.low, self.work_seconds))
             if self.burst.pod_starters:
-                parameters[3] = near("pod_starters", starters, _RUN_TO_RUN**4, f"start of Pods ({low.name})")
+                parameters[3] = near("pod_starters", starters, _RUN_TO_RUN**4, f"nodes of kwok ({low.name})")
         shown = "little" if self.burst else "nothing"
         contention_note = (
-            f"all points have {_workers(low)}, which shows {shown} of how the API server slows down "
-            "under more: predictions beyond four times as many are wide"
+            f"all points have {_workers(low)}, which shows {shown} of how the API server slows down under more: "
+            f"{describe_assumed_capacity(world)}"
         )
         notes = [] if self.sees_contention else [contention_note]
         if is_hidden and is_unknown:
@@ -413,6 +438,7 @@ class _Fit:
                 f"not calibrated on {', '.join(one.name for one in self.left_out)}: the client limiter held requests "
                 "up there, and no series shows for how long"
             )
+        is_assumed = not (self.sees_contention or self.burst)
         return Calibration(
             world=world,
             parameters=tuple(parameters),
@@ -422,7 +448,16 @@ class _Fit:
             look_on_seconds=sum(one.look_on_seconds for one in self.points) / len(self.points),
             notes=tuple(notes),
             only_settings=low.settings if is_hidden and is_unknown else None,
+            is_capacity_assumed=is_assumed,
+            fewest_trusted_workers=self._count_parallel_requests() if is_assumed else 0.0,
         )
+
+
+def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, float]:
+    """Advance a run; return the Pods created so far, and the total time of their requests at the API server."""
+    run.advance(to_seconds)
+    posts = [one for one in run.result().requests if (one.verb, one.kind) == ("POST", "Pod")]
+    return sum(one.requests for one in posts), sum(one.api_seconds for one in posts)
 
 
 def _workers(point: OperatingPoint) -> str:

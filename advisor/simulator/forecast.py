@@ -31,6 +31,8 @@ QUANTITIES = tuple(_RESIDUAL)
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
 _TRUSTED_FACTOR = 4.0
+# Only a saturated API server puts the high end of a ready time's interval this far above its value.
+_WIDE_FACTOR = 1.3
 OFF = -1.0
 """QPS of a client without limiter."""
 AXES = ("concurrency", "qps", "burst", "cpu_limit_cores")
@@ -76,6 +78,7 @@ class Forecast:
     is_beyond: bool  # whether the settings are too far outside the calibrated range to trust the forecast
     is_unknown: bool = False  # whether the calibration does not allow a forecast; there are no estimates then
     is_limiter_idle: bool = False  # whether there is a client limiter, and no request of any run waited for it
+    assumes_capacity: bool = False  # whether the intervals are wide because the API server's capacity is unknown
 
     def estimate(self, quantity: str) -> Estimate | None:
         """Return the estimate of a quantity, None if it did not occur."""
@@ -107,9 +110,15 @@ def forecast(task: ForecastTask, random: RandomSource) -> Forecast:
         for quantity, value in _quantities(result):
             samples[quantity].append(value * math.exp(noise * math.log(_RESIDUAL[quantity]) / _Z80))
     estimates = tuple(_estimate(quantity, value, samples[quantity]) for quantity, value in _quantities(central))
-    is_beyond = settings.concurrency > _TRUSTED_FACTOR * calibration.most_workers
+    most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
+    is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
     is_idle = central.limiter_wait_seconds_mean == 0.0 and not any(samples["limiter_wait_seconds_mean"])
-    return Forecast(settings, estimates, central, is_beyond=is_beyond, is_limiter_idle=is_idle)
+    assumes = calibration.is_capacity_assumed and any(
+        one.quantity == "ready_seconds_mean" and one.high > _WIDE_FACTOR * one.value for one in estimates
+    )
+    return Forecast(
+        settings, estimates, central, is_beyond=is_beyond, is_limiter_idle=is_idle, assumes_capacity=assumes
+    )
 
 
 def _quantities(result: RunResult) -> list[tuple[str, float]]:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from advisor.model.demand_trace import DemandTrace
 from advisor.model.signals import OperatorSignals
-from advisor.simulator.burst_contention import BurstContention, find_burst_contention
+from advisor.simulator.burst_contention import BurstContention, find_arrival_contention, find_burst_contention
 from advisor.simulator.hidden_limiter import find_hidden_limiter
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling, Workload
@@ -37,7 +37,7 @@ class MeasuredFigures:
     cpu_seconds: float | None = None
     interval_quantiles: tuple[float, ...] = ()  # quantiles of the time between two Pods of one cluster
     running_quantiles: tuple[float, ...] = ()  # quantiles of the time from bound to ready
-    burst: BurstContention | None = None  # only where the client limiter held requests up
+    burst: BurstContention | None = None  # only where the first seconds show a queue at the API server
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,6 +134,10 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
     if not write_seconds:
         is_limiter_hidden = found.is_limiting
         write_seconds = found.request_seconds if is_limiter_hidden else trace.pods.interval_seconds
+    if found.is_limiting:
+        burst = find_burst_contention(found, trace.pods)
+    else:
+        burst = find_arrival_contention(trace.pods, [one.created_seconds or 0.0 for one in trace.arrivals])
     conflicts = client.conflicts_per_second.value
     return MeasuredFigures(
         makespan_seconds=trace.last_ready_seconds,
@@ -152,7 +156,7 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
         cpu_seconds=signals.process.cpu_seconds.value,
         interval_quantiles=() if is_limiter_hidden else trace.pods.interval_quantiles,
         running_quantiles=trace.pods.running_quantiles,
-        burst=find_burst_contention(found, trace.pods),
+        burst=burst,
         queue_wait_seconds_mean=None if main is None else main.queue_wait_seconds_mean.value,
         busy_worker_seconds=None if main is None else main.busy_worker_seconds.value,
         reconciles=None if main is None else main.reconciles.value,

@@ -189,6 +189,7 @@ def _cell(cell: Cell, cpu_scale: float, *, has_draws: bool) -> SettingsCell:
         is_now=cell.is_now,
         is_beyond=cell.is_beyond,
         is_complete=cell.is_complete,
+        assumes_capacity=cell.forecast.assumes_capacity,
         no_gain=cell.no_gain,
         estimates=() if cell.forecast.is_unknown else (*bounded, *_rates(cell.forecast.result, cpu_scale)),
     )

@@ -128,9 +128,10 @@ class TestAgainstTheRealOperator:
 
     @pytest.mark.timeout(400)
     def test_beyond_that_the_interval_holds(self, shared: Path) -> None:
-        """Sixteen times the workers is a guess, but its interval holds the truth in four cases of five."""
+        """Sixteen times the workers saturate the API server; the intervals hold the truth in four cases of five."""
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c16-*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100"], names, draws=10)
+        self.check(rows)
         assert sum(one.holds for one in rows) >= 0.8 * len(rows)
 
     @pytest.mark.timeout(400)

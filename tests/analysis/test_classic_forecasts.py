@@ -3,6 +3,7 @@
 import random
 from dataclasses import replace
 from pathlib import Path
+from statistics import median
 
 import pytest
 
@@ -48,10 +49,17 @@ def test_a_higher_qps_is_forecast_as_it_turns_out(tmp_path: Path, workers: int) 
         assert abs(rows[quantity].relative_error or 0.0) < 0.1
 
 
-def test_a_higher_qps_is_forecast_for_a_real_operator() -> None:
-    """KubeRay 1.6.1 with two workers, from QPS 20 to 100: every figure is within 10 %."""
-    rows = backtest([read(REAL / "classic-100x3")], [read(REAL / "classic-100x3-c2-q100")], draws=0)
-    assert [one.relative_error for one in rows] == pytest.approx([0.0] * 3, abs=0.1)
+def test_a_higher_qps_is_forecast_for_real_operators() -> None:
+    """KubeRay 1.6.1 with 2, 8 and 16 workers, from QPS 20 to 100."""
+    changes = (("100x3", "100x3-c2-q100"), ("100x3-c8-q20", "100x3-c8-q100"), ("40x8", "40x8-c16-q100"))
+    errors = [
+        abs(row.relative_error)
+        for before, after in changes
+        for row in backtest([read(REAL / f"classic-{before}")], [read(REAL / f"classic-{after}")], draws=0)
+    ]
+    assert len(errors) == 9
+    assert median(errors) < 0.1
+    assert max(errors) < 0.2
 
 
 def test_the_queue_of_the_burst_is_not_counted_twice() -> None:

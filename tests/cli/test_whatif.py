@@ -86,7 +86,7 @@ def test_far_more_workers_are_a_guess(printed: Printed) -> None:
     """Beyond four times the calibrated workers a cell is marked; so is one that needs more CPU than its limit."""
     found = printed("--recording", ONE, "--concurrency", "2,64", "--qps", "100", "--draws", "0")
     assert [one["is_beyond"] for one in found["cells"]] == [False, False, True]
-    assert "shows nothing of how the API server slows down" in found["notes"][0]
+    assert "writes a second" in found["notes"][0]
     tight = printed("--recording", ONE, "--concurrency", "1", "--qps", "100", "--cpu", "0.001,off", "--draws", "0")
     assert [(one["cpu_limit_cores"], one["is_beyond"]) for one in tight["cells"]] == [(0.001, True), (None, False)]
 

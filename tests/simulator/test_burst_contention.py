@@ -1,31 +1,50 @@
-"""What the Pods of a client's burst show of the cluster under load."""
+"""What the Pods of a burst of requests show of the cluster under load."""
+
+import random
 
 import pytest
 
 from advisor.model.demand_trace import PodTimes
-from advisor.simulator.burst_contention import BurstContention, find_burst_contention
+from advisor.simulator.burst_contention import BurstContention, find_arrival_contention, find_burst_contention
 from advisor.simulator.hidden_limiter import HiddenLimiter
 
 QUIET_REQUEST, QUIET_BINDING, QUEUE = 0.02, 0.005, 0.1
 BUSY_REQUEST, BUSY_BINDING = QUIET_REQUEST + QUEUE, QUIET_BINDING + QUEUE
 
 
-def find(request: float, binding: float, *, starters: int = 1000, image_pull: float = 0.0) -> BurstContention | None:
+def find(request: float, binding: float, *, start: float = QUIET_BINDING) -> BurstContention | None:
     """A burst of 100 Pods in one second with these times in seconds, then one Pod a second."""
-    started, free = [], [0.0] * starters
-    for index in range(100):
-        bound = index / 100 + binding
-        ready = free[index % starters] = max(bound, free[index % starters]) + binding
-        started.append((index / 100, bound, ready + image_pull))
-    started += [(second, second + QUIET_BINDING, second + 2 * QUIET_BINDING) for second in range(100, 120)]
+    started = [(index / 100, index / 100 + binding, index / 100 + binding + start) for index in range(100)]
+    started += [(second, second + QUIET_BINDING, second + QUIET_BINDING + start) for second in range(100, 120)]
     pods = PodTimes(len(started), None, None, 0.0, None, started=tuple(started), status_seconds=QUIET_REQUEST)
     return find_burst_contention(HiddenLimiter(is_limiting=True, request_seconds=request, burst_end_seconds=1.0), pods)
 
 
-@pytest.mark.parametrize("starters", [4, 6])
-def test_both_queues_are_measured(starters: int) -> None:
-    """The wait at the API server, and how many Pods start at the same time."""
-    found = find(BUSY_REQUEST, BUSY_BINDING, starters=starters)
+def find_in_arrivals(
+    request_queue: float,
+    binding_queue: float,
+    *,
+    binding: float = 0.004,
+    pods: int = 500,
+    early: int = 50,
+    seed: int = 1,
+) -> BurstContention | None:
+    """One worker creates Pods with random times; the early ones wait longer, while clusters still arrive."""
+    draw, now, started = random.Random(seed).uniform, 0.0, []
+    for index in range(pods):
+        is_early = index < early
+        now += QUIET_REQUEST * draw(0.8, 1.2) + is_early * request_queue
+        bound = now + binding * draw(0.5, 1.5) + is_early * binding_queue
+        started.append((now, bound, bound + 20.0))
+    created = tuple((f"a/{index // 5}", one[0]) for index, one in enumerate(started))
+    times = PodTimes(pods, None, None, 0.0, None, created=created, started=tuple(started))
+    return find_arrival_contention(times, [one[0] for one in started[:early]])
+
+
+@pytest.mark.parametrize(("start", "starters"), [(QUIET_BINDING, 4), (2.0, None)])
+def test_the_queue_is_measured_and_only_kwok_limits_starts(start: float, starters: int | None) -> None:
+    """Containers take far longer to start than a write, and each node starts its own."""
+    found = find(BUSY_REQUEST, BUSY_BINDING, start=start)
     assert found is not None
     assert (found.queue_seconds, found.pod_starters) == (pytest.approx(QUEUE), starters)
 
@@ -40,8 +59,32 @@ def test_a_slow_scheduler_is_no_queue() -> None:
     assert find(QUIET_REQUEST, BUSY_BINDING) is None
 
 
-def test_image_pulls_are_no_limit_on_starts() -> None:
-    """The first Pods start late, but not one after another."""
-    found = find(BUSY_REQUEST, BUSY_BINDING, image_pull=30.0)
+@pytest.mark.parametrize("seed", range(5))
+def test_arrivals_show_the_wait_that_operator_and_scheduler_share(seed: int) -> None:
+    """The scheduler's own backlog does not count."""
+    found = find_in_arrivals(0.008, 0.05, seed=seed)
     assert found is not None
-    assert found.pod_starters is None
+    assert found.queue_seconds == pytest.approx(0.008, rel=0.2)
+    assert found.quiet_bound_seconds == pytest.approx(0.003, rel=0.1)
+
+
+@pytest.mark.parametrize(("request_queue", "binding_queue"), [(0.0, 0.0), (0.05, 0.0), (0.0, 0.05), (0.0005, 0.0005)])
+@pytest.mark.parametrize("seed", range(5))
+def test_arrivals_without_a_shared_wait_show_no_queue(request_queue: float, binding_queue: float, seed: int) -> None:
+    """Chance, a webhook, a slow scheduler, or a difference that only the number of Pods makes significant."""
+    assert find_in_arrivals(request_queue, binding_queue, pods=5000, early=500, seed=seed) is None
+
+
+def test_a_slowdown_that_the_load_cannot_explain_is_no_queue() -> None:
+    """A few writes a second keep no server busy."""
+    assert find_in_arrivals(0.5, 0.5) is None
+
+
+def test_steady_arrivals_are_no_burst() -> None:
+    """The Pods of the last clusters may be quicker for any reason."""
+    assert find_in_arrivals(0.008, 0.008, early=490) is None
+
+
+def test_a_server_with_parallel_writes_is_not_taken_for_a_small_one() -> None:
+    """It handles more writes than it could one after another, so the time of one says nothing of its capacity."""
+    assert find_in_arrivals(0.02, 0.02, binding=0.02) is None

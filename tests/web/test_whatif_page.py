@@ -219,6 +219,18 @@ class TestRun:
         assert asked(client, FOUR) == address
         assert len(begun) == 1
 
+    @pytest.mark.parametrize("is_assumed", [False, True])
+    def test_an_assumed_capacity_gets_a_warning(self, stage: Stage, *, is_assumed: bool) -> None:
+        """It comes with the first answer."""
+        world, begun = stage
+        client, answer = world.client(), results()[0]
+        address = asked(client, FOUR)
+        until(lambda: begun)
+        cells = tuple(msgspec.structs.replace(one, assumes_capacity=is_assumed) for one in answer.cells)
+        begun[0].words.put(ResultMessage(result=msgspec.structs.replace(answer, cells=cells)))
+        until(lambda: "With 4 workers" in seen(client, address).text)
+        assert ("how much more the API server" in seen(client, address).text) is is_assumed
+
     def test_waiting_and_a_full_line(self, stage: Stage) -> None:
         """Who waits is told; who does not even get to wait is told when to try again."""
         world, begun = stage

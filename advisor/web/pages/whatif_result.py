@@ -138,6 +138,11 @@ def _guards(answer: WhatIf, around: WhatIf | None, report: Report | None) -> Ite
             "This is a guess: the settings are outside the calibrated range, or need more CPU than the limit allows. "
             "Change the operator's settings in a smaller step, and predict again from the new measurements."
         )
+    if then.assumes_capacity:
+        yield (
+            "The measurements do not show how much more the API server can handle. If it has little room, expect the "
+            "high end of each interval."
+        )
     if not then.is_complete:
         yield "Some clusters were not ready when the simulation ended: the means leave out the slowest."
     yield from _without_gain(answer, around)

@@ -1,0 +1,59 @@
+"""Forecasts from one recording, which may or may not show the capacity of the API server."""
+
+import random
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from advisor.analysis import Options, analyse
+from advisor.analysis.operating_points import backtest
+from advisor.analysis.simulated_operator import RecordingPlan, record_simulation
+from advisor.simulator.calibration import calibrate
+from advisor.simulator.forecast import Forecast, ForecastTask, forecast
+from advisor.simulator.parameters import OperatorSettings
+from advisor.sources.recording import RecordingSource
+from advisor.sources.workload_file import WorkloadFile
+from tests.analysis.test_classic_forecasts import LOAD, REAL, WORLD, read
+
+
+def forecast_workers(name: str, workers: int) -> Forecast:
+    """Forecast a real recording's load with other workers."""
+    point = read(REAL / name)
+    settings = replace(point.settings, concurrency=workers)
+    return forecast(ForecastTask(point.workload, settings, calibrate([point], random.Random)), random.Random)
+
+
+def test_one_worker_shows_where_a_small_server_saturates() -> None:
+    """Writes were slower while the clusters were created; four real workers are only twice as fast."""
+    rows = list(backtest([read(REAL / "sizing-100x3")], [read(REAL / "sizing-100x3-c4-q100")], draws=0))
+    assert [one.relative_error for one in rows[:3]] == pytest.approx([0.0] * 3, abs=0.15)
+
+
+@pytest.mark.parametrize("lag_seconds", [0.002, 0.02])
+def test_a_large_server_is_not_taken_for_a_small_one(tmp_path: Path, lag_seconds: float) -> None:
+    """At 5,000 writes a second more workers help, however long a binding takes."""
+    world = replace(WORLD, server_work_seconds=0.0002, pod_work_seconds=0.0002, watch_lag_seconds=lag_seconds)
+    for workers in (1, 2):
+        load = WorkloadFile(workload=LOAD, settings=OperatorSettings(concurrency=workers), world=world, seed=1)
+        record_simulation(load, tmp_path / str(workers), RecordingPlan())
+    makespan, *_ = backtest([read(tmp_path / "1")], [read(tmp_path / "2")], draws=0)
+    assert makespan.relative_error == pytest.approx(0.0, abs=0.1)
+
+
+@pytest.mark.parametrize(("name", "is_assumed"), [("workers-70x5-run1", True), ("workers-70x5-run3", False)])
+def test_an_assumed_capacity_is_reported(name: str, *, is_assumed: bool) -> None:
+    """Only where the recording shows no queue, and only for settings that could saturate the server."""
+    assert forecast_workers(name, 4).assumes_capacity is is_assumed
+    assert not forecast_workers(name, 1).assumes_capacity
+    actions = analyse(RecordingSource(REAL / name), Options()).advice.actions
+    assert any("writes a second" in action for action in actions) is is_assumed
+
+
+@pytest.mark.parametrize(
+    ("name", "workers", "is_guess"),
+    [("sizing-100x3-c4-q100", 1, True), ("sizing-100x3-c4-q100", 4, False), ("classic-200x3-run1", 1, False)],
+)
+def test_fewer_workers_than_waited_for_the_server_are_a_guess(name: str, workers: int, *, is_guess: bool) -> None:
+    """Four workers doubled the time of a request, which their recording does not show; throttled ones did not."""
+    assert forecast_workers(name, workers).is_beyond is is_guess
