@@ -96,17 +96,39 @@ def make_forecast_task(point: OperatingPoint, calibration: Calibration, draws: i
     return ForecastTask(workload, point.settings, calibration, draws=draws)
 
 
-def forecast(task: ForecastTask, random: RandomSource) -> Forecast:
-    """Make one forecast."""
-    calibration, settings = task.calibration, task.settings
-    central = simulate(task.workload, settings, calibration.world, random(task.seed))
+class RunCache:
+    """Runs of one grid in which no request waited for the client limiter.
+
+    A higher QPS and burst give the same run, event for event.
+    """
+
+    def __init__(self) -> None:
+        self._runs: dict[tuple[OperatorSettings, int], list[RunResult]] = {}  # by the other settings and the draw
+
+    def run(self, task: ForecastTask, draw: int, world: WorldParameters, random: RandomSource) -> RunResult:
+        """Simulate one draw of a task, or reuse an earlier run."""
+        settings = task.settings
+        known = self._runs.setdefault((replace(settings, qps=0.0, burst=0), draw), [])
+        for one in known:
+            if 0 < one.settings.qps <= settings.qps and 0 < one.settings.burst <= settings.burst:
+                return replace(one, settings=settings)
+        result = simulate(task.workload, settings, world, random(task.seed + draw))
+        if result.limiter_wait_seconds_mean == 0.0 and not any(one.settings for one in task.workload.restarts):
+            known.append(result)
+        return result
+
+
+def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = None) -> Forecast:
+    """Make one forecast. Tasks that differ only in their settings can share a cache."""
+    calibration, settings, cache = task.calibration, task.settings, cache or RunCache()
+    central = cache.run(task, 0, calibration.world, random)
     if calibration.only_settings not in (None, settings):
         return Forecast(settings=settings, estimates=(), result=central, is_beyond=True, is_unknown=True)
     samples: dict[str, list[float]] = {quantity: [] for quantity in QUANTITIES}
     source = random(task.seed)
     columns = [_draw_normals(task.draws, source) for _ in range(1 + len(calibration.parameters))]
     for draw, (noise, *normals) in enumerate(zip(*columns, strict=True), 1):
-        result = simulate(task.workload, settings, _draw_world(calibration, normals), random(task.seed + draw))
+        result = cache.run(task, draw, _draw_world(calibration, normals), random)
         for quantity, value in _quantities(result):
             samples[quantity].append(value * math.exp(noise * math.log(_RESIDUAL[quantity]) / _Z80))
     estimates = tuple(_estimate(quantity, value, samples[quantity]) for quantity, value in _quantities(central))

@@ -18,7 +18,17 @@ from advisor.model.whatif import (
     SettingsCell,
     WhatIf,
 )
-from advisor.simulator.forecast import AXES, Cell, Forecast, ForecastTask, Grid, GridAxes, forecast, grid_tasks
+from advisor.simulator.forecast import (
+    AXES,
+    Cell,
+    Forecast,
+    ForecastTask,
+    Grid,
+    GridAxes,
+    RunCache,
+    forecast,
+    grid_tasks,
+)
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.workload import Workload
@@ -31,26 +41,14 @@ def run_forecast(task: ForecastTask) -> Forecast:
 
 
 class GridForecaster:
-    """`run_forecast` for the tasks of one grid, with the same results in fewer runs.
-
-    If no request waited for the client limiter, a higher QPS and burst give the same runs, event for event.
-    """
+    """`run_forecast` for the tasks of one grid, with the same results in fewer runs."""
 
     def __init__(self) -> None:
-        self._unlimited: dict[OperatorSettings, list[Forecast]] = {}  # by the settings apart from the limiter
+        self._cache = RunCache()
 
     def __call__(self, task: ForecastTask) -> Forecast:
-        """Run one forecast, or reuse an earlier one."""
-        settings = task.settings
-        known = self._unlimited.setdefault(replace(settings, qps=0.0, burst=0), [])
-        for one in known:
-            if 0 < one.settings.qps <= settings.qps and 0 < one.settings.burst <= settings.burst:
-                return replace(one, settings=settings, result=replace(one.result, settings=settings))
-        found = run_forecast(task)
-        changes_settings = any(restart.settings for restart in task.workload.restarts)
-        if found.is_limiter_idle and task.calibration.only_settings is None and not changes_settings:
-            known.append(found)
-        return found
+        """Run one forecast."""
+        return forecast(task, Random, self._cache)
 
 
 def forecast_weight(task: ForecastTask) -> float:

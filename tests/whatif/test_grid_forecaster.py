@@ -1,4 +1,4 @@
-"""Forecasts are reused only where a run would give the same."""
+"""Runs are reused only where a new one would give the same."""
 
 from dataclasses import replace
 
@@ -16,7 +16,7 @@ AXES = GridAxes((1, 4), (5.0, 30.0, 45.0, 400.0, OFF), (1, 4, 400))
     ("workload", "calibration", "is_reused"),
     [
         (burst(), CALIBRATION, True),
-        (burst(), replace(CALIBRATION, only_settings=SETTINGS), False),
+        (burst(), replace(CALIBRATION, only_settings=SETTINGS), True),
         (
             replace(burst(), restarts=(Restart(at_seconds=0.1, down_seconds=1.0, settings=SETTINGS),)),
             CALIBRATION,
