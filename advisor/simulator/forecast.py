@@ -31,8 +31,10 @@ QUANTITIES = tuple(_RESIDUAL)
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
 _TRUSTED_FACTOR = 4.0
-# Only a saturated API server puts the high end of a ready time's interval this far above its value.
-_WIDE_FACTOR = 1.3
+# Factors between a value and the high end of its interval that the noise of equal runs does not reach. Where Pods start
+# slowly, a saturated API server shows only in the queue wait.
+_WIDE_FACTORS = {"ready_seconds_mean": 1.3, "queue_wait_seconds_mean": 2.0}
+_NOISE_SECONDS = 0.2
 OFF = -1.0
 """QPS of a client without limiter."""
 AXES = ("concurrency", "qps", "burst", "cpu_limit_cores")
@@ -136,7 +138,9 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
     is_idle = central.limiter_wait_seconds_mean == 0.0 and not any(samples["limiter_wait_seconds_mean"])
     assumes = calibration.is_capacity_assumed and any(
-        one.quantity == "ready_seconds_mean" and one.high > _WIDE_FACTOR * one.value for one in estimates
+        one.high > max(_NOISE_SECONDS, _WIDE_FACTORS[one.quantity] * one.value)
+        for one in estimates
+        if one.quantity in _WIDE_FACTORS
     )
     return Forecast(
         settings, estimates, central, is_beyond=is_beyond, is_limiter_idle=is_idle, assumes_capacity=assumes

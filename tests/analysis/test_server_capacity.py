@@ -50,6 +50,17 @@ def test_an_assumed_capacity_is_reported(name: str, *, is_assumed: bool) -> None
     assert any("writes a second" in action for action in actions) is is_assumed
 
 
+def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:
+    """Image pulls make up most of the time until ready, but the queue wait still depends on the API server."""
+    point = read(REAL / "workers-70x5-run1")
+    fitted = calibrate([point], random.Random)
+    calibration = replace(fitted, world=replace(fitted.world, pod_start_seconds=120.0, pod_start_spread=(1.0,)))
+    made = forecast(ForecastTask(point.workload, replace(point.settings, concurrency=8), calibration), random.Random)
+    ready = made.estimate("ready_seconds_mean")
+    assert ready.high < 1.3 * ready.value
+    assert made.assumes_capacity
+
+
 @pytest.mark.parametrize(
     ("name", "workers", "is_guess"),
     [("sizing-100x3-c4-q100", 1, True), ("sizing-100x3-c4-q100", 4, False), ("classic-200x3-run1", 1, False)],
