@@ -184,7 +184,7 @@ def compare_reports(before: Report, after: Report, rules: ComparisonRules) -> Co
         settings=settings,
         load=load.measures,
         quantities=quantities,
-        predictions=check_predictions(pair, "" if comparable else "the two cannot be compared"),
+        predictions=check_predictions(pair, "" if comparable else "the two cannot be compared", is_paced=load.paced),
     )
 
 
@@ -303,14 +303,17 @@ _FIGURES = {
 _MOVES = (Direction.RAISE, Direction.LOWER)
 
 
-def check_predictions(pair: ReportPair, obstacle: str) -> tuple[PredictionCheck, ...]:
+def check_predictions(pair: ReportPair, obstacle: str, *, is_paced: bool = False) -> tuple[PredictionCheck, ...]:
     """Compare each prediction with the measured value; ``obstacle`` says why that is not possible.
 
     A prediction holds for the advised settings, and for those between them and the old ones.
     """
     advice, settings = pair.before.report.advice, pair.after.report.settings
     reason = obstacle or "; ".join(list_deviations(advice, settings))
-    return tuple(_check(one, pair, reason) for one in pair.before.report.predictions)
+    # A steady load lasts as long as it is observed, whatever the settings.
+    obstacles = {"drain_seconds": "the load arrived over time, not as a burst"} if is_paced else {}
+    predictions = pair.before.report.predictions
+    return tuple(_check(one, pair, reason or obstacles.get(one.quantity, "")) for one in predictions)
 
 
 def _check(prediction: Prediction, pair: ReportPair, reason: str) -> PredictionCheck:

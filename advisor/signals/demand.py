@@ -35,6 +35,7 @@ _FROM_TIMELINE = (
     "largest_fanout_pods",
     "pending_pod_seconds",
     "missing_pod_cluster_seconds",
+    "drain_seconds",
 )
 """Signals that need object changes."""
 _RATE_SECONDS = 1.0
@@ -82,7 +83,7 @@ class DemandSeries:
                 **make.make_all(unready_clusters_peak=(self._unprovisioned.peak(window), f"max of {text}")),
             }
         # Figures that only a facts file can contain.
-        for name in ("resync_seconds", "items_in_burst", "drain_seconds", "api_calls_per_item"):
+        for name in ("resync_seconds", "items_in_burst", "api_calls_per_item"):
             found[name] = make.missing(unit_of(name))
         starts = self.starts(window)
         return DemandSignals(
@@ -116,6 +117,12 @@ class DemandSeries:
                 sum(ready), float(len(ready)), f"{text}, mean", reason="" if ready else no_ready
             ),
             "ready_seconds_p95": make.make(p95, Unit.SECONDS, f"{text}, 0.95 quantile", reason=no_ready),
+            "drain_seconds": make.make(
+                timeline.drain_seconds(window),
+                Unit.SECONDS,
+                "first creation or change of a RayCluster until the last one was ready",
+                reason="no RayCluster was created or changed, or one is not ready yet",
+            ),
             "sustained_pods_per_second": make.make(
                 _sustained_rate(times),
                 Unit.PER_SECOND,

@@ -235,6 +235,19 @@ class ObjectTimeline:
                     spans.append((name, max(start, window.start), min(end, window.end)))
         return spans
 
+    def drain_seconds(self, window: Window) -> float | None:
+        """Return how long the RayClusters that were not ready in the window took together.
+
+        That is from the first creation or change until the last one was ready, also outside the window. None if there
+        is no such cluster, or one is still not ready.
+        """
+        spans = []
+        for _, cluster in self._clusters_near(window):
+            open_span = () if cluster.unready_since is None else ((cluster.unready_since, math.inf),)
+            spans += [span for span in (*cluster.unready, *open_span) if window.overlap(*span) > 0.0]
+        last = max((end for _, end in spans), default=math.inf)
+        return None if last == math.inf else last - min(start for start, _ in spans)
+
     def unready_peak(self, window: Window) -> int:
         """Return the largest number of RayClusters that were not ready at the same time."""
         edges = sorted(edge for _, start, end in self.unready_spans(window) for edge in ((start, 1), (end, -1)))

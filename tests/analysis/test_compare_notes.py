@@ -143,6 +143,15 @@ def test_a_limiter_that_is_off_lies_beyond_any_limit() -> None:
     assert check.reason == "qps was to become 50 and is -1"
 
 
+@pytest.mark.parametrize(("load", "result"), [({}, PredictionResult.INSIDE), (PACED, PredictionResult.NOT_CHECKED)])
+def test_only_a_burst_has_a_time_to_drain(load: dict[str, float | None], result: PredictionResult) -> None:
+    """A steady load lasts as long as it is observed."""
+    drain = Prediction(quantity="drain_seconds", unit="seconds", now=30.0, then=9.0, low=8.0, high=12.0, method="made")
+    after = made({**load, "demand.drain_seconds": 10.0}, known={"concurrency": 4.0})
+    (check,) = verdict(made(load, predictions=(drain,)), after).predictions
+    assert check.result is result
+
+
 def test_a_prediction_without_a_measure_is_not_checked() -> None:
     """Where the figure is missing after, that is said."""
     after = made({f"{CONTROLLER}queue_wait_seconds_mean": None}, known={"concurrency": 4.0})

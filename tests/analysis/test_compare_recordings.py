@@ -99,7 +99,7 @@ def test_four_workers_were_predicted(shared: Path) -> None:
     assert results == {
         "queue_wait_seconds_mean": PredictionResult.INSIDE,
         "ready_seconds_mean": PredictionResult.INSIDE,
-        "drain_seconds": PredictionResult.NOT_CHECKED,
+        "drain_seconds": PredictionResult.INSIDE,
         "api_requests_per_second": PredictionResult.INSIDE,
         "cpu_cores": PredictionResult.INSIDE,
     }

@@ -40,6 +40,11 @@ def test_a_figure_and_its_range(tmp_path: Path, bounds: str, *, is_allowed: bool
     assert result.return_value == (0 if is_allowed else 1)
 
 
+def test_the_time_until_all_clusters_are_ready(tmp_path: Path) -> None:
+    """The last cluster of the recording is ready 26.8 s after the first was created."""
+    assert run(write(tmp_path, "{demand.drain_seconds: {least: 26.7, most: 26.9}}"), str(EXAMPLE)).return_value == 0
+
+
 def test_what_is_not_known_is_not_allowed(tmp_path: Path) -> None:
     """A gate is not green for a figure that is misspelt or missing."""
     result = run(write(tmp_path, "{demand.ready_seconds_men: {most: 1000}}"), str(EXAMPLE))

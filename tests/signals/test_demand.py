@@ -51,6 +51,7 @@ class TestFromSeries:
             "largest_fanout_pods",
             "pending_pod_seconds",
             "missing_pod_cluster_seconds",
+            "drain_seconds",
         }
 
     def test_says_how_it_was_made(self) -> None:
@@ -137,10 +138,11 @@ class TestFromTimeline:
             "drain_seconds": None,
             "api_calls_per_item": None,
         }
-        untold = dict.fromkeys(
-            ("resync_seconds", "items_in_burst", "drain_seconds", "api_calls_per_item"), "no series shows it"
-        )
-        assert reasons(found) == {"sustained_pods_per_second": "fewer than 20 Pods, or all within 5 s", **untold}
+        assert reasons(found) == {
+            "sustained_pods_per_second": "fewer than 20 Pods, or all within 5 s",
+            "drain_seconds": "no RayCluster was created or changed, or one is not ready yet",
+            **dict.fromkeys(("resync_seconds", "items_in_burst", "api_calls_per_item"), "no series shows it"),
+        }
         assert found.clusters_created.origin == "RayClusters created [object timeline]"
         assert found.objects["raycluster"].origin == f"number of {INFO} series [{ORIGIN}]"
 
@@ -166,6 +168,23 @@ class TestFromTimeline:
             "api_calls_per_item": None,
         }
         assert reasons(found)["ready_seconds_mean"] == "no RayCluster became ready in the window"
+
+    @pytest.mark.parametrize(
+        ("window", "seconds"), [(Window(0, 20), 28.0), (Window(6, 8), 7.0), (Window(10, 11), None)]
+    )
+    def test_time_to_drain(self, window: Window, seconds: float | None) -> None:
+        """New and scaled RayClusters count in full, also where they begin or end outside the window."""
+        changes = (
+            cluster(0, "EXISTING", "old", state="ready", desired=1, ready_workers=1),
+            cluster(2, "ADDED", "a"),
+            cluster(5, "ADDED", "b"),
+            cluster(7, "MODIFIED", "a", state="ready"),
+            cluster(9, "MODIFIED", "b", state="ready"),
+            cluster(15, "MODIFIED", "old", state="ready", desired=2, ready_workers=1),
+            cluster(30, "MODIFIED", "old", state="ready", desired=2, ready_workers=2),
+            cluster(40, "ADDED", "never-ready"),
+        )
+        assert demand(changes=changes, window=window).drain_seconds.value == seconds
 
     def test_the_95th_percentile_of_many(self) -> None:
         """Of 20 times to ready the 0.95 quantile is the largest."""
