@@ -23,7 +23,7 @@ _CLOSE = 0.25
 _NOISE_SECONDS = 0.2
 _LEAST_SECONDS = 0.001
 """Times that are and stay shorter are not reported."""
-_METHOD = "runs of a simulated operator calibrated on what was measured; the interval holds four cases of five"
+_METHOD = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
 _GUESS = "; so far beyond the workers that were measured that it is a guess: measure again after each step"
 
 

@@ -27,7 +27,7 @@ _RESIDUAL = {
     "limiter_wait_seconds_mean": 1.02,
 }
 QUANTITIES = tuple(_RESIDUAL)
-# A standard normal number lies within this of zero in four of five cases.
+# Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
 _TRUSTED_FACTOR = 4.0
@@ -79,7 +79,6 @@ class Forecast:
     result: RunResult
     is_beyond: bool  # whether the settings are too far outside the calibrated range to trust the forecast
     is_unknown: bool = False  # whether the calibration does not allow a forecast; there are no estimates then
-    is_limiter_idle: bool = False  # whether there is a client limiter, and no request of any run waited for it
     assumes_capacity: bool = False  # whether the intervals are wide because the API server's capacity is unknown
 
     def estimate(self, quantity: str) -> Estimate | None:
@@ -136,15 +135,12 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
     estimates = tuple(_estimate(quantity, value, samples[quantity]) for quantity, value in _quantities(central))
     most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
-    is_idle = central.limiter_wait_seconds_mean == 0.0 and not any(samples["limiter_wait_seconds_mean"])
     assumes = calibration.is_capacity_assumed and any(
         one.high > max(_NOISE_SECONDS, _WIDE_FACTORS[one.quantity] * one.value)
         for one in estimates
         if one.quantity in _WIDE_FACTORS
     )
-    return Forecast(
-        settings, estimates, central, is_beyond=is_beyond, is_limiter_idle=is_idle, assumes_capacity=assumes
-    )
+    return Forecast(settings, estimates, central, is_beyond=is_beyond, assumes_capacity=assumes)
 
 
 def _quantities(result: RunResult) -> list[tuple[str, float]]:
