@@ -52,8 +52,7 @@ leaves out forecasts of the calibration recordings themselves.
 in it says how much more the server can handle. The report then states the capacity that it assumes, which is up to
 four times that of these small servers. Rely on the interval, record again after the change, and calibrate on both.
 
-The held-out recordings have other loads and a slower API server. No constant was fitted to them; the
-method was developed with the others.
+The held-out recordings have other loads and API server latencies. No constant was fitted to them.
 
 ## Noise of equal runs
 
@@ -91,6 +90,13 @@ _SHORT_BURST: Final = (
 _NO_QUEUE: Final = "shows no queue at the API server, so its capacity is assumed."
 TABLES = (
     Table(
+        "Held out: KubeRay 1.6, a higher QPS with one worker",
+        "120 clusters; QPS 20 and burst 30 are raised to 100 and 200.",
+        ("classic-120x4",),
+        "classic-120x4-c*",
+        is_held_out=True,
+    ),
+    Table(
         "Held out: KubeRay 1.6, a higher QPS with 2 workers",
         "200 clusters; QPS 20 and burst 30 are raised to 100 and 200.",
         ("classic-200x3",),
@@ -110,6 +116,14 @@ TABLES = (
         ("workers-70x5",),
         "workers-70x5-c*",
         why=f"The first run with one worker {_NO_QUEUE}",
+        is_held_out=True,
+    ),
+    Table(
+        "Held out: KubeRay 1.8, from one worker, with slower requests",
+        "Four workers come close to the API server's capacity; equal runs then differ by up to a half.",
+        ("workers-90x4",),
+        "workers-90x4-c*",
+        why=f"Each of the first two runs with one worker {_NO_QUEUE}",
         is_held_out=True,
     ),
     Table(

@@ -4,6 +4,7 @@ client-go's token bucket lets a burst pass without a wait, then one request each
 while the bucket had tokens show the time of a request, and all later ones may show the limiter.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import median
@@ -21,10 +22,17 @@ class HiddenLimiter:
     is_limiting: bool  # whether more than a few Pods may have waited for it
     request_seconds: float | None  # median time to create a Pod without that wait; None for too few such Pods
     burst_end_seconds: float = 0.0  # creation of the last Pod without that wait, before the first with it
+    # `request_seconds` in the part of the burst after the last new cluster, when users' writes no longer slow it.
+    quiet_request_seconds: float | None = None
 
 
 def find_hidden_limiter(
-    created: Sequence[tuple[str, float]], qps: float, burst: int, *, was_idle: bool
+    created: Sequence[tuple[str, float]],
+    qps: float,
+    burst: int,
+    *,
+    was_idle: bool,
+    last_arrival_seconds: float = math.inf,
 ) -> HiddenLimiter:
     """Replay the token bucket of Pods along their creations.
 
@@ -33,6 +41,7 @@ def find_hidden_limiter(
         qps: refill rate of the bucket; zero or less for no limiter.
         burst: capacity of the bucket.
         was_idle: whether nothing was being created before, so that the bucket was full.
+        last_arrival_seconds: when the last cluster was created.
     """
     if qps <= 0.0 or not created:
         return HiddenLimiter(is_limiting=False, request_seconds=None)
@@ -42,7 +51,7 @@ def find_hidden_limiter(
         # Only requests beyond the refill rate prove that there were tokens.
         balance = min(balance, max(count - qps * (time - start) for count, (_, time) in enumerate(created, 1)))
     previous: dict[str, float] = {}
-    free, waited, burst_end = [], 0, start
+    free, quiet, waited, burst_end = [], [], 0, start
     for cluster, time in created:
         # A request that passed found a token.
         balance = max(0.0, min(float(burst), balance + qps * (time - last)) - 1.0)
@@ -52,12 +61,20 @@ def find_hidden_limiter(
             seconds = time - previous[cluster]
             if balance >= qps * seconds:
                 free.append(seconds)
+                # After the burst, the few that seem not to have waited may be watch events that came in a batch.
+                if not waited and previous[cluster] > last_arrival_seconds:
+                    quiet.append(seconds)
                 burst_end = burst_end if waited else time
             else:
                 waited += 1
         previous[cluster] = time
     return HiddenLimiter(
         is_limiting=waited > _SMALL_SHARE * (waited + len(free)),
-        request_seconds=median(free) if len(free) >= _FEWEST_INTERVALS else None,
+        request_seconds=_find_median(free),
         burst_end_seconds=burst_end,
+        quiet_request_seconds=_find_median(quiet),
     )
+
+
+def _find_median(intervals: Sequence[float]) -> float | None:
+    return median(intervals) if len(intervals) >= _FEWEST_INTERVALS else None

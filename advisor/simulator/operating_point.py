@@ -130,14 +130,24 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
     limiter = client.limiter_wait_seconds_mean
     write_seconds, is_limiter_hidden = client.write_api_seconds_mean.value, False
     settings = get_settings(signals)
-    found = find_hidden_limiter(trace.pods.created, settings.qps, settings.burst, was_idle=trace.was_idle)
-    if not write_seconds:
-        is_limiter_hidden = found.is_limiting
-        write_seconds = found.request_seconds if is_limiter_hidden else trace.pods.interval_seconds
+    arrivals = [one.created_seconds or 0.0 for one in trace.arrivals]
+    found = find_hidden_limiter(
+        trace.pods.created,
+        settings.qps,
+        settings.burst,
+        was_idle=trace.was_idle,
+        last_arrival_seconds=max(arrivals, default=0.0),
+    )
     if found.is_limiting:
         burst = find_burst_contention(found, trace.pods)
     else:
-        burst = find_arrival_contention(trace.pods, [one.created_seconds or 0.0 for one in trace.arrivals])
+        burst = find_arrival_contention(trace.pods, arrivals)
+    if not write_seconds and found.is_limiting:
+        # Calibration subtracts a measured queue itself.
+        quiet = None if burst else found.quiet_request_seconds
+        write_seconds, is_limiter_hidden = quiet or found.request_seconds, True
+    elif not write_seconds:
+        write_seconds = trace.pods.interval_seconds
     conflicts = client.conflicts_per_second.value
     return MeasuredFigures(
         makespan_seconds=trace.last_ready_seconds,

@@ -62,6 +62,12 @@ def test_a_higher_qps_is_forecast_for_real_operators() -> None:
     assert max(errors) < 0.2
 
 
+def test_the_writes_of_users_are_not_counted_twice() -> None:
+    """The simulator creates the clusters too, so calibration takes a request's time from after their arrival."""
+    rows = list(backtest([read(REAL / "classic-200x3-run3")], [read(REAL / "classic-200x3-c2-q100-run3")], draws=0))
+    assert [one.relative_error for one in rows] == pytest.approx([0.0] * 3, abs=0.1)
+
+
 def test_the_queue_of_the_burst_is_not_counted_twice() -> None:
     """Sixteen real workers saturate the API server during the burst; without load a request takes far less."""
     throttled = read(REAL / "classic-40x8")

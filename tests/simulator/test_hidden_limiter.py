@@ -8,19 +8,20 @@ from advisor.simulator.hidden_limiter import find_hidden_limiter
 REQUEST_SECONDS = 0.02
 
 
-def created(workers: int, qps: float, burst: int, used: int = 0, clusters: int = 60) -> list[tuple[str, float]]:
+def created(workers: int, qps: float, burst: int, used: int = 0, slow_seconds: float = 0.0) -> list[tuple[str, float]]:
     """Pods that workers create through client-go's bucket, five for each cluster, one after another.
 
-    ``used`` requests took their tokens just before.
+    ``used`` requests took their tokens just before. During the first ``slow_seconds`` a request takes twice as long.
     """
     bucket = TokenBucket(qps, burst)
     for _ in range(used):
         bucket.reserve(0)
     free, found = [0] * workers, []
-    for cluster in range(clusters):
+    for cluster in range(60):
         worker = free.index(min(free))
         for _ in range(5):
-            free[worker] = bucket.reserve(free[worker]) + round(REQUEST_SECONDS * 1e9)
+            seconds = REQUEST_SECONDS * (2 if free[worker] < slow_seconds * 1e9 else 1)
+            free[worker] = bucket.reserve(free[worker]) + round(seconds * 1e9)
             found.append((f"a/{cluster}", free[worker] / 1e9))
     return sorted(found, key=lambda one: one[1])
 
@@ -31,6 +32,18 @@ def test_the_burst_shows_the_time_of_a_request(qps: float, burst: int) -> None:
     found = find_hidden_limiter(created(1, qps, burst), qps, burst, was_idle=True)
     assert found.is_limiting
     assert found.request_seconds == pytest.approx(REQUEST_SECONDS)
+
+
+def test_requests_after_the_last_arrival_show_the_time_without_load() -> None:
+    """Most of the burst is slow, because users create their clusters meanwhile."""
+    found = find_hidden_limiter(created(1, 20.0, 30, slow_seconds=2.0), 20.0, 30, was_idle=True, last_arrival_seconds=2)
+    assert (found.request_seconds, found.quiet_request_seconds) == pytest.approx((2 * REQUEST_SECONDS, REQUEST_SECONDS))
+
+
+def test_a_stalled_watch_shows_no_quick_requests() -> None:
+    """Long after the burst, the events of one second arrive together."""
+    pods = [(key, 9.0 + at / 1000 if 8.0 < at < 9.0 else at) for key, at in created(1, 20.0, 30)]
+    assert find_hidden_limiter(pods, 20.0, 30, was_idle=True, last_arrival_seconds=5.0).quiet_request_seconds is None
 
 
 def test_a_bucket_that_never_runs_empty_hides_nothing() -> None:
