@@ -92,10 +92,12 @@ def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, t
 
 def sidecar_settings(container: Manifest) -> Settings:
     """What the sidecar's program makes of its Pod's arguments."""
-    command = cli.get_command(click.Context(cli), "sidecar")
+    # Click caches a command's help option on first use; without the group's settings it would lack -h in later tests.
+    root = click.Context(cli, **cli.context_settings)
+    command = cli.get_command(root, "sidecar")
     assert command is not None
     assert container["args"][0] == "sidecar"
-    context = command.make_context("sidecar", list(container["args"][1:]))
+    context = command.make_context("sidecar", list(container["args"][1:]), parent=root)
     return _settings(dict(context.params))
 
 
