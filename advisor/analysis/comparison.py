@@ -310,7 +310,7 @@ def check_predictions(pair: ReportPair, obstacle: str, *, is_paced: bool = False
     """
     advice, settings = pair.before.report.advice, pair.after.report.settings
     reason = obstacle or "; ".join(list_deviations(advice, settings))
-    # A steady load lasts as long as it is observed, whatever the settings.
+    # With steady arrivals, the time to drain only reflects the length of the observation.
     obstacles = {"drain_seconds": "the load arrived over time, not as a burst"} if is_paced else {}
     predictions = pair.before.report.predictions
     return tuple(_check(one, pair, reason or obstacles.get(one.quantity, "")) for one in predictions)

@@ -225,28 +225,30 @@ class ObjectTimeline:
                 pods[name].append(start)
         return [_make_start(name, one, ends[name], pods[name], log) for name, one in found.items()]
 
-    def unready_spans(self, window: Window) -> list[tuple[tuple[str, str], float, float]]:
-        """Return name, start and end of each time that a RayCluster differed from its spec."""
-        spans = []
+    def _find_whole_unready_spans(self, window: Window) -> Iterator[tuple[tuple[str, str], float, float]]:
+        """Yield the `unready_spans` at their full length; one that has not ended has an infinite end."""
         for name, cluster in self._clusters_near(window):
-            open_span = () if cluster.unready_since is None else ((cluster.unready_since, window.end),)
+            open_span = () if cluster.unready_since is None else ((cluster.unready_since, math.inf),)
             for start, end in (*cluster.unready, *open_span):
                 if window.overlap(start, end) > 0.0:
-                    spans.append((name, max(start, window.start), min(end, window.end)))
-        return spans
+                    yield name, start, end
+
+    def unready_spans(self, window: Window) -> list[tuple[tuple[str, str], float, float]]:
+        """Return name, start and end of each time that a RayCluster differed from its spec."""
+        return [
+            (name, max(start, window.start), min(end, window.end))
+            for name, start, end in self._find_whole_unready_spans(window)
+        ]
 
     def drain_seconds(self, window: Window) -> float | None:
-        """Return how long the RayClusters that were not ready in the window took together.
+        """Return the time until all RayClusters that changed were ready.
 
-        That is from the first creation or change until the last one was ready, also outside the window. None if there
-        is no such cluster, or one is still not ready.
+        It counts those that were not ready at some time in the window, from the first creation or change, also outside
+        the window. None if there is no such cluster, or one is still not ready.
         """
-        spans = []
-        for _, cluster in self._clusters_near(window):
-            open_span = () if cluster.unready_since is None else ((cluster.unready_since, math.inf),)
-            spans += [span for span in (*cluster.unready, *open_span) if window.overlap(*span) > 0.0]
-        last = max((end for _, end in spans), default=math.inf)
-        return None if last == math.inf else last - min(start for start, _ in spans)
+        spans = list(self._find_whole_unready_spans(window))
+        last = max((end for _, _, end in spans), default=math.inf)
+        return None if last == math.inf else last - min(start for _, start, _ in spans)
 
     def unready_peak(self, window: Window) -> int:
         """Return the largest number of RayClusters that were not ready at the same time."""
