@@ -52,7 +52,8 @@ leaves out forecasts of the calibration recordings themselves.
 in it says how much more the server can handle. The report then states the capacity that it assumes, which is up to
 four times that of these small servers. Rely on the interval, record again after the change, and calibrate on both.
 
-The held-out recordings have other loads and API server latencies. No constant was fitted to them.
+The held-out recordings have other loads and API server latencies. No constant was fitted to them, but
+`classic-200x3` informed the rule for the request time before KubeRay 1.7.
 
 ## Noise of equal runs
 
@@ -120,7 +121,7 @@ TABLES = (
     ),
     Table(
         "Held out: KubeRay 1.8, from one worker, with slower requests",
-        "Four workers come close to the API server's capacity; equal runs then differ by up to a half.",
+        "Equal runs differ by up to a quarter with four workers, and by a half with eight, which saturate the server.",
         ("workers-90x4",),
         "workers-90x4-c*",
         why=f"Each of the first two runs with one worker {_NO_QUEUE}",
