@@ -148,7 +148,7 @@ tools: .venv-tools/.stamp ## install actionlint, cosign, crane, helm, kustomize 
 	@micromamba create --yes --quiet --no-deps --prefix "$(CURDIR)/$(@D)" --override-channels --channel conda-forge --file $< \
 	  && touch $@ || echo "tools: not installed, so those on PATH are used"
 
-RECORDINGS ?= ../shared/recordings ../shared/recordings-1.8.0
+RECORDINGS ?= tests/shared/recordings tests/shared/recordings-1.8.0
 
 .PHONY: sizing
 sizing: .venv-test/.stamp ## simulate planned loads and write docs/operator-sizing.md

@@ -10,7 +10,7 @@ from typing import Final
 import hypothesis
 import pytest
 
-from tests.support import ROOT, Golden, find_shared, golden_from
+from tests.support import EXTERNAL, ROOT, SHARED, Golden, golden_from, link_entries
 
 # Variables of the caller's shell that change what commands print or whom they ask.
 _LEAKING: Final = frozenset(
@@ -79,8 +79,14 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture(scope="session")
 def shared() -> Path:
-    """The folder of recordings and cases beside the repository."""
-    return find_shared(os.environ, ROOT)
+    """The repository's recordings and cases."""
+    return SHARED
+
+
+@pytest.fixture(scope="session")
+def all_shared(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The repository's recordings and cases, and those outside it if there are any."""
+    return link_entries([SHARED, EXTERNAL], tmp_path_factory.mktemp("shared"))
 
 
 @pytest.fixture(scope="session")

@@ -6,7 +6,7 @@ import os
 import re
 import shutil
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Final, NoReturn
 
@@ -15,6 +15,9 @@ import pytest
 from advisor.cli import main
 
 ROOT: Final = Path(__file__).resolve().parent.parent
+SHARED: Final = ROOT / "tests" / "shared"
+EXTERNAL: Final = Path(os.environ.get("ADVISOR_SHARED") or ROOT.parent / "shared")
+"""Optional data outside the repository; see tests/shared/README.md."""
 
 
 def run(*args: str) -> int:
@@ -86,15 +89,13 @@ def find_tool(name: str) -> str:
     return found or leave_out(os.environ, f"no {name} here; run: make system-deps tools")
 
 
-def find_shared(environ: Mapping[str, str], root: Path) -> Path:
-    """The folder of recordings and cases: ADVISOR_SHARED, or ``shared`` beside the repository.
-
-    Where it is absent the test is left out.
-    """
-    folder = Path(environ.get("ADVISOR_SHARED") or root.parent / "shared")
-    if not folder.is_dir():
-        leave_out(environ, f"no folder {folder} with recordings and cases; ADVISOR_SHARED names another")
-    return folder
+def link_entries(folders: Iterable[Path], target: Path) -> Path:
+    """Merge the data sets of several folders in ``target``, as links; a later folder's entry replaces an earlier."""
+    entries = {entry.relative_to(folder): entry for folder in folders for entry in folder.glob("*/*")}
+    for name, entry in entries.items():
+        (target / name.parent).mkdir(exist_ok=True)
+        (target / name).symlink_to(entry.resolve())
+    return target
 
 
 def shared_recordings(shared: Path) -> dict[str, Path]:

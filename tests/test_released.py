@@ -1,16 +1,11 @@
-import os
 import subprocess
 import sys
 from pathlib import Path
 
-from tests.support import leave_out
 
-
-def test_what_earlier_versions_offered_still_works(shared: Path) -> None:
+def test_what_earlier_versions_offered_still_works(shared: Path, all_shared: Path) -> None:
     """Commands, options, documents, routes, pages, stored history and imports; each loss is a line."""
-    check = shared / "released" / "check.py"
-    if not check.is_file():
-        leave_out(os.environ, f"no {check}, which knows what earlier versions offered")
-    command = [sys.executable, str(check), str(Path(sys.executable).with_name("kuberay-advisor"))]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    releases = sorted(path.parent for path in all_shared.glob("released/*/commands.json"))
+    command = [sys.executable, shared / "released" / "check.py", Path(sys.executable).with_name("kuberay-advisor")]
+    done = subprocess.run([*command, *releases], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

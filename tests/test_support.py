@@ -3,7 +3,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import Golden, find_shared, golden_from, leave_out
+from tests.support import Golden, golden_from, leave_out, link_entries
 
 
 class TestGolden:
@@ -51,28 +51,14 @@ class TestGolden:
             golden_from({"UPDATE_GOLDEN": "1", "CI": "true"}, tmp_path)
 
 
-class TestFindShared:
-    def test_beside_the_repository(self, tmp_path: Path) -> None:
-        """Without a variable the folder ``shared`` beside the repository is used."""
-        (tmp_path / "shared").mkdir()
-        assert find_shared({"CI": "true"}, tmp_path / "repo") == tmp_path / "shared"
-
-    def test_variable_wins(self, tmp_path: Path) -> None:
-        """ADVISOR_SHARED replaces the folder beside the repository."""
-        (tmp_path / "shared").mkdir()
-        (tmp_path / "other").mkdir()
-        environ = {"ADVISOR_SHARED": str(tmp_path / "other")}
-        assert find_shared(environ, tmp_path / "repo") == tmp_path / "other"
-
-    def test_absent_skips(self, tmp_path: Path) -> None:
-        """On a developer's machine an absent folder skips the test and says which folder."""
-        with pytest.raises(pytest.skip.Exception, match=r"no folder .*shared"):
-            find_shared({}, tmp_path / "repo")
-
-    def test_absent_fails_in_ci(self, tmp_path: Path) -> None:
-        """In CI an absent folder is a failure."""
-        with pytest.raises(pytest.fail.Exception, match=r"no folder .*shared"):
-            find_shared({"CI": "true"}, tmp_path / "repo")
+def test_linked_folders_are_merged_and_the_last_wins(tmp_path: Path) -> None:
+    for name in ("own/cases/a", "own/cases/b", "external/cases/b", "external/field/c"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(name)
+    (tmp_path / "all").mkdir()
+    merged = link_entries([tmp_path / "own", tmp_path / "external", tmp_path / "absent"], tmp_path / "all")
+    texts = [path.read_text() for path in sorted(merged.glob("*/*"))]
+    assert texts == ["own/cases/a", "external/cases/b", "external/field/c"]
 
 
 def test_what_is_left_out_fails_in_ci() -> None:

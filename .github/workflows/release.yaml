@@ -23,8 +23,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: {init-shell: none}
       - run: make release-check TAG="$GITHUB_REF_NAME"
-      # With CI=true, tests fail without the recordings that are not part of the repository.
-      - run: make test CI=
+      - run: make test
       - run: make sbom
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:

@@ -165,7 +165,7 @@ def draw(name: str, recordings: Path, folder: Path) -> str:
 
 def main(arguments: Sequence[str]) -> None:
     """Write a picture of each dashboard."""
-    recordings = Path(arguments[0]) if arguments else _ROOT.parent / "shared" / "recordings"
+    recordings = Path(arguments[0]) if arguments else _ROOT / "tests" / "shared" / "recordings"
     _PICTURES.mkdir(parents=True, exist_ok=True)
     for name in DASHBOARDS:
         with tempfile.TemporaryDirectory() as folder:

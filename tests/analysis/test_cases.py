@@ -40,9 +40,9 @@ def faults(made: Report, expected: dict[str, Any]) -> list[str]:
     return found
 
 
-def test_high_confidence_cases_are_right(shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Nearly all cases that decide get finding, advice and figures; the others are reported."""
-    rows = [(path, expected["confidence"], faults(report(path), expected)) for path, expected in cases(shared)]
+    rows = [(path, expected["confidence"], faults(report(path), expected)) for path, expected in cases(all_shared)]
     with capsys.disabled():
         for path, confidence, wrong in rows:
             if wrong:
@@ -56,9 +56,9 @@ def test_high_confidence_cases_are_right(shared: Path, capsys: pytest.CaptureFix
     assert right >= ENOUGH * len(deciding), [(path.name, wrong) for path, wrong in deciding if wrong]
 
 
-def test_nothing_that_must_not_be_said_is_said(shared: Path) -> None:
+def test_nothing_that_must_not_be_said_is_said(all_shared: Path) -> None:
     """In no case that decides is there a warning that would be wrong."""
-    for path, expected in cases(shared):
+    for path, expected in cases(all_shared):
         if expected["confidence"] == "high":
             wrong = [fault for fault in faults(report(path), expected) if fault.startswith("warns")]
             assert wrong == [], path.name

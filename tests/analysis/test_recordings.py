@@ -46,11 +46,11 @@ def table(rows: list[tuple[str, Report, list[str]]]) -> str:
 
 
 @pytest.mark.timeout(400)
-def test_verdicts_are_right(shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_verdicts_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Of the recordings with a verdict nearly all get it: finding, nothing that must not be said, no wrong advice."""
     rows = [
         (folder.name, report, answer.faults(report))
-        for folder, answer in recordings_with_verdict(shared)
+        for folder, answer in recordings_with_verdict(all_shared)
         for report in [analyse(RecordingSource(folder), Options())]
     ]
     right = sum(1 for *_, faults in rows if not faults)

@@ -73,12 +73,12 @@ def test_several_figures_less() -> None:
 @pytest.mark.parametrize(
     ("tool", "folders"), [("partial.py", ["cases"]), ("thinned.py", ["recordings", "recordings-1.8.0"])]
 )
-def test_public_reports_and_recordings_with_less(shared: Path, tool: str, folders: list[str]) -> None:
+def test_public_reports_and_recordings_with_less(all_shared: Path, tool: str, folders: list[str]) -> None:
     """The bars of the shared tools hold: cases with figures left out, recordings with series left out."""
     command = Path(sys.executable).with_name("kuberay-advisor")
     done = subprocess.run(
-        [sys.executable, shared / "tools" / tool, command, *(shared / one for one in folders)],
-        env={**os.environ, "PYTHONPATH": str(shared / "tools")},  # one tool imports the other
+        [sys.executable, all_shared / "tools" / tool, command, *(all_shared / one for one in folders)],
+        env={**os.environ, "PYTHONPATH": str(all_shared / "tools")},  # one tool imports the other
         capture_output=True,
         text=True,
         check=False,
@@ -136,11 +136,11 @@ def _answer(figure: str, complete: dict[str, Any], known: dict[str, Any]) -> boo
     return key in source
 
 
-def test_small_reports_as_people_make_them(shared: Path) -> None:
+def test_small_reports_as_people_make_them(all_shared: Path) -> None:
     """Nineteen reports of a few figures each: none gets a wrong answer, nearly all the right one or two causes."""
-    tool = runpy.run_path(str(shared / "tools" / "partial.py"))
+    tool = runpy.run_path(str(all_shared / "tools" / "partial.py"))
     tally = Counter[str]()
-    for path in sorted((shared / "partial").glob("*.facts.yaml")):
+    for path in sorted((all_shared / "partial").glob("*.facts.yaml")):
         report = json.loads(render_json(make_report(load_facts(read_facts(path)), Options())))
         word, _ = tool["judge"](report, yaml.safe_load(path.read_text(encoding="utf-8"))["expected"])
         tally[word] += 1

@@ -17,8 +17,8 @@ from tests.inject.manifests import deployment, streams
 CONFIGURATION = "apiVersion: config.ray.io/v1alpha1\nkind: Configuration\nqps: 5 # low\n"
 
 
-def test_in_what_the_chart_renders_only_the_numbers_change(shared: Path) -> None:
-    paths = sorted((shared / "manifests").glob("*.yaml"))
+def test_in_what_the_chart_renders_only_the_numbers_change(all_shared: Path) -> None:
+    paths = sorted((all_shared / "manifests").glob("*.yaml"))
     assert paths
     for path in paths:
         before = path.read_text()

@@ -27,9 +27,9 @@ def test_golden(name: str, data: Path, golden: Golden, tmp_path: Path, capsys: p
 
 
 @pytest.mark.parametrize("name", SHARED)
-def test_what_the_chart_renders(name: str, shared: Path, golden: Golden, tmp_path: Path) -> None:
+def test_what_the_chart_renders(name: str, all_shared: Path, golden: Golden, tmp_path: Path) -> None:
     """Each of them: the added lines are as agreed, a second time changes nothing, removing gives the input back."""
-    source, made, again, back = shared / "manifests" / f"{name}.yaml", *(tmp_path / each for each in "mab")
+    source, made, again, back = all_shared / "manifests" / f"{name}.yaml", *(tmp_path / each for each in "mab")
     assert run("inject", str(source), "--out", str(made), "--image", "advisor:1", "--quiet") == 0
     before, after = (path.read_text(encoding="utf-8").split("\n") for path in (source, made))
     added, rest = [], iter(before)

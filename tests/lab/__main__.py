@@ -166,7 +166,7 @@ def smoke(out: Path) -> None:
 
 @main.command()
 @_out
-@click.option("--shared", type=click.Path(path_type=Path), default=Path("../shared"), show_default=True)
+@click.option("--shared", type=click.Path(path_type=Path), default=Path("tests/shared"), show_default=True)
 def report(out: Path, shared: Path) -> None:
     """Write the tables of docs/lab.md from the recordings of earlier runs."""
     runs = read_runs(out)

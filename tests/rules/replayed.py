@@ -1,6 +1,6 @@
 """Recordings and simulated hours under the rules; ``python -m tests.rules.replayed`` writes their table.
 
-From the root of the repository: it plays all recordings of ``../shared`` and all workloads of this folder,
+From the root of the repository: it plays all recordings of ``tests/shared`` and all workloads of this folder,
 and writes scripts/rules/replay.md, which is a part of docs/alerts.md.
 """
 
@@ -21,7 +21,7 @@ from tests.prometheusserver.targets import OPERATOR_TARGET
 from tests.prometheusserver.tools import Tool, find
 from tests.rules.replaying import Firing, Rules, fired
 from tests.rules.sidecar_series import with_sidecar
-from tests.support import ROOT, run, shared_recordings
+from tests.support import ROOT, SHARED, run, shared_recordings
 
 RECORDED_SCALE: Final = 60.0
 """An hour in a minute: recordings last from 16 s to 2 min, and are scraped every 2 s."""
@@ -115,7 +115,7 @@ def _lines(tool: Tool, shared: Path) -> Iterator[str]:
 
 if __name__ == "__main__":
     lines = []
-    for line in _lines(find("system"), ROOT.parent / "shared"):
+    for line in _lines(find("system"), SHARED):
         sys.stderr.write(line)
         lines.append(line)
     _TABLE.write_text("".join(lines), encoding="utf-8")

@@ -13,7 +13,7 @@ from advisor.model.finding import Severity
 from scripts.rules import ALERTS
 from tests.prometheusserver.tools import Tool, find_or_leave_out
 from tests.rules.replayed import RECORDED_SCALE, WORKLOADS, expected, firings, has_sidecar, row, simulated
-from tests.support import ROOT, find_shared, shared_recordings
+from tests.support import ROOT, SHARED, shared_recordings
 
 PAGE: Final = (ROOT / "docs" / "alerts.md").read_text(encoding="utf-8").splitlines()
 ALL: Final = os.environ.get("ADVISOR_RULES_REPLAY") == "all"
@@ -47,7 +47,7 @@ def recordings() -> list[str]:
     """Names of those to play."""
     if not ALL:
         return list(SOME)
-    return sorted(shared_recordings(find_shared(os.environ, ROOT)))
+    return sorted(shared_recordings(SHARED))
 
 
 @pytest.fixture(scope="module")
