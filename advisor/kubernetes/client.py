@@ -5,27 +5,47 @@ Responses are returned undecoded, since decoding what is not kept would cost mos
 
 import contextlib
 import importlib
+import math
 import os
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Final
 
 from advisor.errors import InputFormatError, InputNotFoundError, SettingsError, make_install_hint
 from advisor.kubernetes.kinds import Selection
 from advisor.kubernetes.kubeconfig import adapt_exec_plugin, list_files, merge_files
-from advisor.kubernetes.reader import AnswerStream, KubeError, failure, make_error
+from advisor.kubernetes.reader import (
+    AnswerStream,
+    KubeError,
+    failure,
+    get_retry_pause_seconds,
+    make_error,
+    read_bounded,
+)
+from advisor.kubernetes.server_clock import ServerClock
 from advisor.queueing.rate_limiters import DEFAULT_CLIENT_BURST, DEFAULT_CLIENT_QPS, ClientBuckets
 from advisor.queueing.types import NANOSECONDS_PER_SECOND
 
 PAGE_OBJECTS: Final = 500
-_LARGEST_ANSWER_BYTES: Final = 64 * 1024 * 1024
+PORT_FORWARD_VERBS: Final = ("get", "create")
+"""RBAC verbs on pods/portforward. A WebSocket starts as a GET; since Kubernetes 1.35 it needs `create` as well.
+
+Nothing is created. Source: Kubernetes, feature gate AuthorizePodWebsocketUpgradeCreatePermission.
+"""
+MAX_RETRIES: Final = 10
+"""As in client-go, rest/request.go."""
+_MAX_RETRY_PAUSE_SECONDS: Final = 60.0
 _CLIENT: Final = "sidecar"
 _HINT: Final = make_install_hint("kubernetes")
 _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 30.0
+_MIN_TIMEOUT_SECONDS: Final = 0.001
+_RELAYED_SUBRESOURCES: Final = ("/proxy", "/portforward")
+"""Their responses carry the Date of a Pod or a node."""
 _SILENCE_SECONDS: Final = 180.0
 """A stream without a byte for this time is reopened, since a lost server is not noticed otherwise.
 
@@ -51,6 +71,21 @@ class RequestCounts:
     # Time after the limiter, to the end of the response, or to its start if it is a stream.
     seconds: dict[tuple[str, str], float]
     limiter_seconds: dict[tuple[str, str], float]
+
+
+@dataclass(frozen=True, slots=True)
+class _Request:
+    kind: str
+    verb: str
+    path: str
+    parameters: dict[str, str]
+    headers: dict[str, str]
+    silence_seconds: float
+    timeout_seconds: float | None = None
+
+    @property
+    def where(self) -> str:
+        return f"GET {self.path}"
 
 
 class ClientLimiter:
@@ -84,6 +119,8 @@ class KubeClient:
     """Reads from one API server, from any threads; created by `connect`.
 
     Every request raises `KubeError` if the server does not respond, or refuses. ``namespace`` is that of the context.
+    A request is repeated if the server asks for it with Retry-After. ``timeout_seconds`` limits the wait for a
+    response, repetitions included; one that takes longer is a `SilenceError`.
     """
 
     def __init__(
@@ -105,8 +142,20 @@ class KubeClient:
         self._requests: dict[tuple[str, str], int] = {}
         self._seconds: dict[tuple[str, str], float] = {}
         self._is_closed = False
+        self._clock = ServerClock()
 
-    def list_page(self, selection: Selection, continue_token: str = "") -> bytes:
+    def now(self) -> float:
+        """Return Unix time by the API server's clock; the local time until a response shows that they differ."""
+        return self._clock.now()
+
+    @property
+    def clock_offset_seconds(self) -> float:
+        """The API server's time minus the local time; 0 if they agree within a second."""
+        return self._clock.offset_seconds
+
+    def list_page(
+        self, selection: Selection, continue_token: str = "", *, timeout_seconds: float | None = None
+    ) -> bytes:
         """Return one page of a list; the token is that of the page before."""
         parameters = {
             "limit": str(PAGE_OBJECTS),
@@ -115,7 +164,8 @@ class KubeClient:
             "fieldSelector": selection.kind.field_selector,
         }
         kind = selection.kind
-        return self._whole((kind.name, "list"), kind.path(selection.namespace), parameters, kind.accept(is_list=True))
+        path = kind.path(selection.namespace)
+        return self._whole((kind.name, "list"), path, parameters, kind.accept(is_list=True), timeout_seconds)
 
     def watch(self, selection: Selection, version: str, seconds: int) -> AnswerStream:
         """Return the events after a version, one a line, with bookmarks; the server ends them after some seconds."""
@@ -152,9 +202,22 @@ class KubeClient:
         kind = selection.kind
         return self._whole((kind.name, "get"), kind.path(selection.namespace, name), {}, kind.accept(is_list=False))
 
-    def get_text(self, path: str, kind: str, **parameters: str) -> bytes:
+    def get_text(self, path: str, kind: str, *, timeout_seconds: float | None = None, **parameters: str) -> bytes:
         """Return a plain text, such as metrics behind the server's proxy; the kind is for limiter and counts."""
-        return self._whole((kind, "get"), path, parameters, "*/*")
+        return self._whole((kind, "get"), path, parameters, "*/*", timeout_seconds)
+
+    def get_forwarded(self, namespace: str, pod: str, port: int, path: str, *, timeout_seconds: float) -> bytes:
+        """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`."""
+        # Imported here, as its libraries are optional.
+        from advisor.kubernetes.port_forward import fetch_forwarded, make_upgrade_headers
+
+        target = f"/api/v1/namespaces/{namespace}/pods/{pod}/portforward"
+        parameters, headers = {"ports": str(port)}, make_upgrade_headers()
+        request = _Request("Pod/portforward", "get", target, parameters, headers, _READ_SECONDS, timeout_seconds)
+        with self._open(request) as (stream, deadline), stream:
+            if stream.status != HTTPStatus.SWITCHING_PROTOCOLS:
+                raise KubeError(f"{stream.status}: the response is not a WebSocket", where=request.where)
+            return fetch_forwarded(stream.network, port, path, deadline, request.where)
 
     def counts(self) -> RequestCounts:
         """Return the requests so far."""
@@ -171,73 +234,87 @@ class KubeClient:
             stream.close()
         self._leave(0)
 
-    def _whole(self, identity: tuple[str, str], path: str, parameters: dict[str, str], accept: str) -> bytes:
-        began = self._begin(identity, path)
-        try:
-            with self._answer(path, parameters, {"Accept": accept}, _READ_SECONDS) as stream:
-                parts: list[bytes] = []
-                left = _LARGEST_ANSWER_BYTES
-                for part in stream:
-                    parts.append(part)
-                    left -= len(part)
-                    if left < 0:
-                        raise KubeError(
-                            f"the response is larger than {_LARGEST_ANSWER_BYTES} bytes", where=f"GET {path}"
-                        )
-                return b"".join(parts)
-        finally:
-            self._count(identity, began)
+    def _whole(
+        self,
+        identity: tuple[str, str],
+        path: str,
+        parameters: dict[str, str],
+        accept: str,
+        timeout_seconds: float | None = None,
+    ) -> bytes:
+        request = _Request(*identity, path, parameters, {"Accept": accept}, _READ_SECONDS, timeout_seconds)
+        with self._open(request) as (stream, deadline), stream:
+            return read_bounded(stream, request.where, deadline)
 
     def _stream(self, identity: tuple[str, str], path: str, parameters: dict[str, str], accept: str) -> AnswerStream:
-        began = self._begin(identity, path)
+        # Closed from any thread, so its connection must not serve another request afterwards.
+        headers = {"Accept": accept, "Connection": "close"}
+        with self._open(_Request(*identity, path, parameters, headers, _SILENCE_SECONDS)) as (stream, _):
+            return stream
+
+    @contextlib.contextmanager
+    def _open(self, request: _Request) -> Iterator[tuple[AnswerStream, float]]:
+        """Yield the accepted response and its monotonic deadline; the request counts until the block ends."""
+        self._wait_for_limiter(request)
+        began = time.monotonic()
+        deadline = math.inf if request.timeout_seconds is None else began + request.timeout_seconds
         try:
-            # Closed from any thread, so its connection must not serve another request afterwards.
-            headers = {"Accept": accept, "Connection": "close"}
-            return self._answer(path, parameters, headers, _SILENCE_SECONDS)
+            yield self._send_with_retries(request, deadline), deadline
         finally:
-            self._count(identity, began)
+            identity = (request.kind, request.verb)
+            with self._lock:
+                self._requests[identity] = self._requests.get(identity, 0) + 1
+                self._seconds[identity] = self._seconds.get(identity, 0.0) + time.monotonic() - began
 
-    def _begin(self, identity: tuple[str, str], path: str) -> float:
-        """Wait for the limiter and return the time after it."""
-        kind, verb = identity
-        if verb != "watch" and (seconds := self._limiter.reserve(kind, verb)) and self._cancellation.wait(seconds):
-            raise KubeError("not sent: the client is being stopped", where=f"GET {path}")
-        return time.monotonic()
+    def _wait_for_limiter(self, request: _Request) -> None:
+        seconds = 0.0 if request.verb == "watch" else self._limiter.reserve(request.kind, request.verb)
+        if seconds and self._cancellation.wait(seconds):
+            raise KubeError("not sent: the client is being stopped", where=request.where)
 
-    def _count(self, identity: tuple[str, str], began: float) -> None:
-        with self._lock:
-            self._requests[identity] = self._requests.get(identity, 0) + 1
-            self._seconds[identity] = self._seconds.get(identity, 0.0) + time.monotonic() - began
+    def _send_with_retries(self, request: _Request, deadline: float) -> AnswerStream:
+        retries = 0
+        while True:
+            answer, stream = self._send(request, deadline)
+            if answer.is_success or (stream.status == HTTPStatus.SWITCHING_PROTOCOLS and "Upgrade" in request.headers):
+                return stream
+            with stream:
+                error = make_error(answer, stream, request.where)
+            pause = get_retry_pause_seconds(answer)
+            max_pause = min(_MAX_RETRY_PAUSE_SECONDS, deadline - time.monotonic())
+            if pause is None or pause > max_pause or retries == MAX_RETRIES or self._cancellation.wait(pause):
+                raise error
+            retries += 1
+            self._wait_for_limiter(request)
 
-    def _answer(
-        self, path: str, parameters: dict[str, str], headers: dict[str, str], silence_seconds: float
-    ) -> AnswerStream:
+    def _send(self, request: _Request, deadline: float) -> tuple[Any, AnswerStream]:
         """Send a GET request and return the response once it starts."""
-        where = f"GET {path}"
+        where = request.where
         # Compression would cost both ends more CPU than it saves on a cluster's own network.
-        headers["Accept-Encoding"] = "identity"
-        given = {name: value for name, value in parameters.items() if value}
-        timeout = (_CONNECT_SECONDS, silence_seconds, _READ_SECONDS, _CONNECT_SECONDS)
+        headers = request.headers | {"Accept-Encoding": "identity"}
+        given = {name: value for name, value in request.parameters.items() if value}
+        sent_at = time.monotonic()
+        left = max(deadline - sent_at, _MIN_TIMEOUT_SECONDS)
+        silence = request.silence_seconds if request.timeout_seconds is None else left
+        timeout = (min(_CONNECT_SECONDS, left), silence, min(_READ_SECONDS, left), min(_CONNECT_SECONDS, left))
         self._enter(where)
         try:
-            request = self._http.build_request("GET", path, params=given, headers=headers, timeout=timeout)
-            answer = self._http.send(request, stream=True)
+            built = self._http.build_request("GET", request.path, params=given, headers=headers, timeout=timeout)
+            answer = self._http.send(built, stream=True)
         except self._failures as error:
             self._leave()
             raise failure("no response", error, where) from error
         except (KeyError, TypeError, ValueError) as error:
             self._leave()
             raise KubeError("not sent: the kubeconfig's exec plugin returned no token", where=where) from error
+        if not request.kind.endswith(_RELAYED_SUBRESOURCES):
+            self._clock.observe(answer.headers.get("Date"), sent_at)
         stream = AnswerStream(answer, self._failures, where, self._forget)
         with self._lock:
             self._streams.add(stream)
             is_closed = self._is_closed
         if is_closed:
             stream.close()
-        if not answer.is_success:
-            with stream:
-                raise make_error(answer, stream, where)
-        return stream
+        return answer, stream
 
     def _enter(self, where: str) -> None:
         """Count a request as in progress."""

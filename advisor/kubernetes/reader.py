@@ -2,9 +2,12 @@
 
 import contextlib
 import importlib
+import math
 import socket
 import threading
+import time
 from collections.abc import Callable, Iterable, Iterator
+from http import HTTPStatus
 from typing import Any, Final, Self
 
 import msgspec
@@ -14,6 +17,8 @@ from advisor.sources.backoff import retry_after_seconds
 
 LONGEST_LINE_BYTES = 16 * 1024 * 1024
 """A line of a watch is one object, which etcd limits to some 1.5 MB."""
+
+MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
 Wait = Callable[[float], bool]
 """Sleeps for some seconds, at most until a stop; returns whether one came."""
@@ -51,6 +56,20 @@ def split_lines(chunks: Iterable[bytes]) -> Iterator[list[bytes]]:
             raise KubeError(f"a line is longer than {LONGEST_LINE_BYTES} bytes")
 
 
+def read_bounded(chunks: Iterable[bytes], where: str, deadline: float = math.inf) -> bytes:
+    """Return a whole body; a KubeError if it is too large, or still arriving at a monotonic time."""
+    parts: list[bytes] = []
+    size = 0
+    for chunk in chunks:
+        parts.append(chunk)
+        size += len(chunk)
+        if size > MAX_RESPONSE_BYTES:
+            raise KubeError(f"the response is larger than {MAX_RESPONSE_BYTES} bytes", where=where)
+        if time.monotonic() > deadline:
+            raise SilenceError("cut off: timed out", where=where)
+    return b"".join(parts)
+
+
 _LONGEST_REASON_BYTES: Final = 64 * 1024
 _HINTS: Final = {
     401: "the credentials are not accepted, or have expired",
@@ -59,7 +78,10 @@ _HINTS: Final = {
 
 
 class AnswerStream:
-    """The body of one response; one thread reads it, and any may close it."""
+    """The body of one response; one thread reads it, and any may close it.
+
+    ``network`` is the connection itself, for a response that switches protocols.
+    """
 
     def __init__(
         self,
@@ -73,7 +95,8 @@ class AnswerStream:
         self._where = where
         self._forget = forget
         self._lock = threading.Lock()
-        self._socket: socket.socket | None = answer.extensions["network_stream"].get_extra_info("socket")
+        self.network = answer.extensions["network_stream"]
+        self._socket: socket.socket | None = self.network.get_extra_info("socket")
         self._is_closed = False
         self._reader = threading.get_ident()
 
@@ -87,6 +110,11 @@ class AnswerStream:
                 raise failure("cut off", error, self._where) from error
         finally:
             self._end()
+
+    @property
+    def status(self) -> int:
+        """The HTTP status."""
+        return int(self._answer.status_code)
 
     def close(self) -> None:
         """End the connection, which wakes a thread that waits for the next bytes; can be called again.
@@ -143,6 +171,15 @@ def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
         status=status,
         retry_after_seconds=retry_after_seconds(answer.headers.get("Retry-After")) or 0.0,
     )
+
+
+def get_retry_pause_seconds(answer: Any) -> float | None:
+    """Return the pause after which a refused request is to be sent again; None if it is not.
+
+    That takes a status of 429 or 5xx, and Retry-After in seconds. Source: client-go, rest/with_retry.go.
+    """
+    is_transient = answer.status_code == HTTPStatus.TOO_MANY_REQUESTS or answer.is_server_error
+    return retry_after_seconds(answer.headers.get("Retry-After")) if is_transient else None
 
 
 class Status(msgspec.Struct):

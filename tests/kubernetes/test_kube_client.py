@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import InputFormatError, InputNotFoundError, SettingsError
-from advisor.kubernetes import client as module
+from advisor.kubernetes import reader
 from advisor.kubernetes.client import ClientSettings, KubeClient, connect
 from advisor.kubernetes.kinds import KINDS, PODS, Selection
 from advisor.kubernetes.reader import KubeError
@@ -123,11 +123,11 @@ def test_a_wait_for_the_limiter_ends_with_the_cancellation(address: str, tmp_pat
 def test_a_refusal_tells_what_the_server_said(api: ApiServer, client: KubeClient, status: int) -> None:
     """Status, message, path, and how long to wait where the server says so."""
     api.refuse = lambda _: status
-    api.refusal_headers = {"Retry-After": "7"}
+    api.refusal_headers = {"Retry-After": "700"}
     with pytest.raises(KubeError) as refused:
         client.list_page(CLUSTERS)
     assert refused.value.status == status
-    assert refused.value.retry_after_seconds == 7.0
+    assert refused.value.retry_after_seconds == 700.0
     assert str(refused.value).startswith(f"GET /apis/ray.io/v1/rayclusters: {status}: refused by the test")
 
 
@@ -142,7 +142,7 @@ def test_a_refusal_that_is_no_status_is_told_in_short(tmp_path: Path) -> None:
 
 def test_an_answer_without_end_is_cut(client: KubeClient, monkeypatch: pytest.MonkeyPatch) -> None:
     """Memory is bounded, whatever answers."""
-    monkeypatch.setattr(module, "_LARGEST_ANSWER_BYTES", 10)
+    monkeypatch.setattr(reader, "MAX_RESPONSE_BYTES", 10)
     with pytest.raises(KubeError, match="larger than 10 bytes"):
         client.list_page(CLUSTERS)
 
