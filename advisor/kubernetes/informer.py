@@ -9,13 +9,14 @@ import threading
 import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
+from http import HTTPStatus
 from random import random as evenly
 from typing import Protocol
 
 from advisor.kubernetes.client import KubeClient
 from advisor.kubernetes.kinds import ObservedObject, Selection, get_cluster_key
 from advisor.kubernetes.objects import Bookmark, ObjectDecoder
-from advisor.kubernetes.reader import AnswerStream, KubeError, Wait, split_lines
+from advisor.kubernetes.reader import AnswerStream, KubeError, SilenceError, Wait, split_lines
 from advisor.queueing.informer import Change, ChangeType, InformerCache
 from advisor.queueing.object_store import WatchEvent
 from advisor.sources.backoff import Backoff
@@ -91,14 +92,13 @@ class Reflector:
         try:
             if not self.version:
                 self._list()
-            self._watch()
+            return self._watch()
         except KubeError as error:
             if self._wait(0.0):
                 # The stream was closed on purpose.
                 return 0.0
             self._receiver.failed(str(error))
             return self._backoff.next_seconds(error.retry_after_seconds)
-        return 0.0
 
     def _list(self) -> None:
         objects: list[ObservedObject] = []
@@ -114,21 +114,30 @@ class Reflector:
         self._receiver.listed(self._clock(), objects)
         self.version = page.version
 
-    def _watch(self) -> None:
+    def _watch(self) -> float:
+        """Watch once; return the seconds to wait before the next attempt."""
         seconds = round(_WATCH_SECONDS * (1.0 + self._random()))
         began = time.monotonic()
         try:
             stream = self._client.watch(self._selection, self.version, seconds)
             try:
                 has_reported = self._follow(stream)
+            except SilenceError:
+                # Events have no watch cache, and so no bookmarks. If the server is lost, the next request fails.
+                self._backoff.reset()
+                return 0.0
             finally:
                 stream.close()
         except KubeError as error:
             if error.status in _RELIST_STATUSES:
                 self.version = ""
+            if error.status == HTTPStatus.GONE:
+                # The version of an idle watch expires in the normal course.
+                return self._backoff.next_seconds()
             raise
         if not has_reported and time.monotonic() - began < _SHORT_WATCH_SECONDS:
             raise KubeError(f"the watch of {self._selection.kind.plural} ended immediately")
+        return 0.0
 
     def _follow(self, stream: AnswerStream) -> bool:
         """Report the events of a watch until it ends; return whether there were any."""

@@ -168,7 +168,16 @@ def test_a_version_that_is_gone_makes_a_new_list(api: ApiServer, tmp_path: Path,
         until(lambda: run.copy.lists == 2)
         until(lambda: run.copy.objects == api.versions("RayCluster"))
         assert run.waits
-    assert any("too old" in text for text in run.copy.failures)
+    assert not any("too old" in text for text in run.copy.failures)
+
+
+def test_idle_watch_is_resumed_without_failure(api, tmp_path, monkeypatch):
+    monkeypatch.setattr("advisor.kubernetes.client._SILENCE_SECONDS", 0.2)
+    with running(api, tmp_path) as run:
+        until(lambda: len(watches(api)) >= 3)
+        api.put(raw("RayCluster", "c"))
+        until(lambda: len(run.copy.events) == 1)
+        assert (run.copy.lists, run.copy.failures) == (1, [])
 
 
 def test_a_page_that_expires_makes_a_new_list(api: ApiServer, tmp_path: Path) -> None:
