@@ -1,4 +1,4 @@
-"""Real HTTP servers on loopback that behave as a test says, and clocks that need no waiting."""
+"""Scriptable loopback HTTP servers, and clocks that do not wait."""
 
 import gzip
 import re

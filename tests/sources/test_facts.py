@@ -39,8 +39,7 @@ def refused(folder: Path, content: str | bytes) -> InputFormatError:
     return caught.value
 
 
-def test_what_is_written_is_read(tmp_path: Path) -> None:
-    """Each part, with whole numbers where fractions may stand."""
+def test_all_sections_of_a_facts_file_are_read(tmp_path: Path) -> None:
     made = read(
         tmp_path,
         """
@@ -69,14 +68,12 @@ def test_what_is_written_is_read(tmp_path: Path) -> None:
     )
 
 
-def test_nothing_known_is_a_facts_file_too(tmp_path: Path) -> None:
-    """Every key is optional; a null is an absent key."""
+def test_empty_file_and_nulls_give_empty_facts(tmp_path: Path) -> None:
     assert read(tmp_path, "{}") == Facts()
     assert read(tmp_path, "client: {qps: null}\nprocess:\ncontrollers: {a: }") == Facts()
 
 
-def test_evaluation_keys_are_left_aside(tmp_path: Path) -> None:
-    """A case with its answers is read as if it had none, whatever they are."""
+def test_evaluation_keys_are_ignored(tmp_path: Path) -> None:
     answers = "id: c1\ntitle: .nan\nsource: [1]\nstated: {a: .inf}\nexpected: {primary: healthy}\n"
     assert read(tmp_path, answers + "client: {qps: 5}\n") == read(tmp_path, "client: {qps: 5}\n")
     assert "`expected`" in refused(tmp_path, "client: {expected: {}}").message
@@ -144,8 +141,7 @@ def test_evaluation_keys_are_left_aside(tmp_path: Path) -> None:
         ('controllers: {"a\\nb": {}}', "the text 'a\\nb' cannot be shown - at `$.controllers.'a\\nb'`"),
     ],
 )
-def test_a_wrong_value_is_an_error_that_names_its_place(tmp_path: Path, content: str, message: str) -> None:
-    """What is wrong and where in the file, and where the keys are explained."""
+def test_invalid_value_error_names_its_key(tmp_path: Path, content: str, message: str) -> None:
     error = refused(tmp_path, content)
     assert error.message == message
     assert error.hint in (HINT, "did you mean client?", f"qps belongs to another place; {HINT}")
@@ -176,19 +172,17 @@ def test_a_wrong_value_is_an_error_that_names_its_place(tmp_path: Path, content:
         ("[" * 3000, "cannot be read as YAML: maximum recursion depth exceeded"),
     ],
 )
-def test_what_is_no_facts_file_is_an_error(tmp_path: Path, content: str, message: str) -> None:
-    """Other shapes than a mapping, broken YAML, keys twice, aliases, and values that are not what their tag says."""
+def test_malformed_facts_file_is_an_error(tmp_path: Path, content: str, message: str) -> None:
     assert refused(tmp_path, content).message.startswith(message)
 
 
-def test_no_code_is_run(tmp_path: Path) -> None:
-    """Tags of objects are unknown tags."""
+def test_python_object_tags_are_refused(tmp_path: Path) -> None:
     message = refused(tmp_path, "!!python/object/apply:os.system [ls]").message
     assert message.startswith("is not YAML: could not determine a constructor")
 
 
-def test_a_few_lines_of_aliases_do_not_fill_the_memory(tmp_path: Path) -> None:
-    """A billion laughs are refused at the first alias, unread keys included."""
+def test_yaml_aliases_are_refused(tmp_path: Path) -> None:
+    """Nested aliases could fill the memory (billion laughs)."""
     lines = ["id: &a [x,x,x,x,x,x,x,x,x]"]
     lines += [
         f"{name}: &{name} [{','.join([f'*{before}'] * 9)}]" for before, name in zip("abcdefgh", "bcdefghi", strict=True)
@@ -205,8 +199,7 @@ def test_a_few_lines_of_aliases_do_not_fill_the_memory(tmp_path: Path) -> None:
         b"\xff\xfea\x00b",
     ],
 )
-def test_bytes_that_are_no_text_are_an_error(tmp_path: Path, content: bytes) -> None:
-    """Garbage, a compressed file, another encoding, a text cut in the middle of a character."""
+def test_binary_file_is_an_error(tmp_path: Path, content: bytes) -> None:
     assert refused(tmp_path, content).message.startswith("is not YAML: unacceptable character")
 
 
@@ -219,20 +212,17 @@ def test_bytes_that_are_no_text_are_an_error(tmp_path: Path, content: bytes) -> 
         b"client: {qps: 5}\r\n",
     ],
 )
-def test_encodings_that_say_what_they_are(tmp_path: Path, content: bytes) -> None:
-    """UTF-16 and UTF-8 with a byte order mark, and lines as on Windows."""
+def test_utf16_bom_and_crlf_are_accepted(tmp_path: Path, content: bytes) -> None:
     assert read(tmp_path, content) == Facts(client=ClientFacts(qps=5.0))
 
 
-def test_a_huge_file_is_not_read_to_its_end(tmp_path: Path) -> None:
-    """A recording given by mistake is refused by its size."""
+def test_file_over_256_kib_is_refused(tmp_path: Path) -> None:
     error = refused(tmp_path, b"# " + b"x" * (256 * 1024 - 1))
     assert (error.message, error.hint) == ("is longer than 256 KiB, which no facts file is", "was a recording meant?")
     assert read(tmp_path, b"{} # " + b"x" * (256 * 1024 - 5)) == Facts()
 
 
-def test_a_file_that_cannot_be_opened(tmp_path: Path) -> None:
-    """A path that is not there, and a folder."""
+def test_missing_file_or_folder_is_named_in_the_error(tmp_path: Path) -> None:
     for path in (tmp_path / "none.yaml", tmp_path):
         with pytest.raises(InputNotFoundError, match=r"cannot be read|is a folder, and no facts file") as caught:
             read_facts(path)
@@ -272,8 +262,7 @@ VALUES: Final = st.recursive(
 
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
 @given(st.binary(max_size=200))
-def test_any_bytes_are_facts_or_an_input_error(tmp_path: Path, content: bytes) -> None:
-    """Nothing else is ever raised."""
+def test_any_bytes_give_facts_or_an_input_error(tmp_path: Path, content: bytes) -> None:
     try:
         assert isinstance(read(tmp_path, content), Facts)
     except InputError as error:
@@ -282,8 +271,7 @@ def test_any_bytes_are_facts_or_an_input_error(tmp_path: Path, content: bytes) -
 
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
 @given(st.dictionaries(KEYS, VALUES, max_size=4))
-def test_any_mapping_is_facts_or_an_input_error(tmp_path: Path, content: dict[object, object]) -> None:
-    """Nested values of all kinds that YAML knows."""
+def test_any_mapping_gives_facts_or_an_input_error(tmp_path: Path, content: dict[object, object]) -> None:
     try:
         assert isinstance(read(tmp_path, yaml.safe_dump(content, allow_unicode=True)), Facts)
     except InputError as error:

@@ -1,4 +1,4 @@
-"""Files as people and other programs save them: each sample of ``shared/files`` has its right result."""
+"""Input files as editors and other programs save them."""
 
 import csv
 import gzip
@@ -48,8 +48,7 @@ FACTS: dict[str, dict[str, msgspec.Struct | dict[str, ControllerFacts]]] = {
 
 
 @pytest.mark.parametrize("name", FACTS)
-def test_facts(name: str, shared: Path) -> None:
-    """Only the stated figures are known, with the type and unit of their key."""
+def test_saved_facts_files_give_the_stated_figures(name: str, shared: Path) -> None:
     facts = read_facts(shared / "files" / "facts" / f"{name}.yaml")
     stated = {key: value for key, value in msgspec.structs.asdict(facts).items() if value}
     assert {key: stated[key] for key in FACTS[name]} == FACTS[name]
@@ -80,8 +79,7 @@ def folder_with(folder: Path, log: bytes, shared: Path, name: str = "operator.lo
         "timestamps",
     ],
 )
-def test_logs(name: str, shared: Path, tmp_path: Path) -> None:
-    """Whatever a program puts around the lines, and in whatever order: the records are those of the plain log."""
+def test_saved_logs_give_the_records_of_the_plain_log(name: str, shared: Path, tmp_path: Path) -> None:
     log = (shared / "files" / "logs" / f"{name}.log").read_bytes()
     source = RecordingSource(folder_with(tmp_path, log, shared))
     records = list(source.log())
@@ -139,15 +137,13 @@ def quoted(line: str) -> str:
         "windows",
     ],
 )
-def test_logs_of_other_programs(text: str, shared: Path, tmp_path: Path) -> None:
-    """Text before a line, lines in JSON or CSV, and lines in parts."""
+def test_wrapped_and_split_log_lines_are_read(text: str, shared: Path, tmp_path: Path) -> None:
     source = RecordingSource(folder_with(tmp_path, text.encode(), shared))
     assert [one.reconcile_id for one in source.log()] == ["r1", "r2", "r3"]
 
 
 @pytest.mark.parametrize("before", ["2026-01-01T00:00:09Z ", "[pod/a/b] 2026-01-01T00:00:09Z ", "[pod/a/b] "])
-def test_klog_lines_of_other_programs(before: str, shared: Path, tmp_path: Path) -> None:
-    """Old releases write waits in klog's format, whose year comes from the text before or from other lines."""
+def test_prefixed_klog_lines_get_their_year_from_context(before: str, shared: Path, tmp_path: Path) -> None:
     klog = "I0101 00:00:09.000000       1 request.go:601] Waited for 1.5s due to client-side throttling, not priority"
     text = f"{LINES[0]}\n{before}{klog} and fairness, request: GET:https://10.0.0.1:443/api/v1/pods\n"
     source = RecordingSource(folder_with(tmp_path, text.encode(), shared))
@@ -155,8 +151,8 @@ def test_klog_lines_of_other_programs(before: str, shared: Path, tmp_path: Path)
     assert (wait.subject, wait.delay_seconds, wait.time) == (Subject.THROTTLED, 1.5, 1767225609.0)
 
 
-def test_a_log_of_another_time_is_not_used(shared: Path, tmp_path: Path) -> None:
-    """It would show an idle operator; the report names both times."""
+def test_log_from_another_time_is_ignored_with_a_note(shared: Path, tmp_path: Path) -> None:
+    """It would show an idle operator."""
     log = (shared / "files" / "logs" / "other-day.log").read_bytes()
     for text in (log, log.replace(b"01-01T03", b"01-01T23").replace(b"2026", b"2025")):
         loaded = load_source(RecordingSource(folder_with(tmp_path, text, shared)))
@@ -165,8 +161,7 @@ def test_a_log_of_another_time_is_not_used(shared: Path, tmp_path: Path) -> None
         assert "2026-01-01 00:00 to 2026-01-01 00:01" in note
 
 
-def test_a_log_under_another_name(shared: Path, tmp_path: Path) -> None:
-    """The only log of a folder is read; of several the known name wins. Both are said."""
+def test_log_under_another_name_is_read_with_a_note(shared: Path, tmp_path: Path) -> None:
     log = (shared / "files" / "logs" / "timestamps.log").read_bytes()
     source = RecordingSource(folder_with(tmp_path, log, shared, "kuberay-operator-0.txt"))
     assert len(list(source.log())) == len(RECONCILES)
@@ -176,8 +171,7 @@ def test_a_log_under_another_name(shared: Path, tmp_path: Path) -> None:
     assert [one.where for one in source.notes] == ["kuberay-operator-0.txt"]
 
 
-def test_pseudonyms_of_a_log_with_prefixes(shared: Path, tmp_path: Path) -> None:
-    """No line is lost, and what cannot be read is said."""
+def test_prefixed_log_is_anonymised_without_losing_lines(shared: Path, tmp_path: Path) -> None:
     log = tmp_path / "saved.log"
     log.write_bytes((shared / "files" / "logs" / "kubectl-prefix.log").read_bytes() + b"Defaulted container\n")
     recorder = Recorder(tmp_path / "out", RecordingDetails(log=log), Pseudonyms())
@@ -220,8 +214,9 @@ POD = {
     ],
     ids=["list", "milliseconds", "text", "object", "yaml", "watch", "watch-indented"],
 )
-def test_objects(text: str, changes: list[tuple[str, str, int]], shared: Path, tmp_path: Path) -> None:
-    """Changes, and what kubectl prints of objects and watches, with the times that the objects have."""
+def test_kubectl_output_is_read_as_object_changes(
+    text: str, changes: list[tuple[str, str, int]], shared: Path, tmp_path: Path
+) -> None:
     sample = shared / "files" / "objects" / text if len(text) < 30 else None
     content = text.encode() if sample is None else sample.read_bytes()
     source = RecordingSource(folder_with(tmp_path, content, shared, "objects.jsonl"))
@@ -234,8 +229,7 @@ def test_objects(text: str, changes: list[tuple[str, str, int]], shared: Path, t
     assert list(RecordingSource(tmp_path).changes()) == found
 
 
-def test_nanoseconds(shared: Path) -> None:
-    """The unit of the times follows from their size, and is said."""
+def test_nanosecond_timestamps_are_detected_and_noted(shared: Path) -> None:
     files = shared / "files"
     expected, _ = read_openmetrics(files / "metrics.om", SELECTION)
     found, notes = read_openmetrics(files / "nanoseconds.om", SELECTION)
@@ -276,8 +270,7 @@ def exported(series: Iterable[Series], form: str) -> str:
 
 
 @pytest.mark.parametrize("form", ["dump", "csv", "one answer", "an answer a series"])
-def test_exports_of_series(form: str, shared: Path, tmp_path: Path) -> None:
-    """Answers of the API, Grafana's table and promtool's dump have the samples of the plain file."""
+def test_exported_series_give_the_samples_of_the_plain_file(form: str, shared: Path, tmp_path: Path) -> None:
     expected, _ = read_openmetrics(shared / "files" / "metrics.om", SELECTION)
     path = tmp_path / "saved"
     path.write_text(exported(expected, form), encoding="utf-8")
@@ -298,16 +291,14 @@ def test_exports_of_series(form: str, shared: Path, tmp_path: Path) -> None:
         ("Time,workqueue_depth\n2026-01-01 00:00:00,1 s\n", "line 2"),
     ],
 )
-def test_exports_that_cannot_be_read(text: str, message: str, tmp_path: Path) -> None:
-    """The hint names another way to the same samples."""
+def test_unreadable_export_suggests_the_record_command(text: str, message: str, tmp_path: Path) -> None:
     (tmp_path / "saved").write_text(text, encoding="utf-8")
     with pytest.raises(InputFormatError, match=re.escape(message)) as caught:
         RecordingSource(tmp_path / "saved").series(SELECTION)
     assert "record --prometheus" in caught.value.hint
 
 
-def test_names_of_prometheus_3(tmp_path: Path) -> None:
-    """Quoted names of labels are read, and series with quoted names are not needed."""
+def test_quoted_names_of_prometheus_3_are_accepted(tmp_path: Path) -> None:
     (tmp_path / "a.om").write_text(
         '{"a.b", x="y"} 1 5\nworkqueue_depth{"k8s.cluster.name"="c"} 3 5\n# EOF\n', encoding="utf-8"
     )
@@ -316,8 +307,7 @@ def test_names_of_prometheus_3(tmp_path: Path) -> None:
     assert notes == ()
 
 
-def test_a_tab_in_a_scrape() -> None:
-    """The text format allows tabs between name and value."""
+def test_tab_may_separate_name_and_value() -> None:
     parser = ExpositionParser(SELECTION, "here")
     parser.feed(b"workqueue_depth 1\nworkqueue_adds_total\t7\n")
     assert [(one.name, one.value) for one in parser.finish().samples] == [
@@ -327,8 +317,7 @@ def test_a_tab_in_a_scrape() -> None:
 
 
 @pytest.mark.parametrize("form", ["gztar", "tar", "zip"])
-def test_a_packed_recording(form: str, shared: Path, tmp_path: Path) -> None:
-    """It is read as its folder is, whatever the folder's name; a second one makes it ambiguous."""
+def test_archived_recording_is_read_like_its_folder(form: str, shared: Path, tmp_path: Path) -> None:
     folder = tmp_path / "all" / "mine"
     folder.mkdir(parents=True)
     folder_with(folder, (shared / "files" / "logs" / "plain.log").read_bytes(), shared)
@@ -361,8 +350,7 @@ def test_a_packed_recording(form: str, shared: Path, tmp_path: Path) -> None:
         ("depth_mean", "1e2", 100.0),
     ],
 )
-def test_numbers_with_units(key: str, text: str, number: float) -> None:
-    """The key's name implies the unit of the result."""
+def test_quantities_are_converted_to_the_unit_of_their_key(key: str, text: str, number: float) -> None:
     assert parse_quantity(text, key) == pytest.approx(number)
 
 
@@ -377,8 +365,7 @@ def test_numbers_with_units(key: str, text: str, number: float) -> None:
         ("depth_mean: n/a", "leave out what is unknown"),
     ],
 )
-def test_what_is_ambiguous_is_refused_with_line_and_way_on(value: str, way_on: str, tmp_path: Path) -> None:
-    """A guess would be wrong half of the time."""
+def test_ambiguous_value_is_refused_with_line_and_hint(value: str, way_on: str, tmp_path: Path) -> None:
     path = tmp_path / "a.yaml"
     path.write_text(f"controllers:\n  raycluster:\n    {value}\n", encoding="utf-8")
     with pytest.raises(InputFormatError) as caught:

@@ -46,8 +46,7 @@ def prometheus(folder: Path, text: str, defaults: str = "{}") -> PrometheusSpec:
     return entry.prometheus
 
 
-def test_sources_of_every_kind(tmp_path: Path) -> None:
-    """Each operator has one source; paths are those from the file's folder."""
+def test_every_source_kind_is_read_with_paths_relative_to_the_file(tmp_path: Path) -> None:
     made = read(
         tmp_path,
         f"""
@@ -67,8 +66,7 @@ def test_sources_of_every_kind(tmp_path: Path) -> None:
     assert live.scrape == ScrapeSpec(urls=("http://10.0.0.1:8080",), ca_file=str(tmp_path / ".." / "ca.pem"))
 
 
-def test_defaults_are_what_operators_do_not_say(tmp_path: Path) -> None:
-    """Key by key, a mapping of headers as a whole; null takes a default away."""
+def test_defaults_fill_missing_keys_and_null_clears_them(tmp_path: Path) -> None:
     defaults = f"{{url: '{STORE}', tenant: a, last: 1h, headers: {{X-A: '1', X-B: '2'}}, ca_file: ca.pem}}"
     assert prometheus(tmp_path, "{}", defaults) == PrometheusSpec(
         url=STORE, tenant="a", last="1h", headers={"X-A": "1", "X-B": "2"}, ca_file=str(tmp_path / "ca.pem")
@@ -79,8 +77,7 @@ def test_defaults_are_what_operators_do_not_say(tmp_path: Path) -> None:
     )
 
 
-def test_version_and_args_are_for_who_does_not_say_them(tmp_path: Path) -> None:
-    """Arguments are words, however they are written; facts say such themselves and take no default."""
+def test_default_version_and_args_apply_unless_overridden(tmp_path: Path) -> None:
     made = read(
         tmp_path,
         """
@@ -100,8 +97,7 @@ def test_version_and_args_are_for_who_does_not_say_them(tmp_path: Path) -> None:
     ]
 
 
-def test_scraping(tmp_path: Path) -> None:
-    """How long and how often may come from the defaults."""
+def test_scrape_duration_and_interval_come_from_defaults(tmp_path: Path) -> None:
     text = "defaults: {scrape: {for: 1m, interval: 5s}}\noperators: [{name: a, scrape: {urls: ['http://h:1/m']}}]\n"
     (entry,) = read(tmp_path, text)
     assert entry.scrape is not None
@@ -118,13 +114,11 @@ def test_scraping(tmp_path: Path) -> None:
         ("1795980000", 1795980000.0),
     ],
 )
-def test_the_end_of_a_range(written: str, until: dt.datetime | float, tmp_path: Path) -> None:
-    """A time as YAML or JSON has it, or Unix seconds."""
+def test_until_accepts_timestamps_and_unix_seconds(written: str, until: dt.datetime | float, tmp_path: Path) -> None:
     assert prometheus(tmp_path, f"{{url: '{STORE}', until: {written}}}").until == until
 
 
-def test_every_way_into_a_store(tmp_path: Path) -> None:
-    """The client gets what the file states."""
+def test_authentication_keys_reach_the_client(tmp_path: Path) -> None:
     spec = prometheus(
         tmp_path,
         f"{{url: '{STORE}', user: me, password_file: pw, header_files: {{X-Key: key}}, client_cert: c.pem, "
@@ -141,8 +135,7 @@ def test_every_way_into_a_store(tmp_path: Path) -> None:
     assert make_access(signed).sigv4_region == "eu-west-1"
 
 
-def test_nothing_secret_is_shown() -> None:
-    """A URL may hold a password, and a header a token."""
+def test_entry_repr_hides_secrets() -> None:
     spec = PrometheusSpec(url="http://me:secret@store", headers={"X-Key": "secret"})
     entry = FleetEntry(name="a", prometheus=spec, scrape=ScrapeSpec(headers={"X-Key": "secret"}))
     assert "secret" not in repr(entry)
@@ -206,24 +199,20 @@ def in_store(text: str) -> str:
         ("operators: [&a {name: a, recording: a}, *a]\n", "refers with *a to another place"),
     ],
 )
-def test_what_is_refused(text: str, message: str, tmp_path: Path) -> None:
-    """Every mistake is reported with its place, before any source is read."""
+def test_invalid_fleet_file_is_refused_with_its_location(text: str, message: str, tmp_path: Path) -> None:
     assert message in refused(tmp_path, text)
 
 
-def test_headers_are_not_told_in_errors(tmp_path: Path) -> None:
-    """A value that cannot be sent may be a secret all the same."""
+def test_errors_hide_header_values(tmp_path: Path) -> None:
     assert "geheim" not in refused(tmp_path, in_store("headers: {X-Key: gehéim}, tenant: geheim"))
 
 
-def test_a_file_that_is_not_there(tmp_path: Path) -> None:
-    """It is named."""
+def test_missing_fleet_file_is_named(tmp_path: Path) -> None:
     with pytest.raises(InputNotFoundError, match=r"none\.yaml: cannot be read"):
         read_fleet(tmp_path / "none.yaml")
 
 
-def test_a_thousand_operators(tmp_path: Path) -> None:
-    """As many as there are."""
+def test_thousand_operators_are_read(tmp_path: Path) -> None:
     lines = "".join(f"- {{name: op-{index}, recording: r/{index}}}\n" for index in range(1000))
     assert len(read(tmp_path, f"operators:\n{lines}")) == 1000
 
@@ -231,14 +220,12 @@ def test_a_thousand_operators(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "seconds"), [("90s", 90.0), ("5m", 300.0), ("1h30m", 5400.0), ("7d", 604800.0), ("1w", 604800.0)]
 )
-def test_durations(text: str, seconds: float) -> None:
-    """As on the command line."""
+def test_durations_are_parsed_to_seconds(text: str, seconds: float) -> None:
     assert parse_duration(text) == seconds
 
 
 @given(st.text(max_size=300), st.text(max_size=300))
-def test_file_names_are_safe_and_differ_where_names_do(one: str, other: str) -> None:
-    """Any name gives a short name of plain characters that hides no file, is no folder, and is no other's."""
+def test_file_stems_are_safe_and_unique(one: str, other: str) -> None:
     stem = file_stem(one)
     assert set(stem) <= set("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-+%")
     assert not stem.startswith(".")
@@ -247,14 +234,12 @@ def test_file_names_are_safe_and_differ_where_names_do(one: str, other: str) -> 
     assert (file_stem(other) == stem) == (other == one)
 
 
-def test_long_names_keep_their_beginning() -> None:
-    """What is cut off ends with a digest of the whole."""
+def test_long_file_stem_keeps_its_prefix_and_stays_unique() -> None:
     assert file_stem("x" * 180) == "x" * 180
     assert file_stem("x" * 200).startswith("x" * 150)
     assert file_stem("x" * 200) != file_stem("x" * 201)
 
 
-def test_entries_can_be_sent_to_a_worker(tmp_path: Path) -> None:
-    """What a worker gets is what was read."""
+def test_prometheus_spec_round_trips_through_json(tmp_path: Path) -> None:
     spec = prometheus(tmp_path, f"{{url: '{STORE}', headers: {{X-A: '1'}}, until: 2026-11-30T03:00:00Z}}")
     assert msgspec.json.decode(msgspec.json.encode(spec), type=PrometheusSpec) == spec

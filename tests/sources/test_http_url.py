@@ -1,4 +1,4 @@
-"""URLs that users and servers give."""
+"""URL parsing and redirect resolution."""
 
 import pytest
 from hypothesis import given
@@ -12,8 +12,8 @@ SECRET = "hidden"
 @pytest.mark.parametrize(
     "url", [f"http://u:{SECRET}@a:x", f"http://u:{SECRET}/@a", f"ftp://u:{SECRET}@a", f"{SECRET} "]
 )
-def test_an_error_shows_nothing_of_the_url(url: str) -> None:
-    """A password may be in it."""
+def test_error_does_not_show_the_url(url: str) -> None:
+    """It may contain a password."""
     with pytest.raises(ValueError, match=r".") as caught:
         HttpUrl.parse(url)
     assert SECRET not in str(caught.value)
@@ -21,7 +21,6 @@ def test_an_error_shows_nothing_of_the_url(url: str) -> None:
 
 
 def test_a_user_in_a_redirect_is_dropped() -> None:
-    """A server cannot choose the credentials."""
     assert resolve_redirect("https://a/x", "https://u:p@a/y?z=1") == "https://a/y?z=1"
 
 
@@ -29,7 +28,6 @@ def test_a_user_in_a_redirect_is_dropped() -> None:
     st.text(st.characters(codec="ascii"), max_size=30) | st.from_regex(r"(https?:)?//[ab](:\d{1,3})?/?", fullmatch=True)
 )
 def test_no_redirect_leads_to_another_server(location: str) -> None:
-    """Whatever a server sends, it is the same host and port, or an error."""
     try:
         found = HttpUrl.parse(resolve_redirect("https://a/x", location))
     except ForeignRedirectError:

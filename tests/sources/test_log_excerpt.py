@@ -37,14 +37,12 @@ def read(folder: Path, text: str) -> LogExcerpt:
     ids=["klog", "text alone", "quoted", "json", "console", "docker", "logfmt"],
 )
 def test_one_throttling_line_is_evidence(line: str, tmp_path: Path) -> None:
-    """In whatever form the log is written or copied; in an hour there was at least that one."""
     assert read(tmp_path, line).facts == Facts(
         client=ClientFacts(limiter_wait_seconds_max=17.2, throttle_lines_per_hour=1.0)
     )
 
 
-def test_lines_are_counted_by_the_hour(tmp_path: Path) -> None:
-    """Over less than an hour there are at least as many as were seen; over more, it is their rate."""
+def test_throttling_lines_are_counted_per_hour(tmp_path: Path) -> None:
     lines = [KLOG.format(minute=minute, wait="1m2s") for minute in range(30)]
     assert read(tmp_path, "\n".join(lines)).facts.client.throttle_lines_per_hour == 30.0
     later = [line.replace(" 12:", " 15:") for line in lines]
@@ -53,8 +51,7 @@ def test_lines_are_counted_by_the_hour(tmp_path: Path) -> None:
     assert client.limiter_wait_seconds_max == 62.0
 
 
-def test_a_whole_log_tells_what_the_workers_did(data: Path, tmp_path: Path) -> None:
-    """Reconciles, their time and the share of the hottest key."""
+def test_full_log_gives_controller_facts(data: Path, tmp_path: Path) -> None:
     path = tmp_path / "operator.log"
     path.write_bytes(gzip.decompress((data / "recordings" / "verbose-log" / "operator.stdout.log.gz").read_bytes()))
     excerpt = read_log_excerpt(path)
@@ -62,8 +59,7 @@ def test_a_whole_log_tells_what_the_workers_did(data: Path, tmp_path: Path) -> N
     assert set(excerpt.facts.controllers) >= {"raycluster"}
 
 
-def test_a_log_without_a_word_on_speed(tmp_path: Path) -> None:
-    """It is no evidence, and the error says what would be."""
+def test_log_without_timing_evidence_is_an_error(tmp_path: Path) -> None:
     with pytest.raises(InputFormatError) as caught:
         read(tmp_path, "Hello\nworld\n")
     assert "throttling" in str(caught.value.hint)

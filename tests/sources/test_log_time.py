@@ -24,8 +24,7 @@ TIME = datetime(2026, 8, 21, 9, 14, 2, 117_000, tzinfo=UTC).timestamp()
         (int(TIME * 1e3) * 1_000_000, TIME),
     ],
 )
-def test_forms_of_a_time(stamp: object, wanted: float) -> None:
-    """The log library writes times in several forms, by its encoder."""
+def test_all_timestamp_encodings_are_parsed(stamp: object, wanted: float) -> None:
     assert LogClock().seconds(stamp) == pytest.approx(wanted, abs=2e-6)
 
 
@@ -38,7 +37,6 @@ def test_forms_of_a_time(stamp: object, wanted: float) -> None:
     )
 )
 def test_times_do_not_depend_on_the_lines_before(moments: list[datetime]) -> None:
-    """The second that is remembered from line to line never leaks into another one."""
     clock = LogClock()
     for moment in [*moments, *moments]:
         stamp = moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
@@ -75,12 +73,10 @@ def test_times_do_not_depend_on_the_lines_before(moments: list[datetime]) -> Non
         ([1], None),
     ],
 )
-def test_delays(text: object, seconds: float | None) -> None:
-    """All forms of a Go duration, and numbers of seconds; anything else is unknown."""
+def test_delay_is_parsed_from_go_duration_or_seconds(text: object, seconds: float | None) -> None:
     assert parse_delay(text) == (None if seconds is None else pytest.approx(seconds))
 
 
-def test_a_moment_without_a_zone_is_utc() -> None:
-    """What a person names without a zone is not taken for this machine's time."""
+def test_time_without_zone_is_utc() -> None:
     naive, aware = datetime(2026, 11, 30, 3), datetime(2026, 11, 30, 4, tzinfo=timezone(timedelta(hours=1)))
     assert to_unix_seconds(naive) == to_unix_seconds(aware) == 1_796_007_600.0

@@ -1,4 +1,4 @@
-"""Random and damaged input to every reader of files: an input error or a result, in bounded time and memory."""
+"""Fuzzing of all file readers."""
 
 import os
 import resource
@@ -15,7 +15,7 @@ ROUNDS = int(os.environ.get("MUTATED_ROUNDS", "150"))
 
 @pytest.mark.timeout(0)
 def test_damaged_files_raise_only_input_errors(shared: Path) -> None:
-    """The output names the seed of a failure, which gives the same file again."""
+    """A failure prints its seed; set MUTATED_SEED to repeat it."""
     seed = int(os.environ.get("MUTATED_SEED", "1"))
     done = subprocess.run(
         [

@@ -65,8 +65,7 @@ label_sets = st.dictionaries(label_names, label_values, max_size=4)
 
 class TestSeriesKey:
     @given(name=st.from_regex(r"[a-zA-Z_:][a-zA-Z0-9_:]{0,20}", fullmatch=True), labels=label_sets)
-    def test_any_label_values_come_back(self, name: str, labels: dict[str, str]) -> None:
-        """Whatever a label's value holds, reading what was written gives it again."""
+    def test_any_label_value_round_trips(self, name: str, labels: dict[str, str]) -> None:
         text = ",".join(f'{label}="{escaped(value)}"' for label, value in labels.items())
         assert parse_series_key(f"{name}{{{text}}}") == (name, labels)
 
@@ -82,8 +81,7 @@ class TestSeriesKey:
             (r'up{a="\x"}', {"a": r"\x"}),
         ],
     )
-    def test_forms_that_are_accepted(self, key: str, labels: dict[str, str]) -> None:
-        """Blanks and a comma at the end are allowed; an unknown escape stays as it is."""
+    def test_lenient_series_keys_are_accepted(self, key: str, labels: dict[str, str]) -> None:
         assert parse_series_key(key) == ("up", labels)
 
     @pytest.mark.parametrize(
@@ -103,14 +101,12 @@ class TestSeriesKey:
             'up{a="1"} {b="2"}',
         ],
     )
-    def test_forms_that_are_malformed(self, key: str) -> None:
-        """Nothing is guessed from a key that is not whole."""
+    def test_malformed_series_key_gives_none(self, key: str) -> None:
         assert parse_series_key(key) is None
 
 
 class TestWhatIsKept:
-    def test_selected_series_with_all_labels(self, tmp_path: Path) -> None:
-        """Series are told apart by their labels, in whatever order those stand; others are not kept."""
+    def test_selected_series_are_kept_with_all_labels(self, tmp_path: Path) -> None:
         store, notes = read(
             tmp_path,
             "# TYPE depth gauge\n"
@@ -131,8 +127,7 @@ class TestWhatIsKept:
         assert store.origin == "metrics.om"
         assert notes == []
 
-    def test_series_of_objects_become_one(self, tmp_path: Path) -> None:
-        """Values of one time are summed over all labels but those to keep; a label that is absent counts as empty."""
+    def test_per_object_series_are_summed(self, tmp_path: Path) -> None:
         store, _ = read(
             tmp_path,
             'info{kind="job",name="a"} 1 20\ninfo{kind="job",name="a"} 1 10\n'
@@ -143,28 +138,24 @@ class TestWhatIsKept:
             frozenset({("kind", "")}): [(10.0, 1.0)],
         }
 
-    def test_values_that_are_no_numbers_are_left_out(self, tmp_path: Path) -> None:
-        """NaN is how a series that ended is marked, infinity is no measurement; a series of nothing else is absent."""
+    def test_non_finite_values_are_dropped(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, "up NaN 10\nup 1 20\nup +Inf 30\nup -Inf 40\nup 2 50\ndepth NaN 10\n# EOF\n")
         assert values_of(store, "up") == [(20.0, 1.0), (50.0, 2.0)]
         assert store.names() == {"up"}
         assert notes == []
 
-    def test_times_in_any_order(self, tmp_path: Path) -> None:
-        """Series come in order of time; of several samples of one time the last counts."""
+    def test_samples_are_sorted_and_last_duplicate_wins(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, "up 3 30\nup 1 10\nup 2 20\nup 4 10\n# EOF\n")
         assert values_of(store, "up") == [(10.0, 4.0), (20.0, 2.0), (30.0, 3.0)]
         assert notes == []
 
-    def test_a_repeated_part_does_not_count_twice_in_a_sum(self, tmp_path: Path) -> None:
-        """Two exports that overlap may be joined: each object counts once a time."""
+    def test_overlapping_exports_are_not_summed_twice(self, tmp_path: Path) -> None:
         part = 'info{kind="job",name="a"} 1 10\ninfo{kind="job",name="a"} 1 20\ninfo{kind="job",name="b"} 1 20\n'
         store, notes = read(tmp_path, part + part + "# EOF\n")
         assert values_of(store, "info") == [(10.0, 1.0), (20.0, 2.0)]
         assert notes == []
 
-    def test_exemplars_are_no_part_of_a_sample(self, tmp_path: Path) -> None:
-        """With or without a time of their own, on series with and without labels."""
+    def test_exemplars_are_ignored(self, tmp_path: Path) -> None:
         store, notes = read(
             tmp_path,
             'wait_bucket{le="1"} 1 10 # {trace_id="a b"} 0.5 9.5\n'
@@ -179,8 +170,7 @@ class TestWhatIsKept:
         assert values_of(store, "up") == [(10.0, 1.0)]
         assert notes == []
 
-    def test_labels_that_look_like_something_else(self, tmp_path: Path) -> None:
-        """Blanks, commas, braces, numbers and hash signs may stand in a label's value."""
+    def test_label_values_may_contain_syntax_characters(self, tmp_path: Path) -> None:
         values = ["a b", "a,b", "}", "{", '"', "\n", "\\", " # ", "} 5 6", " 1 2", "a # {b} 1 2"]
         lines = [f'up{{v="{escaped(value)}"}} {number} 10\n' for number, value in enumerate(values)]
         store, notes = read(tmp_path, "".join(lines) + "# EOF\n")
@@ -190,26 +180,21 @@ class TestWhatIsKept:
         assert notes == []
 
     @given(label_sets, st.floats(allow_nan=False, allow_infinity=False), st.integers(0, 10**12).map(lambda n: n / 1e3))
-    def test_any_sample_is_read_as_it_was_written(
-        self, folder: Path, labels: dict[str, str], value: float, time: float
-    ) -> None:
-        """Labels, value and time of one line come back, by the long way at first and by the short way later."""
+    def test_any_sample_round_trips(self, folder: Path, labels: dict[str, str], value: float, time: float) -> None:
         text = ",".join(f'{label}="{escaped(content)}"' for label, content in labels.items())
         lines = f"up{{{text}}} {value!r} {time!r}\nup{{{text}}} {value!r} {time + 1!r}\n# EOF\n"
         store, notes = read(folder, lines)
         assert samples(store, "up") == {frozenset(labels.items()): [(time, value), (time + 1, value)]}
         assert notes == []
 
-    def test_the_older_text_format(self, tmp_path: Path) -> None:
-        """Times in milliseconds, blanks of any number, line ends of two bytes and no end marker are all in order."""
+    def test_prometheus_text_format_is_read(self, tmp_path: Path) -> None:
         store, notes = read(
             tmp_path, '# HELP up x\r\n\r\n  up{a="1"}\t1   1795980721545\r\nup{a="1"}  0\t1795980723545  \r\n'
         )
         assert values_of(store, "up") == [(1795980721.545, 1.0), (1795980723.545, 0.0)]
         assert notes == []
 
-    def test_more_times_than_are_remembered(self, tmp_path: Path) -> None:
-        """A long recording has more timestamps than the reader keeps in mind."""
+    def test_more_timestamps_than_the_cache_holds_are_read(self, tmp_path: Path) -> None:
         count = 100_000
         store, notes = read(tmp_path, "".join(f"up 1 {number}\n" for number in range(count)) + "# EOF\n")
         assert values_of(store, "up") == [(float(number), 1.0) for number in range(count)]
@@ -217,8 +202,7 @@ class TestWhatIsKept:
 
 
 class TestWhatIsNoted:
-    def test_malformed_lines_by_their_number_in_the_file(self, tmp_path: Path) -> None:
-        """The number counts comments and blank lines too; every malformed line counts, all others are kept."""
+    def test_malformed_lines_are_counted_with_first_line_number(self, tmp_path: Path) -> None:
         store, notes = read(
             tmp_path,
             "# TYPE up gauge\n\nup 1 10\n"
@@ -231,39 +215,34 @@ class TestWhatIsNoted:
         assert values_of(store, "up") == [(10.0, 1.0), (20.0, 3.0)]
         assert notes == ["malformed lines skipped: 10, the first is line 4"]
 
-    def test_some_samples_without_a_timestamp(self, tmp_path: Path) -> None:
-        """They cannot be placed, so they are skipped and told of, with the first one's line."""
+    def test_samples_without_timestamp_are_skipped_and_noted(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, 'up 1 10\nup 1\nup{a="b c"} 1\nup{a="b 7"} 1\nup 2 20\n# EOF\n')
         assert values_of(store, "up") == [(10.0, 1.0), (20.0, 2.0)]
         assert notes == ["samples without a timestamp skipped: 3, the first is line 2"]
 
-    def test_a_missing_end_marker(self, tmp_path: Path) -> None:
-        """Without it the file may not be whole; comments and blank lines may follow it, samples may not."""
+    def test_missing_eof_marker_is_noted(self, tmp_path: Path) -> None:
         assert read(tmp_path, "up 1 10\n")[1] == [END_IS_MISSING]
         assert read(tmp_path, "up 1 10\n# EOF\nup 1 20\n")[1] == [END_IS_MISSING]
         for ending in ("# EOF\n", "# EOF", "# EOF\n\n# by hand\n", "# EOF\r\n"):
             assert read(tmp_path, "up 1 10\n" + ending)[1] == []
 
-    def test_the_end_marker_is_the_least_worry(self, tmp_path: Path) -> None:
-        """Where something else is wrong with a file, its missing end is not told as well."""
+    def test_missing_eof_is_not_noted_beside_other_problems(self, tmp_path: Path) -> None:
         assert read(tmp_path, "up 1 10\nup 1\n")[1] == ["samples without a timestamp skipped: 1, the first is line 2"]
 
-    def test_files_that_were_joined(self, tmp_path: Path) -> None:
-        """Samples behind an end marker are read too, as in two compressed files written into one."""
+    def test_concatenated_files_are_read_past_eof(self, tmp_path: Path) -> None:
         content = gzip.compress(b"up 1 10\n# EOF\n") + gzip.compress(b"up 2 20\n# EOF\n")
         store, notes = read(tmp_path, content)
         assert values_of(store, "up") == [(10.0, 1.0), (20.0, 2.0)]
         assert notes == []
 
     @pytest.mark.parametrize("rest", ["up 2 17959", "up", "# E", '# TYPE "'])
-    def test_cut_off_within_a_line(self, tmp_path: Path, rest: str) -> None:
-        """A number may have lost its last digits, so the unfinished line is dropped."""
+    def test_unfinished_last_line_is_dropped(self, tmp_path: Path, rest: str) -> None:
+        """Its number may have lost digits."""
         store, notes = read(tmp_path, f"up 1 10\n\n{rest}")
         assert values_of(store, "up") == [(10.0, 1.0)]
         assert notes == ["cut off within line 3; everything before was kept"]
 
-    def test_damaged_in_the_middle(self, tmp_path: Path) -> None:
-        """What was compressed before the damage is kept."""
+    def test_samples_before_gzip_damage_are_kept(self, tmp_path: Path) -> None:
         content = gzip.compress(b"".join(b"up %d %d\n" % (number, number) for number in range(1, 1000)))
         store, (note,) = read(tmp_path, content + content[:15] + b"\xff" * 100)
         assert len(values_of(store, "up")) == 999
@@ -271,8 +250,7 @@ class TestWhatIsNoted:
         assert note.endswith("; everything before was kept")
 
     @given(data=st.data())
-    def test_cut_off_anywhere(self, folder: Path, data: st.DataObject) -> None:
-        """Wherever a compressed file is cut off, the samples are the first ones of it, and there is one note."""
+    def test_truncated_gzip_gives_a_prefix_and_one_note(self, folder: Path, data: st.DataObject) -> None:
         times = range(1, 300)
         content = gzip.compress(b"".join(b"up %d %d\n" % (time, time) for time in times) + b"# EOF\n")
         cut = content[: data.draw(st.integers(2, len(content) - 1))]
@@ -297,15 +275,13 @@ class TestWhatIsRefused:
             ("up 1 179598", r"holds no sample with a timestamp; cut off within line 1 \(expected"),
         ],
     )
-    def test_no_sample_with_a_timestamp(self, tmp_path: Path, content: str, message: str) -> None:
-        """The error says what the file holds instead, and what was expected."""
+    def test_file_without_timestamped_samples_is_an_error(self, tmp_path: Path, content: str, message: str) -> None:
         with pytest.raises(InputFormatError, match=message) as caught:
             read(tmp_path, content)
         assert caught.value.where == "metrics.om"
         assert "Unix timestamp" in caught.value.hint
 
-    def test_samples_of_nothing_that_is_needed(self, tmp_path: Path) -> None:
-        """A well-formed file of something else gives no series; that is for the analysis to judge."""
+    def test_unrelated_metrics_give_no_series(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, "go_threads 1 10\ngo_threads 1 20\n# EOF\n")
         assert store.names() == frozenset()
         assert notes == []
@@ -331,7 +307,6 @@ def with_prometheus_client(lines: Iterable[bytes]) -> dict[str, dict[Labels, lis
 
 @pytest.mark.parametrize("recording", ["saturated-one-worker", "standby-replica"])
 def test_a_real_recording_is_read_as_prometheus_client_reads_it(shared: Path, recording: str) -> None:
-    """Every series of a recording has the same samples as with a parser that is not ours."""
     path = shared / "recordings" / recording / "metrics.om.gz"
     wanted = with_prometheus_client(LineReader(path))
     store, notes = read_openmetrics(path, Selection(names=frozenset(wanted), aggregated={}))
@@ -340,8 +315,7 @@ def test_a_real_recording_is_read_as_prometheus_client_reads_it(shared: Path, re
     assert {name: samples(store, name) for name in store.names()} == wanted
 
 
-def test_series_without_end_are_cut_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Beyond a number of series that no operator has, samples are skipped and counted, so that memory stays bounded."""
+def test_series_beyond_the_limit_are_skipped_and_counted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(openmetrics_reader, "MOST_SERIES", 3)
     lines = [f'depth{{name="n{number}"}} 1 {time}' for number in range(5) for time in (1, 2)]
     path = tmp_path / "many.om"

@@ -53,14 +53,12 @@ def parse(*lines: bytes) -> list[LogRecord]:
 
 class TestOwners:
     @pytest.mark.parametrize("spec", LOGGERS, ids=lambda spec: spec.controller)
-    def test_the_logger_tells_the_controller(self, spec: LoggerSpec) -> None:
-        """Each controller's key stands in a field of its own, and other keys in the line do not matter."""
+    def test_logger_name_selects_the_controller(self, spec: LoggerSpec) -> None:
         fields = {"level": "info", "ts": STAMP, "logger": spec.logger, "msg": "x", spec.key_field: KEY}
         others = {"reconcileID": ID, "RayFoo": {"name": "other", "namespace": "other"}, "name": "a-pod"}
         assert parse(compact(fields | others)) == [record(controller=spec.controller)]
 
-    def test_a_job_that_names_its_cluster(self) -> None:
-        """Lines of a RayJob often carry a RayCluster too, as a text or an object."""
+    def test_rayjob_line_with_raycluster_field_belongs_to_the_job(self) -> None:
         front = {"level": "info", "ts": STAMP, "logger": "controllers.RayJob", "msg": "x"}
         cluster = {"name": "etl-x7k2p", "namespace": "team-a"}
         after = front | {"RayJob": KEY, "reconcileID": ID, "RayCluster": cluster}
@@ -70,12 +68,10 @@ class TestOwners:
     @pytest.mark.parametrize("second", ['"RayCluster":{"namespace":"x","name":"x"}', '"RayCluster":"x"'])
     @pytest.mark.parametrize("message", ["Error updating status", r"Error updating \"status\""])
     def test_the_first_of_duplicate_keys_wins(self, message: str, second: str) -> None:
-        """Some lines repeat the key's field with another object, or with a text."""
         text = f',"error":"x",{second}}}'.encode()
         assert parse(line("MESSAGE").replace(b"MESSAGE", message.encode())[:-1] + text) == [record()]
 
-    def test_the_first_of_duplicate_keys_wins_where_fields_are_decoded(self) -> None:
-        """The error of a failed reconcile is the first one given."""
+    def test_first_duplicate_error_field_wins(self) -> None:
         text = line("Reconciler error", error="first")[:-1] + b',"error":"second","RayCluster":"x"}'
         assert parse(text) == [record(Subject.ERROR, detail="first")]
 
@@ -89,14 +85,12 @@ class TestOwners:
         ],
     )
     @pytest.mark.parametrize("message", ["Reconciling Ingress", "Reconciler error"])
-    def test_members_in_another_order(self, message: str, fields: dict[str, object]) -> None:
-        """Nothing depends on the usual order of the fields, or of the key's own."""
+    def test_field_order_does_not_matter(self, message: str, fields: dict[str, object]) -> None:
         front = {"level": "info", "ts": STAMP, "logger": "controllers.RayCluster", "msg": message}
         subject = Subject.ERROR if message == "Reconciler error" else Subject.LINE
         assert parse(compact(front | fields), compact(fields | front)) == [record(subject)] * 2
 
-    def test_lines_of_no_key_and_no_matter(self) -> None:
-        """What the manager writes at its start gives no record, and is not unreadable."""
+    def test_manager_startup_lines_give_no_record(self) -> None:
         front: dict[str, object] = {"level": "info", "ts": STAMP}
         lines: list[dict[str, object]] = [
             front | {"logger": "setup", "msg": "Setup manager"},
@@ -109,8 +103,7 @@ class TestOwners:
         ]
         assert parse(*map(compact, lines)) == []
 
-    def test_the_start_of_a_controller(self) -> None:
-        """Each source that starts, and the workers with their number, are told with the controller and no key."""
+    def test_controller_startup_lines_give_records_without_key(self) -> None:
         front: dict[str, object] = {"level": "info", "ts": STAMP, "logger": "controllers.RayJob"}
         lines = (
             front | {"msg": "Starting EventSource", "source": "kind source: *v1.Job"},
@@ -121,8 +114,7 @@ class TestOwners:
             LogRecord(time=TIME, subject=Subject.WORKERS_STARTED, controller="rayjob", detail="4"),
         ]
 
-    def test_values_of_other_types(self) -> None:
-        """What is not a text where one is due counts as absent, and half a character is replaced."""
+    def test_fields_of_wrong_type_count_as_absent(self) -> None:
         odd: dict[str, object] = {"RayCluster": {"name": "atlas", "namespace": 5}, "reconcileID": None}
         assert parse(line(**odd)) == [record(namespace="", reconcile_id="")]
         assert parse(line("Reconciler error", error=["x"])) == [record(Subject.ERROR)]
@@ -161,10 +153,9 @@ class TestSubjects:
             ("Reconciling", {}, Subject.LINE, {}),
         ],
     )
-    def test_lines_at_info_level(
+    def test_info_lines_are_classified_on_every_parse_path(
         self, message: str, fields: dict[str, object], subject: Subject, more: dict[str, object]
     ) -> None:
-        """What a line reports, whichever way it is read: alone, behind a plain line, or with its fields reordered."""
         wanted = record(subject, **more)
         text = line(message, **fields)
         assert parse(text) == [wanted]
@@ -183,15 +174,16 @@ class TestSubjects:
             ("Created worker Pod for RayCluster", Subject.LINE, {}),
         ],
     )
-    def test_verbose_markers_are_exact(self, message: str, subject: Subject, more: dict[str, Any]) -> None:
-        """At verbosity 5 the start and the end of a reconcile are told, also after the same text at another level."""
+    def test_verbose_start_and_end_markers_are_exact(
+        self, message: str, subject: Subject, more: dict[str, Any]
+    ) -> None:
         text = line(message, level="Level(-5)")
         assert parse(text, text) == [record(subject, **more)] * 2
         assert parse(compact(dict(reversed(json.loads(text).items())))) == [record(subject, **more)]
         assert parse(line(message, level="other"), text)[1] == record(subject, **more)
 
-    def test_a_new_throttling_line(self) -> None:
-        """From KubeRay 1.4 on the wait stands in fields, and the line belongs to a key."""
+    def test_structured_throttling_line_gives_delay_and_key(self) -> None:
+        """The format of KubeRay 1.4 and later."""
         fields = {"delay": 1.384, "reason": "client-side throttling", "verb": "POST", "URL": "https://h/api/v1/pods"}
         found = record(Subject.THROTTLED, delay_seconds=1.384, detail="POST https://h/api/v1/pods")
         assert parse(line("Waited before sending request", **fields)) == [found]
@@ -199,12 +191,11 @@ class TestSubjects:
         assert parse(line("Waited before sending request", **fields | {"delay": "1.384s"})) == [found]
 
     @pytest.mark.parametrize("delay", [{}, {"delay": "soon"}, {"delay": -1}, {"delay": float("nan")}])
-    def test_a_throttling_line_without_a_delay(self, delay: dict[str, object]) -> None:
-        """A wait of unknown length is no wait that could be counted; the line still belongs to its reconcile."""
+    def test_throttling_line_without_delay_is_a_plain_line(self, delay: dict[str, object]) -> None:
         assert parse(line("Waited before sending request", **delay)) == [record()]
 
-    def test_an_old_throttling_line_of_no_key(self) -> None:
-        """In KubeRay 1.3 the wait stands in the message, in Go's form, and nothing tells the key."""
+    def test_old_throttling_line_gives_delay_without_key(self) -> None:
+        """The format of KubeRay 1.3."""
         text = compact({"level": "info", "ts": STAMP, "msg": OLD_WAIT.format("1m2.5s")})
         wanted = LogRecord(
             time=TIME, subject=Subject.THROTTLED, delay_seconds=62.5, detail="POST https://h/api/v1/pods"
@@ -226,14 +217,13 @@ class TestSubjects:
             ),
         ],
     )
-    def test_leader_election(self, fields: dict[str, object], subject: Subject) -> None:
-        """Winning and losing the lease are told by lines of no controller, in the words of several releases."""
+    def test_leader_election_lines_are_recognised(self, fields: dict[str, object], subject: Subject) -> None:
         assert parse(compact({"level": "info", "ts": STAMP} | fields)) == [LogRecord(time=TIME, subject=subject)]
 
 
 class TestPlainText:
-    def test_throttling_lines_of_klog(self) -> None:
-        """Before KubeRay 1.3 the client wrote past the JSON log; year and zone are those of the lines before."""
+    def test_klog_throttling_line_is_read(self) -> None:
+        """Before KubeRay 1.3 the client logged outside the JSON log."""
         found = parse(line(), (KLOG + OLD_WAIT.format("1.2s")).encode())
         assert found[1] == LogRecord(
             time=datetime(2026, 8, 21, 9, 14, 3, 500_000, tzinfo=UTC).timestamp(),
@@ -242,8 +232,7 @@ class TestPlainText:
             detail="POST https://h/api/v1/pods",
         )
 
-    def test_leader_election_lines_of_klog(self) -> None:
-        """Old releases report the lease the same way."""
+    def test_klog_leader_election_line_is_read(self) -> None:
         found = parse(line(), (KLOG + "successfully acquired lease ns/l").encode())
         assert found[1].subject is Subject.LEADER_ACQUIRED
 
@@ -256,13 +245,12 @@ class TestPlainText:
             ("2026-08-21T09:14:02.000+0800", "0821", "2026-08-21T09:14:03.5+08:00"),
         ],
     )
-    def test_the_year_and_zone_of_a_line_of_klog(self, stamp: str, day: str, wanted: str) -> None:
-        """The year is the one that brings it nearest to the lines before, also over new year."""
+    def test_klog_line_takes_year_and_zone_from_earlier_lines(self, stamp: str, day: str, wanted: str) -> None:
         text = KLOG.replace("0821", day) + OLD_WAIT.format("1s")
         assert parse(line(ts=stamp), text.encode())[1].time == datetime.fromisoformat(wanted).timestamp()
 
-    def test_a_console_log_gives_the_year(self) -> None:
-        """KubeRay 1.0 writes tabs and no key: of its own lines only the time is of use."""
+    def test_console_line_gives_the_year_for_klog_lines(self) -> None:
+        """KubeRay 1.0 writes tab-separated lines without a key."""
         parser = LogParser()
         console = f"{STAMP}\tINFO\tcontrollers.RayCluster\treconciling RayCluster\t{{}}".encode()
         wait = (KLOG + OLD_WAIT.format("1s")).encode()
@@ -295,15 +283,13 @@ class TestPlainText:
             line(ts=0).replace(b'"ts":0', b'"ts":1e999'),
         ],
     )
-    def test_what_cannot_be_read_is_counted(self, text: bytes) -> None:
-        """Garbage between good lines costs nothing but itself; blank lines are nothing."""
+    def test_unreadable_lines_are_counted_and_skipped(self, text: bytes) -> None:
         parser = LogParser()
         assert list(parser.records([line(), text, b"", line()])) == [record(), record()]
         assert (parser.lines, parser.unreadable) == (3, 1)
 
     @given(st.lists(st.binary(max_size=40) | st.sampled_from([line(), line()[:60], b'{"msg":"', b'{"ts":1}'])))
-    def test_nothing_makes_it_fail(self, lines: list[bytes]) -> None:
-        """Whatever bytes come, the parser goes on, and each line is counted."""
+    def test_parser_survives_any_bytes(self, lines: list[bytes]) -> None:
         parser = LogParser()
         found = list(parser.records(lines))
         assert parser.lines == sum(bool(text.strip()) for text in lines)
@@ -312,12 +298,10 @@ class TestPlainText:
 
 class TestTheShortWay:
     def test_equal_lines_share_one_record(self) -> None:
-        """Lines that differ in nothing that matters give the same object, which costs least."""
         first, second = parse(line("reconcilePods", reason="a"), line("reconcilePods", reason="b"))
         assert first is second
 
-    def test_a_text_that_looks_like_the_end_of_the_message(self) -> None:
-        """A quote in the message does not end it, even where the key's own text follows."""
+    def test_escaped_quote_does_not_end_the_message(self) -> None:
         plain = line("x")
         after = plain[plain.index(b'","RayCluster"') : -1].replace(b'"', rb"\"")
         assert parse(plain, plain.replace(b'"x"', rb'"x' + after + b'"')) == [record(), record()]
@@ -326,8 +310,7 @@ class TestTheShortWay:
         assert list(parser.records([line("fake"), fake])) == [record()]
         assert parser.unreadable == 1
 
-    def test_many_different_messages(self) -> None:
-        """A log in which every message differs is read like any other."""
+    def test_many_distinct_messages_are_all_read(self) -> None:
         lines = [line(f"message {number}") for number in range(10_000)]
         assert parse(*lines, *lines) == [record()] * 20_000
 
@@ -343,12 +326,10 @@ class TestTheShortWay:
             )
         )
     )
-    def test_lines_give_the_same_together_and_alone(self, lines: list[bytes]) -> None:
-        """What is remembered from line to line changes the speed, never the records."""
+    def test_parser_cache_does_not_change_records(self, lines: list[bytes]) -> None:
         assert parse(*lines) == [one for text in lines for one in parse(text)]
 
-    def test_a_real_log_gives_the_same_as_line_by_line(self, shared: Path) -> None:
-        """A recorded log, read as a stream, has the same records and totals as with a new parser a line."""
+    def test_real_log_gives_same_records_streamed_and_line_by_line(self, shared: Path) -> None:
         path = shared / "recordings" / "saturated-one-worker" / "operator.log.gz"
 
         def alone(lines: Iterable[bytes]) -> Iterator[LogRecord]:

@@ -1,4 +1,4 @@
-"""The endpoints of an operator over HTTP, and the feeds behind two of them."""
+"""The simulated operator's HTTP endpoints and their feeds."""
 
 import http.client
 import threading
@@ -60,8 +60,7 @@ def ask(server: OperatorServer, path: str, **headers: str) -> tuple[int, str, st
 
 
 class TestServer:
-    def test_metrics_in_both_formats(self) -> None:
-        """The requested format; both have the same samples."""
+    def test_metrics_are_served_in_the_requested_format(self) -> None:
         with serving(Shown()) as server:
             text = ask(server, "/metrics")
             openmetrics = ask(server, "/metrics", Accept=OPENMETRICS)
@@ -75,15 +74,13 @@ class TestServer:
         assert openmetrics[2] == '# TYPE a counter\na_total{x="q\\"\\n"} 2\n# TYPE b gauge\nb 0.5\n# EOF\n'
         assert container[2] == "# TYPE b gauge\nb 0.5\n"
 
-    def test_an_operator_that_is_down(self) -> None:
-        """A scrape fails as it would."""
+    def test_operator_that_is_down_answers_503(self) -> None:
         shown = Shown()
         shown.families = []
         with serving(shown) as server:
             assert ask(server, "/metrics")[0] == 503
 
-    def test_lines(self) -> None:
-        """All of them, or the last ones."""
+    def test_log_is_served_whole_or_by_tail_lines(self) -> None:
         shown = Shown()
         shown.log.add(["one", "two", "three"])
         shown.objects.add(['{"t":1}'])
@@ -94,8 +91,7 @@ class TestServer:
             assert ask(server, "/log?tailLines=9")[2] == "one\ntwo\nthree\n"
             assert ask(server, "/objects") == (200, "application/x-ndjson", '{"t":1}\n')
 
-    def test_following(self) -> None:
-        """Lines come as they are written, until the server ends."""
+    def test_follow_streams_new_lines(self) -> None:
         shown = Shown()
         shown.log.add(["before"])
         with serving(shown) as server:
@@ -107,8 +103,7 @@ class TestServer:
         assert answer.read() == b""
         connection.close()
 
-    def test_a_follower_that_goes_away(self) -> None:
-        """Nobody else notices."""
+    def test_disconnected_follower_does_not_harm_the_server(self) -> None:
         shown = Shown()
         with serving(shown) as server:
             connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=5.0)
@@ -132,21 +127,18 @@ class TestServer:
             ("/log?tailLines=99999999999999", 400),
         ],
     )
-    def test_paths(self, path: str, status: int) -> None:
-        """What is there, what is not, and what cannot be meant."""
+    def test_each_path_has_its_status_code(self, path: str, status: int) -> None:
         with serving(Shown()) as server:
             assert ask(server, path)[0] == status
 
-    def test_a_taken_address(self) -> None:
-        """It is refused at once."""
+    def test_address_in_use_is_refused(self) -> None:
         with serving(Shown()) as server, pytest.raises(OSError, match="in use"):
             OperatorServer("127.0.0.1", server.server_address[1], Shown())
 
 
 class TestExpositionText:
     @pytest.mark.parametrize("openmetrics", [True, False])
-    def test_a_scrape_reads_it(self, openmetrics: bool) -> None:
-        """Our own parser gets the same samples back."""
+    def test_served_metrics_round_trip_through_the_parser(self, openmetrics: bool) -> None:
         parser = ExpositionParser(None, "here")
         parser.feed(exposition_text(FAMILIES, openmetrics=openmetrics).encode())
         exposition = parser.finish()
@@ -167,14 +159,12 @@ class TestExpositionText:
             ("application/openmetrics-text; q = 0, text/plain", False),
         ],
     )
-    def test_what_is_asked_for(self, accept: str, wanted: bool) -> None:
-        """By the header Accept."""
+    def test_accept_header_selects_openmetrics(self, accept: str, wanted: bool) -> None:
         assert wants_openmetrics(accept) == wanted
 
 
 class TestFeed:
-    def test_a_slow_reader_loses_the_oldest(self) -> None:
-        """The newest lines are kept."""
+    def test_slow_reader_loses_the_oldest_lines(self) -> None:
         feed = Feed(most=3)
         position = feed.tail(None)
         feed.add(str(number) for number in range(10))
@@ -182,8 +172,7 @@ class TestFeed:
         assert feed.read(9) == (["9"], 10)
         assert feed.read(10) == ([], 10)
 
-    def test_waiting(self) -> None:
-        """A reader that waits has the line as soon as it comes, and gives up after its time."""
+    def test_feed_read_waits_for_a_line_or_times_out(self) -> None:
         feed = Feed()
         assert feed.read(0, 0.01) == ([], 0)
         timer = threading.Timer(0.02, feed.add, [["line"]])

@@ -49,15 +49,13 @@ def wanted(folder: Path, text: str) -> dict[object, float]:
     ],
     ids=["windows", "powershell", "indented", "quoted", "typographic", "web page", "no last line end"],
 )
-def test_the_same_scrape_in_other_clothes(pasted: str | bytes, tmp_path: Path) -> None:
-    """What editors, mails and chats do to a text changes no figure."""
+def test_reformatted_paste_gives_the_same_figures(pasted: str | bytes, tmp_path: Path) -> None:
     ((scrape,), notes) = read(tmp_path, pasted)
     assert figures(scrape) == wanted(tmp_path, BUSY)
     assert notes == []
 
 
-def test_what_stands_around_a_scrape_is_counted(tmp_path: Path) -> None:
-    """Prompts, headers and fences are skipped, and the first one is named."""
+def test_text_around_a_scrape_is_skipped_and_counted(tmp_path: Path) -> None:
     text = (
         f"Hi, here it is:\n```\n$ kubectl exec deploy/kuberay-operator -- curl -si :8080/metrics\n{HEADERS}{BUSY}```\n"
     )
@@ -69,7 +67,6 @@ def test_what_stands_around_a_scrape_is_counted(tmp_path: Path) -> None:
 
 @given(st.randoms(use_true_random=False))
 def test_noise_between_lines_changes_no_figure(tmp_path_factory: pytest.TempPathFactory, chance: random.Random) -> None:
-    """Wherever words, comments and empty lines stand."""
     folder = tmp_path_factory.mktemp("noise")
     noise = ("", "# a comment", "user@host:~$ ", "(END)", "  % Total    % Received", "-- more --")
     lines = [part for line in BUSY.splitlines() for part in (*chance.sample(noise, chance.randrange(2)), line)]
@@ -77,8 +74,7 @@ def test_noise_between_lines_changes_no_figure(tmp_path_factory: pytest.TempPath
     assert figures(scrape) == wanted(folder, BUSY)
 
 
-def test_scrapes_one_after_another(tmp_path: Path) -> None:
-    """Each begins where a series comes again, also where the first one's beginning was cut off."""
+def test_repeated_series_starts_a_new_scrape(tmp_path: Path) -> None:
     lines = BUSY.splitlines(keepends=True)
     first, second = read(tmp_path, "".join(lines[len(lines) // 2 :]) + LATER)[0]
     assert figures(second) == wanted(tmp_path, LATER)
@@ -89,8 +85,7 @@ def test_scrapes_one_after_another(tmp_path: Path) -> None:
     assert queue
 
 
-def test_pieces_of_one_scrape_are_one(tmp_path: Path) -> None:
-    """Pasted in another order than they were printed in."""
+def test_reordered_pieces_form_one_scrape(tmp_path: Path) -> None:
     lines = BUSY.splitlines(keepends=True)
     half = len(lines) // 2
     (scrape,) = read(tmp_path, "".join((*lines[half:], "and before that\n", *lines[:half])))[0]
@@ -98,16 +93,14 @@ def test_pieces_of_one_scrape_are_one(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "nothing here\n", "go_goroutines 5\n", "<html><body>403</body></html>\n"])
-def test_a_text_without_any_figure_of_an_operator(text: str, tmp_path: Path) -> None:
-    """The error names the file and says what to paste."""
+def test_paste_without_operator_metrics_suggests_curl(text: str, tmp_path: Path) -> None:
     with pytest.raises(InputFormatError) as caught:
         read(tmp_path, text)
     assert "metrics.txt" in str(caught.value.where)
     assert "curl" in str(caught.value.hint)
 
 
-def test_a_recording_is_told_by_its_times(tmp_path: Path) -> None:
-    """A recording has a time on each sample, a paste on none; a letter has neither."""
+def test_sample_times_distinguish_recording_from_paste(tmp_path: Path) -> None:
     pasted, letter = tmp_path / "pasted", tmp_path / "letter"
     pasted.write_text(f"$ curl :8080/metrics\n{BUSY}", encoding="utf-8")
     letter.write_text("Dear operator,\n", encoding="utf-8")

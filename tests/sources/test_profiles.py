@@ -1,4 +1,4 @@
-"""Profiles that somebody names: names and files."""
+"""Selecting a profile by name or file."""
 
 from pathlib import Path
 
@@ -26,15 +26,13 @@ def written(folder: Path, text: str) -> Path:
     return path
 
 
-def test_the_example_of_the_page_is_one(tmp_path: Path) -> None:
-    """What docs/formats.md shows can be used as it stands."""
+def test_documented_profile_example_is_valid(tmp_path: Path) -> None:
     profile = read_profile(written(tmp_path, read_example("formats", "profile")))
     assert (profile.name, profile.fixed_workers) == ("database-operator", {"restore": 1})
 
 
 @pytest.mark.parametrize("profile", PROFILES[1:], ids=lambda one: one.name)
-def test_what_is_printed_can_be_read(tmp_path: Path, profile: object) -> None:
-    """The JSON of a profile is a file of one."""
+def test_profile_round_trips_through_json(tmp_path: Path, profile: object) -> None:
     text = msgspec.json.format(msgspec.json.encode(profile), indent=2).decode()
     assert read_profile(written(tmp_path, text)) == profile
 
@@ -63,8 +61,7 @@ def test_what_is_printed_can_be_read(tmp_path: Path, profile: object) -> None:
         ),
     ],
 )
-def test_line_and_place_of_what_is_wrong(tmp_path: Path, text: str, line: int, message: str) -> None:
-    """The error names the file, the line and the key."""
+def test_profile_error_names_file_line_and_key(tmp_path: Path, text: str, line: int, message: str) -> None:
     path = written(tmp_path, text)
     with pytest.raises(InputFormatError) as caught:
         read_profile(path)
@@ -83,21 +80,18 @@ def test_line_and_place_of_what_is_wrong(tmp_path: Path, text: str, line: int, m
         ("name: kuberay\ntitle: a\nsummary: b\n", "the name 'kuberay' is that of the profile with KubeRay's releases"),
     ],
 )
-def test_what_is_no_profile(tmp_path: Path, text: str, message: str) -> None:
-    """What cannot be read, or may not be called so, is refused."""
+def test_invalid_profile_file_is_refused(tmp_path: Path, text: str, message: str) -> None:
     with pytest.raises(InputFormatError) as caught:
         read_profile(written(tmp_path, text))
     assert caught.value.message.startswith(message)
 
 
-def test_a_file_that_is_not_there(tmp_path: Path) -> None:
-    """The path is named."""
+def test_missing_profile_file_is_named(tmp_path: Path) -> None:
     with pytest.raises(InputNotFoundError, match=r"none\.yaml"):
         select_profile(str(tmp_path / "none.yaml"))
 
 
-def test_names() -> None:
-    """A known name is that profile; auto and nothing leave it open."""
+def test_name_selects_profile_and_auto_selects_none() -> None:
     chosen = select_profile("flux")
     assert chosen is not None
     assert (chosen.profile.name, chosen.why) == ("flux", "it was chosen")
@@ -109,16 +103,14 @@ def test_names() -> None:
     ("name", "hint"),
     [("fluxx", "did you mean flux? "), ("argo", "did you mean argo-cd? "), ("zzz", "there are auto, kuberay, flux")],
 )
-def test_unknown_names(name: str, hint: str) -> None:
-    """The error lists what there is, and what may be meant."""
+def test_unknown_profile_name_gets_a_suggestion(name: str, hint: str) -> None:
     with pytest.raises(UnknownNameError) as caught:
         check_profile(name)
     assert caught.value.message == f"there is no profile '{name}'"
     assert caught.value.hint.startswith(hint)
 
 
-def test_paths(tmp_path: Path) -> None:
-    """What looks like a path is one, from the folder of the file that names it on."""
+def test_profile_path_is_resolved_against_the_naming_file(tmp_path: Path) -> None:
     assert get_profile_file("flux") is None
     assert get_profile_file("mine.yaml") == Path("mine.yaml")
     assert make_profile_absolute("mine.yml", tmp_path) == str(tmp_path / "mine.yml")

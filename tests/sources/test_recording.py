@@ -50,7 +50,6 @@ def messages(source: RecordingSource) -> list[tuple[str, str]]:
 
 class TestFiles:
     def test_every_file_but_the_metrics_may_be_absent(self, tmp_path: Path) -> None:
-        """A recording that a user makes may be metrics alone."""
         source = recording(tmp_path)
         assert source.series(SELECTION).sample_count() == 2
         assert list(source.log()) == []
@@ -58,8 +57,7 @@ class TestFiles:
         assert source.setup() == Setup()
         assert (source.notes, source.log_lines, source.object_changes) == ([], 0, 0)
 
-    def test_a_metrics_file_alone(self, tmp_path: Path) -> None:
-        """Instead of a folder a file may be given, of any name; nothing beside it is read."""
+    def test_single_metrics_file_ignores_its_neighbours(self, tmp_path: Path) -> None:
         recording(tmp_path, operator__log=LINE, objects__jsonl=CHANGE, setup__json=b"{}")
         shutil.copy(tmp_path / "metrics.om", tmp_path / "saved.txt")
         source = RecordingSource(tmp_path / "saved.txt")
@@ -67,8 +65,7 @@ class TestFiles:
         assert [*source.log(), *source.changes()] == []
         assert source.setup() == Setup()
 
-    def test_all_files(self, tmp_path: Path) -> None:
-        """Records, changes and settings come with their counts."""
+    def test_log_objects_and_setup_are_read_from_the_folder(self, tmp_path: Path) -> None:
         source = recording(
             tmp_path, operator__log=LINE * 2, objects__jsonl=CHANGE * 3, setup__json=json.dumps(KNOWN).encode()
         )
@@ -80,8 +77,7 @@ class TestFiles:
         assert (source.kind, source.log_lines, source.object_changes) == ("recording", 2, 3)
         assert source.notes == []
 
-    def test_compressed_files_come_first(self, tmp_path: Path) -> None:
-        """Where a file is there both ways, the compressed one is read."""
+    def test_compressed_file_is_preferred(self, tmp_path: Path) -> None:
         source = recording(
             tmp_path,
             metrics__om__gz=gzip.compress(b"up 1 30\n# EOF\n"),
@@ -93,7 +89,6 @@ class TestFiles:
         assert len(list(source.changes())) == 2
 
     def test_the_verbose_stream_is_preferred_to_the_log_file(self, tmp_path: Path) -> None:
-        """It holds all that the file holds, and the exact markers."""
         source = recording(tmp_path, operator__log=LINE, operator__stdout__log=VERBOSE)
         (record,) = source.log()
         assert (record.subject, record.exact) == (Subject.START, True)
@@ -106,8 +101,7 @@ class TestFiles:
             ("n" * 5000, "cannot be accessed: File name too long"),
         ],
     )
-    def test_paths_without_metrics(self, tmp_path: Path, name: str, message: str) -> None:
-        """The error names the path and says what is wrong with it."""
+    def test_path_without_metrics_is_an_error(self, tmp_path: Path, name: str, message: str) -> None:
         (tmp_path / "empty").mkdir()
         (tmp_path / "empty" / "metrics.om").mkdir()
         with pytest.raises(InputNotFoundError, match=message) as caught:
@@ -117,8 +111,7 @@ class TestFiles:
 
 
 class TestDamage:
-    def test_broken_lines_of_objects(self, tmp_path: Path) -> None:
-        """Lines of other types or without a time are counted and skipped; blank ones and further members do no harm."""
+    def test_broken_object_lines_are_skipped_and_counted(self, tmp_path: Path) -> None:
         bad = [
             CHANGE.replace(b"10.5", b'"10.5"'),
             CHANGE.replace(b"10.5", b"null"),
@@ -136,8 +129,7 @@ class TestDamage:
         assert messages(source) == [("objects.jsonl", "9 of 11 lines skipped: not JSON of the expected form")]
         assert source.object_changes == 2
 
-    def test_broken_lines_of_the_log(self, tmp_path: Path) -> None:
-        """Lines that are not the operator's are counted and skipped."""
+    def test_broken_log_lines_are_skipped_and_counted(self, tmp_path: Path) -> None:
         source = recording(tmp_path, operator__log=LINE + b"\n\0\xff\npanic: x\n" + LINE)
         assert len(list(source.log())) == 2
         assert messages(source) == [
@@ -145,8 +137,7 @@ class TestDamage:
         ]
         assert source.log_lines == 4
 
-    def test_a_last_line_that_is_cut_off(self, tmp_path: Path) -> None:
-        """An unfinished last line is told as what it is; one that only lacks its line end is whole."""
+    def test_truncated_last_line_is_noted(self, tmp_path: Path) -> None:
         source = recording(tmp_path, operator__log=LINE + LINE[:50], objects__jsonl=CHANGE + b"\n" + CHANGE[:20])
         assert (len(list(source.log())), len(list(source.changes()))) == (1, 1)
         assert messages(source) == [
@@ -157,8 +148,7 @@ class TestDamage:
         assert (len(list(source.log())), len(list(source.changes()))) == (2, 2)
         assert source.notes == []
 
-    def test_truncated_compressed_files(self, tmp_path: Path) -> None:
-        """All that can still be unpacked is read, from each file."""
+    def test_truncated_gzip_is_read_up_to_the_cut(self, tmp_path: Path) -> None:
         content = gzip.compress(CHANGE * 50)[:-8]
         source = recording(tmp_path, objects__jsonl__gz=content)
         assert len(list(source.changes())) == 50
@@ -169,15 +159,13 @@ class TestDamage:
             )
         ]
 
-    def test_what_is_wrong_with_the_metrics_is_noted(self, tmp_path: Path) -> None:
-        """Notes of all files are in one place."""
+    def test_metrics_problems_become_source_notes(self, tmp_path: Path) -> None:
         source = recording(tmp_path, metrics__om=METRICS + b"up\n")
         assert source.series(SELECTION).sample_count() == 2
         assert messages(source) == [("metrics.om", "malformed lines skipped: 1, the first is line 4")]
 
     @pytest.mark.usefixtures("_unprivileged")
-    def test_files_that_may_not_be_read(self) -> None:
-        """Without its log, objects or settings a recording is analysed all the same; without its metrics it is not."""
+    def test_only_unreadable_metrics_are_fatal(self) -> None:
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
             source = recording(folder, operator__log=LINE, objects__jsonl=CHANGE, setup__json=b"{}")
@@ -195,8 +183,7 @@ class TestDamage:
 
 
 class TestSetup:
-    def test_nothing_else_is_used(self, tmp_path: Path) -> None:
-        """Members that only a test knows give an equal setup, whatever they hold."""
+    def test_unknown_setup_keys_are_ignored(self, tmp_path: Path) -> None:
         more = {
             "description": "x",
             "injected": "y",
@@ -213,8 +200,7 @@ class TestSetup:
     @pytest.mark.parametrize(
         ("member", "value"), [("version", 7), ("args", "--qps=5"), ("args", ["x", 5]), ("start", "10"), ("end", [])]
     )
-    def test_a_member_of_a_wrong_type(self, tmp_path: Path, member: str, value: object) -> None:
-        """It is noted and skipped, the others are kept."""
+    def test_setup_key_of_wrong_type_is_skipped_and_noted(self, tmp_path: Path, member: str, value: object) -> None:
         source = recording(tmp_path, setup__json=json.dumps(KNOWN | {member: value}).encode())
         kept = {name: content for name, content in KNOWN.items() if name != member}
         assert source.setup() == msgspec.convert(kept, Setup)
@@ -226,23 +212,20 @@ class TestSetup:
         "content",
         [b"", b"{", b"[]", b"7", b"\xff", b'{"start":NaN}', b'{"more":' + b"[" * 100_000, b'{"version":"1.7.0"'],
     )
-    def test_what_is_no_object_at_all(self, tmp_path: Path, content: bytes) -> None:
-        """Nothing is known then, and the note says why."""
+    def test_setup_that_is_no_json_object_is_skipped(self, tmp_path: Path, content: bytes) -> None:
         source = recording(tmp_path, setup__json=content)
         assert source.setup() == Setup()
         ((where, message),) = messages(source)
         assert where == "setup.json"
         assert message.startswith("skipped: ")
 
-    def test_numbers_out_of_range(self, tmp_path: Path) -> None:
-        """A time that is no finite number is none."""
+    def test_infinite_setup_time_is_ignored(self, tmp_path: Path) -> None:
         source = recording(tmp_path, setup__json=b'{"start":1e999,"end":20.5}')
         assert source.setup() == Setup(end=20.5)
 
 
 @pytest.mark.parametrize("content", [b"", b"{", b'{"primary":"HEALTHY"}', None])
-def test_the_expected_verdict_is_never_looked_at(data: Path, tmp_path: Path, content: bytes | None) -> None:
-    """Whatever ``expected.json`` holds, or where it cannot be opened at all, the report is the same byte by byte."""
+def test_expected_json_does_not_affect_the_report(data: Path, tmp_path: Path, content: bytes | None) -> None:
     original = data / "recordings" / "throttled-one-worker"
     copy = tmp_path / "another name"
     copy.mkdir()

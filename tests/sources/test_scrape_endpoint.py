@@ -40,8 +40,7 @@ class TestUrls:
             ("http://[::1]:8080", "[::1]:8080", "/metrics"),
         ],
     )
-    def test_parts(self, url: str, instance: str, path: str) -> None:
-        """The port of the scheme and the usual path are filled in."""
+    def test_default_port_and_path_are_filled_in(self, url: str, instance: str, path: str) -> None:
         endpoint = Endpoint.parse(url)
         assert (endpoint.instance, endpoint.path) == (instance, path)
         assert endpoint.url == f"{endpoint.scheme}://{instance}{path.partition('?')[0]}"
@@ -51,16 +50,14 @@ class TestUrls:
         ["", "a:8080", "ftp://a", "http://", "http://a b", "http://a\n", "http://ä", "http://u:p@a", "http://a:x",
          "http://[::1", "file:///etc/passwd"],
     )  # fmt: skip
-    def test_what_is_no_url(self, url: str) -> None:
-        """Other schemes, users and control characters are refused."""
+    def test_invalid_url_is_refused(self, url: str) -> None:
         with pytest.raises(ValueError, match=r"."):
             Endpoint.parse(url)
 
 
 class TestAnswers:
     @pytest.mark.parametrize("kind", ["text/plain", "application/openmetrics-text; version=1.0.0", ""])
-    def test_text_is_taken(self, kind: str) -> None:
-        """Text, OpenMetrics, and what says nothing of itself."""
+    def test_text_content_types_are_accepted(self, kind: str) -> None:
         with serving(answer(BODY, kind=kind)) as server:
             assert get(server) == BODY
         accept = server.requests[0].headers["Accept"]
@@ -68,14 +65,11 @@ class TestAnswers:
         assert "openmetrics" in accept
 
     @pytest.mark.parametrize("encoding", ["gzip", "x-gzip"])
-    def test_gzip_is_unpacked(self, encoding: str) -> None:
-        """A compressed answer is unpacked, and what follows its end is ignored."""
+    def test_gzip_response_is_decompressed(self, encoding: str) -> None:
         with serving(answer(gzip.compress(BODY) + b"more", Content_Encoding=encoding)) as server:
             assert get(server) == BODY
 
-    def test_chunks_are_joined(self) -> None:
-        """An answer without a length comes in chunks."""
-
+    def test_chunked_response_is_joined(self) -> None:
         def behave(handler: Handler) -> None:
             handler.protocol_version = "HTTP/1.1"
             send(handler, chunked(BODY, BODY, b""), Transfer_Encoding="chunked")
@@ -83,9 +77,7 @@ class TestAnswers:
         with serving(behave) as server:
             assert get(server) == 2 * BODY
 
-    def test_an_answer_may_end_with_the_connection(self) -> None:
-        """Without length and chunks, the end of the connection is the end."""
-
+    def test_response_may_end_with_the_connection(self) -> None:
         def behave(handler: Handler) -> None:
             handler.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\n\r\n" + BODY)
 
@@ -113,13 +105,10 @@ class TestAnswers:
             (answer(b"", 302, Location="/again"), "too many redirects"),
         ],
     )
-    def test_what_fails(self, behave: Behaviour, error: str) -> None:
-        """Each way to answer wrongly has its own words, and none ends in a traceback."""
+    def test_each_bad_response_has_its_own_message(self, behave: Behaviour, error: str) -> None:
         assert error in failure(behave)
 
-    def test_the_other_sides_words_are_made_plain(self) -> None:
-        """A reason of the other side can neither move the cursor nor fill the screen."""
-
+    def test_error_text_from_server_is_printable_and_short(self) -> None:
         def behave(handler: Handler) -> None:
             handler.wfile.write(b"HTTP/1.1 503 \x1b[2J" + b"x" * 1000 + b"\r\n\r\n")
 
@@ -127,35 +116,29 @@ class TestAnswers:
         assert text.isprintable()
         assert len(text) < 250
 
-    def test_nobody_there(self) -> None:
-        """A refused connection says so."""
+    def test_refused_connection_is_reported(self) -> None:
         with serving(hang) as server:
             pass
         with pytest.raises(ScrapeFailedError, match="refused"):
             get(server)
 
-    def test_a_name_that_does_not_exist(self) -> None:
-        """An unknown host says so."""
+    def test_unknown_host_fails_the_scrape(self) -> None:
         with pytest.raises(ScrapeFailedError, match=r"."):
             fetch(Endpoint.parse("http://kuberay.invalid"), Access(), 5.0, print)
 
 
 class TestBounds:
-    def test_no_time_left(self) -> None:
-        """Nothing is begun after the end."""
+    def test_no_request_is_sent_after_the_deadline(self) -> None:
         with serving(answer(BODY)) as server:
             with pytest.raises(ScrapeFailedError, match="within 0 s"):
                 get(server, seconds=0.0)
             assert server.requests == []
 
-    def test_hanging(self) -> None:
-        """A server that never answers costs the time-out."""
+    def test_hanging_server_times_out(self) -> None:
         assert failure(hang, seconds=0.1) == "no whole answer within 0.1 s"
 
     @pytest.mark.parametrize("start", [b"", b"HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\n\r\n"])
-    def test_a_byte_at_a_time(self, start: bytes) -> None:
-        """A server that dribbles, header or body, is cut off at the same time as one that hangs."""
-
+    def test_dripping_response_is_cut_off_at_the_deadline(self, start: bytes) -> None:
         def behave(handler: Handler) -> None:
             handler.wfile.write(start)
             while not handler.server.released.wait(0.02):
@@ -164,8 +147,7 @@ class TestBounds:
         assert failure(behave, seconds=0.2) == "no whole answer within 0.2 s"
 
     @pytest.mark.parametrize("packed", [False, True])
-    def test_a_huge_body(self, monkeypatch: pytest.MonkeyPatch, *, packed: bool) -> None:
-        """A body beyond the bound ends the scrape, also where it is small until unpacked."""
+    def test_oversized_body_ends_the_scrape(self, monkeypatch: pytest.MonkeyPatch, *, packed: bool) -> None:
         monkeypatch.setattr(endpoint_module, "LARGEST_BODY_BYTES", 1 << 20)
         body = b"a 1\n" * (1 << 20)
         behave = answer(gzip.compress(body), Content_Encoding="gzip") if packed else answer(body)
@@ -181,9 +163,7 @@ class TestBounds:
 
 
 class TestRedirects:
-    def test_the_same_host_is_followed(self) -> None:
-        """A redirect within the server leads to the answer, with what was sent along."""
-
+    def test_redirect_on_same_host_keeps_headers(self) -> None:
         def behave(handler: Handler) -> None:
             if handler.path == "/metrics":
                 send(handler, b"", 307, Location="/real?x=1")
@@ -206,8 +186,7 @@ class TestRedirects:
             ("http://a/x/y", "z", True),
         ],
     )
-    def test_where_redirects_may_lead(self, start: str, location: str, *, followed: bool) -> None:
-        """The same host and port, or the same host by https; nothing else gets the credentials."""
+    def test_redirect_must_stay_on_the_same_host(self, start: str, location: str, *, followed: bool) -> None:
         endpoint = Endpoint.parse(start)
         if followed:
             assert endpoint.redirect(location).host == endpoint.host
@@ -217,8 +196,7 @@ class TestRedirects:
 
 
 class TestAccess:
-    def test_headers_and_token_are_sent(self, tmp_path: Path) -> None:
-        """Headers go along, and the token is read anew for each request."""
+    def test_headers_and_fresh_token_are_sent_with_each_request(self, tmp_path: Path) -> None:
         token = tmp_path / "token"
         access = Access(dict([Access.header("X-Scope: a b")]), token)
         with serving(answer(BODY)) as server:
@@ -229,46 +207,39 @@ class TestAccess:
         assert server.requests[0].headers["X-Scope"] == "a b"
 
     @pytest.mark.parametrize("text", ["", "a\nb", "a b", "\x00", "ä"])
-    def test_what_is_no_token(self, text: str, tmp_path: Path) -> None:
-        """Nothing that could break a header is taken for a token."""
+    def test_invalid_token_is_refused(self, text: str, tmp_path: Path) -> None:
         token = tmp_path / "token"
         token.write_text(text, encoding="utf-8")
         with pytest.raises(ScrapeFailedError, match="holds no token"):
             Access(token_file=token).all_headers()
 
-    def test_a_token_file_that_is_gone(self, tmp_path: Path) -> None:
-        """A missing token fails the scrape and not the program."""
+    def test_missing_token_file_fails_the_scrape(self, tmp_path: Path) -> None:
         with pytest.raises(ScrapeFailedError, match="cannot be read: No such file"):
             Access(token_file=tmp_path / "token").all_headers()
 
     @pytest.mark.parametrize("text", ["", "a", "a b: c", ": c", "a: b\r\nc: d", "a: ä"])
-    def test_what_is_no_header(self, text: str) -> None:
-        """Nothing that could break a request is taken for a header."""
+    def test_invalid_header_is_refused(self, text: str) -> None:
         with pytest.raises(ValueError, match="expected 'Name: value'"):
             Access.header(text)
 
 
 class TestTls:
-    def test_a_certificate_is_checked(self) -> None:
-        """A certificate of an unknown authority fails."""
+    def test_unknown_ca_is_refused(self) -> None:
         access = Access(tls=tls_context(None, insecure=False))
         with serving(answer(BODY), tls=True) as server, pytest.raises(ScrapeFailedError, match="not trusted"):
             get(server, access)
         assert server.requests == []
 
-    def test_an_authority_may_be_named(self) -> None:
-        """With the authority's certificate it is trusted."""
+    def test_custom_ca_is_trusted(self) -> None:
         with serving(answer(BODY), tls=True) as server:
             assert get(server, Access(tls=tls_context(TLS / "cert.pem", insecure=False))) == BODY
 
-    def test_the_check_may_be_left_out(self) -> None:
-        """Only on request."""
+    def test_insecure_skips_verification(self) -> None:
         with serving(answer(BODY), tls=True) as server:
             assert get(server, Access(tls=tls_context(None, insecure=True))) == BODY
 
     @pytest.mark.parametrize("content", [None, b"", b"no certificate"])
-    def test_a_file_without_a_certificate(self, content: bytes | None, tmp_path: Path) -> None:
-        """A file that does not help is an error of the input."""
+    def test_ca_file_without_certificate_is_an_error(self, content: bytes | None, tmp_path: Path) -> None:
         path = tmp_path / "ca.pem"
         if content is not None:
             path.write_bytes(content)

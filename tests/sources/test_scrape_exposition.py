@@ -20,7 +20,6 @@ def parse(text: bytes, selection: Selection | None = SELECTION, piece: int = 1 <
 
 @pytest.mark.parametrize("piece", [1, 7, 1 << 16])
 def test_both_formats_are_read(piece: int) -> None:
-    """Comments, types, labels, blanks, times, exemplars and the end marker, in pieces of any size."""
     text = (
         b"# HELP a_total Something.\n# TYPE a_total counter\n"
         b'a_total{x="1",y="\\"\\n"} 2 1600000000000\r\n'
@@ -37,8 +36,7 @@ def test_both_formats_are_read(piece: int) -> None:
     assert (found.malformed, found.ended) == (0, True)
 
 
-def test_series_of_objects_become_one() -> None:
-    """Series that exist once an object are summed over all labels that are not kept."""
+def test_per_object_series_are_summed() -> None:
     text = b'object_info{kind="x",name="1"} 1\nobject_info{kind="x",name="2"} 1\nobject_info{name="3"} 1\n'
     assert parse(text).samples == [
         Sample("object_info", (HERE, ("kind", "x")), 2.0),
@@ -46,26 +44,22 @@ def test_series_of_objects_become_one() -> None:
     ]
 
 
-def test_the_first_of_two_equal_series_counts() -> None:
-    """A series that is there twice is neither added up nor overwritten."""
+def test_first_of_duplicate_series_wins() -> None:
     assert parse(b"b 1\nb 2\nobject_info 1\nobject_info 1\n").samples == [
         Sample("b", (HERE,), 1.0),
         Sample("object_info", (HERE,), 1.0),
     ]
 
 
-def test_an_instance_in_the_text_is_renamed() -> None:
-    """The label instance is that of the scrape."""
+def test_instance_label_becomes_exported_instance() -> None:
     assert parse(b'b{instance="x"} 1\n').samples == [Sample("b", (("exported_instance", "x"), HERE), 1.0)]
 
 
 def test_without_a_selection_everything_is_kept() -> None:
-    """All series are delivered, also those that nobody reads today."""
     assert [one.name for one in parse(b"x 1\ny 2\n", None).samples] == ["x", "y"]
 
 
 def test_values_that_are_not_finite_are_left_out() -> None:
-    """NaN and infinities are valid and no sample."""
     found = parse(b'b NaN\na_total +Inf\nb{x=""} -Inf\n')
     assert (found.samples, found.malformed) == ([], 0)
 
@@ -74,7 +68,6 @@ def test_values_that_are_not_finite_are_left_out() -> None:
     "line", [b"b", b"b x", b"b 1_0", b'b{x="1} 1', b'b{x="1",x="2"} 1', b'b{__name__="c"} 1', b"b infinity", b"b 0x1"]
 )
 def test_malformed_lines_are_counted(line: bytes) -> None:
-    """A line of a wanted series that cannot be read is skipped; the others count."""
     found = parse(b"a_total 1\n" + line + b"\n")
     assert [one.name for one in found.samples] == ["a_total"]
     assert found.malformed == 1
@@ -82,21 +75,18 @@ def test_malformed_lines_are_counted(line: bytes) -> None:
 
 @pytest.mark.parametrize("text", [b"", b"\n\n", b"# TYPE b gauge\n", b"<html>\n<body>\n", b"\x00\xff\xfe\n"])
 def test_text_without_samples_is_refused(text: bytes) -> None:
-    """What holds no sample is not an operator's answer."""
     with pytest.raises(UnusableExpositionError, match="holds no sample"):
         parse(text)
 
 
-def test_a_text_that_ends_within_a_line_is_cut_off() -> None:
-    """The last line's end is what tells that it is whole; the end marker needs none."""
+def test_text_cut_within_a_line_is_refused() -> None:
     with pytest.raises(UnusableExpositionError, match="cut off within a line"):
         parse(b"b 1\na_total 12")
     assert parse(b"b 1\n# EOF").ended
     assert not parse(b"b 1\n# EOF\nb 2\n").ended
 
 
-def test_a_line_without_end_is_not_kept() -> None:
-    """A line longer than any operator writes takes no memory and is malformed."""
+def test_overlong_line_is_dropped_in_bounded_memory() -> None:
     parser = ExpositionParser(SELECTION, "here:1")
     parser.feed(b"a_total 1\n")
     for _ in range(64):
@@ -107,21 +97,18 @@ def test_a_line_without_end_is_not_kept() -> None:
 
 
 def test_too_many_samples_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    """An answer with more samples than any operator has is no operator's."""
     monkeypatch.setattr(exposition_parser, "_MOST_SAMPLES", 3)
     with pytest.raises(UnusableExpositionError, match="more than 3 samples"):
         parse(b"".join(b'b{x="%d"} 1\n' % number for number in range(4)))
 
 
 def test_too_many_types_are_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Types beyond any operator's number are not remembered."""
     monkeypatch.setattr(exposition_parser, "_MOST_TYPES", 1)
     assert parse(b"# TYPE a counter\n# TYPE b gauge\nb 1\n").types == {"a": "counter"}
 
 
 @given(st.binary(max_size=400) | st.lists(st.sampled_from([b"b", b"{", b"}", b'"', b"\\", b" ", b"1", b"\n", b"#"])))
-def test_any_bytes_are_survived(data: bytes | list[bytes]) -> None:
-    """Whatever arrives is read or refused, and nothing else."""
+def test_any_bytes_are_parsed_or_refused(data: bytes | list[bytes]) -> None:
     text = data if isinstance(data, bytes) else b"".join(data)
     for selection in (SELECTION, None):
         try:

@@ -27,14 +27,12 @@ def one_name() -> Pseudonyms:
 
 class TestNames:
     def test_the_same_name_has_the_same_pseudonym(self) -> None:
-        """Within one key names stay apart and the same; another key gives others."""
         first, second = Pseudonyms(), Pseudonyms()
         assert first.get("a") == first.get("a") != first.get("b")
         assert first.get("a") != second.get("a")
         assert first.get("") == ""
 
-    def test_labels(self) -> None:
-        """Words of Kubernetes stay; whatever may be a name, an address or an image is replaced."""
+    def test_identifying_label_values_are_replaced(self) -> None:
         names = Pseudonyms(SECRET)
 
         def shown(metric: str, /, **labels: str) -> dict[str, str]:
@@ -55,8 +53,7 @@ class TestNames:
         }
         assert shown("container_x", container="secret") == {"container": names.get("secret")}
 
-    def test_objects(self) -> None:
-        """Names of an object are replaced, its state is kept where it is one."""
+    def test_object_names_are_replaced_and_state_is_kept(self) -> None:
         names = Pseudonyms(SECRET)
         change = ObjectChange(
             t=1.0,
@@ -85,7 +82,6 @@ class TestNames:
 
 class TestTexts:
     def test_known_names_are_replaced_and_unknown_words_dropped(self) -> None:
-        """Words of error texts stay, so that the report can still say what failed."""
         names = one_name()
         text = 'pods "rc-000-head-x" is forbidden: exceeded quota: rc-000, in team-a/rc-000. code 403 at 10.0.0.1:6443'
         assert names.text(text) == (
@@ -93,16 +89,14 @@ class TestTexts:
             f"in {names.get('team-a')}/{names.get('rc-000')}. code 403 at …:6443"
         )
 
-    def test_a_conflict_stays_one(self) -> None:
-        """The text that tells a conflict is kept, whatever names are words of it."""
+    def test_conflict_is_still_recognised_after_anonymising(self) -> None:
         names = one_name()
         names.get("object")
         text = f'Operation cannot be fulfilled on rayclusters.ray.io "rc-000": {CONFLICT_TEXT}'
         assert is_conflict(names.text(text))
         assert "rc-000" not in names.text(text)
 
-    def test_errors_on_purpose_stay_that(self) -> None:
-        """Each such error has a text of its own without names, and no other has one."""
+    def test_control_flow_error_is_still_recognised_after_anonymising(self) -> None:
         assert CONTROL_FLOW_TEXTS.keys() == {error.name for error in CONTROL_FLOW_ERRORS}
         for name, text in CONTROL_FLOW_TEXTS.items():
             found = control_flow_error(one_name().text(text + " rc-000"))
@@ -111,7 +105,6 @@ class TestTexts:
 
     @given(st.text())
     def test_no_unknown_word_survives(self, text: str) -> None:
-        """What is left of any text are known words, short numbers and punctuation."""
         names = one_name()
         once = names.text(f"{text} rc-000 Grünau x_y-1234567")
         assert "rc-000" not in once
@@ -134,8 +127,7 @@ RECORDS = st.builds(
 
 class TestLines:
     @given(RECORDS, st.sampled_from(["head", "g0"]), st.booleans())
-    def test_a_line_gives_its_record_again(self, record: LogRecord, group: str, verbose: bool) -> None:
-        """What the parser reads of the new line is the old record with its names replaced."""
+    def test_anonymised_line_parses_to_the_renamed_record(self, record: LogRecord, group: str, verbose: bool) -> None:
         names = Pseudonyms(SECRET)
         details = {
             Subject.ERROR: ("failed to create pods", "failed to create pods"),
@@ -165,15 +157,13 @@ class TestLines:
         assert "rc-0" not in line
 
     @pytest.mark.parametrize("subject", [Subject.LEADER_ACQUIRED, Subject.LEADER_LOST, Subject.THROTTLED])
-    def test_lines_without_a_key(self, subject: Subject) -> None:
-        """Leader election and old throttling lines belong to no object."""
+    def test_lines_without_key_stay_without_key(self, subject: Subject) -> None:
         record = LogRecord(time=1.0, subject=subject, delay_seconds=2.0, detail="what no address looks like")
         (found,) = LogParser().records([Pseudonyms().line(record).encode()])
         assert (found.subject, found.name) == (subject, "")
         assert found.detail.strip() == ""
 
-    def test_every_line_of_a_recorded_log(self, shared: Path) -> None:
-        """Logs of real operators give the same records, but for names and texts."""
+    def test_real_logs_keep_their_records_when_anonymised(self, shared: Path) -> None:
         for folder in ("errors-quota-refused", "throttled-classic-queue", "expectation-blocked", "verbose-log"):
             paths = (shared / "recordings" / folder).glob("operator.*.gz")
             lines = [line for path in paths for line in gzip.decompress(path.read_bytes()).splitlines()]
@@ -187,16 +177,14 @@ class TestLines:
             ]
 
 
-def test_arguments_keep_their_places() -> None:
-    """Numbers and switches stay, names and paths do not, and no flag moves."""
+def test_arguments_keep_order_numbers_and_switches() -> None:
     args = ("/manager", "--qps=50", "--burst", "100", "--watch-namespace=team-a", "--x", "/path", "-v=true", "--Odd=1")
     assert list(anonymise_args(args)) == [
         "…", "--qps=50", "--burst", "100", "--watch-namespace=…", "--x", "…", "-v=true", "…",
     ]  # fmt: skip
 
 
-def test_lines_are_json() -> None:
-    """A line is one JSON object, whatever stands in its names."""
+def test_anonymised_line_is_valid_json() -> None:
     record = LogRecord(
         time=1.0, subject=Subject.ERROR, controller="rayjob", namespace='a"\n', name="b", detail='"\n\x00'
     )

@@ -61,7 +61,6 @@ def numbers(report: Report) -> dict[str, float]:
 
 
 def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -> None:
-    """Whether an operator is analysed at once or from a recording of the same scrapes makes no difference."""
     bodies = snapshots()
     with serving(sequence(bodies)) as first, serving(sequence(bodies)) as second:
         record(tmp_path / "out", first, beside=RecordingDetails())
@@ -76,8 +75,7 @@ def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -
     assert recorded.source.samples == live.source.samples
 
 
-def test_everything_is_in_the_folder(tmp_path: Path) -> None:
-    """Metrics, log, objects and setup, as the format says."""
+def test_folder_has_metrics_log_objects_and_setup(tmp_path: Path) -> None:
     with serving(sequence(snapshots())) as server:
         recorder, outcome = record(tmp_path / "new" / "out", server)
     folder = tmp_path / "new" / "out"
@@ -98,8 +96,7 @@ def test_everything_is_in_the_folder(tmp_path: Path) -> None:
     assert report.settings.qps.value == 100.0
 
 
-def test_only_what_is_read_is_kept_unless_asked(tmp_path: Path) -> None:
-    """Other series are left out, and objects are counted; --all-series keeps each as it is."""
+def test_unused_series_are_recorded_only_on_request(tmp_path: Path) -> None:
     body = UP + b'go_goroutines 5\nkuberay_cluster_info{name="a"} 1\nkuberay_cluster_info{name="b"} 1\n'
     with serving(answer(body)) as server:
         record(tmp_path / "few", server, beside=RecordingDetails(), plan=ScrapePlan(2.0, 2.0))
@@ -126,8 +123,7 @@ class TestPseudonyms:
         return found - {""}
 
     @pytest.mark.parametrize("all_series", [False, True])
-    def test_no_name_survives_and_findings_stay(self, tmp_path: Path, *, all_series: bool) -> None:
-        """No name of the original is anywhere in the folder, and the report differs in names alone."""
+    def test_anonymising_removes_all_names_and_keeps_findings(self, tmp_path: Path, *, all_series: bool) -> None:
         names = self.names(EXAMPLE)
         assert {"team-a", "rc-000"} <= names
         pseudonyms = Pseudonyms()
@@ -153,8 +149,7 @@ class TestPseudonyms:
         "name",
         ["errors-quota-refused", "hot-key-big-scale-up", "expectation-blocked", "verbose-log"],
     )
-    def test_log_and_objects_of_other_operators(self, shared: Path, tmp_path: Path, name: str) -> None:
-        """Also where the log is full of errors, the findings, their order and their figures stay."""
+    def test_anonymising_error_heavy_logs_keeps_findings(self, shared: Path, tmp_path: Path, name: str) -> None:
         folder = shared / "recordings" / name
         log = next(one for one in (folder / "operator.stdout.log.gz", folder / "operator.log.gz") if one.exists())
         beside = RecordingDetails(log, folder / "objects.jsonl.gz", "1.7.0", ())
@@ -175,7 +170,6 @@ class TestPseudonyms:
         assert knobs[0] == knobs[1]
 
     def test_unreadable_lines_are_dropped(self, tmp_path: Path) -> None:
-        """What cannot be understood cannot be cleaned, so it is left out."""
         log, objects = tmp_path / "log", tmp_path / "objects"
         log.write_text("team-a is down\n{}\n", encoding="utf-8")
         objects.write_text("team-a\n[]\n", encoding="utf-8")
@@ -185,8 +179,7 @@ class TestPseudonyms:
             )
         assert "team-a" not in everything(tmp_path / "out")
 
-    def test_a_version_stays_where_it_is_one(self, tmp_path: Path) -> None:
-        """A number of a version tells nothing of anybody."""
+    def test_version_number_survives_anonymising(self, tmp_path: Path) -> None:
         with serving(answer(UP)) as server:
             record(tmp_path / "out", server, beside=RecordingDetails(version="v1.7.0-rc.1"), pseudonyms=Pseudonyms())
         assert json.loads((tmp_path / "out" / "setup.json").read_bytes())["version"] == "v1.7.0-rc.1"
@@ -208,22 +201,19 @@ def without_names(part: object, names: set[str], pseudonyms: Pseudonyms) -> obje
 
 
 class TestTrouble:
-    def test_a_folder_that_holds_something_is_refused(self, tmp_path: Path) -> None:
-        """Nothing of another recording is touched."""
+    def test_non_empty_folder_is_refused(self, tmp_path: Path) -> None:
         (tmp_path / "file").touch()
         with pytest.raises(OutputError, match="not empty"):
             Recorder(tmp_path, RecordingDetails(), None)
         assert [one.name for one in tmp_path.iterdir()] == ["file"]
 
-    def test_a_place_that_cannot_be_a_folder(self, tmp_path: Path) -> None:
-        """A file in its place is said to be one."""
+    def test_file_as_output_folder_is_refused(self, tmp_path: Path) -> None:
         (tmp_path / "file").touch()
         with pytest.raises(OutputError, match="cannot be written"):
             Recorder(tmp_path / "file", RecordingDetails(), None)
 
     @pytest.mark.parametrize("exists", [False, True])
-    def test_when_no_scrape_succeeds_nothing_stays(self, tmp_path: Path, *, exists: bool) -> None:
-        """The next attempt can use the same name, and a folder that was there remains."""
+    def test_failed_recording_leaves_nothing_behind(self, tmp_path: Path, *, exists: bool) -> None:
         folder = tmp_path / "out"
         if exists:
             folder.mkdir()
@@ -232,15 +222,13 @@ class TestTrouble:
         assert folder.exists() == exists
         assert list(tmp_path.rglob("*")) == ([folder] if exists else [])
 
-    def test_files_that_go_away_meanwhile(self, tmp_path: Path) -> None:
-        """The samples are kept, and what is missing is said."""
+    def test_vanished_log_is_reported_and_samples_are_kept(self, tmp_path: Path) -> None:
         with serving(answer(UP)) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails(log=tmp_path / "gone"))
         assert recorder.problems == [f"{tmp_path / 'gone'}: cannot be opened: No such file or directory"]
         assert RecordingSource(tmp_path / "out").series(SELECTION).sample_count() == 19
 
-    def test_a_damaged_log(self, tmp_path: Path) -> None:
-        """What can be read of it is copied, and the rest is said."""
+    def test_damaged_log_is_copied_as_far_as_readable(self, tmp_path: Path) -> None:
         log = tmp_path / "log.gz"
         log.write_bytes(gzip.compress(b"a\nb\n")[:-8])
         with serving(answer(UP)) as server:
@@ -248,8 +236,9 @@ class TestTrouble:
         assert gzip.decompress((tmp_path / "out" / "operator.log.gz").read_bytes()) == b"a\nb\n"
         assert "the compressed data has no end" in recorder.problems[0]
 
-    def test_a_full_disk(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """It is an error with the place, and what was written stays."""
+    def test_full_disk_is_an_error_and_keeps_written_data(
+        self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         count = itertools.count()
 
         def full(*_: object) -> None:
@@ -262,8 +251,7 @@ class TestTrouble:
         assert failed.value.where == str(tmp_path / "out")
         assert (tmp_path / "out" / "metrics.om.gz").exists()
 
-    def test_too_many_series(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """What was left out is said."""
+    def test_dropped_series_are_reported(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(openmetrics_writer, "_MOST_SERIES", 1)
         with serving(answer(UP + b'workqueue_depth{x="1"} 1\n')) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails())

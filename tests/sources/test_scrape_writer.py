@@ -51,7 +51,6 @@ def types_of(text: str) -> dict[str, str]:
 
 
 def test_families_series_and_times_are_in_order(tmp_path: Path) -> None:
-    """One family after another with its type, one series after another, each in order of time."""
     text = b'# TYPE a_total counter\na_total{x="\\"\\n\\\\"} 1\n# TYPE b gauge\nb 2.5\na_total 3\nc 1e300\n'
     assert written(tmp_path, text, text.replace(b"2.5", b"-2")).splitlines() == [
         "# TYPE a counter",
@@ -86,13 +85,11 @@ UNKNOWN = dict.fromkeys(("h_bucket", "h_count", "h_sum"), "unknown")
         (b"# TYPE a_total counter\na_total -1\n", {"a_total": "unknown"}),
     ],
 )
-def test_types(text: bytes, types: dict[str, str], tmp_path: Path) -> None:
-    """Counters and gauges keep their type where their samples obey it."""
+def test_metric_type_is_kept_only_when_samples_fit_it(text: bytes, types: dict[str, str], tmp_path: Path) -> None:
     assert types_of(written(tmp_path, text, text)) == types
 
 
-def test_a_recorded_operator_is_written_validly(tmp_path: Path) -> None:
-    """All that a real operator serves is valid, and is read back as it was."""
+def test_real_scrapes_round_trip_as_valid_openmetrics(tmp_path: Path) -> None:
     texts = snapshots()
     families = families_of(written(tmp_path, *texts))
     assert {family.type for family in families} == {"counter", "gauge", "unknown"}
@@ -109,8 +106,7 @@ def test_a_recorded_operator_is_written_validly(tmp_path: Path) -> None:
     assert found == wanted
 
 
-def test_many_samples_are_sorted_in_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """More samples than are held at once give the same file."""
+def test_sorting_in_parts_gives_the_same_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "a").mkdir()
     (tmp_path / "b").mkdir()
     whole = written(tmp_path / "a", *snapshots())
@@ -120,7 +116,6 @@ def test_many_samples_are_sorted_in_parts(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 def test_a_killed_recording_can_be_read(tmp_path: Path) -> None:
-    """Until it is sorted, the file holds every scrape that was taken."""
     path = tmp_path / "metrics.om.gz"
     spool = SampleSpool(path)
     for number in range(3):
@@ -132,8 +127,6 @@ def test_a_killed_recording_can_be_read(tmp_path: Path) -> None:
 
 
 def test_a_failed_sort_leaves_the_samples(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """When the second file cannot be finished, the first remains, and no half of the second."""
-
     def full(*_: object) -> None:
         raise OSError(28, "No space left on device")
 
@@ -148,12 +141,10 @@ def test_a_failed_sort_leaves_the_samples(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 def test_no_scrape_gives_an_empty_file(tmp_path: Path) -> None:
-    """Without samples only the end marker is there."""
     assert written(tmp_path) == "# EOF\n"
 
 
 def test_too_many_series_are_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """An endpoint that invents labels does not fill memory; what was left out is counted."""
     monkeypatch.setattr(openmetrics_writer, "_MOST_SERIES", 2)
     spool = SampleSpool(tmp_path / "metrics.om.gz")
     spool.take(1.0, parsed(b"".join(b'b{x="%d"} 1\n' % number for number in range(5))))
@@ -162,8 +153,7 @@ def test_too_many_series_are_left_out(tmp_path: Path, monkeypatch: pytest.Monkey
     spool.close()
 
 
-def test_a_series_without_labels() -> None:
-    """A name alone has no braces."""
+def test_series_without_labels_has_no_braces() -> None:
     assert series_key("a", ()) == "a"
 
 
@@ -184,12 +174,11 @@ TYPES = st.dictionaries(
 
 
 @given(st.lists(TEXTS, min_size=1, max_size=3), TYPES)
-def test_whatever_was_scraped_is_written_validly(
+def test_any_scrape_is_written_as_valid_openmetrics(
     tmp_path_factory: pytest.TempPathFactory,
     scrapes: list[list[tuple[str, dict[str, str], float]]],
     types: dict[str, str],
 ) -> None:
-    """The result is valid OpenMetrics and holds each sample, whatever types and labels an endpoint gives."""
     path = tmp_path_factory.mktemp("any") / "metrics.om.gz"
     spool = SampleSpool(path)
     total = 0
@@ -204,8 +193,7 @@ def test_whatever_was_scraped_is_written_validly(
 
 
 @given(st.binary(max_size=300))
-def test_whatever_bytes_come_are_written_validly(tmp_path_factory: pytest.TempPathFactory, noise: bytes) -> None:
-    """Label values of any bytes survive the way through a file."""
+def test_any_label_bytes_round_trip(tmp_path_factory: pytest.TempPathFactory, noise: bytes) -> None:
     value = noise.replace(b"\\", b"").replace(b'"', b"").replace(b"\n", b"")
     try:
         exposition = parsed(b'b{x="' + value + b'"} 1\n')

@@ -76,21 +76,18 @@ class TestAddress:
             ),
         ],
     )
-    def test_what_is_one(self, url: str, path: str, instance: str) -> None:
-        """With or without a path, also through the API server's proxy; and the address that Prometheus scrapes."""
+    def test_sidecar_url_gives_path_and_instance(self, url: str, path: str, instance: str) -> None:
         found = parse_sidecar_url(url)
         assert (found.path, found.instance) == (path, instance)
 
     @pytest.mark.parametrize("url", ["pod:8090", "ftp://pod", "http://pod/?a=b", "http://pod/#a", "http://a b"])
-    def test_what_is_none(self, url: str) -> None:
-        """Whatever else."""
+    def test_invalid_sidecar_url_is_refused(self, url: str) -> None:
         with pytest.raises(ValueError, match=r"URL|http"):
             parse_sidecar_url(url)
 
 
 class TestReading:
-    def test_the_same_report_as_from_the_recording(self) -> None:
-        """Samples, log and objects come through whole."""
+    def test_sidecar_gives_the_same_report_as_its_recording(self) -> None:
         with source_of(files()) as source:
             served = make_report(load_source(source), Options())
         recorded = make_report(load_source(RecordingSource(EXAMPLE)), Options())
@@ -106,30 +103,26 @@ class TestReading:
             name: one.value for name, one in recorded.figures.items()
         }
 
-    def test_its_origin(self) -> None:
-        """Says which sidecar it was."""
+    def test_origin_names_the_sidecar(self) -> None:
         with (
             serving(holding({"metrics.om": TINY})) as server,
             SidecarSource(parse_sidecar_url(server.url), Access()) as source,
         ):
             assert source.series(DEPTH).origin == f"sidecar {server.endpoint.instance}"
 
-    def test_behind_a_path(self) -> None:
-        """What comes before the sidecar's own path is kept."""
+    def test_path_prefix_is_kept(self) -> None:
         with serving(holding({"metrics.om": TINY}, "/proxy")) as server:
             with SidecarSource(parse_sidecar_url(f"{root(server)}/proxy"), Access()) as source:
                 assert source.series(DEPTH).sample_count() == 1
             assert {handler.path.rpartition("/")[0] for handler in server.requests} == {"/proxy/v1/recording"}
 
     def test_headers_are_sent(self) -> None:
-        """With each request."""
         with serving(holding({"metrics.om": TINY})) as server:
             with SidecarSource(parse_sidecar_url(server.url), Access({"X-Scope": "a"})) as source:
                 source.series(DEPTH)
             assert [handler.headers["X-Scope"] for handler in server.requests] == ["a"] * 4
 
-    def test_nothing_is_left_behind(self) -> None:
-        """The folder goes when the source is left."""
+    def test_temporary_folder_is_removed_on_exit(self) -> None:
         with source_of({"metrics.om": TINY}) as source:
             source.series(DEPTH)
             folder = source._folder
@@ -138,8 +131,7 @@ class TestReading:
         assert not folder.exists()
         assert list(source.log()) == []
 
-    def test_setup(self) -> None:
-        """As far as it is known; nothing before the samples were read."""
+    def test_setup_is_known_after_samples_are_read(self) -> None:
         setup = Setup(version="1.7.0", args=("--qps=5",), start=1.0, end=2.0)
         with source_of({"metrics.om": TINY, "setup.json": msgspec.json.encode(setup)}) as source:
             assert (source.setup(), list(source.changes())) == (Setup(), [])
@@ -148,8 +140,7 @@ class TestReading:
 
 
 class TestProblems:
-    def test_no_sidecar(self) -> None:
-        """The error names the file and says how to look."""
+    def test_missing_sidecar_error_names_url_and_curl_command(self) -> None:
         with (
             serving(holding({})) as server,
             SidecarSource(parse_sidecar_url(server.url), Access()) as source,
@@ -161,8 +152,7 @@ class TestProblems:
             f"(check the address; curl -v {root(server)}/v1/recording/metrics.om shows what it answers)"
         )
 
-    def test_something_else_answers(self) -> None:
-        """A page is no recording."""
+    def test_html_page_is_not_a_recording(self) -> None:
         with (
             serving(lambda handler: send(handler, b"<html>", kind="text/html")) as server,
             SidecarSource(parse_sidecar_url(server.url), Access()) as source,
@@ -170,24 +160,21 @@ class TestProblems:
         ):
             source.series(DEPTH)
 
-    def test_nothing_is_held_yet(self) -> None:
-        """A sidecar that has just started has no sample."""
+    def test_sidecar_without_samples_is_an_error(self) -> None:
         with (
             source_of({"metrics.om": b"# EOF\n"}) as source,
             pytest.raises(InputFormatError, match="no sample with a timestamp"),
         ):
             source.series(DEPTH)
 
-    def test_what_is_missing_beside_the_samples(self) -> None:
-        """Is said, and the samples are read."""
+    def test_missing_log_objects_and_setup_are_noted(self) -> None:
         with source_of({"metrics.om": TINY}) as source:
             assert source.series(DEPTH).sample_count() == 1
             assert (list(source.log()), list(source.changes()), source.setup()) == ([], [], Setup())
             notes = {note.where: note.message for note in source.notes}
         assert notes == dict.fromkeys(("log.jsonl", "objects.jsonl", "setup.json"), "status 404 Not Found")
 
-    def test_damaged_lines(self) -> None:
-        """Are skipped and counted, in log and objects."""
+    def test_damaged_lines_are_skipped_and_counted(self) -> None:
         held = files()
         held["log.jsonl"] = b'{"time":1.0,"subject":"start"}\n{"time":2.0,"subject":"of-a-later-version"}\n{"tim\n'
         held["objects.jsonl"] = b"[]\n" + held["objects.jsonl"]
@@ -201,7 +188,6 @@ class TestProblems:
         assert messages[1].startswith("objects.jsonl: 1 of ")
 
 
-def test_lines_of_no_series() -> None:
-    """Only the end marker; a sidecar answers so before its first scrape."""
+def test_no_series_gives_only_the_eof_marker() -> None:
     empty: list[Series] = []
     assert list(series_lines(empty)) == ["# EOF"]

@@ -32,13 +32,11 @@ class TestWholeFiles:
         "content", [TEXT, gzip.compress(TEXT), gzip.compress(TEXT[:500]) + gzip.compress(TEXT[500:])]
     )
     def test_plain_and_gzip_give_the_same_lines(self, tmp_path: Path, content: bytes) -> None:
-        """A file may be plain, gzip, or several gzip members in a row; its name does not matter."""
         found = reader(tmp_path, content)
         assert list(found) == LINES
         assert (found.lines, found.problem, found.rest) == (len(LINES), None, b"")
 
-    def test_a_file_with_too_many_lines_is_refused_at_its_beginning(self, tmp_path: Path) -> None:
-        """The first lines show how many there will be; the hint says how to cut."""
+    def test_file_with_too_many_lines_is_refused_early(self, tmp_path: Path) -> None:
         (tmp_path / "long").write_bytes(TEXT * 10)
         found = LineReader(tmp_path / "long", chunk_bytes=1000, limit=LineLimit(1000, "cut it"))
         with pytest.raises(InputFormatError, match="more than 1,000") as caught:
@@ -48,24 +46,20 @@ class TestWholeFiles:
 
     @pytest.mark.parametrize("content", [b"", gzip.compress(b"", mtime=0)])
     def test_an_empty_file_has_no_lines(self, tmp_path: Path, content: bytes) -> None:
-        """Nothing in it is no problem of the file."""
         found = reader(tmp_path, content)
         assert list(found) == []
         assert (found.lines, found.problem, found.rest) == (0, None, b"")
 
-    def test_both_kinds_of_line_ends(self, tmp_path: Path) -> None:
-        """A carriage return before the line end is no part of the line; blank lines are lines."""
+    def test_lf_and_crlf_end_lines(self, tmp_path: Path) -> None:
         assert list(reader(tmp_path, b"a\r\nb\n\r\n\nc\rd\r\n")) == [b"a", b"b", b"", b"", b"c\rd"]
 
-    def test_a_last_line_without_end_is_given_out_but_is_not_whole(self, tmp_path: Path) -> None:
-        """Whether it is complete is for the reader of the format to decide."""
+    def test_unterminated_last_line_is_returned_but_not_whole(self, tmp_path: Path) -> None:
         assert list(reader(tmp_path, b"a\nb")) == [b"a", b"b"]
         found = reader(tmp_path, b"a\nb")
         assert list(found.whole_lines()) == [b"a"]
         assert (found.lines, found.rest, found.problem) == (1, b"b", None)
 
-    def test_padding_after_the_compressed_data_is_ignored(self, tmp_path: Path) -> None:
-        """Some tools fill a file up with zeros."""
+    def test_zero_padding_after_gzip_is_ignored(self, tmp_path: Path) -> None:
         found = reader(tmp_path, gzip.compress(TEXT) + bytes(1000), chunk_bytes=100)
         assert list(found) == LINES
         assert found.problem is None
@@ -75,33 +69,29 @@ class TestWholeFiles:
         chunk_bytes=st.integers(2, 50),
         packed=st.booleans(),
     )
-    def test_where_the_chunks_end_does_not_matter(
+    def test_chunk_size_does_not_change_the_lines(
         self, folder: Path, content: bytes, chunk_bytes: int, packed: bool
     ) -> None:
-        """Lines, and their ends of two bytes, are whole wherever reading stops in between."""
         whole = reader(folder, content)
         wanted = (list(whole), whole.lines, whole.rest)
         found = reader(folder, gzip.compress(content) if packed else content, chunk_bytes)
         assert (list(found), found.lines, found.rest) == wanted
         assert found.problem is None
 
-    def test_much_from_little_is_unpacked_piece_by_piece(self, tmp_path: Path) -> None:
-        """A small file that unpacks to a large one never stands in memory as a whole."""
+    def test_highly_compressed_file_is_read_in_small_chunks(self, tmp_path: Path) -> None:
         found = reader(tmp_path, gzip.compress(b"0123456\n" * 500_000), chunk_bytes=1000)
         assert sum(1 for _ in found) == 500_000
 
 
 class TestDamagedFiles:
-    def test_a_file_that_is_not_there(self, tmp_path: Path) -> None:
-        """The error names the file and says why it cannot be opened."""
+    def test_missing_file_is_named_in_the_error(self, tmp_path: Path) -> None:
         with pytest.raises(InputNotFoundError, match=r"gone: cannot be opened: No such file"):
             list(LineReader(tmp_path / "gone"))
 
     @given(data=st.data(), chunk_bytes=st.integers(50, 2000))
-    def test_cut_off_anywhere_it_gives_all_that_is_left(
+    def test_truncated_gzip_gives_all_remaining_lines(
         self, folder: Path, data: st.DataObject, chunk_bytes: int
     ) -> None:
-        """The lines are those of what the remaining bytes unpack to, and the end that is missing is told."""
         packed = gzip.compress(TEXT)
         cut = packed[: data.draw(st.integers(2, len(packed) - 1))]
         found = reader(folder, cut, chunk_bytes)
@@ -110,8 +100,7 @@ class TestDamagedFiles:
         assert TEXT.startswith(left)
         assert found.problem == f"cut off after line {left.count(10)}: the compressed data has no end"
 
-    def test_garbage_in_the_middle_costs_nothing_before_it(self, tmp_path: Path) -> None:
-        """All that was unpacked until the damage is kept, whatever else stood in the same chunk."""
+    def test_lines_before_gzip_damage_are_kept(self, tmp_path: Path) -> None:
         intact = zlib.compressobj(9, zlib.DEFLATED, 31)
         front = intact.compress(TEXT) + intact.flush(zlib.Z_FULL_FLUSH)
         found = reader(tmp_path, front + b"\xff" * 500)
@@ -119,8 +108,7 @@ class TestDamagedFiles:
         assert found.problem is not None
         assert found.problem.startswith(f"damaged after line {len(LINES)}: ")
 
-    def test_a_wrong_checksum_is_told_and_costs_no_line(self, tmp_path: Path) -> None:
-        """The last bytes of a member only check it."""
+    def test_wrong_checksum_is_reported_and_loses_no_line(self, tmp_path: Path) -> None:
         packed = bytearray(gzip.compress(TEXT))
         packed[-8] ^= 1
         found = reader(tmp_path, bytes(packed))
@@ -128,15 +116,13 @@ class TestDamagedFiles:
         assert found.problem is not None
         assert "incorrect data check" in found.problem
 
-    def test_something_else_after_the_compressed_data(self, tmp_path: Path) -> None:
-        """What follows the last member and is not gzip is told of and skipped."""
+    def test_trailing_garbage_after_gzip_is_reported(self, tmp_path: Path) -> None:
         found = reader(tmp_path, gzip.compress(TEXT) + b"not gzip")
         assert list(found) == LINES
         assert found.problem is not None
         assert found.problem.startswith(f"damaged after line {len(LINES)}: ")
 
-    def test_a_line_without_end_does_not_fill_the_memory(self, tmp_path: Path) -> None:
-        """Of a line that no operator writes only the end is given out, in a form that nothing reads."""
+    def test_overlong_line_does_not_fill_the_memory(self, tmp_path: Path) -> None:
         found = reader(tmp_path, gzip.compress(b"a\n" + b"b" * (1 << 26) + b"\nc\n"))
         first, overlong, last = found
         assert (first, last) == (b"a", b"c")
@@ -144,8 +130,7 @@ class TestDamagedFiles:
         assert len(overlong) < 1 << 26
 
     @pytest.mark.skipif(sys.platform != "linux", reason="needs a file that opens and cannot be read")
-    def test_a_file_that_cannot_be_read(self) -> None:
-        """An error of the disk ends the file where it occurs."""
+    def test_read_error_ends_the_file_with_a_problem(self) -> None:
         found = LineReader(Path("/proc/self/mem"))
         assert list(found) == []
         assert found.problem is not None

@@ -24,15 +24,13 @@ def read(path: Path, text: str) -> WorkloadFile:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)
-def test_the_examples_can_be_read(example: Path) -> None:
-    """Each is a workload with something in it."""
+def test_example_workloads_are_valid(example: Path) -> None:
     workload = read_workload(example).workload
     assert workload.arrivals
     assert len(EXAMPLES) >= 4
 
 
-def test_an_almost_empty_file_means_the_defaults(path: Path) -> None:
-    """Settings and world are those of the model where nothing is said."""
+def test_minimal_file_uses_defaults(path: Path) -> None:
     made = read(path, "duration_seconds: 10\n")
     assert made.settings == OperatorSettings()
     assert made.seed == 1
@@ -42,16 +40,14 @@ def test_an_almost_empty_file_means_the_defaults(path: Path) -> None:
     assert made.workload.arrivals == ()
 
 
-def test_settings_come_through(path: Path) -> None:
-    """A negative QPS is no limiter; the classic queue brings the older way of events."""
+def test_operator_settings_are_read(path: Path) -> None:
     made = read(path, "duration_seconds: 1\noperator: {concurrency: 8, qps: -1, queue: classic, cpu_limit_cores: 2}\n")
     settings = made.settings
     assert (settings.concurrency, settings.qps, settings.cpu_limit_cores) == (8, -1.0, 2.0)
     assert (settings.queue, settings.events_as_series) == (QueueKind.CLASSIC, False)
 
 
-def test_the_servers_work_is_part_of_a_request(path: Path) -> None:
-    """The file has the whole time of a request; each verb may have its own."""
+def test_request_time_includes_server_work(path: Path) -> None:
     text = "world: {request_seconds: 0.03, request_seconds_by_verb: {PUT: 0.05}, server_requests_per_second: 100}\n"
     world = read(path, f"duration_seconds: 1\n{text}").world
     assert world.server_work_seconds == world.pod_work_seconds == 0.01
@@ -67,8 +63,7 @@ def test_the_servers_work_is_part_of_a_request(path: Path) -> None:
         ("over_seconds: 8", [0.0, 2.0, 4.0, 6.0]),
     ],
 )
-def test_arrivals_keep_their_pace(pace: str, times: list[float], path: Path) -> None:
-    """At once, so many a second, or spread over a time."""
+def test_arrivals_follow_the_given_pace(pace: str, times: list[float], path: Path) -> None:
     made = read(path, f"clusters:\n  new: {{count: 4, workers: 3, groups: 2, namespaces: [a, b], {pace}}}\n")
     assert [one.at_seconds for one in made.workload.arrivals] == times
     assert [one.key for one in made.workload.arrivals] == ["a/new-0", "b/new-1", "a/new-2", "b/new-3"]
@@ -76,8 +71,7 @@ def test_arrivals_keep_their_pace(pace: str, times: list[float], path: Path) -> 
 
 
 @pytest.mark.parametrize("pace", ["per_second: 2", "over_seconds: 100"])
-def test_chance_is_the_seeds(pace: str, path: Path) -> None:
-    """The same seed gives the same times, another one others; about as many as at an even pace."""
+def test_random_spacing_depends_only_on_the_seed(pace: str, path: Path) -> None:
     text = f"clusters: {{new: {{count: 200, spacing: random, {pace}}}}}\n"
     first, again, other = (read(path, f"seed: {seed}\n{text}").workload.arrivals for seed in (1, 1, 2))
     assert first == again != other
@@ -86,8 +80,7 @@ def test_chance_is_the_seeds(pace: str, path: Path) -> None:
     assert [one.at_seconds for one in first] == sorted(one.at_seconds for one in first)
 
 
-def test_kinds_have_their_own_sections(path: Path) -> None:
-    """Jobs run for a time and may be shut down; what exists may be of any kind; all arrivals are in order of time."""
+def test_jobs_services_and_clusters_arrive_in_time_order(path: Path) -> None:
     made = read(
         path,
         "existing: {old: {kind: RayJob, count: 1, run_seconds: 9}}\n"
@@ -105,8 +98,7 @@ def test_kinds_have_their_own_sections(path: Path) -> None:
     assert (old.kind, old.run_seconds) == ("RayJob", 9.0)
 
 
-def test_events_name_objects(path: Path) -> None:
-    """The first so many of a name, at their pace; deletions know the kind."""
+def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
     made = read(
         path,
         "existing: {old: {count: 3}}\njobs: {job: {count: 2, from_seconds: 1}}\n"
@@ -244,16 +236,14 @@ def test_events_name_objects(path: Path) -> None:
         ),
     ],
 )
-def test_what_cannot_be_is_refused_with_its_place(text: str, message: str, path: Path) -> None:
-    """The error names the file and the path in it."""
+def test_invalid_workload_is_refused_with_its_location(text: str, message: str, path: Path) -> None:
     with pytest.raises(InputFormatError) as error:
         read(path, text)
     assert message in error.value.message
     assert error.value.where.startswith(str(path))
 
 
-def test_a_file_that_is_none(path: Path, tmp_path: Path) -> None:
-    """One that is absent, a folder, and one that is far too long."""
+def test_missing_or_oversized_workload_file_is_refused(path: Path, tmp_path: Path) -> None:
     for absent in (path, tmp_path):
         with pytest.raises(InputNotFoundError):
             read_workload(absent)

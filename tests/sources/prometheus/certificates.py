@@ -1,4 +1,4 @@
-"""Certificates of an authority of the tests' own, good and bad, made with openssl."""
+"""Valid and invalid certificates from a test CA, made with openssl."""
 
 import ssl
 import subprocess

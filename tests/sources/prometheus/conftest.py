@@ -1,4 +1,4 @@
-"""What several tests of the client need."""
+"""Fixtures for the Prometheus client's tests."""
 
 from dataclasses import dataclass
 from pathlib import Path

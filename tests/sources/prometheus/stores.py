@@ -1,4 +1,4 @@
-"""Real HTTP servers on loopback that answer as stores do, or as a test says they should not."""
+"""Loopback HTTP servers that answer like a store, correctly or not."""
 
 import json
 import ssl

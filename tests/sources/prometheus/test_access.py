@@ -1,4 +1,4 @@
-"""The settings of getting into a store: what goes together, and what a store then sees."""
+"""Authentication settings: valid combinations, and the headers that a store receives."""
 
 import base64
 from pathlib import Path
@@ -60,8 +60,7 @@ class TestSettings:
             ({"headers": {"Content-Type": "text/plain"}}, "the header Content-Type is set by the client itself"),
         ],
     )  # fmt: skip
-    def test_contradictions(self, settings: dict[str, Any], text: str) -> None:
-        """Each has its words, before anything is sent; exit code 2 as for other wrong use."""
+    def test_conflicting_access_settings_exit_with_2(self, settings: dict[str, Any], text: str) -> None:
         with pytest.raises(SettingsError) as caught:
             Access(**settings)
         assert str(caught.value) == text
@@ -80,20 +79,17 @@ class TestSettings:
             ),
         ],
     )
-    def test_a_user_in_the_url_is_a_way_too(self, access: Access, text: str) -> None:
-        """It excludes the others, and the password of the URL is not shown."""
+    def test_user_in_url_conflicts_with_other_credentials_and_hides_password(self, access: Access, text: str) -> None:
         with pytest.raises(SettingsError) as caught:
             PrometheusClient("http://u:hidden@127.0.0.1:1", access)
         assert str(caught.value) == text
 
-    def test_headers_are_taken_apart(self) -> None:
-        """As they are written on a command line."""
+    def test_header_option_is_split_into_name_and_value(self) -> None:
         assert Access.header("X-Team:  ray ") == ("X-Team", "ray")
         with pytest.raises(ValueError, match="expected 'Name: value'"):
             Access.header("X-Team")
 
-    def test_nothing_secret_in_its_repr(self) -> None:
-        """Neither secrets nor headers nor arguments of a command."""
+    def test_access_repr_hides_secrets(self) -> None:
         shown = repr(Access(user="me", password=Secret("pass-1"), headers={"X-Key": "key-1"}))
         assert "user='me'" in shown
         assert "pass-1" not in shown
@@ -102,8 +98,7 @@ class TestSettings:
 
 
 class TestWhatIsSent:
-    def test_nothing(self) -> None:
-        """Without settings nobody says who asks."""
+    def test_no_credentials_are_sent_by_default(self) -> None:
         with serving(OK) as store:
             ask(store)
         headers = store.requests[0].headers
@@ -112,8 +107,7 @@ class TestWhatIsSent:
         assert headers["user-agent"] == "kuberay-advisor"
         assert headers["accept"] == "application/json"
 
-    def test_a_token(self, tmp_path: Path) -> None:
-        """From the settings or from a file, without the line end."""
+    def test_bearer_token_is_sent_from_setting_or_file(self, tmp_path: Path) -> None:
         file = tmp_path / "token"
         file.write_text("from-file\n", encoding="utf-8")
         with serving(OK) as store:
@@ -121,8 +115,7 @@ class TestWhatIsSent:
             ask(store, Access(bearer_token_file=file))
         assert [one.headers["authorization"] for one in store.requests] == ["Bearer given", "Bearer from-file"]
 
-    def test_a_user(self, tmp_path: Path) -> None:
-        """Basic authentication, in UTF-8, from settings, a file or the URL."""
+    def test_basic_auth_is_sent_from_setting_file_or_url(self, tmp_path: Path) -> None:
         file = tmp_path / "password"
         file.write_text("naïve pass\r\n", encoding="utf-8")
         with serving(OK) as store:
@@ -137,8 +130,7 @@ class TestWhatIsSent:
             basic("me@x", "p/w"),
         ]
 
-    def test_headers_and_tenant(self, tmp_path: Path) -> None:
-        """They go with any way in, and their values may be in files."""
+    def test_custom_headers_and_tenant_are_sent(self, tmp_path: Path) -> None:
         file = tmp_path / "key"
         file.write_text("k e y\n", encoding="utf-8")
         access = Access(headers={"X-Team": "ray"}, header_files={"X-Key": file}, tenant="team-a")
@@ -147,8 +139,7 @@ class TestWhatIsSent:
         headers = store.requests[0].headers
         assert (headers["x-team"], headers["x-key"], headers["x-scope-orgid"]) == ("ray", "k e y", "team-a")
 
-    def test_no_netrc_and_no_cookies(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Nothing is sent that nobody asked for: no password of a .netrc, no cookie of an earlier answer."""
+    def test_netrc_and_cookies_are_not_sent(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         netrc = tmp_path / ".netrc"
         netrc.write_text("machine 127.0.0.1 login a password b\n", encoding="utf-8")
         netrc.chmod(0o600)
@@ -161,8 +152,7 @@ class TestWhatIsSent:
 
 
 class TestRefused:
-    def test_nobody_said_who_asks(self) -> None:
-        """401 without credentials says what is missing."""
+    def test_401_without_credentials_suggests_authentication(self) -> None:
         with serving(reply("denied", 401, "text/plain")) as store:
             assert message(store) == (
                 "STORE/api/v1/query: status 401 Unauthorized: who asks has to be said, and was not: denied "
@@ -170,8 +160,7 @@ class TestRefused:
             )
         assert len(store.requests) == 1
 
-    def test_the_same_secret_again(self, tmp_path: Path) -> None:
-        """A file that still holds what was refused: the error says where it is from; nothing is sent twice."""
+    def test_refused_token_names_its_file_and_is_not_resent(self, tmp_path: Path) -> None:
         file = tmp_path / "token"
         file.write_text("stale-token", encoding="utf-8")
         with serving(reply("token stale-token has expired", 401, "text/plain")) as store:
@@ -182,8 +171,7 @@ class TestRefused:
         )
         assert len(store.requests) == 1
 
-    def test_a_user(self) -> None:
-        """The name of the user is shown, the password is not, in whatever form a server repeats it."""
+    def test_refused_basic_auth_shows_user_but_not_password(self) -> None:
         access = Access(user="me", password=Secret("hidden"))
         with serving(reply(f"who is {basic('me', 'hidden')} or hidden", 401, "text/plain")) as store:
             text = message(store, access)
@@ -192,8 +180,7 @@ class TestRefused:
             "who is Basic *** or *** (has it expired)"
         )
 
-    def test_forbidden(self) -> None:
-        """403 is about rights: nothing is read anew, and the text says which account."""
+    def test_403_names_the_credentials_and_is_not_retried(self) -> None:
         access = Access(bearer_token=Secret("abcdef"), tenant="a")
         with serving(reply('{"message": "no"}', 403)) as store:
             text = message(store, access)
@@ -203,8 +190,7 @@ class TestRefused:
         )
         assert len(store.requests) == 1
 
-    def test_of_pages_nothing_is_repeated(self) -> None:
-        """A login page that comes with 401 is no text for an error."""
+    def test_html_body_of_401_is_left_out_of_the_error(self) -> None:
         with serving(reply("<html>log in</html>", 401, "text/html")) as store:
             assert "log in" not in message(store)
 
@@ -218,8 +204,7 @@ class TestRefused:
             ("ä", "holds no token of one line (the file has to hold nothing else)"),
         ],
     )
-    def test_a_file_that_holds_no_token(self, content: str | None, text: str, tmp_path: Path) -> None:
-        """Nothing is sent, and the error names the file."""
+    def test_invalid_token_file_fails_before_any_request(self, content: str | None, text: str, tmp_path: Path) -> None:
         file = tmp_path / "token"
         if content is not None:
             file.write_text(content, encoding="utf-8")

@@ -1,4 +1,4 @@
-"""Stores that answer wrongly, late, or not at all: each has its own words, and none ends in a traceback or a guess."""
+"""Errors and retries for stores that answer wrongly, late or not at all."""
 
 import gzip
 import itertools
@@ -123,27 +123,23 @@ class TestWrongAnswers:
             (break_off, "the connection was closed without an answer"),
         ],
     )
-    def test_each_has_its_words(self, behave: Behaviour, text: str) -> None:
-        """The whole text, with the address and, where something helps, what to do."""
+    def test_each_bad_response_has_its_own_message(self, behave: Behaviour, text: str) -> None:
         with serving(behave) as store:
             assert message(store, limits=ONE) == QUERY + text
 
-    def test_an_error_of_the_api_has_its_type(self) -> None:
-        """Code can tell errors apart without reading texts."""
+    def test_api_error_carries_error_type_and_exit_code(self) -> None:
         with serving(refuse("bad_data", "x", 400)) as store:
             error = failure(store)
         assert isinstance(error, StoreQueryError)
         assert (error.error_type, error.too_much, error.exit_code) == ("bad_data", False, 3)
 
-    def test_the_other_sides_words_are_made_plain(self) -> None:
-        """No text of a store can move the cursor or fill the screen."""
+    def test_error_text_from_store_is_printable_and_short(self) -> None:
         with serving(refuse("bad\x1b[2Jdata", "\x1b[2J" + "x" * 10_000, 400)) as store:
             text = message(store)
         assert text.isprintable()
         assert len(text) < 500
 
-    def test_the_page_behind_a_redirect_is_recognised(self) -> None:
-        """A login on the same host is followed to its page, and called one."""
+    def test_login_page_behind_redirect_is_recognised(self) -> None:
         with serving(reply("", 302, "", Location="/login?next=x"), reply(LOGIN, kind=HTML)) as store:
             assert 'an HTML page titled "Sign in · SSO"' in message(store)
             assert [one.path for one in store.requests] == ["/api/v1/query", "/login"]
@@ -151,8 +147,7 @@ class TestWrongAnswers:
 
 class TestOverload:
     @pytest.mark.parametrize("status", [429, 502, 503, 504])
-    def test_it_is_asked_again_after_the_time_that_the_store_names(self, status: int) -> None:
-        """``Retry-After`` in seconds is heeded, also for a POST."""
+    def test_retry_after_in_seconds_is_honoured(self, status: int) -> None:
         clock = FastClock()
         with serving(reply("busy", status, "text/plain", Retry_After="7"), OK) as store:
             assert ask(store, clock=clock).samples == 1
@@ -160,30 +155,26 @@ class TestOverload:
         assert [one.method for one in store.requests] == ["POST", "POST"]
         assert store.requests[0].body == store.requests[1].body
 
-    def test_the_time_may_be_a_date(self) -> None:
-        """``Retry-After`` as a date is heeded, by the wall clock."""
+    def test_retry_after_as_date_is_honoured(self) -> None:
         clock = FastClock(wall=784_111_777.0 - 5.0)
         with serving(reply("", 503, "", Retry_After="Sun, 06 Nov 1994 08:49:37 GMT"), OK) as store:
             ask(store, clock=clock)
         assert clock.pauses == [5.0]
 
-    def test_a_long_time_is_capped(self) -> None:
-        """No store makes us wait longer than the limit."""
+    def test_long_retry_after_is_capped(self) -> None:
         clock = FastClock()
         with serving(reply("", 429, "", Retry_After="86400"), OK) as store:
             ask(store, clock=clock)
         assert clock.pauses == [30.0]
 
     @pytest.mark.parametrize("header", ["soon", "-1", "Sun, 99 Nov 1994"])
-    def test_a_time_that_is_none_is_ignored(self, header: str) -> None:
-        """Then the pause is our own."""
+    def test_invalid_retry_after_falls_back_to_backoff(self, header: str) -> None:
         clock = FastClock()
         with serving(reply("", 503, "", Retry_After=header), OK) as store:
             ask(store, clock=clock)
         assert 0.25 <= clock.pauses[0] <= 0.5
 
-    def test_pauses_grow_and_attempts_end(self) -> None:
-        """Four attempts, each pause about twice the one before, none longer than the schedule."""
+    def test_retries_back_off_and_stop_after_four_attempts(self) -> None:
         clock = FastClock()
         with serving(reply("busy", 503, "text/plain")) as store:
             assert message(store, clock=clock) == QUERY + "status 503 Service Unavailable: busy (after 4 attempts)"
@@ -191,28 +182,24 @@ class TestOverload:
         for pause, most in zip(clock.pauses, (0.5, 1.0, 2.0), strict=True):
             assert most / 2 <= pause <= most
 
-    def test_all_attempts_together_are_bounded_in_time(self) -> None:
-        """A pause that would end after the total time is not begun."""
+    def test_retries_stop_at_the_total_time_limit(self) -> None:
         clock = FastClock()
         with serving(reply("", 503, "", Retry_After="20")) as store:
             message(store, limits=Limits(attempts=100, total_seconds=50.0), clock=clock)
         assert clock.pauses == [20.0, 20.0]
 
-    def test_internal_errors_are_repeated_once(self) -> None:
-        """A 500 may have been chance, two are none."""
+    def test_500_is_retried_once(self) -> None:
         with serving(refuse("internal", "expanding series: boom", 500)) as store:
             assert message(store) == QUERY + refused("internal: expanding series: boom (after 2 attempts)")
         assert len(store.requests) == 2
 
     @pytest.mark.parametrize("status", [400, 404, 422])
-    def test_refusals_are_not_repeated(self, status: int) -> None:
-        """The same request would be refused again."""
+    def test_refused_query_is_not_retried(self, status: int) -> None:
         with serving(refuse("bad_data", "x", status)) as store:
             failure(store)
         assert len(store.requests) == 1
 
-    def test_a_query_that_took_too_long_is_not_repeated(self) -> None:
-        """A time-out of the store is about this query, though its status says 503."""
+    def test_query_timeout_is_not_retried_despite_503(self) -> None:
         with serving(refuse("timeout", "query timed out in expression evaluation", 503)) as store:
             error = failure(store)
         assert isinstance(error, StoreQueryError)
@@ -220,14 +207,12 @@ class TestOverload:
         assert len(store.requests) == 1
 
     @pytest.mark.parametrize("behave", [break_off, reply(BODY, Content_Length="9999", Connection="close"), reply(b"")])
-    def test_what_breaks_is_asked_for_again(self, behave: Behaviour) -> None:
-        """A connection that breaks costs an attempt, and no more."""
+    def test_broken_connection_is_retried(self, behave: Behaviour) -> None:
         with serving(behave, behave, OK) as store:
             assert ask(store).samples == 1
         assert len(store.requests) == 3
 
-    def test_a_closed_client_waits_no_longer(self) -> None:
-        """Closing ends the pause between attempts."""
+    def test_closing_the_client_ends_the_retry_pause(self) -> None:
         clock = FastClock()
         with serving(reply("", 503, "")) as store:
             client = PrometheusClient(store.url, clock=clock)
@@ -253,14 +238,12 @@ class TestCutAndDamaged:
             (raw(HEAD + BODY[:-5]), "the answer is cut off: the JSON has no end"),
         ],
     )
-    def test_it_is_said_after_all_attempts(self, behave: Behaviour, text: str) -> None:
-        """Nothing of half an answer is used."""
+    def test_broken_response_fails_after_all_attempts(self, behave: Behaviour, text: str) -> None:
         with serving(behave) as store:
             assert message(store) == f"{QUERY}{text} (after 4 attempts)"
         assert len(store.requests) == 4
 
-    def test_gzip_is_unpacked(self) -> None:
-        """What is asked for packed is unpacked, whatever its name."""
+    def test_gzip_response_is_decompressed(self) -> None:
         packed = gzip.compress(b'{"status":"success","data":{"resultType":"scalar","result":[1,"2"]}}')
         with serving(reply(packed, Content_Encoding="x-gzip")) as store:
             assert ask(store).series[0].values[0] == 2.0
@@ -268,8 +251,7 @@ class TestCutAndDamaged:
 
 
 class TestSlow:
-    def test_silence(self) -> None:
-        """A store that says nothing costs the silence that is allowed, and the query is called too much."""
+    def test_silent_store_times_out_without_retry(self) -> None:
         with serving(hang) as store:
             error = failure(store, limits=QUICK, clock=Clock())
             assert str(error) == f"{store.url}/api/v1/query: nothing came for 0.1 s {HINT_LESS}"
@@ -278,9 +260,7 @@ class TestSlow:
         assert len(store.requests) == 1
 
     @pytest.mark.parametrize("start", [b"", HEAD])
-    def test_a_byte_at_a_time(self, start: bytes) -> None:
-        """A store that drips, header or body, is cut off at the end of the attempt."""
-
+    def test_dripping_response_is_cut_off_at_the_deadline(self, start: bytes) -> None:
         def drip(handler: Handler) -> None:
             handler.wfile.write(start)
             while not handler.server.released.wait(0.02):
@@ -289,8 +269,7 @@ class TestSlow:
         with serving(drip) as store:
             assert message(store, limits=QUICK, clock=Clock()) == f"{QUERY}no whole answer within 0.3 s {HINT_LESS}"
 
-    def test_closing_ends_what_is_under_way(self) -> None:
-        """Another thread that waits for a store ends when the client is closed."""
+    def test_closing_the_client_aborts_running_requests(self) -> None:
         errors: list[AdvisorError] = []
         asked = threading.Event()
 
@@ -316,8 +295,7 @@ class TestSlow:
 
 class TestHuge:
     @pytest.mark.parametrize("packed", [False, True])
-    def test_it_is_not_taken_into_memory(self, *, packed: bool) -> None:
-        """Of a hundred megabytes, as they are or packed into little, no more than the limit is held."""
+    def test_oversized_response_is_refused_in_bounded_memory(self, *, packed: bool) -> None:
         sent = 0
 
         def stream(handler: Handler) -> None:
@@ -346,8 +324,7 @@ class TestHuge:
         assert len(store.requests) == 1
         assert peak < 32 << 20
 
-    def test_a_long_error_is_not_read_to_its_end(self) -> None:
-        """What does not succeed is read as far as it may say why."""
+    def test_long_error_body_is_truncated(self) -> None:
         body = json.dumps({"error": "x" * (1 << 20)})
         with serving(reply(body, 400)) as store:
             assert message(store).startswith(QUERY + 'status 400 Bad Request: {"error": "xxx')
@@ -363,16 +340,14 @@ def _blanks() -> Iterator[bytes]:
 
 
 class TestNobodyThere:
-    def test_refused(self) -> None:
-        """A port where nothing listens, after all attempts."""
+    def test_refused_connection_fails_after_all_attempts(self) -> None:
         with serving(OK) as store:
             pass
         assert message(store) == (
             QUERY + "the connection is refused (after 4 attempts; is the store running, and is that its port)"
         )
 
-    def test_a_full_queue(self) -> None:
-        """A host that takes no connection in time, as behind a firewall."""
+    def test_connect_timeout_suggests_a_firewall(self) -> None:
         with socket.socket() as busy, socket.socket() as first, socket.socket() as second:
             busy.bind(("127.0.0.1", 0))
             busy.listen(0)
@@ -385,9 +360,7 @@ class TestNobodyThere:
                 client.instant(UP, AT)
         assert str(caught.value) == f"{url}/api/v1/query: no connection within 0.2 s (is there a firewall between)"
 
-    def test_a_reset(self) -> None:
-        """A connection that is torn down, in the system's words."""
-
+    def test_connection_reset_is_reported(self) -> None:
         def reset(handler: Handler) -> None:
             handler.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             handler.close_connection = True
@@ -396,15 +369,14 @@ class TestNobodyThere:
         with serving(reset) as store:
             assert message(store, limits=ONE) == QUERY + "the connection failed: Connection reset by peer"
 
-    def test_what_nobody_thought_of(self) -> None:
-        """Of an unknown error only its kind is told: its text may hold anything."""
+    def test_unknown_exception_shows_only_its_type(self) -> None:
+        """Its text may contain a password."""
         deadline = Deadline(FastClock().monotonic, 1.0, 1.0)
         assert classify_exception(InvalidURL("http://u:hidden@a"), deadline, 1.0) == Failure(
             "the request failed: InvalidURL"
         )
 
-    def test_a_name_that_does_not_exist(self) -> None:
-        """A host that nobody knows."""
+    def test_unknown_host_is_reported(self) -> None:
         with (
             PrometheusClient("http://kuberay.invalid:9090", limits=ONE, clock=FastClock()) as client,
             pytest.raises(StoreUnreachableError) as caught,
@@ -414,8 +386,7 @@ class TestNobodyThere:
             "http://kuberay.invalid:9090/api/v1/query: the name of the host is not known (check the host of the URL)"
         )
 
-    def test_the_budget_ends(self) -> None:
-        """No more requests are made than allowed, repeated ones included; the error says so."""
+    def test_request_budget_counts_retries(self) -> None:
         with (
             serving(OK, reply("", 503, ""), OK) as store,
             PrometheusClient(store.url, limits=Limits(requests=2), clock=FastClock()) as client,
@@ -432,8 +403,7 @@ class TestNobodyThere:
 
 class TestRedirects:
     @pytest.mark.parametrize("status", [301, 302, 307, 308])
-    def test_the_same_host_is_followed_with_the_form(self, status: int) -> None:
-        """What a proxy moves to another path is asked for there, body and all."""
+    def test_redirect_on_same_host_keeps_method_and_body(self, status: int) -> None:
         with serving(reply("", status, "", Location="/prom/api/v1/query"), OK) as store:
             assert ask(store).samples == 1
         assert [(one.method, one.path, one.params["query"]) for one in store.requests] == [
@@ -441,14 +411,12 @@ class TestRedirects:
             ("POST", "/prom/api/v1/query", ["up"]),
         ]
 
-    def test_see_other_becomes_a_get(self) -> None:
-        """303 names another thing to get."""
+    def test_303_redirect_is_followed_with_get(self) -> None:
         with serving(reply("", 303, "", Location="/there?query=up"), OK) as store:
             ask(store)
         assert (store.requests[1].method, store.requests[1].body) == ("GET", b"")
 
-    def test_too_many(self) -> None:
-        """A circle ends."""
+    def test_redirect_loop_ends(self) -> None:
         with serving(reply("", 307, "", Location="/again")) as store:
             assert message(store) == QUERY + "too many redirects"
         assert len(store.requests) == 4
@@ -465,23 +433,20 @@ class TestRedirects:
             ("http://a:port/", "something that is no http or https URL"),
         ],
     )
-    def test_elsewhere_is_not_followed(self, location: str, where: str) -> None:
-        """The error names the host, and nothing else of the address."""
+    def test_redirect_to_other_host_is_not_followed(self, location: str, where: str) -> None:
         with serving(reply("", 302, "", Location=location)) as store:
             assert message(store) == (
                 f"{QUERY}redirects to {where}, which is not followed: what lets us in is for this host alone "
                 "(if that is the store, give its address)"
             )
 
-    def test_a_redirect_without_a_place_is_no_redirect(self) -> None:
-        """It is an answer like any other that is not 200."""
+    def test_redirect_without_location_is_a_status_error(self) -> None:
         with serving(reply("moved", 302, "text/plain")) as store:
             assert message(store) == QUERY + "status 302 Found: moved"
 
 
 class TestDegraded:
-    def test_warnings_are_kept_once(self) -> None:
-        """What the store remarks is kept in order, infos as well, each once, on one line."""
+    def test_store_warnings_are_deduplicated(self) -> None:
         partial = "No StoreAPIs matched\nfor this query"
         info = "PromQL info: metric might not be a counter"
         first = vector(("up", "1"), warnings=[partial, partial], infos=[info])
@@ -490,31 +455,27 @@ class TestDegraded:
                 assert client.instant(UP, AT).samples == 1
             assert client.warnings == ("No StoreAPIs matched for this query", info)
 
-    def test_warnings_without_end_are_cut(self) -> None:
-        """Fifty different ones are kept, the others counted."""
+    def test_store_warnings_are_capped_at_fifty(self) -> None:
         many = vector(warnings=[f"warning {number}" for number in range(60)])
         with serving(many) as store, PrometheusClient(store.url) as client:
             client.instant(UP, AT)
             assert len(client.warnings) == 51
             assert client.warnings[-1] == "and 10 more warnings"
 
-    def test_a_store_that_takes_no_post_is_asked_by_get(self) -> None:
-        """405 is met once; from then on that path is asked by GET."""
+    def test_405_switches_from_post_to_get(self) -> None:
         with serving(reply("no", 405, "text/plain"), OK) as store, PrometheusClient(store.url) as client:
             for _ in range(2):
                 client.instant(UP, AT)
         assert [one.method for one in store.requests] == ["POST", "GET", "GET"]
         assert store.requests[1].params["query"] == ["up"]
 
-    def test_a_store_that_takes_neither_says_so(self) -> None:
-        """405 to a GET is the end."""
+    def test_405_to_post_and_get_is_an_error(self) -> None:
         with serving(reply("no", 405, "text/plain")) as store:
             assert message(store) == QUERY + "status 405 Method Not Allowed: no"
         assert len(store.requests) == 2
 
 
-def test_a_large_query_goes_in_the_body() -> None:
-    """A query of any length is a form, not a URL that proxies refuse."""
+def test_large_query_is_sent_in_the_body() -> None:
     text = f'up{{pod=~"{"|".join(f"pod-{number}" for number in range(5000))}"}}'
     with serving(OK) as store:
         ask(store, query=Query(text, "size"))
@@ -524,8 +485,7 @@ def test_a_large_query_goes_in_the_body() -> None:
     assert request.headers["content-type"] == "application/x-www-form-urlencoded"
 
 
-def test_requests_share_a_connection() -> None:
-    """A connection is kept from one request to the next, deadline or not."""
+def test_requests_reuse_one_connection() -> None:
     ports: set[int] = set()
 
     def note(handler: Handler) -> None:

@@ -1,4 +1,4 @@
-"""The client: what it asks, in how many requests, at what cost, and which store it finds."""
+"""The Prometheus client: requests, their cost, and store detection."""
 
 import json
 import threading
@@ -53,37 +53,33 @@ class TestAddresses:
             ("http://u:p%40@[::1]:9090/x", "http://[::1]:9090/x"),
         ],
     )
-    def test_what_is_asked(self, url: str, base: str) -> None:
-        """The path before ``/api/v1`` is kept, and a user is not part of it."""
+    def test_base_url_keeps_path_prefix_and_drops_user(self, url: str, base: str) -> None:
         assert Address.parse(url).url == base
 
     @pytest.mark.parametrize(
         "url",
         ["", "a:9090", "ftp://a", "http://", "http://a b", "http://ä", "http://u:hidden@a:x", "http://u:hid/den@a"],
     )
-    def test_what_is_no_address(self, url: str) -> None:
-        """The error shows nothing of it, in no exception that it holds: a password may be in it."""
+    def test_invalid_url_is_not_shown_in_the_error(self, url: str) -> None:
+        """It may contain a password."""
         with pytest.raises(SettingsError) as caught:
             Address.parse(url)
         hint = "did you mean http://a:9090" if url == "a:9090" else "its form is https://HOST[:PORT][/PATH]"
         assert str(caught.value) == f"the URL of the store is none ({hint})"
         assert caught.value.__context__ is None
 
-    def test_a_query_is_no_part(self) -> None:
-        """It would be lost."""
+    def test_url_with_query_is_refused(self) -> None:
         with pytest.raises(SettingsError, match="has a query or a fragment"):
             Address.parse("http://a/graph?g0.expr=up")
 
-    def test_a_prefix(self) -> None:
-        """Requests go below it."""
+    def test_requests_go_below_the_path_prefix(self) -> None:
         with serving(OK) as store, PrometheusClient(f"{store.url}/prometheus/") as client:
             client.instant(UP, AT)
         assert store.requests[0].path == "/prometheus/api/v1/query"
 
 
 class TestInstant:
-    def test_what_is_asked(self) -> None:
-        """Query and time to the millisecond, as a form; the store is told when to give up, before we do."""
+    def test_instant_query_posts_query_time_and_timeout(self) -> None:
         with asking(OK) as (store, client):
             result = client.instant(Query("up{a='b'}", "a test"), 1_796_000_000.1234)
         (request,) = store.requests
@@ -91,8 +87,7 @@ class TestInstant:
         assert request.params == {"query": ["up{a='b'}"], "time": ["1796000000.123"], "timeout": ["54.000"]}
         assert [one.name for one in result.series] == ["up"]
 
-    def test_what_it_cost(self) -> None:
-        """Bytes, attempts, series and samples of each request, with its purpose; failures cost too."""
+    def test_costs_record_bytes_attempts_series_and_samples(self) -> None:
         body = {
             "status": "success",
             "data": {"resultType": "vector", "result": [{"metric": {}, "value": [1, "2"]}] * 3},
@@ -111,8 +106,7 @@ class TestInstant:
 
 
 class TestRange:
-    def test_one_request(self) -> None:
-        """A range that fits is one request, aligned to multiples of the step."""
+    def test_short_range_is_one_request_aligned_to_the_step(self) -> None:
         with asking(evaluate) as (store, client):
             result = client.range(Query("clock", "time"), 1_000.0, 1_200.0, 60.0)
         assert [one.params for one in store.requests] == [
@@ -122,8 +116,7 @@ class TestRange:
         assert client.costs[0].samples == 4
 
     @pytest.mark.parametrize("in_flight", [1, 2])
-    def test_more_than_a_store_answers(self, in_flight: int) -> None:
-        """Chunks of at most so many points, joined without a gap or a sample twice."""
+    def test_long_range_is_chunked_without_gaps_or_duplicates(self, in_flight: int) -> None:
         with asking(evaluate, points=100, in_flight=in_flight) as (store, client):
             result = client.range(Query("clock", "time"), 0.0, 999.0, 1.0)
         (series,) = result.series
@@ -152,9 +145,7 @@ class TestRange:
             reply(b" " * 2000),
         ],
     )  # fmt: skip
-    def test_what_is_too_much_is_asked_in_halves(self, refusal: Behaviour) -> None:
-        """Each store says it in its own way; gateways and our own limits too."""
-
+    def test_too_large_range_is_retried_in_halves(self, refusal: Behaviour) -> None:
         def limited(handler: Handler) -> None:
             start, end = (float(handler.request_seen.params[name][0]) for name in ("start", "end"))
             (refusal if end - start > 30.0 else evaluate)(handler)
@@ -165,8 +156,7 @@ class TestRange:
         # 100, then 50, then four times 25.
         assert len(store.requests) == 6
 
-    def test_halving_ends(self) -> None:
-        """What is too much in the smallest piece is the store's own error, and not tried for ever."""
+    def test_halving_gives_up_with_the_error_of_the_store(self) -> None:
         timed_out = refuse("timeout", "query timed out in expression evaluation", 503)
         with asking(timed_out) as (store, client), pytest.raises(StoreQueryError) as caught:
             client.range(Query("clock", "a test"), 0.0, 9_999.0, 1.0)
@@ -175,19 +165,17 @@ class TestRange:
         )
         assert len(store.requests) == 7
 
-    def test_a_range_without_a_time(self) -> None:
-        """No multiple of the step is in it, so nothing is asked."""
+    def test_range_without_a_step_multiple_sends_no_request(self) -> None:
         with asking(evaluate) as (store, client):
             assert client.range(UP, 61.0, 119.0, 60.0).series == ()
         assert store.requests == []
 
-    def test_impossible(self) -> None:
-        """Said before anything is asked."""
+    def test_reversed_range_is_refused(self) -> None:
         with asking(evaluate) as (_, client), pytest.raises(ValueError, match="the end is before the start"):
             client.range(UP, 2.0, 1.0, 1.0)
 
-    def test_ctrl_c_ends_other_threads_too(self) -> None:
-        """Whatever waits for the store would keep the program alive, so the client is closed."""
+    def test_ctrl_c_closes_the_client(self) -> None:
+        """Threads that wait for the store would keep the program alive."""
 
         class Impatient(FastClock):
             def pause(self, stop: threading.Event, seconds: float) -> bool:
@@ -199,8 +187,7 @@ class TestRange:
             with pytest.raises(StoreUnreachableError, match="the client was closed"):
                 client.instant(UP, AT)
 
-    def test_no_more_requests_at_a_time_than_allowed(self) -> None:
-        """Whoever asks, and from however many threads: a store sees two at once."""
+    def test_concurrent_requests_are_limited_across_threads(self) -> None:
         lock, running, most = threading.Lock(), 0, 0
 
         def count(handler: Handler) -> None:
@@ -223,8 +210,7 @@ class TestRange:
 
 
 class TestIndex:
-    def test_series(self) -> None:
-        """Label sets, asked for by a form, with a limit that newer stores heed."""
+    def test_series_request_returns_label_sets(self) -> None:
         with asking(succeed([{"__name__": "up", "job": "a"}])) as (store, client):
             assert client.series(["up"], 1.0, 2.0) == ({"__name__": "up", "job": "a"},)
         (request,) = store.requests
@@ -232,8 +218,7 @@ class TestIndex:
         assert request.params == {"match[]": ["up"], "limit": ["10000"], "start": ["1.0"], "end": ["2.0"]}
         assert (client.costs[0].series, client.costs[0].samples) == (1, 0)
 
-    def test_more_series_than_wanted(self) -> None:
-        """As many as the limit may be a part of them: narrower selectors are tried, then it is said."""
+    def test_truncated_series_list_tries_narrower_selectors_then_warns(self) -> None:
         full, part = (succeed([{"a": str(number)} for number in range(count)]) for count in (7, 2))
         with asking(full, part, full, series=5) as (store, client):
             assert len(client.series(["up"], 1.0, 2.0, narrower=["up{a='b'}"])) == 2
@@ -261,22 +246,19 @@ class TestIndex:
         ({}, BuildInfo(StoreKind.UNKNOWN, "")),
     ],
 )
-def test_stores_are_told_apart(data: dict[str, object], info: BuildInfo) -> None:
-    """As far as their build information allows."""
+def test_store_kind_is_recognised_from_build_info(data: dict[str, object], info: BuildInfo) -> None:
     assert recognise_store(data) == info
 
 
 class TestProxies:
-    def test_the_environments_is_used(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """A proxy gets the whole address, but not what is meant for others."""
+    def test_proxy_from_environment_is_used(self, monkeypatch: pytest.MonkeyPatch) -> None:
         with serving(OK) as proxy:
             monkeypatch.setenv("HTTP_PROXY", proxy.url)
             with PrometheusClient("http://store.example:9090", Access(bearer_token=Secret("t"))) as client:
                 client.instant(UP, AT)
         assert proxy.requests[0].url == "http://store.example:9090/api/v1/query"
 
-    def test_one_that_is_not_there(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """The error says that it is about the proxy, without its password."""
+    def test_unreachable_proxy_is_named_without_its_password(self, monkeypatch: pytest.MonkeyPatch) -> None:
         with serving(OK) as proxy:
             pass
         monkeypatch.setenv("HTTPS_PROXY", proxy.url.replace("//", "//user:hidden@"))
@@ -292,8 +274,7 @@ class TestProxies:
 
 
 class TestRedirects:
-    def test_to_tls(self, certificates: Certificates) -> None:
-        """The same host by https is the same store; that it was asked in the clear first is among the warnings."""
+    def test_redirect_to_https_is_followed_with_a_warning(self, certificates: Certificates) -> None:
         access = Access(ca_file=certificates.authority, bearer_token=Secret("token-1"))
         with serving(OK, tls=server_context(certificates.server)) as secure:
             moved = reply("", 308, "", Location=f"{secure.url}/prom/api/v1/query")
@@ -304,8 +285,7 @@ class TestRedirects:
                 )
         assert secure.requests[0].headers["authorization"] == "Bearer token-1"
 
-    def test_from_tls(self, certificates: Certificates) -> None:
-        """From https to http nothing is followed, also on the same host."""
+    def test_redirect_from_https_to_http_is_not_followed(self, certificates: Certificates) -> None:
         access = Access(ca_file=certificates.authority, bearer_token=Secret("token-1"))
         with serving(OK) as plain:
             moved = reply("", 307, "", Location=f"{plain.url}/api/v1/query")
@@ -313,8 +293,7 @@ class TestRedirects:
                 assert f"redirects to {plain.url}, which is not followed" in message(store, access)
         assert plain.requests == []
 
-    def test_another_server_gets_nothing(self) -> None:
-        """Another port of the same machine is another server: it sees no request."""
+    def test_redirect_to_other_port_sends_no_request(self) -> None:
         with serving(OK) as other:
             with serving(reply("", 307, "", Location=f"{other.url}/api/v1/query")) as store:
                 text = message(store, Access(bearer_token=Secret("token-1")))

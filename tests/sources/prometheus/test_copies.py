@@ -1,4 +1,4 @@
-"""One process is one operator, however often a store holds it; two that share their labels are named."""
+"""Duplicate series from HA scrapers, and distinct operators that share labels."""
 
 from array import array
 from collections.abc import Iterator
@@ -26,8 +26,7 @@ def recording(data: Path) -> Path:
 
 
 @pytest.mark.parametrize("label", ["prometheus_replica", "replica", "scraped_by"])
-def test_an_ha_pair_gives_the_report_of_one(label: str, recording: Path, tmp_path: Path) -> None:
-    """Number for number that of the copy without gaps, which the report names."""
+def test_ha_pair_gives_the_report_of_its_gapless_replica(label: str, recording: Path, tmp_path: Path) -> None:
     span = span_of(recording)
     gap = Window(span.start + 20.0, span.start + 30.0)
     lines = [*api_server(span), *read_text(recording)]
@@ -56,8 +55,7 @@ def api_server(span: Window) -> Iterator[str]:
             yield f"{series} {per_second * seconds} {span.start + seconds}\n"
 
 
-def test_a_long_range_of_an_ha_pair_takes_a_dozen_requests(tmp_path: Path) -> None:
-    """Where a range is read coarsely, the whole of it decides which copy has fewest gaps."""
+def test_long_range_of_ha_pair_takes_at_most_twelve_requests(tmp_path: Path) -> None:
     history = Fleet(1, seconds=7600.0, step=5.0)
     text = "".join(chain(*history.texts()))
     lines = [line for line in text.splitlines(keepends=True) if "_bucket" not in line]
@@ -74,8 +72,8 @@ def test_a_long_range_of_an_ha_pair_takes_a_dozen_requests(tmp_path: Path) -> No
     assert numbers(pair) == numbers(alone)
 
 
-def test_operators_of_two_tenants_are_two(recording: Path, tmp_path: Path) -> None:
-    """Mimir marks what it answers for several tenants by ``__tenant_id__``; each gives what it gives alone."""
+def test_operators_of_two_tenants_are_separate(recording: Path, tmp_path: Path) -> None:
+    """Mimir labels the answers for several tenants with ``__tenant_id__``."""
     first = write_history(recording, tmp_path / "a.om", {"__tenant_id__": "a"})
     second = write_history(recording, tmp_path / "b.om", {"__tenant_id__": "b", "instance": "10.0.0.9:8080"}, late=0.3)
     span = span_of(recording)
@@ -89,8 +87,7 @@ def test_operators_of_two_tenants_are_two(recording: Path, tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("pods", [("op-1", "op-2"), ("op-1", "op-1")])
-def test_two_operators_with_the_same_labels_are_not_one(pods: tuple[str, str], tmp_path: Path) -> None:
-    """An error names the label that distinguishes them, also where Pod and address are the same."""
+def test_two_operators_with_same_labels_name_the_distinguishing_label(pods: tuple[str, str], tmp_path: Path) -> None:
     start = 1_796_000_000.0
     times = [start + 15.0 * number for number in range(60)]
     lines = []
@@ -110,8 +107,7 @@ def test_two_operators_with_the_same_labels_are_not_one(pods: tuple[str, str], t
             assert len(find_operators(client, OperatorFilter(cluster_label="site"), span)) == 2
 
 
-def test_pods_that_share_the_work_are_one_operator() -> None:
-    """Sharded operators have the same controllers in several Pods; KubeRay has one leader."""
+def test_several_leaders_are_accepted_only_for_sharded_operators() -> None:
     times = array("d", [15.0 * number for number in range(60)])
     pods = [
         Series(MARK, {"controller": controller, "pod": pod, "instance": pod}, times, times)

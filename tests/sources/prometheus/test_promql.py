@@ -1,4 +1,4 @@
-"""Selectors: nothing in a name or a value can change what is asked."""
+"""PromQL selectors: quoting and escaping of names and values."""
 
 import re
 
@@ -13,22 +13,19 @@ NASTY = 'it\'s a "test"\\\n}or vector(1)#'
 
 @given(st.text())
 def test_quoting_round_trip(text: str) -> None:
-    """Whatever the value, what PromQL reads from its literal is the value again, and the literal ends at its end."""
     quoted = quote(text)
     assert "\n" not in quoted
     assert Matcher.parse(f"a={quoted}") == Matcher("a", "=", text)
 
 
 @given(st.text(min_size=1), st.text())
-def test_a_literal_matches_itself_alone(text: str, other: str) -> None:
-    """A regular expression of a value matches this value, and no other one."""
+def test_escaped_regex_matches_only_its_literal(text: str, other: str) -> None:
     assert re.fullmatch(literal(text), text)
     assert (re.fullmatch(literal(text), other) is not None) == (other == text)
 
 
 @given(st.lists(st.text(), min_size=1, max_size=4))
-def test_several_values(values: list[str]) -> None:
-    """One of several values matches each of them; through the quotes as well."""
+def test_one_of_matcher_matches_each_value(values: list[str]) -> None:
     matcher = Matcher.parse(str(Matcher.one_of("a", values)))
     pattern = matcher.value if matcher.operator == "=~" else literal(matcher.value)
     assert all(re.fullmatch(pattern, value) for value in values)
@@ -36,7 +33,6 @@ def test_several_values(values: list[str]) -> None:
 
 @given(st.text(min_size=1), st.sampled_from(["=", "!=", "=~", "!~"]), st.text())
 def test_matchers_round_trip(label: str, operator: str, value: str) -> None:
-    """Any label, also one that has to be quoted, and any value are read as they were written."""
     matcher = Matcher(label, operator, value)
     assert Matcher.parse(str(matcher)) == matcher
 
@@ -56,13 +52,11 @@ def test_matchers_round_trip(label: str, operator: str, value: str) -> None:
         (["up"], [Matcher("a", "=", NASTY)], 'up{a="it\'s a \\"test\\"\\\\\\n}or vector(1)#"}'),
     ],
 )
-def test_selectors(names: list[str], matchers: list[Matcher], text: str) -> None:
-    """One name goes first, several into a matcher, and those that are not classic into quotes."""
+def test_selector_is_rendered_as_promql(names: list[str], matchers: list[Matcher], text: str) -> None:
     assert selector(names, matchers) == text
 
 
-def test_a_selector_of_everything_is_refused() -> None:
-    """It would load a store for nothing."""
+def test_empty_selector_is_refused() -> None:
     with pytest.raises(ValueError, match="a selector needs a name or a matcher"):
         selector([])
 
@@ -79,8 +73,7 @@ def test_a_selector_of_everything_is_refused() -> None:
         ('a="\\x41\\u00e4\\U0001f600\\t\\a"', Matcher("a", "=", "Aä😀\t\a")),
     ],
 )
-def test_matchers_as_people_write_them(text: str, matcher: Matcher) -> None:
-    """All quotes of PromQL, and none where none is needed, as a shell leaves it."""
+def test_matcher_parses_any_quotes_or_none(text: str, matcher: Matcher) -> None:
     assert Matcher.parse(text) == matcher
 
 
@@ -101,8 +94,7 @@ def test_matchers_as_people_write_them(text: str, matcher: Matcher) -> None:
         '""="a"',
     ],
 )
-def test_what_is_no_matcher(text: str) -> None:
-    """It is refused, and not sent for a store to refuse."""
+def test_malformed_matcher_text_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match=r"."):
         Matcher.parse(text)
 
@@ -110,14 +102,12 @@ def test_what_is_no_matcher(text: str) -> None:
 @pytest.mark.parametrize(
     ("label", "operator", "values"), [("a", "==", ()), ("", "=", ()), ("a", "=", ("b", "c")), ("a", "!=", ("b",))]
 )
-def test_impossible_matchers(label: str, operator: str, values: tuple[str, ...]) -> None:
-    """No such operator, no label, or several values where one fits."""
+def test_invalid_matcher_fields_are_refused(label: str, operator: str, values: tuple[str, ...]) -> None:
     with pytest.raises(ValueError, match=r"."):
         Matcher(label, operator, "", values)
 
 
-def test_half_a_surrogate_pair_cannot_be_sent() -> None:
-    """It has no form in UTF-8."""
+def test_lone_surrogate_is_refused() -> None:
     with pytest.raises(ValueError, match="no valid Unicode"):
         quote("\ud800")
 
@@ -131,6 +121,5 @@ def test_half_a_surrogate_pair_cannot_be_sent() -> None:
         ("a/../b", "U__a_2f__2e__2e__2f_b"),
     ],
 )
-def test_labels_in_paths(label: str, path: str) -> None:
-    """A label that is not classic is escaped as Prometheus has it, so that no path is left."""
+def test_label_in_path_is_escaped(label: str, path: str) -> None:
     assert label_in_path(label) == path

@@ -1,4 +1,4 @@
-"""What is asked of a store, over which time and in which steps."""
+"""Query plans: selectors, time ranges and steps."""
 
 import re
 
@@ -21,14 +21,12 @@ def span(seconds: float) -> Window:
 
 
 def test_a_short_range_is_read_as_scraped() -> None:
-    """Six hours at 15 s are read whole, with buckets; only the number of objects is read in steps."""
     plan = make_plan(OPERATOR, SELECTION, span(6 * HOUR), 15.0)
     assert [one.step for one in (*plan.first, *plan.further)] == [None, None, None, None, 15.0, 15.0]
     assert (plan.fine, plan.fine_points) == (None, 0)
 
 
-def test_a_long_range_is_read_twice() -> None:
-    """A week is read at one sample a minute without buckets; the fine pass has everything, and fewer samples."""
+def test_long_range_has_coarse_and_fine_pass() -> None:
     plan = make_plan(OPERATOR, SELECTION, span(7 * DAY), 15.0)
     assert {one.step for one in (*plan.first, *plan.further)} == {60.0}
     assert not any("_bucket" in one.query.text for one in plan.first)
@@ -41,12 +39,10 @@ def test_a_long_range_is_read_twice() -> None:
     ("days", "interval", "step"), [(1.0, 15.0, 60.0), (7.0, 30.0, 60.0), (30.0, 30.0, 300.0), (7.0, 120.0, 120.0)]
 )
 def test_steps_are_whole_minutes(days: float, interval: float, step: float) -> None:
-    """No step is shorter than the scrape interval, and no range has more than some ten thousand."""
     assert coarse_step(span(days * DAY), interval) == step
 
 
-def test_every_name_that_signals_need_is_asked_for_once() -> None:
-    """The queries of a whole reading cover the selection, and no name is in two of them."""
+def test_every_needed_metric_is_queried_once() -> None:
     plan = make_plan(OPERATOR, SELECTION, span(HOUR), 15.0)
     texts = [one.query.text for one in (*plan.first, *plan.further)]
     for name in (*SELECTION.names, *SELECTION.aggregated):
@@ -60,7 +56,6 @@ def _names(text: str) -> set[str]:
 
 
 def test_selectors_name_the_operator_and_its_pods() -> None:
-    """The operator's own series by cluster, namespace and job; what others expose by its Pods, literally."""
     plan = make_plan(OPERATOR, SELECTION, span(HOUR), 15.0)
     own, container = plan.first[0].query.text, plan.further[0].query.text
     assert own.endswith('cluster="eu",namespace="ray",job="kuberay-operator"}')
@@ -73,8 +68,9 @@ def test_selectors_name_the_operator_and_its_pods() -> None:
     st.integers(0, 5000),
     st.sampled_from([5.0, 15.0, 60.0]),
 )
-def test_fine_spans_keep_to_their_bound(spans: list[tuple[float, float]], points: int, interval: float) -> None:
-    """However much there is to refine, no more samples than allowed are read for it, beside the margins."""
+def test_fine_spans_stay_within_the_sample_budget(
+    spans: list[tuple[float, float]], points: int, interval: float
+) -> None:
     given_spans = [Window(start, start + length) for start, length in spans]
     chosen = select_spans(given_spans, points, interval, 30.0)
     assert sum(one.seconds - 30.0 for one in chosen) <= points * interval + 1e-6
@@ -82,7 +78,6 @@ def test_fine_spans_keep_to_their_bound(spans: list[tuple[float, float]], points
 
 
 def test_a_week_costs_at_most_a_dozen_requests() -> None:
-    """The plan that is shown is the plan that is carried out; it fits the budget."""
     queries = list(plan_queries(OPERATOR, SELECTION, span(7 * DAY), 30.0))
     assert sum(one.requests for one in queries) <= 12
     assert queries[0].path == "series"

@@ -1,4 +1,4 @@
-"""Histograms in native form, as the classic series that signals are made from."""
+"""Conversion of native histograms to classic series."""
 
 from array import array
 
@@ -21,8 +21,7 @@ def bucket(low: float, high: float, count: float) -> Bucket:
     return Bucket(low, high, count, has_low=False, has_high=True)
 
 
-def test_sum_count_and_buckets_are_those_of_a_classic_histogram() -> None:
-    """Buckets are made cumulative, at every bound that any sample has; the last one is the count."""
+def test_native_histogram_becomes_classic_sum_count_and_buckets() -> None:
     samples = [
         Histogram(3.0, 0.9, (bucket(0.1, 0.2, 1.0), bucket(0.4, 0.8, 2.0))),
         Histogram(6.0, 2.0, (bucket(0.1, 0.2, 2.0), bucket(0.2, 0.4, 1.0), bucket(0.4, 0.8, 3.0))),
@@ -39,8 +38,7 @@ def test_sum_count_and_buckets_are_those_of_a_classic_histogram() -> None:
     }
 
 
-def test_wider_buckets_are_no_restart() -> None:
-    """When a histogram halves its resolution, no count at a bound falls, as it would after a restart."""
+def test_lower_bucket_resolution_is_not_a_counter_reset() -> None:
     samples = [
         Histogram(3.0, 0.9, (bucket(0.2, 0.4, 2.0), bucket(0.4, 0.8, 1.0))),
         Histogram(4.0, 1.2, (bucket(0.2, 0.8, 4.0),)),
@@ -52,15 +50,13 @@ def test_wider_buckets_are_no_restart() -> None:
     assert at["0.8"] == [3.0, 4.0, 1.0]
 
 
-def test_observations_above_every_bound_are_in_the_count_alone() -> None:
-    """The bucket up to infinity is not a bound of its own beside +Inf."""
+def test_overflow_bucket_adds_no_second_inf_bound() -> None:
     sample = Histogram(2.0, 9.0, (bucket(0.5, 1.0, 1.0), Bucket(1.0, INFINITE, 1.0, has_low=False, has_high=True)))
     histogram = HistogramSeries("wait_seconds", {}, array("d", [10.0]), [sample])
     assert [one.labels.get("le") for one in make_classic_series([histogram])] == [None, None, "1.0", "+Inf"]
 
 
-def test_a_histogram_in_both_forms_counts_once() -> None:
-    """A store may hold a histogram twice; the classic one is taken, by labels."""
+def test_classic_histogram_wins_over_its_native_copy() -> None:
     sample = Histogram(2.0, 9.0, (bucket(0.5, 1.0, 2.0),))
     native = [HistogramSeries("wait_seconds", {"name": name}, array("d", [10.0]), [sample]) for name in ("a", "b")]
     classic = Series("wait_seconds_count", {"name": "a"}, array("d", [10.0]), array("d", [2.0]))

@@ -1,4 +1,4 @@
-"""Ranges in chunks: every time once, none left out, none invented."""
+"""Splitting time ranges into chunks."""
 
 import threading
 from math import ceil, floor
@@ -20,8 +20,7 @@ def times(chunk: Chunk) -> list[int]:
 
 
 @given(STARTS, st.integers(0, 10**4), STEPS)
-def test_aligned(start_ms: int, steps: int, step_ms: int) -> None:
-    """All multiples of the step in the range, its ends included, and no others."""
+def test_aligned_range_has_exactly_the_step_multiples(start_ms: int, steps: int, step_ms: int) -> None:
     end_ms = start_ms + steps * step_ms // 2
     whole = aligned(start_ms / 1000, end_ms / 1000, step_ms / 1000)
     expected = range(ceil(start_ms / step_ms) * step_ms, floor(end_ms / step_ms) * step_ms + 1, step_ms)
@@ -31,8 +30,7 @@ def test_aligned(start_ms: int, steps: int, step_ms: int) -> None:
 
 
 @given(STARTS, st.integers(0, 5000), STEPS, st.integers(1, 700))
-def test_chunks_have_every_time_once(first: int, count: int, step_ms: int, most: int) -> None:
-    """Joined they are the whole, in order; each has at most so many times, and there are no more than needed."""
+def test_chunks_cover_each_time_once(first: int, count: int, step_ms: int, most: int) -> None:
     whole = Chunk(step_ms, first, count)
     parts = chunks(whole, most)
     assert [time for part in parts for time in times(part)] == times(whole)
@@ -42,8 +40,7 @@ def test_chunks_have_every_time_once(first: int, count: int, step_ms: int, most:
 
 @settings(max_examples=50)
 @given(st.integers(0, 600), st.integers(1, 300), st.integers(1, 20), st.integers(1, 3))
-def test_halving_has_every_time_once(count: int, most: int, answered: int, in_flight: int) -> None:
-    """What a store refuses is asked for in halves, six times at most; what it answers is every time once, in order."""
+def test_halving_covers_each_time_once(count: int, most: int, answered: int, in_flight: int) -> None:
     whole = Chunk(1000, 7, count)
     refused: list[int] = []
 
@@ -62,8 +59,7 @@ def test_halving_has_every_time_once(count: int, most: int, answered: int, in_fl
         assert len(refused) <= 6 * in_flight
 
 
-def test_sizes_that_were_refused_are_not_asked_again() -> None:
-    """Later chunks are cut to the size that a store has shown that it answers."""
+def test_refused_chunk_size_is_not_tried_again() -> None:
     asked: list[int] = []
 
     def ask(chunk: Chunk) -> int:
@@ -79,8 +75,6 @@ def test_sizes_that_were_refused_are_not_asked_again() -> None:
 
 @pytest.mark.parametrize("in_flight", [1, 2])
 def test_other_errors_are_not_halved(in_flight: int) -> None:
-    """They would come again, smaller or not."""
-
     def ask(chunk: Chunk) -> int:
         raise StoreUnreachableError("gone")
 
@@ -88,8 +82,7 @@ def test_other_errors_are_not_halved(in_flight: int) -> None:
         gather(Chunk(1000, 0, 100), 10, 6, in_flight, ask)
 
 
-def test_no_more_at_a_time_than_allowed() -> None:
-    """Two requests meet each other, three never do."""
+def test_requests_in_flight_are_limited() -> None:
     lock, meeting = threading.Lock(), threading.Barrier(2)
     running = most = 0
 
@@ -107,8 +100,7 @@ def test_no_more_at_a_time_than_allowed() -> None:
     assert most == 2
 
 
-def test_seconds() -> None:
-    """Times are exact to the millisecond, also where a step has no exact form in binary."""
+def test_aligned_times_are_exact_to_the_millisecond() -> None:
     whole = aligned(0.3, 0.9, 0.1)
     assert (whole.start, whole.end, whole.step, whole.count) == (0.3, 0.9, 0.1, 7)
     assert aligned(61.0, 119.0, 60.0).count == 0
@@ -125,7 +117,6 @@ def test_seconds() -> None:
         (0.0, float("inf"), 1.0, "start, end and step have to be numbers"),
     ],
 )
-def test_impossible_ranges(start: float, end: float, step: float, text: str) -> None:
-    """Said before anything is asked."""
+def test_invalid_range_is_refused(start: float, end: float, step: float, text: str) -> None:
     with pytest.raises(ValueError, match=text):
         aligned(start, end, step)

@@ -1,4 +1,4 @@
-"""Answers to queries, decoded: values that are no numbers, absent ones, histograms, and how fast."""
+"""Decoding and joining of query responses."""
 
 import json
 import math
@@ -26,8 +26,7 @@ def matrix(*values: tuple[float, str], **labels: str) -> dict[str, object]:
 
 
 class TestValues:
-    def test_a_matrix(self) -> None:
-        """The name is apart from the labels; times and values are two arrays of one length."""
+    def test_matrix_is_decoded_to_series(self) -> None:
         result = decoded("matrix", [matrix((1.5, "2"), (2.5, "1e3"), __name__="a", le="+Inf"), matrix((3.0, "4"))])
         (one, other) = result.series
         assert (one.name, one.labels) == ("a", {"le": "+Inf"})
@@ -35,8 +34,7 @@ class TestValues:
         assert (other.name, other.labels) == ("", {})
         assert (result.samples, result.histograms) == (3, ())
 
-    def test_a_vector_and_a_scalar(self) -> None:
-        """One sample each."""
+    def test_vector_and_scalar_have_one_sample_each(self) -> None:
         (one,) = decoded("vector", [{"metric": {"__name__": "a"}, "value": [1, "2"]}], INSTANT).series
         (scalar,) = decoded("scalar", [1, "2"], INSTANT).series
         assert list(one.values) == list(scalar.values) == [2.0]
@@ -45,12 +43,10 @@ class TestValues:
 
     @pytest.mark.parametrize("result", [[], None])
     @pytest.mark.parametrize("kind", ["matrix", "vector"])
-    def test_nothing(self, kind: str, result: object) -> None:
-        """Nothing found is a result, and none of the ways to write it an error."""
+    def test_empty_result_is_no_error(self, kind: str, result: object) -> None:
         assert decoded(kind, result) == Result()
 
-    def test_what_is_no_number_is_left_out_and_counted(self) -> None:
-        """NaN and infinite values cannot be added; the others of the series stay."""
+    def test_non_finite_values_are_dropped_and_counted(self) -> None:
         result = decoded(
             "matrix",
             [
@@ -66,8 +62,7 @@ class TestValues:
         ]
         assert (result.nan_samples, result.infinite_samples) == (3, 2)
 
-    def test_absent_points_are_absent(self) -> None:
-        """A gap, as staleness leaves it, is no sample, and nothing is put in its place."""
+    def test_gaps_are_not_filled(self) -> None:
         (one,) = decoded("matrix", [matrix((0, "1"), (15, "1"), (90, "1"))]).series
         assert list(one.times) == [0.0, 15.0, 90.0]
 
@@ -84,13 +79,11 @@ class TestValues:
             ("scalar", [1]),
         ],
     )
-    def test_other_forms_are_errors(self, kind: str, result: object) -> None:
-        """Nothing is guessed."""
+    def test_unexpected_result_shape_is_an_error(self, kind: str, result: object) -> None:
         with pytest.raises((msgspec.DecodeError, ValueError)):
             decoded(kind, result)
 
-    def test_600_000_samples(self) -> None:
-        """A week of sixty series at one minute comes out whole."""
+    def test_large_matrix_is_decoded_completely(self) -> None:
         values = [[1.7e9 + 60 * number, str(number / 7)] for number in range(10_000)]
         result = decoded("matrix", [{"metric": {"x": str(one)}, "values": values} for one in range(60)])
         assert result.samples == 600_000
@@ -104,8 +97,7 @@ BUCKETS = {
 
 
 class TestHistograms:
-    def test_in_both_forms_of_answers(self) -> None:
-        """Count, sum and buckets with their bounds; which of them belong to the bucket is told."""
+    def test_native_histogram_is_decoded_from_vector_and_matrix(self) -> None:
         expected = Histogram(
             6.0,
             3.5,
@@ -123,20 +115,17 @@ class TestHistograms:
         assert vector.samples == [expected]
         assert (list(matrix.times), matrix.samples) == ([1.0, 2.0], [expected, expected])
 
-    def test_numbers_alone(self) -> None:
-        """One without buckets, and without anything that JSON has no number for."""
+    def test_native_histogram_without_buckets_is_decoded(self) -> None:
         (one,) = decoded("matrix", [{"metric": {}, "histograms": [[1, {"count": "0", "sum": "0"}]]}]).histograms
         assert one.samples == [Histogram(0.0, 0.0, ())]
 
-    def test_beside_values(self) -> None:
-        """A series that changed its form has both; each counts as a sample."""
+    def test_series_may_have_both_values_and_histograms(self) -> None:
         result = decoded("matrix", [{"metric": {}, "values": [[1, "1"]], "histograms": [[2, BUCKETS]]}])
         assert (len(result.series), len(result.histograms), result.samples) == (1, 1, 2)
 
 
 class TestJoined:
-    def test_chunks_of_one_query(self) -> None:
-        """Series are joined by name and labels in whatever order they come; those of one chunk alone stay."""
+    def test_chunks_are_joined_by_name_and_labels(self) -> None:
         first = decoded("matrix", [matrix((1, "1"), __name__="a", x="1"), matrix((1, "NaN"), __name__="b")])
         second = decoded("matrix", [matrix((2, "5"), __name__="c"), matrix((2, "2"), x="1", __name__="a")])
         result = join_results([first, second])
@@ -146,12 +135,10 @@ class TestJoined:
         ]
         assert result.nan_samples == 1
 
-    def test_histograms(self) -> None:
-        """They are joined likewise."""
+    def test_histogram_chunks_are_joined(self) -> None:
         parts = [decoded("matrix", [{"metric": {"x": "1"}, "histograms": [[time, BUCKETS]]}]) for time in (1, 2)]
         (one,) = join_results(parts).histograms
         assert (list(one.times), len(one.samples)) == ([1.0, 2.0], 2)
 
-    def test_no_chunk(self) -> None:
-        """A range without a time has an empty result."""
+    def test_joining_no_chunks_gives_empty_result(self) -> None:
         assert join_results([]) == Result()

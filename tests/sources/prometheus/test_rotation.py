@@ -1,4 +1,4 @@
-"""Secrets that are renewed while a client lives."""
+"""Rotation of secrets while a client is running."""
 
 import datetime as dt
 import fcntl
@@ -43,8 +43,7 @@ def printing(tmp_path: Path, text: str) -> tuple[Path, tuple[str, ...]]:
 
 
 class TestAgainstStores:
-    def test_a_file_that_changed_is_read_before_the_next_request(self, tmp_path: Path) -> None:
-        """No request is lost for a renewed token."""
+    def test_changed_token_file_is_read_before_next_request(self, tmp_path: Path) -> None:
         file = tmp_path / "token"
         with serving(OK) as store, PrometheusClient(store.url, Access(bearer_token_file=file)) as client:
             for token in ("first", "second", "third3"):
@@ -56,8 +55,7 @@ class TestAgainstStores:
             "Bearer third3",
         ]
 
-    def test_a_file_that_changed_unseen_is_read_on_401(self, tmp_path: Path) -> None:
-        """A new token of the same size and time is found when the old one is refused, and the request repeated once."""
+    def test_token_file_is_reread_on_401(self, tmp_path: Path) -> None:
         file = tmp_path / "token"
         file.write_text("old", encoding="utf-8")
         os.utime(file, ns=(1, 1))
@@ -73,8 +71,7 @@ class TestAgainstStores:
             assert client.instant(UP, AT).samples == 1
         assert [one.headers["authorization"] for one in store.requests] == ["Bearer old", "Bearer new"]
 
-    def test_a_new_secret_is_tried_once(self, tmp_path: Path) -> None:
-        """A store that refuses the new one too is not asked for ever."""
+    def test_renewed_token_is_tried_only_once(self, tmp_path: Path) -> None:
         file = tmp_path / "token"
         file.write_text("a", encoding="utf-8")
 
@@ -88,8 +85,7 @@ class TestAgainstStores:
             )
         assert len(store.requests) == 2
 
-    def test_a_command_is_run_again_on_401(self, tmp_path: Path) -> None:
-        """A token that ended early is replaced by a new one."""
+    def test_token_command_is_rerun_on_401(self, tmp_path: Path) -> None:
         file, command = printing(tmp_path, "old")
         with serving(wanting("old")) as store, PrometheusClient(store.url, Access(token_command=command)) as client:
             client.instant(UP, AT)
@@ -105,8 +101,7 @@ class TestAgainstStores:
             client.instant(UP, AT)
         assert [one.headers["authorization"] for one in store.requests] == ["Bearer old", "Bearer new"]
 
-    def test_a_command_that_prints_the_same_again(self, tmp_path: Path) -> None:
-        """The error names the program, not its arguments and not what it printed."""
+    def test_refused_command_token_names_only_the_program(self, tmp_path: Path) -> None:
         _, command = printing(tmp_path, "same-token")
         with serving(reply("no same-token", 401, "text/plain")) as store:
             text = message(store, Access(token_command=command))
@@ -116,8 +111,7 @@ class TestAgainstStores:
         )
         assert (tmp_path / "runs").read_text(encoding="utf-8") == "xx"
 
-    def test_a_command_may_take_longer_than_an_answer(self, tmp_path: Path) -> None:
-        """The time that it takes is none of the store's."""
+    def test_token_command_time_does_not_count_against_the_attempt(self, tmp_path: Path) -> None:
         _, command = printing(tmp_path, "token")
 
         class Slow(FastClock):
@@ -133,8 +127,8 @@ class TestAgainstStores:
 
 
 class TestFiles:
-    def test_a_file_in_its_place_is_read(self, tmp_path: Path) -> None:
-        """As Kubernetes replaces mounted secrets: by renaming, with the same size and time."""
+    def test_file_replaced_by_rename_is_reread(self, tmp_path: Path) -> None:
+        """Kubernetes replaces mounted secrets this way."""
         file, other = tmp_path / "token", tmp_path / "other"
         source = FileSource(file, "token", TOKEN)
         for path, text in ((file, "one"), (other, "two")):
@@ -145,7 +139,6 @@ class TestFiles:
         assert source.current() == Secret("two")
 
     def test_an_unchanged_file_is_read_once(self, tmp_path: Path) -> None:
-        """Only its state is looked at."""
         file = tmp_path / "token"
         file.write_text("one", encoding="utf-8")
         os.utime(file, ns=(1, 1))
@@ -156,14 +149,12 @@ class TestFiles:
         assert source.current() == Secret("one")
         assert source.renew(Secret("one")) == Secret("two")
 
-    def test_a_folder_in_its_place(self, tmp_path: Path) -> None:
-        """What is there and cannot be read is named."""
+    def test_folder_as_token_file_is_an_error(self, tmp_path: Path) -> None:
         with pytest.raises(StoreAccessError) as caught:
             FileSource(tmp_path, "token", TOKEN).current()
         assert str(caught.value) == f"{tmp_path}: cannot be read: Is a directory (check the path and its permissions)"
 
-    def test_a_password_may_hold_blanks(self, tmp_path: Path) -> None:
-        """Only the line end is cut off."""
+    def test_password_keeps_its_spaces(self, tmp_path: Path) -> None:
         file = tmp_path / "password"
         file.write_text(" two words ä\n", encoding="utf-8")
         assert FileSource(file, "password", PASSWORD).current().reveal() == " two words ä"
@@ -180,8 +171,7 @@ def credential(token: str, end: float | None) -> bytes:
 
 
 class TestCommands:
-    def test_a_bare_token_is_kept_for_five_minutes(self) -> None:
-        """Then the program is run again."""
+    def test_token_without_expiry_is_cached_five_minutes(self) -> None:
         clock, outputs = FastClock(), iter((b" one\n", b"two"))
         source = CommandSource(("a",), clock, lambda _: next(outputs))
         assert [source.current().reveal() for _ in range(2)] == ["one", "one"]
@@ -190,8 +180,7 @@ class TestCommands:
         clock.move(1.0)
         assert source.current().reveal() == "two"
 
-    def test_a_credential_is_kept_until_shortly_before_its_end(self) -> None:
-        """Half a minute before its end another one is wanted."""
+    def test_exec_credential_is_cached_until_shortly_before_expiry(self) -> None:
         clock = FastClock(wall=1_000_000.0)
         outputs = iter((credential("one", 1_003_600.0), credential("two", None)))
         source = CommandSource(("a",), clock, lambda _: next(outputs))
@@ -202,8 +191,7 @@ class TestCommands:
         assert source.current().reveal() == "two"
 
     @pytest.mark.parametrize("end", ["soon", "2026-11-30T00:00:00"])
-    def test_an_end_that_is_no_time_is_ignored(self, end: str) -> None:
-        """Then the token is kept as one without an end."""
+    def test_invalid_expiry_is_ignored(self, end: str) -> None:
         output = json.dumps({"status": {"token": "one", "expirationTimestamp": end}}).encode()
         clock, outputs = FastClock(), iter((output, b"two"))
         source = CommandSource(("a",), clock, lambda _: next(outputs))
@@ -213,8 +201,7 @@ class TestCommands:
         clock.move(1.0)
         assert source.current().reveal() == "two"
 
-    def test_a_refused_token_that_was_renewed_meanwhile(self) -> None:
-        """Of two threads that were refused, one runs the program."""
+    def test_same_refused_token_is_renewed_once(self) -> None:
         outputs = iter((b"one", b"two"))
         source = CommandSource(("a",), FastClock(), lambda _: next(outputs))
         old = source.current()
@@ -230,8 +217,7 @@ class TestCommands:
             (b'{"token": "hidden"', NO_STATUS),
         ],
     )  # fmt: skip
-    def test_what_is_no_token(self, output: bytes, text: str) -> None:
-        """The error names the program alone, and nothing of what it printed, in no exception that it holds."""
+    def test_invalid_command_output_is_not_shown_in_the_error(self, output: bytes, text: str) -> None:
         with pytest.raises(StoreAccessError) as caught:
             CommandSource(("program", "argument"), FastClock(), lambda _: output).current()
         assert str(caught.value) == f"program: {text}"
@@ -239,8 +225,7 @@ class TestCommands:
 
 
 class TestRunning:
-    def test_what_it_prints(self) -> None:
-        """Without a shell: arguments arrive as they are. Standard input is empty, and errors go nowhere."""
+    def test_token_command_runs_without_shell_or_stdin(self) -> None:
         program = "import sys; print(sys.argv[1], sys.stdin.read(), end=''); print('noise', file=sys.stderr)"
         assert run_command((sys.executable, "-c", program, "$HOME; a b")) == b"$HOME; a b "
 
@@ -257,14 +242,12 @@ class TestRunning:
             ),
         ],
     )
-    def test_what_fails(self, command: tuple[str, ...], text: str) -> None:
-        """The error names the program and the exit code."""
+    def test_failing_token_command_is_named_in_the_error(self, command: tuple[str, ...], text: str) -> None:
         with pytest.raises(StoreAccessError) as caught:
             run_command(command)
         assert str(caught.value) == text
 
-    def test_one_that_hangs(self, tmp_path: Path) -> None:
-        """It ends with all that it started, and what it had printed is in no exception."""
+    def test_hanging_token_command_is_killed_with_its_children(self, tmp_path: Path) -> None:
         lock = tmp_path / "lock"
         inner = f"import fcntl, time; file = open({str(lock)!r}, 'w'); fcntl.flock(file, fcntl.LOCK_EX); time.sleep(60)"
         program = (

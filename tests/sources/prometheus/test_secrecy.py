@@ -1,4 +1,4 @@
-"""No secret in any text: not in logs at their most detailed, in errors and what they hold, nor in a repr."""
+"""Secrets never appear in logs, errors or reprs."""
 
 import base64
 import io
@@ -126,8 +126,7 @@ def texts_of(error: BaseException) -> Iterator[str]:
 
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("behaviour", STORES)
-def test_no_text_holds_a_secret(way: str, behaviour: str, tmp_path: Path, log: io.StringIO) -> None:
-    """Whatever way in, and whatever the store does with it."""
+def test_no_log_or_error_contains_a_secret(way: str, behaviour: str, tmp_path: Path, log: io.StringIO) -> None:
     access = WAYS[way](tmp_path)
     texts = [repr(access), str(access)]
     with serving(STORES[behaviour]) as store:
@@ -148,8 +147,7 @@ def test_no_text_holds_a_secret(way: str, behaviour: str, tmp_path: Path, log: i
 
 @pytest.mark.parametrize("padding", [0, 100, 190, 290])
 @pytest.mark.parametrize("status", [200, 401, 500])
-def test_half_a_secret_is_one_too(padding: int, status: int) -> None:
-    """Where a text is cut, nothing of a long token is left before the cut."""
+def test_truncated_error_leaks_no_token_prefix(padding: int, status: int) -> None:
     token = "".join(f"{number:03}" for number in range(200))
     text = "x" * padding + token
     with serving(refuse("bad_data", text, status), reply(text, 500, "text/plain")) as store:
@@ -159,8 +157,7 @@ def test_half_a_secret_is_one_too(padding: int, status: int) -> None:
     assert token[:8] not in str(caught.value)
 
 
-def test_the_types_that_hold_secrets_show_none() -> None:
-    """Not in repr, str or formatting, alone or inside of others."""
+def test_secret_types_hide_their_value_when_printed() -> None:
     secret = Secret(SECRET)
     sent = SentHeaders({"Authorization": f"Bearer {SECRET}"}, (secret,))
     source = FixedSource(secret, "of the settings")
@@ -172,15 +169,13 @@ def test_the_types_that_hold_secrets_show_none() -> None:
     assert len({secret, Secret(SECRET)}) == 1
 
 
-def test_short_texts_are_not_taken_out_of_others() -> None:
-    """A tenant or a team is no secret: an error that has the word by chance keeps it."""
+def test_tenant_and_short_header_values_are_not_redacted() -> None:
     credentials = Credentials(Access(headers={"X-Team": "ray"}, tenant="ray-prod"), FastClock())
     credentials.headers("GET", "http://a/", None)
     assert credentials.redact("ray in ray-prod") == "ray in ray-prod"
 
 
-def test_what_was_sent_long_ago_is_forgotten() -> None:
-    """A client that lives long does not remember every signature."""
+def test_redaction_remembers_only_recent_secrets() -> None:
     count = 0
 
     class Counting(FixedSource):

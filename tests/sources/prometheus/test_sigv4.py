@@ -1,4 +1,4 @@
-"""Signing for AWS: against botocore's own signature, and without botocore."""
+"""AWS SigV4 signing, with and without botocore."""
 
 import hashlib
 import hmac
@@ -43,8 +43,7 @@ def fixed_time(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("fixed_time")
-def test_a_signature_is_stable() -> None:
-    """The same request, keys and time give the same signature, which covers host, date and body."""
+def test_signature_is_deterministic() -> None:
     url, body = "https://aps-workspaces.eu-west-1.amazonaws.com/workspaces/ws-1/api/v1/query", b"query=up&time=1"
     headers = Signer("eu-west-1").headers("POST", url, body)
     assert headers == {
@@ -79,8 +78,7 @@ def _by_hand(url: str, body: bytes) -> str:
     return mac(key, text).hex()
 
 
-def test_requests_are_signed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each request carries its own signature, and the session token where there is one."""
+def test_requests_carry_signature_and_session_token(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_SESSION_TOKEN", "session-token-1")
     with serving(OK) as store:
         ask(store, Access(sigv4_region="eu-west-1"))
@@ -93,8 +91,8 @@ def test_requests_are_signed(monkeypatch: pytest.MonkeyPatch) -> None:
     assert headers["x-amz-security-token"] == "session-token-1"
 
 
-def test_credentials_are_looked_for_again_when_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    """AWS answers 403 to what has expired; new keys are used once, and the error tells which were refused."""
+def test_aws_credentials_are_reloaded_once_on_403(monkeypatch: pytest.MonkeyPatch) -> None:
+    """AWS answers 403 to expired credentials."""
     denied = reply('{"message": "The security token included in the request is expired"}', 403)
 
     def renew(handler: Any) -> None:
@@ -113,8 +111,7 @@ def test_credentials_are_looked_for_again_when_refused(monkeypatch: pytest.Monke
     assert len(store.requests) == 2
 
 
-def test_no_credentials(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The error says where AWS looks."""
+def test_missing_aws_credentials_name_the_variables_to_set(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("AWS_ACCESS_KEY_ID")
     with pytest.raises(StoreAccessError) as caught:
         Signer("eu-west-1").headers("GET", "https://a/", None)
@@ -124,22 +121,19 @@ def test_no_credentials(monkeypatch: pytest.MonkeyPatch) -> None:
     )
 
 
-def test_half_of_the_credentials(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What botocore calls it is told."""
+def test_partial_aws_credentials_are_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
     with pytest.raises(StoreAccessError, match=r"no AWS credentials were found \(PartialCredentialsError\)"):
         Signer("eu-west-1").headers("GET", "https://a/", None)
 
 
-def test_no_such_profile() -> None:
-    """The error names the profile."""
+def test_unknown_aws_profile_is_named() -> None:
     with pytest.raises(SettingsError) as caught:
         Signer("eu-west-1", profile="nobody").headers("GET", "https://a/", None)
     assert str(caught.value) == "AWS has no profile nobody (aws configure list-profiles shows those there are)"
 
 
-def test_without_botocore(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The error has the line that installs it; exit code 2, and nothing is sent."""
+def test_missing_botocore_exits_with_2_and_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     found = importlib.import_module
 
     def absent(name: str) -> ModuleType:
@@ -158,8 +152,7 @@ def test_without_botocore(monkeypatch: pytest.MonkeyPatch) -> None:
     assert store.requests == []
 
 
-def test_botocore_tells_no_session_tokens(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
-    """Its debug log would hold them, so it is off."""
+def test_debug_log_has_no_session_token(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
     monkeypatch.setenv("AWS_SESSION_TOKEN", "session-token-1")
     caplog.set_level(logging.DEBUG)
     Signer("eu-west-1").headers("GET", "https://a/", None)

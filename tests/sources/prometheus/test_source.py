@@ -1,4 +1,4 @@
-"""An operator in a real Prometheus gets the report that it gets from the recording that was put into it."""
+"""A recording loaded into a real Prometheus gives the same report as its files."""
 
 import json
 import shutil
@@ -81,20 +81,17 @@ def compared(tool: Tool, recording: Path, folder: Path) -> list[str]:
 
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "hot-key-big-scale-up"])
 def test_findings_and_figures_are_those_of_the_recording(tool: Tool, data: Path, tmp_path: Path, name: str) -> None:
-    """Findings in order, advice with its numbers, and every figure within two per cent."""
     assert compared(tool, data / "recordings" / name, tmp_path) == []
 
 
 @pytest.mark.timeout(400)
-def test_they_are_for_every_recording(tool: Tool, shared: Path, tmp_path: Path) -> None:
-    """All recordings of a real operator, each in a Prometheus of its own."""
+def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared: Path, tmp_path: Path) -> None:
     wrong = [one for folder in shared_recordings(shared).values() for one in compared(tool, folder, tmp_path)]
     assert wrong == []
 
 
 @pytest.mark.timeout(400)
 def test_days_are_read_coarsely_and_bursts_as_scraped(tool: Tool, tmp_path: Path) -> None:
-    """Two days: every burst is a load, the worst is the verdict, restarts and the gap are seen, and it is said how."""
     days = Week(days=2, step=60.0)
     create_tsdb(tool, days.texts(), tmp_path / "tsdb")
     with running(tool, tmp_path / "tsdb") as address, PrometheusClient(address) as client:
@@ -113,8 +110,7 @@ def test_days_are_read_coarsely_and_bursts_as_scraped(tool: Tool, tmp_path: Path
     assert "controllers.raycluster.reconcile_seconds_p99" in report.figures
 
 
-def test_little_is_asked(tool: Tool, data: Path) -> None:
-    """One operator costs at most a dozen requests, none of which fails."""
+def test_one_operator_takes_at_most_twelve_requests(tool: Tool, data: Path) -> None:
     setup = json.loads((data / "recordings" / "throttled-one-worker" / "setup.json").read_text(encoding="utf-8"))
     span = Window(setup["start"], setup["end"])
     with served(tool, data / "recordings" / "throttled-one-worker") as address, PrometheusClient(address) as client:
@@ -123,8 +119,7 @@ def test_little_is_asked(tool: Tool, data: Path) -> None:
         assert client.warnings == ()
 
 
-def test_the_api_servers_own_word_is_heard(tool: Tool, data: Path, tmp_path: Path) -> None:
-    """Where the store scrapes the API server too, its time for writes of Ray's kinds and its 429 are figures."""
+def test_api_server_metrics_become_figures(tool: Tool, data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / "throttled-one-worker"
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     start, end = setup["start"], setup["end"]
@@ -153,8 +148,7 @@ def test_the_api_servers_own_word_is_heard(tool: Tool, data: Path, tmp_path: Pat
     assert report.figures["api_server.rejected_per_second"].value == pytest.approx(2.0, rel=0.1)
 
 
-def test_another_pace_and_an_old_end_are_said(tool: Tool, tmp_path: Path) -> None:
-    """A scrape interval that changed within the range, and a range that ends long after the last sample."""
+def test_changed_scrape_interval_and_stale_end_are_noted(tool: Tool, tmp_path: Path) -> None:
     labels = '{controller="raycluster",job="op",namespace="ray",instance="a"}'
     own = '{job="op",namespace="ray",instance="a"}'
     start = 1_796_000_000.0

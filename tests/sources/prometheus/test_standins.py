@@ -1,7 +1,4 @@
-"""Stores that are not a Prometheus: stand-ins that speak as they do, before a real Prometheus that has the data.
-
-What is theirs alone is in here: paths, tenants, labels, and how each says that an answer is partial.
-"""
+"""Thanos, Mimir, VictoriaMetrics, Google and Azure, imitated in front of a real Prometheus."""
 
 import json
 import re
@@ -71,8 +68,7 @@ def before(
         yield f"{store.url}{prefix}"
 
 
-def test_thanos_says_that_an_answer_is_partial(data: Path) -> None:
-    """A querier that does not reach one of its stores answers with a warning, which is in the report."""
+def test_thanos_partial_response_warning_is_in_the_report(data: Path) -> None:
     recording = data / "recordings" / NAME
     warning = "No StoreAPIs matched for this query"
     labelled = target({"cluster": "eu-1"}, "keep")
@@ -85,8 +81,7 @@ def test_thanos_says_that_an_answer_is_partial(data: Path) -> None:
     assert warning in said(report)
 
 
-def test_mimir_has_a_path_and_wants_a_tenant(data: Path) -> None:
-    """Under /prometheus, with the tenant in a header; without one the error says what is missing."""
+def test_mimir_needs_path_prefix_and_tenant(data: Path) -> None:
     recording = data / "recordings" / NAME
     with (
         served(find_or_leave_out("system"), recording) as address,
@@ -97,8 +92,7 @@ def test_mimir_has_a_path_and_wants_a_tenant(data: Path) -> None:
             report_on(url, span_of(recording))
 
 
-def test_victoriametrics_has_its_own_mark_of_a_partial_answer(data: Path) -> None:
-    """The cluster version's path, ``isPartial`` in place of warnings, and statistics that nobody asked for."""
+def test_victoriametrics_partial_flag_is_in_the_report(data: Path) -> None:
     recording = data / "recordings" / NAME
 
     def partial(answer: dict[str, Any]) -> dict[str, Any]:
@@ -113,8 +107,7 @@ def test_victoriametrics_has_its_own_mark_of_a_partial_answer(data: Path) -> Non
     assert "the store's answer is partial: some of its nodes did not answer" in said(report)
 
 
-def test_victoriametrics_cuts_the_index_in_silence(tmp_path: Path, data: Path) -> None:
-    """Behind the controllers of very many other operators, KubeRay's is found by its own."""
+def test_operator_is_found_despite_truncated_victoriametrics_index(tmp_path: Path, data: Path) -> None:
     recording = data / "recordings" / NAME
     limit = Limits().series
 
@@ -141,7 +134,6 @@ def test_victoriametrics_cuts_the_index_in_silence(tmp_path: Path, data: Path) -
 def test_an_operator_outside_the_filter_is_named(
     data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A wrong option does not read as a store without operators, for one operator or for all."""
     recording = data / "recordings" / NAME
     span, labels = span_of(recording), target({"job": "kuberay", "namespace": "kuberay"}, "keep")
     with served(find_or_leave_out("system"), recording, target=labels) as address:
@@ -154,8 +146,7 @@ def test_an_operator_outside_the_filter_is_named(
     assert "kuberay/kuberay" in capsys.readouterr().err
 
 
-def test_raw_samples_are_read_in_parts_below_a_limit(data: Path) -> None:
-    """A Prometheus that loads few samples for a query answers several shorter ones."""
+def test_raw_samples_are_chunked_below_the_sample_limit(data: Path) -> None:
     recording = data / "recordings" / NAME
     tool, span = find_or_leave_out("system"), span_of(recording)
     with served(tool, recording) as address:
@@ -165,8 +156,7 @@ def test_raw_samples_are_read_in_parts_below_a_limit(data: Path) -> None:
         assert len(client.costs) > 12
 
 
-def test_google_takes_plain_names_alone(data: Path) -> None:
-    """It refuses a regular expression on the metric's name, so each name is asked for."""
+def test_google_is_queried_without_name_regex(data: Path) -> None:
     recording = data / "recordings" / NAME
 
     def ask(params: dict[str, list[str]]) -> str:
@@ -177,8 +167,7 @@ def test_google_takes_plain_names_alone(data: Path) -> None:
         assert numbers(report_on(url, span_of(recording))) == numbers(report_on(address, span_of(recording)))
 
 
-def test_azure_takes_one_name_and_lists_twelve_hours(data: Path, tmp_path: Path) -> None:
-    """A Pod that was replaced before is read too; so is an operator that was not scraped since."""
+def test_azure_is_queried_by_single_name_in_twelve_hour_windows(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
     hour, now = 3600.0, span_of(recording)
     old = write_history(recording, tmp_path / "old.om", {"pod": "op-0", "instance": "10.0.0.1:8080"}, late=-13 * hour)
@@ -196,8 +185,7 @@ def test_azure_takes_one_name_and_lists_twelve_hours(data: Path, tmp_path: Path)
         assert numbers(report_on(url, before_it)) == numbers(report_on(address, before_it))
 
 
-def test_a_label_with_a_dot_is_recorded_and_read(data: Path, tmp_path: Path) -> None:
-    """Prometheus 3 allows any label name; a recording has it escaped, and gives the same report."""
+def test_label_with_dot_survives_recording(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
     span, name = span_of(recording), "k8s.cluster.name"
 
@@ -247,7 +235,6 @@ class Thanos:
 
 
 def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
-    """Beyond the retention of raw data, counters are their last values in five minutes, not averages."""
     history, thanos, tool = Fleet(1, seconds=7200.0, step=15.0), Thanos(), find_or_leave_out("system")
     span = Window(history.start, history.end)
     kept = write_down_sampled(history, tmp_path / "kept.om", apart=True)
@@ -262,8 +249,7 @@ def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
     }
 
 
-def test_the_begin_that_thanos_has_down_sampled_is_named(tmp_path: Path) -> None:
-    """Where raw data begins within the range, the report says how to read what is before."""
+def test_down_sampled_start_of_range_is_noted(tmp_path: Path) -> None:
     history, thanos, tool = Fleet(1, seconds=7200.0, step=15.0), Thanos(), find_or_leave_out("system")
     span, old = Window(history.start, history.end), Window(history.start, history.start + 3600.0)
     kept = write_down_sampled(history, tmp_path / "kept.om", apart=True)
@@ -297,8 +283,7 @@ def write_down_sampled(history: Fleet, path: Path, *, apart: bool) -> Path:
     return path
 
 
-def test_native_histograms_alone_give_the_same_numbers(data: Path, tmp_path: Path) -> None:
-    """With ``scrape_native_histograms`` a store has no sums, counts and buckets; quantiles differ with the bounds."""
+def test_native_histograms_give_same_figures_except_quantiles(data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / NAME
     tool, span = find_or_leave_out("system"), span_of(recording)
     found = []

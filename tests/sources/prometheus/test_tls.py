@@ -1,4 +1,4 @@
-"""TLS with real servers: whom we trust, who we are, and what is said when that fails."""
+"""TLS against real servers: CAs, client certificates and error messages."""
 
 import shutil
 import ssl
@@ -21,8 +21,7 @@ CA_HINT = "(give the certificate of its authority as the CA file)"
 
 
 class TestTheStore:
-    def test_an_unknown_authority(self, certificates: Certificates) -> None:
-        """It is not trusted, at once, and nothing is sent."""
+    def test_unknown_ca_is_refused_before_any_request(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.server)) as store:
             error = failure(store)
             assert str(error).removeprefix(store.url) == (
@@ -31,34 +30,29 @@ class TestTheStore:
         assert isinstance(error, StoreUnreachableError)
         assert store.requests == []
 
-    def test_an_authority_of_ones_own(self, certificates: Certificates) -> None:
-        """With its certificate the store is trusted."""
+    def test_custom_ca_is_trusted(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.server)) as store:
             assert ask(store, Access(ca_file=certificates.authority)).samples == 1
 
-    def test_no_check(self, certificates: Certificates) -> None:
-        """Only where asked for, and then without a word."""
+    def test_insecure_skips_verification(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.stranger)) as store:
             assert ask(store, Access(insecure=True)).samples == 1
 
-    def test_an_expired_certificate(self, certificates: Certificates) -> None:
-        """The text says what, and who can help."""
+    def test_expired_certificate_is_reported(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.expired)) as store:
             assert message(store, Access(ca_file=certificates.authority)) == (
                 "STORE/api/v1/query: the certificate is not trusted: certificate has expired "
                 "(whoever runs the store has to renew it)"
             )
 
-    def test_a_certificate_of_another_host(self, certificates: Certificates) -> None:
-        """The text names the address that was used."""
+    def test_certificate_for_other_host_is_reported(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.elsewhere)) as store:
             assert message(store, Access(ca_file=certificates.authority)) == (
                 "STORE/api/v1/query: the certificate is not trusted: IP address mismatch, certificate is not valid for "
                 "'127.0.0.1' (use a name or an address that the certificate is for)"
             )
 
-    def test_no_tls_there(self) -> None:
-        """A server that speaks http is not what https:// leads to."""
+    def test_https_to_plain_http_server_is_reported(self) -> None:
         with (
             serving(raw(b"HTTP/1.1 400 Bad Request\r\n\r\n")) as store,
             PrometheusClient(store.url.replace("http", "https"), limits=ONE) as client,
@@ -70,15 +64,13 @@ class TestTheStore:
             "TLS failed: record layer failure",
         )
 
-    def test_a_file_without_certificates(self, tmp_path: Path) -> None:
-        """A CA file that does not help is an error before anything is asked."""
+    def test_ca_file_without_certificates_is_an_error(self, tmp_path: Path) -> None:
         with pytest.raises(InputNotFoundError, match="holds no certificate that can be read"):
             PrometheusClient("https://127.0.0.1:1", Access(ca_file=_text(tmp_path / "ca.pem", "no certificate")))
 
 
 class TestUs:
-    def test_a_client_certificate(self, certificates: Certificates) -> None:
-        """Who has one gets in; certificate and key may be in one file."""
+    def test_client_certificate_is_accepted_from_one_or_two_files(self, certificates: Certificates) -> None:
         pair, both = certificates.client, certificates.client.cert.with_name("both.pem")
         both.write_bytes(pair.cert.read_bytes() + pair.key.read_bytes())
         tls = server_context(certificates.server, clients=certificates.authority)
@@ -89,8 +81,7 @@ class TestUs:
             ):
                 assert ask(store, access).samples == 1
 
-    def test_none(self, certificates: Certificates) -> None:
-        """The text says that one is wanted."""
+    def test_missing_client_certificate_is_reported(self, certificates: Certificates) -> None:
         tls = server_context(certificates.server, clients=certificates.authority)
         with serving(OK, tls=tls) as store:
             assert message(store, Access(ca_file=certificates.authority), ONE) == (
@@ -98,8 +89,7 @@ class TestUs:
             )
         assert store.requests == []
 
-    def test_one_of_somebody_else(self, certificates: Certificates) -> None:
-        """The text says that it is not trusted."""
+    def test_untrusted_client_certificate_is_reported(self, certificates: Certificates) -> None:
         tls = server_context(certificates.server, clients=certificates.authority)
         pair = certificates.stranger
         access = Access(ca_file=certificates.authority, client_cert=pair.cert, client_key=pair.key)
@@ -108,8 +98,9 @@ class TestUs:
                 "STORE/api/v1/query: the client certificate is not trusted by the store"
             )
 
-    def test_it_is_read_again(self, certificates: Certificates, tmp_path: Path) -> None:
-        """A renewed certificate is used for the next request, on a new connection."""
+    def test_renewed_client_certificate_is_used_for_next_request(
+        self, certificates: Certificates, tmp_path: Path
+    ) -> None:
         cert, key = tmp_path / "tls.crt", tmp_path / "tls.key"
         seen: list[object] = []
         tls = server_context(certificates.server, clients=certificates.authority)
@@ -131,8 +122,9 @@ class TestUs:
             client.instant(UP, AT)
         assert seen == ["client", "renewed-client", "renewed-client"]
 
-    def test_half_a_renewal_changes_nothing(self, certificates: Certificates, tmp_path: Path) -> None:
-        """Between a new certificate and its new key, the old ones go on; then the new ones are used."""
+    def test_old_key_pair_is_used_until_both_files_are_renewed(
+        self, certificates: Certificates, tmp_path: Path
+    ) -> None:
         cert, key = tmp_path / "tls.crt", tmp_path / "tls.key"
         shutil.copy(certificates.client.cert, cert)
         shutil.copy(certificates.client.key, key)
@@ -145,8 +137,7 @@ class TestUs:
         assert after is not before
         assert trust.context() is after
 
-    def test_files_that_are_gone(self, certificates: Certificates, tmp_path: Path) -> None:
-        """The error names the file."""
+    def test_deleted_certificate_file_is_named(self, certificates: Certificates, tmp_path: Path) -> None:
         cert = tmp_path / "tls.crt"
         cert.write_bytes(certificates.client.cert.read_bytes() + certificates.client.key.read_bytes())
         trust = Trust(Access(client_cert=cert))
@@ -158,8 +149,7 @@ class TestUs:
             == f"{cert}: cannot be read: No such file or directory (check the path and its permissions)"
         )
 
-    def test_what_is_no_pair(self, certificates: Certificates, tmp_path: Path) -> None:
-        """A key of another certificate, an encrypted one, or no PEM at all: said, and no password is asked for."""
+    def test_unusable_key_pair_is_an_error(self, certificates: Certificates, tmp_path: Path) -> None:
         hint = "(give the certificate and its key as PEM, the key without a password)"
         locked = tmp_path / "locked.key"
         subprocess.run(
@@ -190,14 +180,12 @@ class TestWords:
             ("SOMETHING_NEW", "TLS failed: something new"),
         ],
     )
-    def test_reasons(self, reason: str, words: str) -> None:
-        """OpenSSL's reasons in words; one that nobody knows as it is."""
+    def test_openssl_reasons_are_explained(self, reason: str, words: str) -> None:
         error = ssl.SSLError(1, "text")
         error.reason = reason
         assert explain_tls_error(error) == (words, "")
 
-    def test_an_early_end(self) -> None:
-        """A store may close without saying why."""
+    def test_early_tls_close_suggests_a_client_certificate(self) -> None:
         assert explain_tls_error(ssl.SSLEOFError(8, "EOF occurred in violation of protocol")) == (
             "the store closed the TLS connection",
             "it may want a client certificate, or not trust the one it got",
