@@ -1,4 +1,4 @@
-"""A service with a history that tests make."""
+"""A service with a history that tests fill."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace

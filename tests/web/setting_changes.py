@@ -1,4 +1,4 @@
-"""An operator whose settings change under the eyes of a service."""
+"""An operator whose settings change while a service watches it."""
 
 from dataclasses import dataclass, field
 

@@ -1,4 +1,4 @@
-"""What the service keeps of a sidecar: of a recording played to its core, and of views that tests make."""
+"""Sidecar samples for the service's history, from a recording or built by tests."""
 
 import heapq
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Changes of settings: noted, held against what was predicted, and shown."""
+"""The change log: settings changes, their predictions and their measured effect."""
 
 import json
 import logging
@@ -30,8 +30,7 @@ def changed(watched: Watched | None = None) -> Watched:
 
 
 class TestFollowing:
-    def test_what_was_advised_is_predicted_and_measured(self) -> None:
-        """The prediction of the report before is kept at once, the measurement with the first report wholly after."""
+    def test_advised_change_is_predicted_then_measured(self) -> None:
         watched = changed()
         (change,) = watched.changes()
         assert [(one.setting, one.before, one.after) for one in change.settings] == [("concurrency", 1.0, 4.0)]
@@ -51,8 +50,7 @@ class TestFollowing:
         checks = {one.quantity: one for one in change.measured.comparison.predictions}
         assert checks["queue_wait_seconds_mean"].measured == 3.0
 
-    def test_settings_that_change_together(self) -> None:
-        """They are one change with one prediction."""
+    def test_settings_changed_together_are_one_change(self) -> None:
         watched = Watched()
         watched.sees(BEGIN, before())
         after = advised(SEEN, workers=2.0)
@@ -71,8 +69,7 @@ class TestFollowing:
         assert change.predicted is not None
         assert change.predicted.reason == "qps was to stay 100 and is 50"
 
-    def test_a_limit_that_changes(self) -> None:
-        """The limit of CPU is a setting too."""
+    def test_cpu_limit_change_is_logged(self) -> None:
         watched = Watched()
         for time, cores in ((BEGIN, 0.5), (SEEN, 2.0)):
             knob = msgspec.structs.replace(example().advice.cpu_cores, current=cores, value=cores)
@@ -81,8 +78,7 @@ class TestFollowing:
         (change,) = watched.changes()
         assert [(one.setting, one.before, one.after) for one in change.settings] == [("cpu_cores", 0.5, 2.0)]
 
-    def test_what_cannot_be_compared_gives_way(self) -> None:
-        """A time of little load is kept as the reason so far, until one comes that can be compared."""
+    def test_incomparable_measurement_is_replaced_by_a_later_one(self) -> None:
         watched = changed()
         watched.sees(LATER, quiet(LATER - 100.0))
         watched.sees(LATER + 300.0, quiet(LATER + 200.0))
@@ -94,8 +90,7 @@ class TestFollowing:
         watched.sees(LATER + 600.0, advised(LATER + 500.0))
         assert watched.changes()[0].state is ChangeState.MEASURED
 
-    def test_another_change_before_it_settled(self) -> None:
-        """Of the first nothing can be told any more; the second is measured against the report before it."""
+    def test_unsettled_change_is_overtaken_by_the_next(self) -> None:
         watched = changed()
         watched.sees(LATER, advised(SEEN + 60.0, workers=8.0))
         watched.sees(LATER + 600.0, advised(LATER + 300.0, workers=8.0, wait_seconds=1.0))
@@ -105,16 +100,14 @@ class TestFollowing:
         assert second.predicted is not None
         assert second.predicted.time == SEEN
 
-    def test_nothing_comes_for_long(self) -> None:
-        """After a week it is no longer waited for."""
+    def test_change_is_given_up_after_a_week(self) -> None:
         watched = changed()
         watched.now = SEEN + RULES.watch_seconds + 1.0
         assert watched.changes()[0].state is ChangeState.NOT_MEASURED
         watched.sees(watched.now, advised(watched.now - 60.0))
         assert watched.changes()[0].state is ChangeState.NOT_MEASURED
 
-    def test_survives_a_restart(self, tmp_path: Path) -> None:
-        """A service that is started anew waits on, and keeps what was measured; the report before may be gone."""
+    def test_pending_change_survives_a_restart(self, tmp_path: Path) -> None:
         path = tmp_path / "history.db"
         with Store.open(path, now=NOW) as store:
             changed(Watched(store=store))
@@ -128,8 +121,7 @@ class TestFollowing:
             assert change.measured is not None
             assert change.measured.comparison.outcome is Outcome.NO_CLEAR_CHANGE
 
-    def test_a_report_before_that_is_damaged(self, caplog: pytest.LogCaptureFixture) -> None:
-        """The change is noted all the same, and that nothing is known of its prediction."""
+    def test_change_is_logged_despite_damaged_earlier_report(self, caplog: pytest.LogCaptureFixture) -> None:
         watched = Watched()
         watched.sees(BEGIN, before())
         with watched.store._connections.write() as connection:
@@ -143,8 +135,7 @@ class TestFollowing:
         assert watched.changes()[0].measured is None
         assert "the report before could not be read" in page(watched.world(), "/changes/one").text
 
-    def test_what_is_kept_of_a_change_is_damaged(self, caplog: pytest.LogCaptureFixture) -> None:
-        """It is logged, and the change is there without it; reports are kept on."""
+    def test_damaged_prediction_is_logged_and_skipped(self, caplog: pytest.LogCaptureFixture) -> None:
         watched = changed()
         with watched.store._connections.write() as connection:
             connection.execute("UPDATE changes SET predicted = x'00'")
@@ -154,8 +145,7 @@ class TestFollowing:
         assert [one.predicted for one in watched.changes()] == [None]
         assert len(watched.store.reports("one")) == 3
 
-    def test_a_document_of_another_version(self) -> None:
-        """What cannot be understood is as if it were not there."""
+    def test_outcome_in_unknown_format_is_ignored(self) -> None:
         watched = changed()
         watched.store.set_outcome(watched.changes()[0].id, b"{}", b"[]")
         (change,) = watched.changes()
@@ -163,8 +153,7 @@ class TestFollowing:
 
 
 class TestPage:
-    def test_a_change_that_was_measured(self) -> None:
-        """Predicted and measured stand side by side with the interval, and with what the load was."""
+    def test_measured_change_shows_prediction_and_measurement(self) -> None:
         watched = changed()
         watched.sees(LATER, advised(LATER - 60.0))
         seen = page(watched.world(), "/changes/one")
@@ -180,14 +169,12 @@ class TestPage:
         assert change.measured is not None
         assert f"/compare?a={change.predicted.report}&b={change.measured.report}" in seen.hrefs()
 
-    def test_a_change_that_settles(self) -> None:
-        """What was predicted is told, and what is waited for."""
+    def test_settling_change_shows_its_prediction(self) -> None:
         text = page(changed().world(), "/changes/one").text
         assert "Not measured yet" in text
         assert "Predicted, simulated; low and high are an 80 % interval:" in text
 
-    def test_something_else_was_set(self) -> None:
-        """That it was not predicted stands there before and after it is measured."""
+    def test_unadvised_change_is_shown_as_not_predicted(self) -> None:
         watched = Watched()
         watched.sees(BEGIN, before())
         watched.sees(SEEN, moved(after_ten(), SEEN))
@@ -198,8 +185,7 @@ class TestPage:
         assert reason in text
         assert "It got better: wait in the queue per created Pod fell" in text
 
-    def test_every_state_is_told(self) -> None:
-        """Less load, another change, and too long a wait have their sentences."""
+    def test_page_explains_every_change_state(self) -> None:
         watched = changed()
         watched.sees(LATER, quiet(LATER - 60.0))
         assert "the loads differ" in page(watched.world(), "/changes/one").text
@@ -208,27 +194,23 @@ class TestPage:
         watched.now = LATER + 2 * RULES.watch_seconds
         assert "No report within a week could measure it." in page(watched.world(), "/changes/one").text
 
-    def test_nothing_changed(self) -> None:
-        """The page says what to expect; the operator's page has no such part."""
+    def test_no_changes_give_an_empty_page_and_no_section(self) -> None:
         world = World()
         world.analysed("one")
         assert "No change of settings yet." in page(world, "/changes/one").text
         assert "changes" not in {found.get("id") for _, found in page(world, "/operators/one").elements}
 
-    def test_nobody(self) -> None:
-        """A name that is not known is an error with its own page."""
+    def test_unknown_operator_is_404(self) -> None:
         assert "operator 'x' is unknown" in page(World(), "/changes/x", 404).text.lower()
 
-    def test_is_linked(self) -> None:
-        """From the operator's page, with what came of each."""
+    def test_operator_page_links_to_its_changes(self) -> None:
         seen = page(changed().world(), "/operators/one")
         assert seen.hrefs().count("/changes/one") == 2
         assert "settling" in seen.text
 
 
 class TestApi:
-    def test_changes_in_pages(self) -> None:
-        """The last one first, as described; a page ends between changes, and knows what came after it."""
+    def test_changes_are_paginated_newest_first(self) -> None:
         watched = changed()
         watched.sees(LATER, advised(LATER - 60.0))
         watched.sees(LATER + 300.0, advised(LATER + 200.0, workers=8.0))
@@ -241,12 +223,10 @@ class TestApi:
             address = answer["next"]
         assert states == [("settling", None), ("measured", LATER + 300.0)]
 
-    def test_of_nobody(self) -> None:
-        """An operator that is not known is a problem."""
+    def test_unknown_operator_is_404(self) -> None:
         assert World().client().get("/api/v1/operators/none/changes").status_code == 404
 
-    def test_says_what_the_page_says(self) -> None:
-        """The page as JSON has the same changes."""
+    def test_api_and_page_export_have_the_same_changes(self) -> None:
         client = changed().world().client()
         answer = client.get("/api/v1/operators/one/changes").json
         assert answer is not None
@@ -254,8 +234,7 @@ class TestApi:
 
 
 @pytest.mark.parametrize(("interval", "expected"), [("5s", 5.0), ("5m", RULES.settle_seconds)])
-def test_who_looks_often_waits_less(interval: str, expected: float, tmp_path: Path) -> None:
-    """An operator settles in two minutes at most, and in one interval where analyses come sooner."""
+def test_settle_time_is_at_most_one_analysis_interval(interval: str, expected: float, tmp_path: Path) -> None:
     flags = {"listen.port": 0, "schedule.interval": interval, "store.path": str(tmp_path / "history.db")}
     advisor = Advisor(load_config(None, {}, flags))
     try:

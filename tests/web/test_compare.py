@@ -1,4 +1,4 @@
-"""Two times of an operator, or two operators, on a page and in the API."""
+"""Comparing two reports on the page and in the API."""
 
 import json
 from urllib.parse import urlencode
@@ -28,8 +28,7 @@ def chosen(seen: Seen) -> list[str | None]:
     return [found["value"] for tag, found in seen.elements if tag == "option" and "selected" in found]
 
 
-def test_two_times_of_an_operator() -> None:
-    """The verdict with its reasons, links to both reports and to the other way round."""
+def test_comparison_shows_outcome_and_links_to_both_reports() -> None:
     world, first, second = two()
     seen = page(world, f"/compare?a={first}&b={second}")
     assert "It got better: wait in the queue per created Pod fell" in seen.text
@@ -38,23 +37,20 @@ def test_two_times_of_an_operator() -> None:
     assert "It got worse" in page(world, f"/compare?a={second}&b={first}").text
 
 
-def test_an_operator_with_itself() -> None:
-    """Without times its newest report is compared with the one of an hour before."""
+def test_default_compares_newest_report_with_one_hour_earlier() -> None:
     world, first, second = two()
     for path in ("/compare", "/compare?from=one&to=one", "/compare?from=one"):
         assert chosen(page(world, path)) == ["one", str(first), "one", str(second)]
     assert chosen(page(world, f"/compare?a={first}")) == ["one", str(first), "one", str(second)]
 
 
-def test_the_report_before_where_there_is_none_of_an_hour_ago() -> None:
-    """Then the oldest one there is."""
+def test_default_falls_back_to_the_oldest_report() -> None:
     world = World()
     numbers = [world.analysed("one", NOW - 600.0 + 60.0 * at) for at in range(3)]
     assert chosen(page(world, "/compare")) == ["one", str(numbers[0]), "one", str(numbers[2])]
 
 
-def test_two_operators() -> None:
-    """Their newest reports, whatever time was chosen of another one."""
+def test_two_operators_are_compared_by_their_newest_reports() -> None:
     world, first, _ = two()
     other = world.analysed("other")
     seen = page(world, f"/compare?from=other&a={first}&to=one&b=")
@@ -62,8 +58,7 @@ def test_two_operators() -> None:
     assert "/operators/other" in seen.hrefs()
 
 
-def test_times_thin_out() -> None:
-    """All of the newest reports are offered, then one an hour, then one a day; the chosen one is among them."""
+def test_older_report_choices_are_thinned_out() -> None:
     world = World()
     kept = [world.analysed("one", NOW - 48 * HOUR + 600.0 * at) for at in range(289)]
     odd = kept[7]
@@ -73,8 +68,7 @@ def test_times_thin_out() -> None:
     assert 60 < len(offered) < 100
 
 
-def test_nothing_to_compare() -> None:
-    """Without any report, and with one only, the page says what is needed."""
+def test_page_explains_too_few_reports() -> None:
     world = World()
     assert "No operator has been analysed" in page(world, "/compare").text
     only = world.analysed("one")
@@ -93,21 +87,18 @@ def test_nothing_to_compare() -> None:
         ("from=none", 404, "there is no report of the operator 'none'"),
     ],
 )
-def test_what_is_not_there(query: str, status: int, text: str) -> None:
-    """It is named, with the right status."""
+def test_unknown_report_or_operator_is_an_error(query: str, status: int, text: str) -> None:
     world, _, _ = two()
     assert text in page(world, f"/compare?{query}", status).text.lower()
 
 
-def test_a_report_that_is_dropped_meanwhile(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A row whose document is gone is no fault of the page."""
+def test_report_pruned_meanwhile_is_404(monkeypatch: pytest.MonkeyPatch) -> None:
     world, first, second = two()
     monkeypatch.setattr(world.store, "document", lambda _: None)
     page(world, f"/compare?a={first}&b={second}", 404)
 
 
-def test_links_from_the_operator_s_page() -> None:
-    """An hour, a day and a week ago, as far as there are reports of about that time."""
+def test_operator_page_links_to_available_comparisons() -> None:
     world = World()
     old = [world.analysed("one", NOW - 60.0 - age) for age in (8 * 24 * HOUR, 24.5 * HOUR, 3.0 * HOUR)]
     newest = world.analysed("one")
@@ -116,8 +107,7 @@ def test_links_from_the_operator_s_page() -> None:
 
 
 @pytest.mark.parametrize("name", HOSTILE)
-def test_a_hostile_name(name: str) -> None:
-    """It is text in the form, in links and in every file."""
+def test_hostile_name_is_escaped_in_page_and_exports(name: str) -> None:
     watched = Watched(operator=name)
     watched.sees(NOW - HOUR, before(NOW - 2 * HOUR))
     watched.sees(NOW, moved(after_ten(), NOW - 60.0))
@@ -134,8 +124,7 @@ def test_a_hostile_name(name: str) -> None:
 
 
 class TestApi:
-    def test_a_comparison(self) -> None:
-        """As described, and as the page says it."""
+    def test_api_comparison_matches_the_page(self) -> None:
         world, first, second = two()
         client = world.client()
         answer = client.get(f"/api/v1/compare?a={first}&b={second}").json
@@ -147,8 +136,7 @@ class TestApi:
         assert shown["data"]["comparison"] == answer["comparison"]
 
     @pytest.mark.parametrize("query", ["", "?a=1", "?a=1&b=x"])
-    def test_without_two_reports(self, query: str) -> None:
-        """Both have to be named."""
+    def test_api_without_two_report_ids_is_400(self, query: str) -> None:
         world, _, _ = two()
         answer = world.client().get(f"/api/v1/compare{query}")
         assert (answer.status_code, answer.content_type) == (400, "application/problem+json")

@@ -35,8 +35,7 @@ def exported(world: World, path: str, form: str) -> str:
 
 
 @pytest.mark.parametrize("path", PAGES)
-def test_html_stands_alone(path: str) -> None:
-    """It loads nothing, runs nothing, and its links lead to the service."""
+def test_html_export_is_self_contained(path: str) -> None:
     text = exported(filled(), path, "html")
     assert "Content-Security-Policy" in text
     assert "<script" not in text
@@ -47,8 +46,7 @@ def test_html_stands_alone(path: str) -> None:
 
 
 @pytest.mark.parametrize("path", PAGES)
-def test_json_is_what_the_page_shows(path: str) -> None:
-    """It has the page's address without the form, its title, and values."""
+def test_json_export_has_address_title_and_data(path: str) -> None:
     found = json.loads(exported(filled(), path, "json"))
     assert found["page"] == f"http://localhost{path}"
     assert found["title"]
@@ -56,16 +54,14 @@ def test_json_is_what_the_page_shows(path: str) -> None:
 
 
 @pytest.mark.parametrize("path", PAGES)
-def test_markdown_has_the_page_s_text(path: str) -> None:
-    """Headings and tables are those of Markdown, and nothing of the HTML is left."""
+def test_markdown_export_has_no_html(path: str) -> None:
     text = exported(filled(), path, "markdown")
     assert re.search(r"^# ", text, re.MULTILINE)
     assert not re.search(r"(?<!\\)<(?!https?://|!-- -->)", text)
     assert f"From <http://localhost{path}>" in text
 
 
-def test_the_state_of_a_page_is_kept() -> None:
-    """A filter is in the file, and in the address that the file gives."""
+def test_export_keeps_the_filter() -> None:
     world = filled()
     world.analysed("other")
     found = json.loads(exported(world, "/?q=oth", "json"))
@@ -73,15 +69,13 @@ def test_the_state_of_a_page_is_kept() -> None:
     assert found["page"] == "http://localhost/?q=oth"
 
 
-def test_a_form_that_is_not_there() -> None:
-    """It is refused, and those that are there are named."""
+def test_unknown_export_format_is_400() -> None:
     answer = filled().client().get("/?export=pdf")
     assert answer.status_code == 400
     assert "html, markdown, json" in answer.text
 
 
-def test_an_error_has_no_file() -> None:
-    """What is not there is said as a page, whatever form was asked for."""
+def test_error_page_is_not_exported() -> None:
     answer = filled().client().get("/operators/nobody?export=json")
     assert answer.status_code == 404
     assert answer.content_type == "text/html; charset=utf-8"
@@ -102,8 +96,7 @@ class _Tags(HTMLParser):
 
 @pytest.mark.parametrize("name", HOSTILE)
 @pytest.mark.parametrize("path", ["/", "/data", "/operators/NAME", "/changes/NAME", "/compare"])
-def test_a_hostile_name_is_text_in_every_file(path: str, name: str) -> None:
-    """No element comes of it in HTML, no markup in Markdown, and JSON has it as it is."""
+def test_hostile_name_is_escaped_in_every_export(path: str, name: str) -> None:
     world = filled(name)
     path = path.replace("NAME", quote(name))
     assert not _Tags(exported(world, path, "html")).names & {"script", "img", "iframe", "object"}

@@ -1,4 +1,4 @@
-"""The whole service while things break: pages go on and say what is wrong, and nothing that was kept is lost."""
+"""The whole service under faults: pages keep working and stored data survive."""
 
 import json
 import signal
@@ -72,8 +72,7 @@ def newest(advisor: Advisor, name: str = "op0") -> int:
     return 0 if status is None or status.report is None else status.report.id
 
 
-def test_a_source_that_hangs(tmp_path: Path) -> None:
-    """It accepts and never answers: the other operator is analysed, pages are there, and say whose source it is."""
+def test_hanging_source_does_not_block_other_operators(tmp_path: Path) -> None:
     with serving(hang) as silent, serving(answer(OPERATOR_METRICS)) as good:
         with running(configured(tmp_path, silent.url, good.url)) as advisor:
             until(lambda: newest(advisor, "op1"))
@@ -86,8 +85,7 @@ def test_a_source_that_hangs(tmp_path: Path) -> None:
         silent.released.set()
 
 
-def test_readers_who_are_slow(tmp_path: Path) -> None:
-    """Whoever does not take an answer, or does not finish asking, holds nobody up, however many they are."""
+def test_slow_clients_do_not_block_others(tmp_path: Path) -> None:
     with running(configured(tmp_path)) as advisor, ExitStack() as stack:
         host, _, port = urlsplit(advisor.address).netloc.partition(":")
         for number in range(120):
@@ -97,8 +95,7 @@ def test_readers_who_are_slow(tmp_path: Path) -> None:
         assert get(advisor, "/findings")[0] == 200
 
 
-def test_a_full_disk(tmp_path: Path) -> None:
-    """Every page says that nothing new is kept; what was kept is shown; with room again all is well by itself."""
+def test_full_disk_is_shown_and_service_recovers(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
         until(lambda: newest(advisor))
         kept = newest(advisor)
@@ -123,8 +120,7 @@ def test_a_full_disk(tmp_path: Path) -> None:
         assert get(advisor, f"/reports/{kept}")[0] == 200
 
 
-def test_a_damaged_history(tmp_path: Path) -> None:
-    """It is set aside, a new one is begun, and every page says so, so that nobody takes it for all there was."""
+def test_damaged_database_is_set_aside_and_reported(tmp_path: Path) -> None:
     (tmp_path / "history.db").write_bytes(b"SQLite format 3\0" + b"?" * 20_000)
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
         (aside,) = tmp_path.glob("history.db.corrupt-*")
@@ -135,8 +131,7 @@ def test_a_damaged_history(tmp_path: Path) -> None:
         assert json.loads(get(advisor, "/data?export=json")[1])["data"]["troubles"][0]["is_grave"]
 
 
-def test_a_damaged_row(tmp_path: Path) -> None:
-    """The operator's page says that one is left out, and the next report is kept."""
+def test_damaged_row_is_reported_and_skipped(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
         until(lambda: newest(advisor))
         with advisor.store._connections.write() as connection:
@@ -148,8 +143,7 @@ def test_a_damaged_row(tmp_path: Path) -> None:
         assert get(advisor, "/metrics")[0] == 200
 
 
-def test_the_clock_leaps(tmp_path: Path) -> None:
-    """Ahead by years and back: analyses go on, ages are those of what is new, and no report is dropped."""
+def test_clock_jumps_lose_no_report(tmp_path: Path) -> None:
     clock = Jumping()
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url), clock) as advisor:
         until(lambda: newest(advisor))
@@ -172,8 +166,7 @@ def _is_clock_known(advisor: Advisor) -> bool:
         return connection.execute("SELECT 1 FROM clock").fetchone() is not None
 
 
-def test_killed_again_and_again(tmp_path: Path) -> None:
-    """Each report that anybody has seen is there after SIGKILL at any time, as it was."""
+def test_served_reports_survive_repeated_sigkill(tmp_path: Path) -> None:
     seen: dict[str, bytes] = {}
     command = (*PROGRAM, "--listen-port", "0", "--store-path", str(tmp_path / "h.db"), "--schedule-interval", "1s")
     with serving(answer(OPERATOR_METRICS)) as good:
@@ -207,8 +200,7 @@ def _look(connection: HTTPConnection, seen: dict[str, bytes]) -> int:
     return len(seen)
 
 
-def test_who_may_read_and_where_notices_go_change_at_once(tmp_path: Path) -> None:
-    """A reload asks for the new token with the next request, and what waits for a webhook goes to its successor."""
+def test_reload_applies_login_and_webhook_settings_immediately(tmp_path: Path) -> None:
     token = tmp_path / "token"
     token.write_text("s3cret")
     nowhere, there = tmp_path / "nowhere", tmp_path / "there"
@@ -233,8 +225,7 @@ def test_who_may_read_and_where_notices_go_change_at_once(tmp_path: Path) -> Non
             assert get(advisor, "/findings")[0] == 200
 
 
-def test_settings_that_cannot_be_are_refused_whole(tmp_path: Path) -> None:
-    """A reload that names a file of authorities that is not there leaves everything as it is."""
+def test_invalid_reload_changes_nothing(tmp_path: Path) -> None:
     config = load_config(None, {}, {"listen.port": 0, "store.path": tmp_path / "h.db"})
     with running(config) as advisor:
         operators = [{"name": "a", "scrape": {"urls": ["https://127.0.0.1:1"], "ca_file": "none.pem"}}]

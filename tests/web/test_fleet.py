@@ -59,13 +59,11 @@ def varied() -> World:
         ("-trend", "bcad"),
     ],
 )
-def test_by_each_column(sort: str, order: str) -> None:
-    """Both ways; what is not known stands last."""
+def test_each_column_sorts_both_ways_with_unknown_last(sort: str, order: str) -> None:
     assert "".join(shown(page(varied(), f"/?sort={sort}"))) == order
 
 
-def test_the_heads_tell_the_order() -> None:
-    """One column is marked; its head leads to the other way, and all keep the filter."""
+def test_column_heads_show_the_order_and_keep_the_filter() -> None:
     world = varied()
     usual = heads(page(world, "/"))
     assert usual["/?sort=-severity"] == "descending"
@@ -76,8 +74,7 @@ def test_the_heads_tell_the_order() -> None:
     assert heads(page(world, "/?sort=-name"))["/?sort=name"] == "descending"
 
 
-def test_the_filter_keeps_the_order() -> None:
-    """The form brings it along, and finds findings as well as names."""
+def test_filter_matches_findings_and_keeps_the_order() -> None:
     seen = page(varied(), "/?q=HOT&sort=wait")
     assert shown(seen) == ["a"]
     hidden = [found for tag, found in seen.elements if tag == "input" and found.get("type") == "hidden"]
@@ -85,8 +82,7 @@ def test_the_filter_keeps_the_order() -> None:
     assert "1 matching, 4 in total" in seen.text
 
 
-def test_pages() -> None:
-    """A hundred at a time; links lead to the others and keep order and filter; a number too large is the last page."""
+def test_pagination_keeps_order_and_filter() -> None:
     world = World()
     for number in range(230):
         world.store.add_failure(f"op-{number:03d}", NOW, failure())
@@ -104,13 +100,11 @@ def test_pages() -> None:
 
 
 @pytest.mark.parametrize("address", ["/?sort=none", "/?sort=--name", "/?page=x", "/?page=-1", "/?page=99999999"])
-def test_a_state_that_does_not_exist(address: str) -> None:
-    """It is refused, and the page says why."""
+def test_invalid_query_parameter_is_400(address: str) -> None:
     page(World(), address, 400)
 
 
-def test_a_trend_follows_its_reports() -> None:
-    """It is drawn anew with each report."""
+def test_trend_is_redrawn_with_each_report() -> None:
     world = World()
     client = world.client()
     world.analysed("a", queue_wait_seconds=1.0)
@@ -121,8 +115,7 @@ def test_a_trend_follows_its_reports() -> None:
     assert "last 3 reports" in client.get("/").text
 
 
-def test_a_report_that_is_dropped_is_gone() -> None:
-    """Though it was drawn before; its operator's page says that there is none."""
+def test_pruned_report_is_404_despite_the_cache() -> None:
     world = World()
     number = world.analysed("a")
     client = world.client()
@@ -134,7 +127,6 @@ def test_a_report_that_is_dropped_is_gone() -> None:
 
 
 def test_every_problem_has_a_next_step() -> None:
-    """Without a setting to change it is the finding's remedy; without current data it is the source, not old advice."""
     world, keep = World(), FleetKnob(direction=Direction.KEEP, current=1.0, value=1.0)
     world.analysed("slow", finding=FindingCode.API_SERVER_SLOW, concurrency=keep)
     world.analysed("old", NOW - 86_400.0)
@@ -144,7 +136,7 @@ def test_every_problem_has_a_next_step() -> None:
     assert "concurrency 1" not in seen.text
 
 
-def test_a_wrapped_name_is_escaped_as_a_whole_in_markdown() -> None:
+def test_wrapped_name_is_escaped_as_a_whole_in_markdown() -> None:
     name = "team_of_the_platform/www.example.com/<b>"
     world = World()
     world.analysed(name)

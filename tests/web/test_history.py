@@ -36,8 +36,7 @@ class Run:
 
 
 class TestSink:
-    def test_keeps_reports_and_failures(self) -> None:
-        """A report comes back as it was, a failure after it is told beside it."""
+    def test_sink_stores_reports_and_failures(self) -> None:
         run = Run()
         run.sink.report("one", NOW - 60.0, report("one"))
         run.sink.failure("one", NOW, failure())
@@ -48,23 +47,22 @@ class TestSink:
         assert document is not None
         assert msgspec.json.decode(document, type=Report) == report("one")
 
-    def test_notes_changes_of_settings(self) -> None:
-        """What is set otherwise than in the report before is a change; what is not known is none."""
+    def test_only_known_settings_that_differ_are_logged_as_changes(self) -> None:
         run = Run()
         for index, workers in enumerate((1.0, 1.0, 4.0, None, 8.0)):
             run.sink.report("one", NOW + index, with_workers(workers))
         changes = [(one.setting, one.before, one.after, one.time) for one in run.store.changes("one")]
         assert changes == [("concurrency", 1.0, 4.0, NOW + 2)]
 
-    def test_tells_what_is_new(self) -> None:
-        """A critical finding is told once, not with each report."""
+    def test_critical_finding_is_notified_once(self) -> None:
         run = Run()
         for minute in range(3):
             run.sink.report("one", NOW + 60.0 * minute, report("one"))
         assert [(notice.operator, notice.code.value) for notice in run.sent] == [("one", "workers-saturated")]
 
-    def test_a_store_that_is_full(self, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
-        """Nothing is raised into the schedule; it is logged now and then, counted, and notices go out all the same."""
+    def test_full_store_is_counted_and_notices_are_still_sent(
+        self, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+    ) -> None:
         run = Run()
 
         def refuse(*_: object) -> int:
@@ -82,8 +80,7 @@ class TestSink:
 
 
 class TestKept:
-    def test_scrapes_are_a_source(self) -> None:
-        """What was kept is given back as samples over time, as far as an analysis selects it."""
+    def test_stored_scrapes_are_readable_as_a_source(self) -> None:
         history = SampleHistory(Store.open(None, now=NOW))
         for second in range(0, 60, 5):
             labels = (("controller", "raycluster"),)
@@ -100,14 +97,12 @@ class TestKept:
         assert store.origin == "history of one"
         assert (list(source.log()), list(source.changes()), source.setup().args) == ([], [], ())
 
-    def test_of_nobody(self) -> None:
-        """An operator that was never scraped has no samples."""
+    def test_unscraped_operator_has_no_samples(self) -> None:
         source = SampleHistory(Store.open(None, now=NOW)).source("none", HOUR)
         assert source.series(Selection(frozenset({"a"}), {})).sample_count() == 0
 
 
-def test_a_store_in_a_file(tmp_path: Path) -> None:
-    """What the sink kept is there after the service was started anew."""
+def test_reports_survive_reopening_the_store(tmp_path: Path) -> None:
     path = tmp_path / "history.db"
     with Store.open(path, now=NOW) as store:
         Run(store).sink.report("one", NOW, report("one"))
@@ -116,8 +111,7 @@ def test_a_store_in_a_file(tmp_path: Path) -> None:
 
 
 class TestOverARestart:
-    def test_what_was_told_is_not_told_again(self, tmp_path: Path) -> None:
-        """An open finding is told once, also where the service was started anew and the clock has leapt meanwhile."""
+    def test_notice_is_not_repeated_after_restart(self, tmp_path: Path) -> None:
         path = tmp_path / "history.db"
         for start, sent in ((NOW, 1), (NOW + 60.0, 0), (NOW + 1e8, 0), (NOW - 1e8, 0)):
             with Store.open(path, now=NOW) as store:
@@ -126,8 +120,7 @@ class TestOverARestart:
                 run.sink.report("one", start + 60.0, report("one"))
                 assert len(run.sent) == sent
 
-    def test_a_cool_down_goes_on(self, tmp_path: Path) -> None:
-        """What was told as resolved is told as new only after it."""
+    def test_cooldown_survives_a_restart(self, tmp_path: Path) -> None:
         path = tmp_path / "history.db"
         fine = msgspec.structs.replace(report("one").findings[0], code=FindingCode.HEALTHY, severity=Severity.INFO)
         healthy = msgspec.structs.replace(report("one"), findings=(fine,))
@@ -146,8 +139,7 @@ class TestOverARestart:
             run.sink.report("one", NOW + 20 * 3600.0, healthy)
             assert store.get_sent_notices() == {}
 
-    def test_what_cannot_be_read_counts_as_not_told(self, caplog: pytest.LogCaptureFixture) -> None:
-        """The log says so."""
+    def test_unreadable_notice_state_counts_as_not_sent(self, caplog: pytest.LogCaptureFixture) -> None:
         store = Store.open(None, now=NOW)
         store.set_sent_notices("one", b"?")
         with caplog.at_level(logging.WARNING):
@@ -156,8 +148,7 @@ class TestOverARestart:
         run.sink.report("one", NOW, report("one"))
         assert len(run.sent) == 1
 
-    def test_what_was_not_kept_is_kept_with_the_next_report(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """A disk that was full for a while leaves no gap in what was told."""
+    def test_unsaved_notice_state_is_saved_with_the_next_report(self, monkeypatch: pytest.MonkeyPatch) -> None:
         run = Run()
 
         def refuse(*_: object) -> None:
@@ -173,8 +164,7 @@ class TestOverARestart:
         run.sink.report("one", NOW + 120.0, report("one"))
         assert run.sink.not_kept == {}
 
-    def test_operators_that_are_gone_are_forgotten(self) -> None:
-        """Once nothing is kept of them."""
+    def test_pruned_operators_are_forgotten(self) -> None:
         run = Run()
         run.sink.report("one", NOW, report("one"))
         run.sink.forget()

@@ -1,4 +1,4 @@
-"""The page of keys: what a sidecar told over time, what reports know without one, and one key alone."""
+"""The keys page and its API, with and without a sidecar."""
 
 import json
 import re
@@ -55,8 +55,7 @@ def filled(kind: str = SIDECAR) -> World:
 
 
 class TestSidecar:
-    def test_the_heaviest_come_first(self) -> None:
-        """With their share of all busy time, what they did, who writes to them, and since when they are hot."""
+    def test_top_keys_are_listed_with_share_and_writers(self) -> None:
         seen = page(filled(), "/keys/one")
         assert seen.has_row("team-a/rc-1", "raycluster", "79%", "15 s", "180", "8", "4", "annotator")
         assert "since 2026-" in seen.text
@@ -65,15 +64,13 @@ class TestSidecar:
         assert "team-b/rc-2" not in seen.text
         assert "has had more than 500 ms of busy worker time since the sidecar started" in seen.text
 
-    def test_namespaces_and_a_chart(self) -> None:
-        """The same by namespace, and the heaviest keys over time for those who cannot see it as well."""
+    def test_page_shows_namespaces_and_a_described_chart(self) -> None:
         seen = page(filled(), "/keys/one")
         assert seen.has_row("team-a", "79%", "15 s", "180", "8", "4", "1")
         assert any(found.get("class") == "chart" for tag, found in seen.elements if tag == "svg")
         assert "team-a/rc-1: highest 89%" in seen.text
 
-    def test_a_key_alone(self) -> None:
-        """It has a page of its own under a link that stays, with its share and its reconciles over time."""
+    def test_each_key_has_its_own_page(self) -> None:
         world = filled()
         links = [href for href in page(world, "/keys/one?window=6h").hrefs() if "key=team-a" in href]
         assert links == ["/keys/one?window=6h&key=team-a/rc-1&controller=raycluster"]
@@ -84,14 +81,12 @@ class TestSidecar:
         assert "/keys/one?window=24h&key=team-a/rc-1&controller=raycluster" in seen.hrefs()
 
     @pytest.mark.parametrize("asked", ["key=none/such", "key=team-a/rc-1&controller=rayjob"])
-    def test_a_key_that_is_not_known(self, asked: str) -> None:
-        """It is said where it may be, with a way back."""
+    def test_unknown_key_page_explains_and_links_back(self, asked: str) -> None:
         seen = page(filled(), f"/keys/one?{asked}")
         assert "in the last hour: it was not one of the top keys" in seen.text
         assert "/keys/one?window=1h" in seen.hrefs()
 
-    def test_a_key_of_two_controllers(self) -> None:
-        """Without a controller both are shown."""
+    def test_key_of_two_controllers_shows_both(self) -> None:
         world = World(kind=SIDECAR)
         both = [(key("n/a", busy), key("n/a", busy, controller="rayjob")) for busy in (1.0, 2.0)]
         kept(world, [keys_view(*totals) for totals in both])
@@ -99,8 +94,7 @@ class TestSidecar:
         assert seen.has_row("n/a", "raycluster", "50%")
         assert seen.has_row("n/a", "rayjob", "50%")
 
-    def test_a_sidecar_that_began_anew(self) -> None:
-        """What it counted before and after is added up."""
+    def test_totals_add_up_across_a_sidecar_restart(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [keys_view(key("n/a", busy)) for busy in (90.0, 100.0, 3.0)])
         assert page(world, "/keys/one").has_row("n/a", "raycluster", "100%", "13 s")
@@ -113,15 +107,13 @@ class TestSidecar:
         assert re.search(r"n/a has been hot since .* written by annotator", text)
         assert "Keys with less load that are not listed: 4." in text
 
-    def test_a_key_that_is_hot_no_longer(self) -> None:
-        """For how long it was."""
+    def test_formerly_hot_key_shows_its_duration(self) -> None:
         world = World(kind=SIDECAR)
         views = [keys_view(key("n/a", busy), hot_keys=(hot("n/a"),) if busy < 3.0 else ()) for busy in (1.0, 2.0, 3.0)]
         kept(world, views)
         assert "for 30 s, not now" in page(world, "/keys/one").text
 
-    def test_more_keys_than_a_page_has_room_for(self) -> None:
-        """How many are left out is said."""
+    def test_unlisted_keys_are_counted(self) -> None:
         world = World(kind=SIDECAR)
         kept(
             world,
@@ -129,8 +121,7 @@ class TestSidecar:
         )
         assert "Keys with less load that are not listed: 3." in page(world, "/keys/one").text
 
-    def test_doubts(self) -> None:
-        """A sidecar far behind its log, and one that left series out, are told."""
+    def test_log_lag_and_dropped_series_are_shown(self) -> None:
         world = World(kind=SIDECAR)
         whole = worst_case(keys=200)
         assert whole.own is not None
@@ -139,14 +130,12 @@ class TestSidecar:
         assert "The sidecar reads the log 5.0 min late" in text
         assert "series at its limit" in text
 
-    def test_what_is_kept_is_bounded(self) -> None:
-        """Of all that a sidecar can tell, some 160 series, and never its own controllers'."""
+    def test_stored_sidecar_series_are_bounded(self) -> None:
         samples = parsed(worst_case()).samples
         assert 140 < len(samples) < 180
         assert all(name.startswith("kuberay_advisor_") and not name.endswith("_bucket") for name, _, _ in samples)
 
-    def test_longer_times(self) -> None:
-        """A page looks back as far as it is asked to, and an address that asks for anything else is refused."""
+    def test_window_parameter_sets_the_time_range(self) -> None:
         world = filled()
         world.now += 3 * 3600.0
         world.store.prune(world.now)
@@ -157,8 +146,7 @@ class TestSidecar:
         assert "Window must be one of 1h, 6h, 24h, 7d" in page(world, "/keys/one?window=2h", 400).text
 
 
-def test_what_a_cluster_waited_for() -> None:
-    """The slowest starts of the last report, each with a link to all its phases."""
+def test_slowest_starts_link_to_their_phases() -> None:
     world = World()
     world.analysed("one")
     slowest = report().starts[0]
@@ -170,8 +158,7 @@ def test_what_a_cluster_waited_for() -> None:
 
 
 class TestEmpty:
-    def test_an_operator_without_a_sidecar(self) -> None:
-        """Why no key is known, how to get a sidecar, and what the last report says of keys."""
+    def test_page_without_sidecar_explains_how_to_get_one(self) -> None:
         world = World()
         world.analysed("one", NOW - 900.0)
         world.analysed("one", finding=FindingCode.HOT_KEY)
@@ -182,28 +169,24 @@ class TestEmpty:
         assert "was the main finding in 1 of 2 reports of the last hour" in seen.text
         assert "/findings/hot-key" in seen.hrefs()
 
-    def test_a_sidecar_that_told_nothing_yet(self) -> None:
-        """It is said how long it takes, and what is wrong where something is."""
+    def test_page_without_samples_shows_the_storage_problem(self) -> None:
         world = World(kind=SIDECAR, problem="connection refused <b>")
         world.analysed("one")
         seen = page(world, "/keys/one")
         assert "No data from the sidecar yet" in seen.text
         assert "New samples are not stored: connection refused <b>" in seen.text
 
-    def test_a_sidecar_without_a_log(self) -> None:
-        """It tells of no key, and the page says why that may be."""
+    def test_sidecar_without_keys_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [SidecarView(own=worst_case().own)] * 3)
         assert "Check that the service can reach it" in page(world, "/keys/one").text
 
-    def test_nothing_was_reconciled(self) -> None:
-        """A log without a reconcile is not silence."""
+    def test_log_without_reconciles_is_explained(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [keys_view(key("n/a", 5.0))] * 3)
         assert "The log shows no finished reconcile in the last hour" in page(world, "/keys/one").text
 
-    def test_a_sidecar_that_is_gone(self) -> None:
-        """What it told is there, marked as old."""
+    def test_old_keys_are_marked_stale(self) -> None:
         world = filled()
         world.now += 600.0
         seen = page(world, "/keys/one")
@@ -211,19 +194,16 @@ class TestEmpty:
         assert len(stale) == 1
         assert "10 min ago" in seen.text
 
-    def test_one_that_is_watched_and_has_told_nothing(self) -> None:
-        """Right after the start nothing is kept of it, and it has its page all the same."""
+    def test_new_operator_has_a_keys_page(self) -> None:
         world = World(kind=SIDECAR, targets=[target("new")])
         assert "No data from the sidecar yet" in page(world, "/keys/new").text
 
-    def test_unknown(self) -> None:
-        """A name that is not known is an error."""
+    def test_unknown_operator_is_404(self) -> None:
         assert "operator 'x' is unknown" in page(World(), "/keys/x", 404).text.lower()
 
 
 class TestApi:
-    def test_the_same_values(self) -> None:
-        """As the page as JSON has them, and as they are described."""
+    def test_api_matches_schema_and_page_export(self) -> None:
         world = filled()
         answer = world.client().get("/api/v1/operators/one/keys?window=6h")
         assert answer.json is not None
@@ -231,8 +211,7 @@ class TestApi:
         assert answer.json["history"]["keys"][0]["writers"] == ["annotator"]
         assert json.loads(exported(world, "/keys/one?window=6h", "json"))["data"] == answer.json
 
-    def test_a_limit(self) -> None:
-        """No more keys than that, and how many are left out."""
+    def test_limit_cuts_the_keys_and_counts_the_rest(self) -> None:
         world = World(kind=SIDECAR)
         kept(
             world,
@@ -243,8 +222,7 @@ class TestApi:
         assert [one["name"] for one in answer["history"]["keys"]] == ["4", "3"]
         assert answer["history"]["keys_left_out"] == 3
 
-    def test_nothing_kept(self) -> None:
-        """Null, and not an error."""
+    def test_history_is_null_without_samples(self) -> None:
         world = World()
         world.analysed("one")
         answer = world.client().get("/api/v1/operators/one/keys").json
@@ -253,8 +231,7 @@ class TestApi:
         assert (answer["history"], answer["sampled_until"]) == (None, None)
 
     @pytest.mark.parametrize(("path", "status"), [("one/keys?window=1y", 400), ("none/keys", 404)])
-    def test_errors(self, path: str, status: int) -> None:
-        """A time that there is not, and an operator that there is not."""
+    def test_invalid_window_or_operator_is_a_problem_response(self, path: str, status: int) -> None:
         answer = filled().client().get(f"/api/v1/operators/{path}")
         assert (answer.status_code, answer.content_type) == (status, "application/problem+json")
 
@@ -262,8 +239,7 @@ class TestApi:
 class TestHostile:
     @pytest.mark.parametrize("name", HOSTILE)
     @pytest.mark.parametrize("form", ["", "html", "markdown"])
-    def test_names_are_text(self, name: str, form: str) -> None:
-        """Of keys, namespaces, controllers and writers, on pages and in files: no element comes of them."""
+    def test_hostile_names_are_escaped(self, name: str, form: str) -> None:
         world = World(kind=SIDECAR)
         names = [key(f"{name}/{name}", busy, controller=name) for busy in (1.0, 2.0)]
         kept(world, [keys_view(one, hot_keys=(hot(f"{name}/{name}", name, name),)) for one in names])
@@ -278,8 +254,7 @@ class TestHostile:
             assert all(not found.keys() & {"onerror", "onclick"} for _, found in seen.elements)
             assert name.replace("\u202e", "\ufffd") in seen.text
 
-    def test_a_link_leads_to_the_key(self) -> None:
-        """Whatever its name is."""
+    def test_key_link_works_with_special_characters(self) -> None:
         world = World(kind=SIDECAR)
         name = "a&b=c#d/<e>?f%20 g"
         kept(world, [keys_view(key(name, busy)) for busy in (1.0, 2.0)])
@@ -288,8 +263,7 @@ class TestHostile:
 
 
 @pytest.mark.timeout(120)
-def test_a_recording_played_to_a_sidecar(shared: Path) -> None:
-    """Of a real operator with a hot key the page names it, since when it is hot, and how often it was reconciled."""
+def test_recorded_hot_key_appears_on_the_page(shared: Path) -> None:
     world, last = World(kind=SIDECAR), 0.0
     history = SampleHistory(world.store)
     for last, exposition in played(shared / "recordings" / "hot-key-annotation-writer", step=10.0):
@@ -327,8 +301,7 @@ def sidecar(views: list[SidecarView]) -> Iterator[str]:
 
 
 class TestKept:
-    def test_the_metrics_of_a_sidecar_are_scraped(self) -> None:
-        """At its own address, and kept in the store as they are."""
+    def test_sidecar_metrics_are_scraped_into_the_store(self) -> None:
         world = World(kind=SIDECAR)
         with sidecar(growing(3)) as url:
             config = load_config(None, {}, {"operators": [{"name": "one", "sidecar": {"url": f"{url}/metrics"}}]})
@@ -342,8 +315,7 @@ class TestKept:
         history = json.loads(exported(world, "/keys/one", "json"))["data"]["history"]
         assert (history["scrapes"], history["keys"][0]["busy_seconds"]) == (3, 2.0)
 
-    def test_no_more_than_a_sidecar_may_have(self) -> None:
-        """Of an answer without end the first so many samples are kept, and it is counted how many are not."""
+    def test_samples_beyond_the_limit_are_dropped_and_counted(self) -> None:
         world, body = World(kind=SIDECAR), text_of(keys_view(*(key(f"n/{number}", 1.0) for number in range(100))))
         lines = [f'kuberay_advisor_key_busy_seconds_total{{object_name="x{number}"}} 1\n' for number in range(600)]
         with serving(answer((body + "".join(lines)).encode())) as server:
@@ -355,8 +327,7 @@ class TestKept:
         assert scrape.counters()["samples_left_out"] > 0
         assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 500
 
-    def test_from_a_sidecar_to_the_page(self, tmp_path: Path) -> None:
-        """The whole service, with its threads: a sidecar is scraped at its interval, and a browser sees the key."""
+    def test_running_service_shows_the_key_of_its_sidecar(self, tmp_path: Path) -> None:
         with sidecar(growing(1000)) as url:
             operators = [{"name": "eu/one", "sidecar": {"url": url, "interval": "1s"}}]
             told = {"store.path": str(tmp_path / "h.db"), "listen.port": 0, "operators": operators}
@@ -385,8 +356,7 @@ def got(advisor: Advisor, path: str) -> str:
     return found
 
 
-def test_why_nothing_is_kept(tmp_path: Path) -> None:
-    """A sidecar that is not there is told on the page of its keys, as soon as it was tried."""
+def test_unreachable_sidecar_is_shown_on_the_keys_page(tmp_path: Path) -> None:
     operators = [{"name": "one", "sidecar": {"url": "http://127.0.0.1:1", "interval": "1s"}}]
     told = {"store.path": str(tmp_path / "h.db"), "listen.port": 0, "operators": operators}
     advisor = Advisor(load_config(None, {}, told))

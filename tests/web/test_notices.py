@@ -1,4 +1,4 @@
-"""Which findings are told: new ones and resolved ones, each once."""
+"""Notices for new and resolved findings."""
 
 from collections.abc import Sequence
 from itertools import pairwise
@@ -30,8 +30,7 @@ def told(notices: Sequence[Notice]) -> list[tuple[str, str]]:
     return [(one.kind.value, one.code.value) for one in notices]
 
 
-def test_new_and_resolved() -> None:
-    """A finding is told once when it comes and once when it is gone."""
+def test_finding_is_notified_once_when_new_and_once_when_resolved() -> None:
     notifier = Notifier(NotifyRules())
     (new,) = notifier.report("eu", 0.0, SATURATED)
     assert (new.operator, new.kind, new.code) == ("eu", NoticeKind.NEW, FindingCode.WORKERS_SATURATED)
@@ -42,8 +41,7 @@ def test_new_and_resolved() -> None:
     assert notifier.report("eu", 180.0, HEALTHY) == ()
 
 
-def test_operators_and_codes_are_told_apart() -> None:
-    """The same finding of another operator, or another finding of the same, is a notice of its own."""
+def test_each_operator_and_code_has_its_own_notice() -> None:
     notifier = Notifier(NotifyRules())
     assert len(notifier.report("eu", 0.0, SATURATED)) == 1
     assert len(notifier.report("us", 0.0, SATURATED)) == 1
@@ -53,8 +51,7 @@ def test_operators_and_codes_are_told_apart() -> None:
     ]
 
 
-def test_coming_and_going() -> None:
-    """Within the cool-down it is told once in all; what was not told as new is not told as resolved."""
+def test_flapping_finding_is_notified_once_per_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
     reports = [SATURATED, HEALTHY] * 5
     notices = [notifier.report("eu", 60.0 * number, report) for number, report in enumerate(reports)]
@@ -63,8 +60,7 @@ def test_coming_and_going() -> None:
     assert told(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
 
 
-def test_what_still_holds_after_the_cool_down_is_told() -> None:
-    """One that came back within it and stays is told when it ends."""
+def test_returned_finding_is_notified_after_the_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
     for time, report in ((0.0, SATURATED), (60.0, HEALTHY), (120.0, SATURATED)):
         notifier.report("eu", time, report)
@@ -72,8 +68,7 @@ def test_what_still_holds_after_the_cool_down_is_told() -> None:
     assert told(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
 
 
-def test_severities() -> None:
-    """Critical ones alone, unless others are asked for; a healthy operator is no news at all."""
+def test_only_configured_severities_are_notified() -> None:
     warning = finding(FindingCode.HOT_KEY, Severity.WARNING)
     assert Notifier(NotifyRules()).report("eu", 0.0, warning) == ()
     every = Notifier(NotifyRules(severities=frozenset(Severity)))
@@ -82,8 +77,7 @@ def test_severities() -> None:
     assert told(every.report("us", 0.0, finding(FindingCode.INSUFFICIENT_DATA))) == []
 
 
-def test_the_gravest_of_one_code_counts() -> None:
-    """A report may hold the same code several times."""
+def test_highest_severity_of_a_code_is_used() -> None:
     both = (
         msgspec.structs.replace(SATURATED.findings[0], severity=Severity.INFO),
         SATURATED.findings[0],
@@ -92,16 +86,14 @@ def test_the_gravest_of_one_code_counts() -> None:
     assert [one.severity for one in Notifier(NotifyRules()).report("eu", 0.0, report)] == [Severity.CRITICAL]
 
 
-def test_less_grave_is_not_resolved() -> None:
-    """A finding that has become a warning is still there."""
+def test_lower_severity_does_not_resolve_a_finding() -> None:
     notifier = Notifier(NotifyRules())
     notifier.report("eu", 0.0, SATURATED)
     assert notifier.report("eu", 1.0, finding(FindingCode.WORKERS_SATURATED, Severity.WARNING)) == ()
     assert len(notifier.report("eu", 2.0, HEALTHY)) == 1
 
 
-def test_a_report_that_cannot_judge_resolves_nothing() -> None:
-    """Without data nobody knows whether it is gone."""
+def test_report_without_verdict_resolves_nothing() -> None:
     notifier = Notifier(NotifyRules())
     notifier.report("eu", 0.0, SATURATED)
     assert notifier.report("eu", 1.0, finding(FindingCode.INSUFFICIENT_DATA, Severity.INFO)) == ()
@@ -109,8 +101,7 @@ def test_a_report_that_cannot_judge_resolves_nothing() -> None:
     assert told(notifier.report("eu", 3.0, HEALTHY)) == [("resolved", "workers-saturated")]
 
 
-def test_a_clock_that_is_set_back() -> None:
-    """It silences a finding for no longer than the cool-down."""
+def test_clock_set_back_silences_at_most_one_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
     notifier.report("eu", 1e9, SATURATED)
     notifier.report("eu", 1e9, HEALTHY)
@@ -118,8 +109,7 @@ def test_a_clock_that_is_set_back() -> None:
     assert told(notifier.report("eu", 1000.0 + HOUR, SATURATED)) == [("new", "workers-saturated")]
 
 
-def test_remembered_over_a_restart() -> None:
-    """Who is given what was known goes on where the other was; it can be written down."""
+def test_restored_state_prevents_duplicate_notices() -> None:
     first = Notifier(NotifyRules())
     first.report("eu", 0.0, SATURATED)
     kept = msgspec.json.decode(msgspec.json.encode(first.known), type=dict[str, dict[FindingCode, SentNotice]])
@@ -128,8 +118,7 @@ def test_remembered_over_a_restart() -> None:
     assert told(second.report("eu", 120.0, HEALTHY)) == [("resolved", "workers-saturated")]
 
 
-def test_little_is_remembered() -> None:
-    """What is over for longer than the cool-down is forgotten, and so are operators that are watched no more."""
+def test_expired_and_removed_entries_are_forgotten() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
     notifier.report("eu", 0.0, SATURATED)
     notifier.report("eu", 60.0, HEALTHY)
@@ -147,8 +136,7 @@ def test_little_is_remembered() -> None:
         max_size=40,
     )
 )
-def test_what_always_holds(steps: list[tuple[float, set[FindingCode]]]) -> None:
-    """New and resolved take turns; from new to new is a cool-down at least; at the end what is open is there."""
+def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set[FindingCode]]]) -> None:
     notifier, time = Notifier(NotifyRules(cooldown_seconds=HOUR)), 0.0
     history: dict[FindingCode, list[Notice]] = {code: [] for code in CODES}
     base = example().findings[0]

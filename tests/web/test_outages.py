@@ -1,4 +1,4 @@
-"""The service while its operators and sidecars fail: it says what it does not know, why, and what to do."""
+"""The service while operators and sidecars are down."""
 
 import json
 import logging
@@ -41,8 +41,7 @@ def _metric(advisor: Advisor, name: str) -> float:
     return max((float(one.rpartition(" ")[2]) for one in lines), default=-1.0)
 
 
-def test_an_operator_that_is_killed(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """Its hot key is found; then list, page, API, metrics and log say that nothing is known of it, until it is back."""
+def test_killed_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "advisor.web.scrapes")
     port, workload = free_port(), WORKLOADS / "hot-key.yaml"
     with running(configured(tmp_path, f"http://127.0.0.1:{port}/metrics")) as advisor:
@@ -78,8 +77,9 @@ def test_an_operator_that_is_killed(tmp_path: Path, caplog: pytest.LogCaptureFix
         (None, "Connection refused", "port"),
     ],
 )
-def test_an_operator_that_never_answers(tmp_path: Path, behave: Behaviour | None, cause: str, what_to_do: str) -> None:
-    """Its page and the list say why there is no report, and what to do."""
+def test_unreachable_operator_shows_cause_and_remedy(
+    tmp_path: Path, behave: Behaviour | None, cause: str, what_to_do: str
+) -> None:
     with serving(behave or hang) as server:
         url = server.url if behave else f"http://127.0.0.1:{free_port()}/metrics"
         with running(configured(tmp_path, url)) as advisor:
@@ -90,8 +90,7 @@ def test_an_operator_that_never_answers(tmp_path: Path, behave: Behaviour | None
         server.released.set()
 
 
-def test_a_sidecar_without_watches_whose_log_ends(tmp_path: Path) -> None:
-    """Priorities are not known, and the keys are called old."""
+def test_sidecar_without_watches_or_log_gives_no_priorities_and_stale_keys(tmp_path: Path) -> None:
     reading, writing = os.pipe()
     operators = [{"name": "op0", "sidecar": {"url": "", "interval": "1s"}}]
     with operator() as metrics:
@@ -117,8 +116,7 @@ def test_a_sidecar_without_watches_whose_log_ends(tmp_path: Path) -> None:
                 until(lambda: "figures are old" in get(advisor, "/keys/op0")[1])
 
 
-def test_an_operator_that_is_renamed(tmp_path: Path) -> None:
-    """Links to its reports go on working, and its old name says that it is not watched."""
+def test_report_links_survive_renaming_the_operator(tmp_path: Path) -> None:
     flags = {"listen.port": 0, "store.path": tmp_path / "history.db", "schedule.interval": "1s"}
     with serving(answer(OPERATOR_METRICS)) as server:
         source = {"urls": [server.url], "interval": "1s"}

@@ -68,8 +68,7 @@ class Inline(HTMLParser):
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_no_page_has_a_script_or_a_style_in_itself(path: str) -> None:
-    """All come from files of the service, under addresses that name their content."""
+def test_pages_have_no_inline_script_or_style(path: str) -> None:
     seen = Inline(filled().client().get(path).text)
     assert seen.found == []
     assert [address.rpartition("/")[2] for address in seen.loaded] == [
@@ -84,8 +83,7 @@ def test_no_page_has_a_script_or_a_style_in_itself(path: str) -> None:
 
 
 @pytest.mark.parametrize("path", EXPORTED)
-def test_a_page_as_a_file_has_no_script(path: str) -> None:
-    """Neither a script, nor what only a script reads, nor anything that is loaded."""
+def test_exported_page_has_no_script(path: str) -> None:
     text = filled().client().get(f"{path}?export=html").text
     assert Inline(text).loaded == []
     assert "<script" not in text
@@ -93,8 +91,7 @@ def test_a_page_as_a_file_has_no_script(path: str) -> None:
 
 
 @pytest.mark.parametrize("name", FILES)
-def test_a_file(name: str) -> None:
-    """It has the right type, and a browser keeps it for as long as its address names what it is."""
+def test_asset_has_its_type_and_is_cached_by_digest(name: str) -> None:
     client = World().client()
     found = find_asset(name)
     assert found is not None
@@ -108,20 +105,17 @@ def test_a_file(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["web.css", "vendor/uplot/LICENSE", "LICENSE", "../app.py", "none.js"])
-def test_no_other_file(name: str) -> None:
-    """Only what pages need is there, whatever else lies beside it."""
+def test_unlisted_asset_is_404(name: str) -> None:
     assert World().client().get(f"/assets/000000000000/{name}").status_code == 404
 
 
-def test_who_asks_again() -> None:
-    """A page that is well says how often its script may ask; an error page does not ask again."""
+def test_error_pages_do_not_auto_refresh() -> None:
     client = filled().client()
     assert '<meta name="advisor-refresh" content="30">' in client.get("/").text
     assert "advisor-refresh" not in client.get("/nowhere").text
 
 
-def test_the_policy() -> None:
-    """Scripts and what they ask come from this service alone."""
+def test_content_security_policy_allows_only_own_origin() -> None:
     policy = World().client().get("/").headers["Content-Security-Policy"].split("; ")
     assert {"default-src 'none'", "script-src 'self'", "style-src 'self'", "connect-src 'self'"} <= set(policy)
     assert not any("unsafe" in part or "*" in part for part in policy)

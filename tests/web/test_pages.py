@@ -78,8 +78,7 @@ def page(world: World, path: str, status: int = 200) -> Seen:
 
 
 class TestFleet:
-    def test_worst_first(self) -> None:
-        """By severity, then by lost time; what cannot be analysed stands with the warnings."""
+    def test_operators_are_sorted_by_severity_then_lost_time(self) -> None:
         world = World()
         world.analysed("well", severity=Severity.INFO, finding=FindingCode.HEALTHY, lost_seconds=0.0)
         world.analysed("bad", severity=Severity.CRITICAL, lost_seconds=10.0)
@@ -88,8 +87,7 @@ class TestFleet:
         links = [href for href in page(world, "/").hrefs() if href.startswith("/operators/")]
         assert links == ["/operators/worse", "/operators/bad", "/operators/gone", "/operators/well"]
 
-    def test_filter(self) -> None:
-        """By a part of the name and by severity; a filter that nothing passes says so."""
+    def test_operators_are_filtered_by_name_and_severity(self) -> None:
         world = World()
         world.analysed("team-a", severity=Severity.CRITICAL)
         world.analysed("team-b", severity=Severity.INFO)
@@ -97,12 +95,10 @@ class TestFleet:
         assert "/operators/team-a" not in page(world, "/?severity=info").hrefs()
         assert "No operator matches the filter." in page(world, "/?q=nothing").text
 
-    def test_nothing_yet(self) -> None:
-        """An empty history tells what to expect."""
+    def test_empty_history_shows_a_placeholder(self) -> None:
         assert "No operator has been analysed yet." in page(World(), "/").text
 
-    def test_age(self) -> None:
-        """Old data, and data after which the last analysis failed, are marked."""
+    def test_old_and_failing_operators_are_marked_stale(self) -> None:
         world = World()
         world.analysed("fresh")
         world.analysed("old", NOW - 7200.0)
@@ -113,8 +109,7 @@ class TestFleet:
         assert len(stale) == 2
         assert "60 s ago; the last analysis failed" in seen.text
 
-    def test_trend(self) -> None:
-        """Two reports or more give a line, with a text for those who cannot see it."""
+    def test_trend_line_has_an_accessible_label(self) -> None:
         world = World()
         for minute in range(5):
             world.analysed("one", NOW - 600.0 + 60.0 * minute, queue_wait_seconds=float(minute) or None)
@@ -123,8 +118,7 @@ class TestFleet:
 
 
 class TestOperator:
-    def test_the_report_and_its_history(self) -> None:
-        """Verdict, advice, findings and patch of the last report, and links to those before."""
+    def test_operator_page_shows_report_and_history(self) -> None:
         world = World()
         first = world.analysed("one", NOW - 3600.0)
         world.analysed("one")
@@ -134,16 +128,14 @@ class TestOperator:
         assert f"/reports/{first}" in seen.hrefs()
         assert "reconcile-concurrency" in seen.text
 
-    def test_one_that_was_never_analysed(self) -> None:
-        """The page says why there is no report, and what to do."""
+    def test_operator_without_report_shows_error_and_hint(self) -> None:
         world = World()
         world.store.add_failure("one", NOW - 5.0, failure("no such host"))
         text = page(world, "/operators/one").text
         assert "no such host (http://store:9090)" in text
         assert "check the address" in text
 
-    def test_one_whose_last_try_failed(self) -> None:
-        """The last report is there, with what went wrong since."""
+    def test_failed_analysis_is_shown_beside_the_last_report(self) -> None:
         world = World()
         world.analysed("one", NOW - 900.0)
         world.store.add_failure("one", NOW - 5.0, failure("timed out"))
@@ -151,12 +143,10 @@ class TestOperator:
         assert "timed out" in text
         assert "Advice" in text
 
-    def test_unknown(self) -> None:
-        """A name that is not known is an error with its own page."""
+    def test_unknown_operator_is_404(self) -> None:
         assert "operator 'x' is unknown" in page(World(), "/operators/x", 404).text.lower()
 
-    def test_a_report_by_its_number(self) -> None:
-        """A link that stays; one that is gone says so."""
+    def test_report_has_a_permanent_link(self) -> None:
         world = World()
         number = world.analysed("one")
         assert "/operators/one" in page(world, f"/reports/{number}").hrefs()
@@ -164,8 +154,7 @@ class TestOperator:
 
 
 class TestOthers:
-    def test_findings(self) -> None:
-        """All are listed, and each has a page."""
+    def test_every_finding_is_listed_and_has_a_page(self) -> None:
         world = World()
         links = page(world, "/findings").hrefs()
         for rule in RULES:
@@ -173,8 +162,7 @@ class TestOthers:
             assert rule.title in page(world, f"/findings/{rule.code.value}").text
         page(world, "/findings/none", 404)
 
-    def test_data(self) -> None:
-        """Sources, when they are next, and how they go."""
+    def test_data_page_shows_the_schedule_of_each_source(self) -> None:
         targets = [
             target("one"),
             target("two", running_since=NOW - 4.0, failures=3, last_duration_seconds=None, last_failure=failure("bad")),
@@ -186,8 +174,7 @@ class TestOthers:
         assert re.search(r"three\s*prometheus\s*over the time limit", text)
         assert "No operator is configured." in page(World(), "/data").text
 
-    def test_the_data_of_one_operator(self) -> None:
-        """How fresh it is, what was read, which query gave which figure, and what is missing and why."""
+    def test_operator_data_page_shows_freshness_queries_and_gaps(self) -> None:
         world = World(targets=[target("one")])
         world.analysed("one", NOW - 7200.0)
         world.store.add_failure("one", NOW - 5.0, failure("timed out"))
@@ -202,14 +189,12 @@ class TestOthers:
         assert all(one in seen.text for one in origins)
         assert all(one.reason in seen.text for one in report().missing)
 
-    def test_the_data_of_one_without_a_report(self) -> None:
-        """One that is configured and was not analysed yet has a page, one that nobody knows has none."""
+    def test_data_page_exists_only_for_known_operators(self) -> None:
         world = World(targets=[target("new")])
         assert "in 30 s" in page(world, "/data/new").text
         page(world, "/data/nobody", 404)
 
-    def test_style(self) -> None:
-        """The style sheet is named by its content, and kept by browsers while it is that."""
+    def test_style_sheet_is_cached_by_digest(self) -> None:
         client = World().client()
         href = next(found["href"] for tag, found in Seen(client.get("/").text).elements if tag == "link")
         assert href is not None
@@ -218,8 +203,7 @@ class TestOthers:
         assert "immutable" in answer.headers["Cache-Control"]
         assert "immutable" not in client.get("/style-old.css").headers["Cache-Control"]
 
-    def test_a_page_that_the_browser_has(self) -> None:
-        """Nothing is sent again while nothing changed."""
+    def test_unchanged_page_is_304(self) -> None:
         client = World().client()
         tag = client.get("/findings").headers["ETag"]
         assert client.get("/findings", headers={"If-None-Match": tag}).status_code == 304
@@ -227,8 +211,7 @@ class TestOthers:
 
 class TestHostileNames:
     @pytest.mark.parametrize("name", HOSTILE)
-    def test_a_name_is_never_markup(self, name: str) -> None:
-        """On every page that shows it, a name is text: no element, no attribute and no script comes of it."""
+    def test_hostile_name_is_escaped_on_every_page(self, name: str) -> None:
         world = World(targets=[target(name, last_failure=failure(name, name))])
         number = world.analysed(name)
         world.analysed(name, NOW - 10.0)

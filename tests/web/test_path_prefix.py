@@ -43,7 +43,6 @@ def ingress(port: int) -> Iterator[Server]:
 
 @pytest.mark.parametrize("trusted", ["127.0.0.1", "10.0.0.0/8"])
 def test_every_link_works_behind_an_ingress(tmp_path: Path, trusted: str) -> None:
-    """Links, scripts and exports lead back through a trusted proxy; no other may set the prefix."""
     token = tmp_path / "token"
     token.write_text("s3cret")
     flags = {
@@ -67,8 +66,7 @@ def test_every_link_works_behind_an_ingress(tmp_path: Path, trusted: str) -> Non
 
 
 @pytest.mark.parametrize("prefix", ["//evil.example", "/a/../b", "javascript:x", "/a b", "/<script>", "/a, /b"])
-def test_a_prefix_that_is_no_path(prefix: str) -> None:
-    """It is ignored, even from a trusted proxy."""
+def test_invalid_prefix_is_ignored_even_from_trusted_proxy(prefix: str) -> None:
     world = World(access=Access(proxies=["127.0.0.1"]))
     world.analysed("one", NOW - 60.0)
     assert prefix not in world.client().get("/", headers={"X-Forwarded-Prefix": prefix}).text

@@ -1,4 +1,4 @@
-"""The page of priorities: of a sidecar's shadow queue, of an operator that is scraped, of reports alone."""
+"""The priorities page and its API, for each kind of source."""
 
 import json
 
@@ -61,8 +61,7 @@ def with_starvation(world: World) -> int:
 
 
 class TestSidecar:
-    def test_figures_of_each_priority(self) -> None:
-        """Now, at the peak, wait, age, what was handed out; the highest priority first; with its quality."""
+    def test_each_priority_has_a_row_highest_first(self) -> None:
         world = World(kind=SIDECAR)
         kept(
             world,
@@ -79,8 +78,7 @@ class TestSidecar:
         charts = [tag for tag, found in seen.elements if tag == "svg" and found.get("class") == "chart"]
         assert len(charts) == 3
 
-    def test_starvation(self) -> None:
-        """Which priority, for how long, how old its oldest key is; and what the last report finds."""
+    def test_starvation_shows_priority_duration_and_finding(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, STARVED)
         number = with_starvation(world)
@@ -90,15 +88,13 @@ class TestSidecar:
         assert "finds priority-starvation: Keys of raycluster at -100 wait." in seen.text
         assert {f"/reports/{number}", "/findings/priority-starvation"} <= set(seen.hrefs())
 
-    def test_starvation_that_is_over(self) -> None:
-        """It is said that it was."""
+    def test_past_starvation_is_marked_as_over(self) -> None:
         world = World(kind=SIDECAR)
         over = [queue_view(("0", 0, 0.0, 40), ("-100", 0, 0.0, 12))] * 2
         kept(world, [*STARVED, *over])
         assert "(initial list, resync): not now, 45 s in total" in page(world, "/priorities/one").text
 
-    def test_the_classic_queue(self) -> None:
-        """It has one priority, and the page says so."""
+    def test_classic_queue_from_sidecar_has_one_priority(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [queue_view(("", 2, 0.1, served), quality=Quality.LOWER_BOUND) for served in (1, 5)])
         seen = page(world, "/priorities/one")
@@ -107,8 +103,7 @@ class TestSidecar:
         assert "there is only one priority" in seen.text
         assert "lower bound: events that the log does not show" in seen.text
 
-    def test_every_controller(self) -> None:
-        """Each has a section of its own."""
+    def test_each_controller_has_a_section(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [worst_case()] * 2)
         ids = {str(found.get("id")) for _, found in page(world, "/priorities/one").elements}
@@ -116,8 +111,7 @@ class TestSidecar:
 
 
 class TestScraped:
-    def test_depths_by_priority(self) -> None:
-        """Waits are known over all priorities only, and the page says what to do for more."""
+    def test_scraped_operator_has_depths_but_no_waits_by_priority(self) -> None:
         world = World(kind="scrape")
         names = {"high": "0", "low": "-100"}
         total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
@@ -130,16 +124,14 @@ class TestScraped:
         assert "now, 45 s in total, while keys of higher priorities were processed. This follows" in seen.text
         assert "all priorities: highest 500 ms" in seen.text
 
-    def test_the_classic_queue(self) -> None:
-        """All that is told is about its one priority."""
+    def test_scraped_classic_queue_has_one_complete_row(self) -> None:
         world = World(kind="scrape")
         total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
         scraped(world, *({"depth": 2.0, total: 2.0 * at, counted: 4.0 * at} for at in range(3)), depth="")
         seen = page(world, "/priorities/one")
         assert seen.has_row("classic queue", "2", "2", "500 ms", "-", "-", "8", "100%", "no", "exact")
 
-    def test_peaks_outlive_their_samples(self) -> None:
-        """A spike between two samples that are left is in the chart and in the peak."""
+    def test_peak_survives_thinning_of_samples(self) -> None:
         world = World(kind="scrape")
         scraped(world, *({"depth": 40.0 if at == 101 else 1.0} for at in range(240)), depth="0")
         world.now += 5 * 3600.0
@@ -148,8 +140,7 @@ class TestScraped:
 
 
 class TestEmpty:
-    def test_reports_alone(self) -> None:
-        """What the last report and those before say, and how to know more."""
+    def test_page_falls_back_to_reports_without_samples(self) -> None:
         world = World()
         for minute in range(4):
             world.analysed("one", NOW - 600.0 + 60.0 * minute, queue_wait_seconds=float(minute))
@@ -176,26 +167,22 @@ class TestEmpty:
             ("scrape", "Fewer than two scrapes of the operator are stored for the last hour."),
         ],
     )
-    def test_nothing_yet(self, kind: str, told: str) -> None:
-        """What to expect, by the kind of source."""
+    def test_page_without_samples_explains_by_source_kind(self, kind: str, told: str) -> None:
         world = World(kind=kind)
         world.analysed("one")
         assert told in page(world, "/priorities/one").text
 
-    def test_a_sidecar_that_knows_no_queue(self) -> None:
-        """Why that may be."""
+    def test_sidecar_without_queue_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [SidecarView(own=full().own)] * 2)
         assert "Check that the service can reach it" in page(world, "/priorities/one").text
 
-    def test_never_analysed(self) -> None:
-        """Without a report nothing is said of any."""
+    def test_page_without_report_mentions_no_finding(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, STARVED[:2])
         assert "finds" not in page(world, "/priorities/one").text
 
-    def test_stale(self) -> None:
-        """What was told is there, marked as old."""
+    def test_old_samples_are_marked_stale(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, STARVED)
         world.now += 600.0
@@ -203,14 +190,12 @@ class TestEmpty:
         assert any(tag == "p" and found.get("class") == "stale" for tag, found in seen.elements)
         assert "10 min ago" in seen.text
 
-    def test_unknown(self) -> None:
-        """A name that is not known is an error."""
+    def test_unknown_operator_is_404(self) -> None:
         assert "operator 'x' is unknown" in page(World(), "/priorities/x", 404).text.lower()
 
 
 class TestApi:
-    def test_the_same_values(self) -> None:
-        """As the page as JSON has them, and as they are described."""
+    def test_api_matches_schema_and_page_export(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, STARVED)
         answer = world.client().get("/api/v1/operators/one/priorities").json
@@ -219,8 +204,7 @@ class TestApi:
         assert answer["history"]["controllers"][0]["priorities"][1]["is_starving"] is True
         assert json.loads(exported(world, "/priorities/one", "json"))["data"] == answer
 
-    def test_nothing_kept(self) -> None:
-        """Null, and not an error."""
+    def test_answer_without_samples_matches_the_schema(self) -> None:
         world = World()
         world.analysed("one")
         answer = world.client().get("/api/v1/operators/one/priorities").json
@@ -229,8 +213,7 @@ class TestApi:
 
 @pytest.mark.parametrize("name", HOSTILE)
 @pytest.mark.parametrize("form", ["", "html"])
-def test_hostile_names(name: str, form: str) -> None:
-    """Of controllers and priorities are text."""
+def test_hostile_names_are_escaped(name: str, form: str) -> None:
     world = World(kind="scrape")
     history = SampleHistory(world.store)
     labels = tuple(sorted({"controller": name, "name": name, "instance": "o", "priority": name}.items()))

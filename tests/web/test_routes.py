@@ -31,21 +31,18 @@ def fits(path: str, body: object) -> None:
 
 
 class TestDescription:
-    def test_has_every_route_and_no_other(self) -> None:
-        """What is described is served, and what is served is described."""
+    def test_openapi_lists_exactly_the_served_routes(self) -> None:
         world = World()
         app = create_app(Service(world.store, list, lambda: NOW), world.access)
         rules = {rule.rule for rule in app.url_map.iter_rules() if rule.rule.startswith("/api/")}
         assert {re.sub(r"<(?:\w+:)?(\w+)>", r"{\1}", rule) for rule in rules} == set(DESCRIPTION["paths"])
 
-    def test_is_served(self) -> None:
-        """As it is checked in."""
+    def test_served_openapi_equals_the_committed_file(self) -> None:
         assert World().client().get("/api/v1/openapi.json").json == DESCRIPTION
 
 
 class TestOperators:
-    def test_pages_of_all(self) -> None:
-        """By name, a page at a time, each naming the next."""
+    def test_operators_are_paginated_by_name(self) -> None:
         world = World()
         for name in ("c", "a", "b"):
             world.analysed(name)
@@ -59,8 +56,7 @@ class TestOperators:
             address = answer["next"]
         assert names == ["a", "b", "c", "d"]
 
-    def test_one(self) -> None:
-        """With its last report and what failed since."""
+    def test_operator_has_last_report_and_failure(self) -> None:
         world = World()
         world.analysed("x/y")
         world.store.add_failure("x/y", NOW, failure())
@@ -70,8 +66,7 @@ class TestOperators:
         assert answer["failure"]["error"] == "connection refused"
         assert answer["report"]["verdict"]["finding"] == "workers-saturated"
 
-    def test_reports(self) -> None:
-        """Newest first in pages; each leads to the whole report, which is that of the command line."""
+    def test_reports_are_paginated_newest_first(self) -> None:
         world = World()
         numbers = [world.analysed("one", NOW - 100.0 + minute) for minute in range(3)]
         client = world.client()
@@ -85,8 +80,7 @@ class TestOperators:
         whole = client.get(second["reports"][0]["report"])
         assert msgspec.json.decode(whole.data, type=Report).operator == "one"
 
-    def test_findings(self) -> None:
-        """All codes with what they mean."""
+    def test_findings_match_the_schema(self) -> None:
         answer = World().client().get("/api/v1/findings").json
         fits("/api/v1/findings", answer)
 
@@ -102,20 +96,18 @@ class TestErrors:
             ("/api/v1/reports/9", 404, "report 9 is not stored (any more)"),
         ],
     )
-    def test_are_problems(self, path: str, status: int, detail: str) -> None:
-        """Type, title, status and detail, as RFC 9457 has them."""
+    def test_errors_are_problem_details(self, path: str, status: int, detail: str) -> None:
+        """RFC 9457."""
         answer = World().client().get(path)
         assert answer.content_type == "application/problem+json"
         body = json.loads(answer.data)
         assert body == {"type": "about:blank", "title": HTTPStatus(status).phrase, "status": status, "detail": detail}
 
-    def test_an_unknown_path(self) -> None:
-        """Also where no route is."""
+    def test_unknown_api_path_is_a_problem_response(self) -> None:
         assert World().client().get("/api/v1/nothing").content_type == "application/problem+json"
 
 
-def test_an_answer_that_is_known(monkeypatch: pytest.MonkeyPatch) -> None:
-    """With its tag, only that it is unchanged comes back."""
+def test_unchanged_answer_is_304(monkeypatch: pytest.MonkeyPatch) -> None:
     client = World().client()
     tag = client.get("/api/v1/operators").headers["ETag"]
     assert client.get("/api/v1/operators", headers={"If-None-Match": tag}).status_code == 304
@@ -132,8 +124,7 @@ def exposed(world: World) -> dict[tuple[str, ...], float]:
 
 
 class TestMetrics:
-    def test_advice_and_how_analysing_goes(self) -> None:
-        """Settings now and advised, their direction, the finding, and the schedule, under the fixed names."""
+    def test_metrics_expose_settings_advice_and_schedule(self) -> None:
         world = World(targets=[target("one", failures=2, failures_total=5)])
         world.analysed("one", qps=FleetKnob(direction=Direction.NO_NUMBER, current=None, value=None))
         world.store.add_failure("two", NOW, failure())
@@ -150,8 +141,7 @@ class TestMetrics:
         assert samples["kuberay_advisor_analysis_failures_in_a_row", "one", "prometheus"] == 2.0
         assert samples["kuberay_advisor_analysis_errors_total", "one", "prometheus"] == 5.0
 
-    def test_limits(self) -> None:
-        """CPU and memory stand beside the three settings, where they are known."""
+    def test_metrics_expose_known_cpu_and_memory_limits(self) -> None:
         world = World()
         cpu = FleetKnob(direction=Direction.RAISE, current=0.5, value=2.0)
         memory = FleetKnob(direction=Direction.KEEP, current=2.0**30, value=2.0**30)
@@ -161,8 +151,7 @@ class TestMetrics:
         assert samples["kuberay_advisor_recommended", "cpu_cores", "one"] == 2.0
         assert samples["kuberay_advisor_recommended_direction", "memory_bytes", "one"] == 0.0
 
-    def test_every_finding_of_the_last_report(self) -> None:
-        """Each with its severity and its share of the lost time; of a verdict of an older version the first one."""
+    def test_metrics_expose_every_finding_of_the_last_report(self) -> None:
         world = World()
         found = (
             FleetFinding(code=FindingCode.HOT_KEY, severity=Severity.CRITICAL, lost_ratio=0.75),
@@ -182,8 +171,7 @@ class TestMetrics:
         }
 
     @pytest.mark.parametrize("wanted", ["", "application/openmetrics-text; version=1.0.0"])
-    def test_what_is_remembered_changes_no_answer(self, wanted: str) -> None:
-        """Whoever has answered before tells after each change the same, byte for byte, as one that begins then."""
+    def test_cache_does_not_change_the_metrics(self, wanted: str) -> None:
         world = World(targets=[target("one")])
         names = ("one", "two", 'a "b"\\ {x="y"}\n# HELP kuberay_advisor_finding \r\u00e9')
         before = world.client()
@@ -193,8 +181,7 @@ class TestMetrics:
             assert answers[0] == answers[1]
             assert answers[0].count(b"last_success_timestamp_seconds{") == len(world.store.statuses())
 
-    def test_forecasts(self) -> None:
-        """Simulated ones have quantiles, closed forms bounds, and without advice there is none."""
+    def test_forecast_metrics_have_quantiles_or_bounds(self) -> None:
         world = World()
         for name, is_simulated in (("twin", True), ("form", False)):
             forecast = FleetForecast(then=2.0, low=1.0, high=9.0, simulated=is_simulated)
@@ -210,8 +197,7 @@ class TestMetrics:
             ("1", "form"): 9.0,
         }
 
-    def test_how_far_predictions_were_off(self) -> None:
-        """Of the last change that was measured, for each quantity that could be checked; others are passed over."""
+    def test_prediction_error_is_from_the_last_measured_change(self) -> None:
         watched = Watched()
         watched.sees(NOW - 3600.0, before())
         watched.sees(NOW - 1800.0, advised(NOW - 1800.0))
@@ -223,8 +209,8 @@ class TestMetrics:
         assert errors["one", "queue_wait_seconds_mean"] == pytest.approx(1.0)
         assert all("one" in key for key in errors)
 
-    def test_probes(self) -> None:
-        """Alive and ready from the start: a first report needs other services."""
+    def test_probes_pass_before_the_first_report(self) -> None:
+        """A first report depends on other services."""
         client = World().client()
         assert (client.get("/healthz").status_code, client.get("/readyz").status_code) == (200, 200)
 
@@ -232,8 +218,7 @@ class TestMetrics:
 class TestWhatIf:
     PATH = "/api/v1/operators/one/what-if"
 
-    def test_from_question_to_result(self) -> None:
-        """Accepted with an address, which tells state and result; asked again it is the same."""
+    def test_whatif_is_accepted_and_polled_to_its_result(self) -> None:
         whatifs, begun = played(JobQueueRules(), Clocked())
         world = Asking(whatifs=whatifs)
         world.watched()
@@ -255,8 +240,7 @@ class TestWhatIf:
         assert client.post(self.PATH, json={"concurrency": 4}).headers["Location"] == address
         assert "With 4 workers" in client.get(found["page"]).text
 
-    def test_cancelling(self) -> None:
-        """Ends what goes on; one that is not known is not found."""
+    def test_delete_cancels_a_whatif(self) -> None:
         whatifs, begun = played(JobQueueRules(), Clocked())
         world = Asking(whatifs=whatifs)
         world.watched()
@@ -280,16 +264,14 @@ class TestWhatIf:
             ({"qps": 1e9, "burst": 0}, 400, "qps: a number from 0.1 to 100000, or off for no limiter; burst: "),
         ],
     )
-    def test_what_cannot_be(self, body: object, status: int, detail: str) -> None:
-        """Is a problem that says what is allowed."""
+    def test_invalid_whatif_settings_are_a_problem_response(self, body: object, status: int, detail: str) -> None:
         world = Asking(whatifs=played(JobQueueRules(), Clocked())[0])
         world.watched()
         answer = world.client().post(self.PATH, json=body)
         assert (answer.status_code, answer.content_type) == (status, "application/problem+json")
         assert json.loads(answer.data)["detail"].startswith(detail)
 
-    def test_what_is_refused(self) -> None:
-        """Other forms than JSON, operators that are not known or have no load, questions that come too often."""
+    def test_refused_whatif_requests_have_their_status_codes(self) -> None:
         world = Asking(whatifs=played(JobQueueRules(), Clocked(), per_minute=1)[0])
         world.watched()
         world.analysed("idle")
@@ -302,8 +284,7 @@ class TestWhatIf:
         assert (answer.status_code, answer.headers["Retry-After"]) == (HTTPStatus.TOO_MANY_REQUESTS, "60")
         assert answer.content_type == "application/problem+json"
 
-    def test_turned_off(self) -> None:
-        """Nothing can be asked, and nothing is known."""
+    def test_disabled_whatif_is_a_conflict(self) -> None:
         world = Asking()
         world.watched()
         assert world.client().post(self.PATH, json={}).status_code == HTTPStatus.CONFLICT

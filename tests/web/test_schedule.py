@@ -1,4 +1,4 @@
-"""When who is due, in virtual time."""
+"""The schedule of analyses, in virtual time."""
 
 from itertools import pairwise
 from random import Random
@@ -27,8 +27,7 @@ def due_of(made: Schedule, name: str) -> float:
     return state.due
 
 
-def test_from_begin_to_begin() -> None:
-    """After a success the next is due an interval after the begin, however long it took."""
+def test_interval_counts_from_start_to_start() -> None:
     made = schedule("a")
     assert made.take(0.0) == ("a",)
     assert made.take(1.0) == ()
@@ -38,8 +37,7 @@ def test_from_begin_to_begin() -> None:
     assert (made.next_deadline(), made.take(59.9), made.take(60.0)) == (60.0, (), ("a",))
 
 
-def test_one_that_takes_longer_than_the_interval() -> None:
-    """It is due again at once, and not for what it missed."""
+def test_overlong_analysis_is_due_immediately_without_catching_up() -> None:
     made = schedule("a", limit=1000.0)
     made.take(0.0)
     made.ended("a", 500.0, is_ok=True)
@@ -49,8 +47,7 @@ def test_one_that_takes_longer_than_the_interval() -> None:
     assert made.take(500.0) == ()
 
 
-def test_pauses_after_failures_double() -> None:
-    """Up to the longest; one success leads back."""
+def test_pauses_after_failures_double_up_to_the_maximum() -> None:
     made, now, pauses = schedule("a"), 0.0, []
     for _ in range(5):
         assert made.take(now) == ("a",)
@@ -64,8 +61,7 @@ def test_pauses_after_failures_double() -> None:
     assert due_of(made, "a") == now + 60.0
 
 
-def test_longest_pause_below_the_interval() -> None:
-    """A failure never makes an operator come more often."""
+def test_failure_pause_is_never_below_the_interval() -> None:
     rules = ScheduleSettings(interval_seconds=60.0, jitter_ratio=0.0, longest_pause_seconds=5.0)
     made, now = schedule("a", rules=rules), 0.0
     for _ in range(3):
@@ -76,8 +72,7 @@ def test_longest_pause_below_the_interval() -> None:
         now += 60.0
 
 
-def test_places() -> None:
-    """No more than so many at a time; who has been due longest goes first."""
+def test_longest_due_operator_gets_the_next_free_slot() -> None:
     made = schedule("c", "a", "b")
     assert made.take(0.0) == ("a", "b")
     assert made.next_deadline() == 10.0
@@ -85,8 +80,7 @@ def test_places() -> None:
     assert made.take(1.0) == ("c",)
 
 
-def test_too_long() -> None:
-    """It is told once, has failed, gives its place back, and does not begin again before it has let go."""
+def test_overrun_fails_once_and_frees_its_slot() -> None:
     made = schedule("a", "b", "c")
     made.take(0.0)
     made.ended("b", 1.0, is_ok=True)
@@ -107,8 +101,7 @@ def test_too_long() -> None:
     assert made.take(1000.0) == ("a",)
 
 
-def test_who_leaves() -> None:
-    """Is forgotten at once, or when what is under way has ended; who comes back meanwhile keeps his state."""
+def test_removed_operator_is_forgotten_unless_added_back_in_time() -> None:
     made = schedule("a", "b")
     assert made.take(0.0) == ("a", "b")
     made.remove("a")
@@ -185,8 +178,7 @@ class World:
     jitter=st.floats(0.0, 0.5),
     seed=st.integers(0, 1 << 30),
 )
-def test_what_always_holds(names: int, at_a_time: int, jitter: float, seed: int) -> None:
-    """Never too many, none longer than its limit, none twice at a time, and nobody waits while there is a place."""
+def test_schedule_keeps_its_limits_under_random_load(names: int, at_a_time: int, jitter: float, seed: int) -> None:
     rules = ScheduleSettings(
         interval_seconds=60.0, jitter_ratio=jitter, at_a_time=at_a_time, longest_pause_seconds=300.0
     )
@@ -199,8 +191,7 @@ def test_what_always_holds(names: int, at_a_time: int, jitter: float, seed: int)
 
 
 @given(names=st.integers(1, 8), seed=st.integers(0, 1 << 30))
-def test_nobody_starves(names: int, seed: int) -> None:
-    """With one place and enough time everybody comes again and again, however many hang or fail."""
+def test_no_operator_starves(names: int, seed: int) -> None:
     rules = ScheduleSettings(interval_seconds=300.0, at_a_time=1, longest_pause_seconds=300.0)
     world = World(names, rules, seed, limit=10.0)
     while world.now < 3600.0:
@@ -209,8 +200,7 @@ def test_nobody_starves(names: int, seed: int) -> None:
 
 
 @given(seed=st.integers(0, 1 << 30))
-def test_first_ones_are_spread(seed: int) -> None:
-    """Two hundred that are named at once are not due at once, but for as many as there are places; all are soon."""
+def test_first_analyses_are_spread_out(seed: int) -> None:
     rules = ScheduleSettings(interval_seconds=300.0, at_a_time=4)
     world = World(200, rules, seed, limit=10.0)
     dues = [due_of(world.made, name) for name in world.begins]

@@ -1,4 +1,4 @@
-"""The scheduler's threads: nobody blocks others, and it ends in time."""
+"""The scheduler's threads: isolation, time limits and shutdown."""
 
 import threading
 import time
@@ -99,8 +99,7 @@ def scheduling(
         scheduler.stop()
 
 
-def test_again_and_again() -> None:
-    """Each report goes to the sink with the time at which its analysis began."""
+def test_reports_reach_the_sink_with_their_start_time() -> None:
     began = time.time()
     target = Made("eu", fine)
     with scheduling(target) as (scheduler, sink):
@@ -117,9 +116,7 @@ def test_again_and_again() -> None:
     assert state.last_duration_seconds is not None
 
 
-def test_failures_are_told(caplog: pytest.LogCaptureFixture) -> None:
-    """What an analysis raises is told, counted and shown; a fault of our own is logged with its place."""
-
+def test_failures_are_reported_and_counted(caplog: pytest.LogCaptureFixture) -> None:
     def faulty(_stop: threading.Event) -> Report:
         raise ZeroDivisionError("a fault")
 
@@ -140,8 +137,7 @@ def test_failures_are_told(caplog: pytest.LogCaptureFixture) -> None:
     assert not sink.reports
 
 
-def test_one_that_hangs_blocks_nobody() -> None:
-    """Its time-out is told once, its place goes to others, it is not begun again, and a late result is dropped."""
+def test_hanging_analysis_does_not_block_others() -> None:
     released = threading.Event()
 
     def hang(_stop: threading.Event) -> Report:
@@ -163,9 +159,7 @@ def test_one_that_hangs_blocks_nobody() -> None:
     assert "a-stuck" not in {name for name, _, _ in sink.reports[:3]}
 
 
-def test_one_that_listens_ends_at_its_time_out() -> None:
-    """Its event is set; that it raises then is no further failure."""
-
+def test_timeout_signals_the_analysis_to_stop() -> None:
     def patient(stop: threading.Event) -> Report:
         stop.wait(PATIENCE)
         raise InputNotFoundError("stopped")
@@ -176,8 +170,7 @@ def test_one_that_listens_ends_at_its_time_out() -> None:
     assert {failure.error for _, _, failure in sink.failures} == {"not finished within 0.05 s"}
 
 
-def test_no_more_than_so_many_at_a_time() -> None:
-    """Twenty targets have two places."""
+def test_concurrent_analyses_are_limited() -> None:
     lock, running, most = threading.Lock(), [0], [0]
 
     def counted(_stop: threading.Event) -> Report:
@@ -194,9 +187,7 @@ def test_no_more_than_so_many_at_a_time() -> None:
     assert most[0] == 2
 
 
-def test_stopping_is_quick() -> None:
-    """Analyses that listen end at once and are told as nothing."""
-
+def test_stop_ends_analyses_without_reporting_them() -> None:
     def patient(stop: threading.Event) -> Report:
         stop.wait()
         raise InputNotFoundError("stopped")
@@ -207,8 +198,7 @@ def test_stopping_is_quick() -> None:
     assert (sink.reports, sink.failures) == ([], [])
 
 
-def test_stopping_leaves_behind_what_hangs() -> None:
-    """After its time it returns, and says that something still goes on."""
+def test_stop_returns_false_while_an_analysis_hangs() -> None:
     released = threading.Event()
 
     def hang(_stop: threading.Event) -> Report:
@@ -223,20 +213,17 @@ def test_stopping_leaves_behind_what_hangs() -> None:
     assert sink.reports == []
 
 
-def test_stopping_what_never_began() -> None:
-    """Nothing goes on."""
+def test_stop_before_start_succeeds() -> None:
     assert Scheduler(QUICK, Taken(), lambda: 0.0).stop()
 
 
-def test_a_sink_that_fails_disturbs_nobody() -> None:
-    """A full disk is counted; the watching goes on."""
+def test_sink_errors_are_counted_and_analyses_continue() -> None:
     with scheduling(Made("eu", fine), sink=Taken(error=OSError("no space"))) as (scheduler, sink):
         until(lambda: len(sink.reports) >= 3)
         until(lambda: scheduler.sink_errors >= 3)
 
 
-def test_reloading() -> None:
-    """Who stays keeps his state; who is gone is begun no more; who is new is begun; rules may change."""
+def test_reload_keeps_state_of_remaining_targets() -> None:
     first, second, third = Made("a", fine), Made("b", broken), Made("c", fine)
     with scheduling(first, second) as (scheduler, sink):
         until(lambda: first.begins and second.begins >= 2)
@@ -251,8 +238,7 @@ def test_reloading() -> None:
     assert sink.reports
 
 
-def test_who_is_removed_while_analysed_is_not_told() -> None:
-    """His analysis is asked to end, and what comes of it is dropped."""
+def test_result_of_removed_target_is_dropped() -> None:
     stopped = threading.Event()
 
     def patient(stop: threading.Event) -> Report:
@@ -268,8 +254,7 @@ def test_who_is_removed_while_analysed_is_not_told() -> None:
     assert sink.reports == []
 
 
-def test_operators_that_come_and_go() -> None:
-    """What a search finds is watched; what it finds no more is not; those named by hand go before."""
+def test_discovery_adds_and_removes_targets() -> None:
     named, a, b = Made("named", fine), Made("store/a", fine), Made("store/b", fine)
     imposter = Made("named", broken)
     store = Found("store", [a, imposter])
@@ -290,8 +275,7 @@ def test_operators_that_come_and_go() -> None:
     assert imposter.begins == 0
 
 
-def test_no_thread_to_be_had(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Where the system gives none, that is a failure like any other, and is tried again."""
+def test_thread_start_failure_is_retried(monkeypatch: pytest.MonkeyPatch) -> None:
     start = threading.Thread.start
     refused = [0]
 

@@ -10,8 +10,7 @@ PATHS = ["/", "/data", "/findings", "/api/v1/operators", "/metrics", "/nowhere",
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_every_answer_is_marked(path: str) -> None:
-    """Nothing of it may run, be framed, be guessed at or be told to others; errors are no exception."""
+def test_every_response_has_security_headers(path: str) -> None:
     headers = World().client().get(path).headers
     policy = headers["Content-Security-Policy"]
     assert "default-src 'none'" in policy
@@ -37,8 +36,8 @@ def test_every_answer_is_marked(path: str) -> None:
         ("127.0.0.1.evil.example", 421),
     ],
 )
-def test_the_host_has_to_be_known(host: str, status: int) -> None:
-    """A page of another site that had its name point here gets nothing."""
+def test_unknown_host_header_is_refused(host: str, status: int) -> None:
+    """This prevents DNS rebinding."""
     client = World(access=Access(hosts=["advisor.example", "*.ray.example", "fd00::7", "[fd00::8]"])).client()
     assert client.get("/", headers={"Host": host}).status_code == status
 
@@ -59,8 +58,7 @@ class TestToken:
             ("Digest x", 401),
         ],
     )
-    def test_it_is_asked_for(self, header: str | None, status: int) -> None:
-        """As a bearer by programs, or as a password by browsers."""
+    def test_token_is_required_as_bearer_or_password(self, header: str | None, status: int) -> None:
         headers = {} if header is None else {"Authorization": header}
         answer = World(access=self.ACCESS).client().get("/", headers=headers)
         assert answer.status_code == status
@@ -69,19 +67,16 @@ class TestToken:
             assert "s3cret" not in answer.text
 
     @pytest.mark.parametrize("path", ["/healthz", "/readyz"])
-    def test_probes_need_none(self, path: str) -> None:
-        """The kubelet has none."""
+    def test_probes_need_no_token(self, path: str) -> None:
         assert World(access=self.ACCESS).client().get(path).status_code in (200, 503)
 
-    def test_a_proxy_says_who_it_is(self) -> None:
-        """With a header that a proxy sets, nobody gets in without it."""
+    def test_proxy_user_header_is_required(self) -> None:
         client = World(access=Access(user_header="X-Forwarded-User", proxies=["127.0.0.0/8"])).client()
         assert client.get("/").status_code == HTTPStatus.UNAUTHORIZED
         assert client.get("/", headers={"X-Forwarded-User": "ann"}).status_code == HTTPStatus.OK
 
     @pytest.mark.parametrize("address", ["10.0.0.9", "no address", ""])
-    def test_nobody_else_does(self, address: str) -> None:
-        """From another address the header counts for nothing."""
+    def test_user_header_from_untrusted_address_is_ignored(self, address: str) -> None:
         client = World(access=Access(user_header="X-Forwarded-User", proxies=["127.0.0.1"])).client()
         answer = client.get("/", headers={"X-Forwarded-User": "ann"}, environ_base={"REMOTE_ADDR": address})
         assert answer.status_code == HTTPStatus.UNAUTHORIZED
@@ -90,16 +85,12 @@ class TestToken:
 @pytest.mark.parametrize(
     ("origin", "status"), [(None, 405), ("http://127.0.0.1:8091", 405), ("http://evil.example", 403)]
 )
-def test_nothing_is_changed_by_other_sites(origin: str | None, status: int) -> None:
-    """A request that would change something is refused when a page of another site makes it."""
+def test_cross_origin_post_is_refused(origin: str | None, status: int) -> None:
     headers = {} if origin is None else {"Origin": origin}
     assert World().client().post("/", headers=headers).status_code == status
 
 
-def test_a_page_that_fails_says_nothing_of_why(
-    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    """The reader is told where to look; the reason is in the log alone."""
+def test_500_page_hides_the_exception(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
     world = World()
     client = world.client()
 

@@ -1,4 +1,4 @@
-"""The parts of the service, joined."""
+"""The assembled service."""
 
 import threading
 from collections.abc import Iterator
@@ -50,8 +50,7 @@ def answered(advisor: Advisor, method: str, address: str, given: dict[str, str] 
         connection.close()
 
 
-def test_stopping_in_the_middle_of_a_whatif(path: Path) -> None:
-    """Pages answer while it runs; when the service has stopped, nothing of it is left."""
+def test_stop_kills_a_running_whatif(path: Path) -> None:
     with running(path) as advisor:
         status, address, _ = answered(advisor, "POST", "/what-if/one", {"concurrency": "4"})
         assert status == 303
@@ -62,14 +61,12 @@ def test_stopping_in_the_middle_of_a_whatif(path: Path) -> None:
 
 
 def test_whatifs_can_be_turned_off(path: Path) -> None:
-    """By the configuration."""
     with running(path, whatif__at_a_time=0) as advisor:
         assert "What-if runs are disabled" in answered(advisor, "GET", "/what-if/one")[2]
         assert answered(advisor, "POST", "/what-if/one", {"concurrency": "4"})[0] == 409
 
 
-def test_stopping_leaves_no_thread(path: Path) -> None:
-    """Those that answer, listen, analyse and prune all end."""
+def test_stop_leaves_no_thread(path: Path) -> None:
     before = set(threading.enumerate())
     with running(path) as advisor:
         assert answered(advisor, "GET", "/findings")[0] == 200

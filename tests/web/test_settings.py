@@ -1,4 +1,4 @@
-"""Settings of the service: merged once, each with where it is from."""
+"""Merging the service's settings, and the origin of each value."""
 
 from pathlib import Path
 
@@ -76,8 +76,7 @@ def refused(text: str, tmp_path: Path) -> SettingsError:
     return error.value
 
 
-def test_nothing_given() -> None:
-    """Without anything given, the service is on loopback, keeps 30 days, and says that it watches nothing."""
+def test_defaults_are_loopback_with_a_no_operator_warning() -> None:
     config = load_config(None, {}, {})
     assert (config.listen.host, config.listen.is_loopback, config.login.is_needed) == ("127.0.0.1", True, False)
     assert config.schedule.interval_seconds == 300.0
@@ -88,8 +87,7 @@ def test_nothing_given() -> None:
     )
 
 
-def test_a_file(file: Path) -> None:
-    """Values are read with their units; paths are relative to the file's folder; each origin names file and line."""
+def test_file_values_have_units_relative_paths_and_origins(file: Path) -> None:
     config = load_config(file, {}, {})
     assert (config.listen.port, config.listen.allowed_hosts) == (9000, ("advisor.example.com",))
     assert config.login.token_file == file.parent / "token"
@@ -101,8 +99,7 @@ def test_a_file(file: Path) -> None:
     assert config.origins["operators"] == f"file {file} line 22"
 
 
-def test_operators(file: Path) -> None:
-    """Each has its source, with defaults merged, the time to look back of the schedule, and arguments as words."""
+def test_operators_get_their_source_with_defaults_merged(file: Path) -> None:
     eu, us, car, every = load_config(file, {}, {}).operators
     assert [one.kind for one in (eu, us, car, every)] == ["prometheus", "scrape", "sidecar", "fleet"]
     assert eu.prometheus is not None
@@ -120,8 +117,7 @@ def test_operators(file: Path) -> None:
     assert eu.entry().prometheus == eu.prometheus
 
 
-def test_the_last_one_wins(file: Path) -> None:
-    """Flags go before the environment, that before the file, and that before defaults."""
+def test_precedence_is_flags_environment_file_defaults(file: Path) -> None:
     environ = {"KUBERAY_ADVISOR_LISTEN_PORT": "9001", "KUBERAY_ADVISOR_SCHEDULE_AT_A_TIME": "3", "HOME": "/"}
     flags = {"listen.port": 9002, "store.path": Path("here.db"), "schedule.jitter": None}
     config = load_config(file, environ, flags)
@@ -131,8 +127,7 @@ def test_the_last_one_wins(file: Path) -> None:
     assert config.origins["schedule.at_a_time"] == "environment KUBERAY_ADVISOR_SCHEDULE_AT_A_TIME"
 
 
-def test_lists_and_paths_in_the_environment() -> None:
-    """Lists have commas; paths are as they are."""
+def test_environment_lists_split_on_commas_and_paths_stay_as_given() -> None:
     environ = {
         "KUBERAY_ADVISOR_NOTIFY_SEVERITIES": "critical, info",
         "KUBERAY_ADVISOR_LOGIN_PROXY_HEADER": "X-Forwarded-User",
@@ -146,8 +141,7 @@ def test_lists_and_paths_in_the_environment() -> None:
     assert (config.login.token_file, config.schedule.jitter_ratio) == (Path("token"), 0.25)
 
 
-def test_variables_of_others_are_left_alone() -> None:
-    """The sidecar's variables, and those that Kubernetes makes of a Service of that name, are not ours."""
+def test_sidecar_and_kubernetes_service_variables_are_ignored() -> None:
     names = (
         "CONFIG",
         "SIDECAR_LOG_FILE",
@@ -163,8 +157,7 @@ def test_variables_of_others_are_left_alone() -> None:
     assert set(load_config(None, environ, {}).origins.values()) == {"default"}
 
 
-def test_operators_by_flags(file: Path) -> None:
-    """They take the place of the file's, with its defaults."""
+def test_operator_flags_replace_operators_of_the_file(file: Path) -> None:
     flags = {"operators": [{"name": "one", "prometheus": {"namespace": "ray"}}]}
     config = load_config(file, {}, flags)
     (one,) = config.operators
@@ -206,7 +199,6 @@ def test_operators_by_flags(file: Path) -> None:
     ],
 )
 def test_errors_name_key_and_file(text: str, message: str, tmp_path: Path) -> None:
-    """An error names the file, the line, the key, and what is allowed."""
     told = str(refused(text, tmp_path))
     assert message in told
     assert "advisor.toml" in told
@@ -238,8 +230,7 @@ def test_errors_name_key_and_file(text: str, message: str, tmp_path: Path) -> No
         ),
     ],
 )
-def test_errors_of_operators(operators: str, message: str, tmp_path: Path) -> None:
-    """An error names the place in the list."""
+def test_operator_errors_name_the_list_position(operators: str, message: str, tmp_path: Path) -> None:
     assert message in str(refused(f"[[operators]]\n{operators}", tmp_path))
 
 
@@ -251,13 +242,11 @@ def test_errors_of_operators(operators: str, message: str, tmp_path: Path) -> No
         ("[defaults.sidecar]\ninsecure = 3", "at `defaults.sidecar.insecure`"),
     ],
 )
-def test_errors_of_defaults(defaults: str, message: str, tmp_path: Path) -> None:
-    """Defaults are looked at also where no operator uses them."""
+def test_unused_defaults_are_validated(defaults: str, message: str, tmp_path: Path) -> None:
     assert message in str(refused(defaults, tmp_path))
 
 
-def test_files_that_cannot_be_read(tmp_path: Path) -> None:
-    """A file that is not there, not text, or far too long is told so."""
+def test_unreadable_config_file_is_an_error(tmp_path: Path) -> None:
     with pytest.raises(SettingsError, match="cannot be read: No such file"):
         load_config(tmp_path / "none.toml", {}, {})
     path = tmp_path / "advisor.toml"
@@ -269,15 +258,13 @@ def test_files_that_cannot_be_read(tmp_path: Path) -> None:
         load_config(path, {}, {})
 
 
-def test_a_file_as_an_editor_saves_it(tmp_path: Path) -> None:
-    """Windows-1252, no-break spaces and old line ends change nothing."""
+def test_cp1252_no_break_spaces_and_cr_are_accepted(tmp_path: Path) -> None:
     path = tmp_path / "advisor.toml"
     path.write_bytes("# Zürich\r[listen]\rport\xa0= 9000\r".encode("cp1252"))
     assert load_config(path, {}, {}).listen.port == 9000
 
 
-def test_unknown_variables_and_flags() -> None:
-    """A wrong letter in the environment is told, and so is a flag that no setting has."""
+def test_invalid_variables_and_flags_are_errors() -> None:
     with pytest.raises(SettingsError, match=r"did you mean KUBERAY_ADVISOR_LISTEN_PORT\?"):
         load_config(None, {"KUBERAY_ADVISOR_LISTN_PORT": "1"}, {})
     with pytest.raises(SettingsError, match=r"environment KUBERAY_ADVISOR_LISTEN_PORT: listen.port cannot be 'x'"):
@@ -288,8 +275,7 @@ def test_unknown_variables_and_flags() -> None:
         load_config(None, {}, {"schedule.timeout": "x"})
 
 
-def test_printed(file: Path) -> None:
-    """Each setting has a line with value and origin; nothing secret is in it."""
+def test_printed_config_has_value_and_origin_of_each_setting(file: Path) -> None:
     config = load_config(file, {"KUBERAY_ADVISOR_SCHEDULE_AT_A_TIME": "7"}, {})
     text = print_config(config)
     lines = {line.partition(" ")[0]: line for line in text.splitlines()}
@@ -308,7 +294,6 @@ def test_printed(file: Path) -> None:
 
 
 def test_token_commands_are_masked(tmp_path: Path) -> None:
-    """A command may hold a password."""
     source = {"url": "http://x", "token_command": "print-token hunter2", "header_files": {"X-A": "a"}}
     config = load_config(None, {}, {"operators": [{"name": "a", "prometheus": source}]})
     text = print_config(config)
@@ -317,8 +302,7 @@ def test_token_commands_are_masked(tmp_path: Path) -> None:
     assert "hunter2" not in text
 
 
-def test_open_to_all_is_told() -> None:
-    """Who serves to the network without a login is warned."""
+def test_public_listener_without_login_warns() -> None:
     config = load_config(None, {}, {"listen.host": "0.0.0.0"})
     assert "everybody who can connect to 0.0.0.0:8095 can read all data: set login.token_file" in config.warnings
     assert load_config(None, {}, {"listen.host": "[::1]"}).listen.is_loopback
@@ -326,8 +310,7 @@ def test_open_to_all_is_told() -> None:
     assert not load_config(None, {}, {"listen.host": "advisor.example.com"}).listen.is_loopback
 
 
-def test_reload(file: Path) -> None:
-    """Another reading tells what differs, and what of it needs a restart; the settings before stay as they are."""
+def test_reload_lists_changes_and_those_needing_restart(file: Path) -> None:
     before = load_config(file, {}, {})
     file.write_text(FILE.replace("9000", "9005").replace('"1m"', '"2m"').replace('name = "us"', 'name = "usa"'))
     again = reload_config(before, file, {}, {})
@@ -341,13 +324,11 @@ def test_reload(file: Path) -> None:
 
 
 def test_every_setting_is_in_the_documentation() -> None:
-    """docs/service.md names each setting."""
     page = (Path(__file__).parents[2] / "docs" / "service.md").read_text()
     assert [key.name for key in KEYS if f"`{key.name}`" not in page] == []
 
 
-def test_a_profile_for_all(tmp_path: Path) -> None:
-    """Operators that name none have that of the defaults, and an unknown one is an error with its place."""
+def test_default_profile_applies_and_unknown_profile_is_an_error(tmp_path: Path) -> None:
     path = tmp_path / "advisor.toml"
     text = """
 [defaults]

@@ -1,4 +1,4 @@
-"""From operators of the configuration to analyses, against real servers on loopback."""
+"""Analysing configured operators, against real servers on loopback."""
 
 import threading
 import time
@@ -128,8 +128,7 @@ class Noted:
             raise StoreWriteError("the disk is full")
 
 
-def test_what_whatifs_rest_on() -> None:
-    """Each analysis takes it down, or why there is nothing; a report is not lost where it cannot be kept."""
+def test_each_analysis_stores_a_whatif_snapshot_or_the_reason() -> None:
     noted = Noted()
     with serving(holding(files(AFTER))) as server:
         config = configured({"name": "eu", "sidecar": {"url": root(server)}, "args": ["--qps=55"]})
@@ -150,8 +149,7 @@ def test_what_whatifs_rest_on() -> None:
     assert "no load" in noted.bases[-1][2]
 
 
-def test_a_sidecar() -> None:
-    """What it holds is analysed, under the name of the configuration, with what is told beside."""
+def test_sidecar_is_analysed_with_configured_name_and_args() -> None:
     with serving(holding(files(AFTER))) as server:
         config = configured({"name": "eu", "sidecar": {"url": root(server)}, "args": ["--qps=55"], "version": "1.7.0"})
         (target,) = run_of(config).targets
@@ -162,8 +160,7 @@ def test_a_sidecar() -> None:
     assert target.limit_seconds == 35.0
 
 
-def test_a_scrape_without_history() -> None:
-    """An analysis scrapes for its own time, which comes on top of the time-out."""
+def test_scrape_without_history_adds_its_duration_to_the_time_limit() -> None:
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "eu", "scrape": {"urls": [server.url], "for": "0.6s", "interval": "0.1s"}})
         (target,) = run_of(config).targets
@@ -172,16 +169,14 @@ def test_a_scrape_without_history() -> None:
     assert (report.operator, report.source.kind) == ("eu", "scrape")
 
 
-def test_a_store_that_is_not_there() -> None:
-    """An analysis raises why there is no report."""
+def test_unreachable_store_raises() -> None:
     config = configured({"name": "eu", "prometheus": {"url": "http://127.0.0.1:1"}})
     (target,) = run_of(config).targets
     with pytest.raises(StoreUnreachableError):
         target.analyse(GOING)
 
 
-def test_what_runs_for_each_kind(tmp_path: Path) -> None:
-    """Stores are searched; with a history, a scrape is a scraper for each replica and a target, a sidecar both."""
+def test_each_source_kind_gets_its_targets_and_scrapers(tmp_path: Path) -> None:
     config = configured(
         {"name": "a", "prometheus": {"url": "http://x"}},
         {"name": "b", "scrape": {"urls": ["http://127.0.0.1:1", "http://127.0.0.1:2"], "interval": "7s"}},
@@ -201,8 +196,7 @@ def test_what_runs_for_each_kind(tmp_path: Path) -> None:
         run_of(lost, history=Kept())
 
 
-def test_own_history() -> None:
-    """What is scraped at an interval is kept, and the analysis reads it back as far as the schedule says."""
+def test_analysis_reads_scrapes_from_the_history() -> None:
     history = Kept()
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "eu", "scrape": {"urls": [server.url], "interval": "0.05s"}, "version": "1.7.0"})
@@ -234,8 +228,7 @@ def scraped(server: Server, keeper: Kept) -> BackgroundScraper:
     return BackgroundScraper("eu", server.endpoint, Access(), 1.0, history=keeper)
 
 
-def test_scrapes_that_fail() -> None:
-    """They are counted and told, and end nothing."""
+def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
     keeper = Kept()
     with serving(answer(b"oops", status=500)) as server:
         scrape = scraped(server, keeper)
@@ -258,8 +251,7 @@ def test_scrapes_that_fail() -> None:
     assert scrape.counters()["not_kept"] == 1
 
 
-def test_a_process_of_its_own() -> None:
-    """An analysis apart gives the same report, and the same errors."""
+def test_separate_process_gives_same_report_and_errors() -> None:
     with serving(holding(files(AFTER))) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
         task = AnalysisTask(spec, time.time(), OPTIONS)
@@ -270,16 +262,14 @@ def test_a_process_of_its_own() -> None:
         run_in_process(task, 60.0, GOING)
 
 
-def test_a_process_that_takes_too_long_is_ended() -> None:
-    """With the error that says so."""
+def test_process_over_its_time_limit_is_ended() -> None:
     with serving(hang) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
         with pytest.raises(TaskTimeoutError, match=r"not finished within 0\.5 s"):
             run_in_process(AnalysisTask(spec, time.time(), OPTIONS), 0.5, GOING)
 
 
-def test_a_process_is_left_behind_when_it_is_time_to_stop() -> None:
-    """Nobody waits for it."""
+def test_stop_does_not_wait_for_the_process() -> None:
     stop = threading.Event()
     with serving(hang) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
@@ -289,8 +279,7 @@ def test_a_process_is_left_behind_when_it_is_time_to_stop() -> None:
         assert "engine eu" in {thread.name for thread in threading.enumerate()}
 
 
-def test_an_engine_that_fails(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Where no process can be started that is told."""
+def test_engine_start_failure_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("advisor.web.scheduling.targets.LocalEngine", lambda _: 1 / 0)
     (spec,) = configured({"name": "eu", "sidecar": {"url": "http://x"}}).operators
     with pytest.raises(ZeroDivisionError):
@@ -313,8 +302,7 @@ class Taken:
         self.failures.append((operator, failure.error))
 
 
-def test_one_that_works_beside_one_that_hangs() -> None:
-    """As the service runs them, with processes: the one is reported though the other has the only place at first."""
+def test_hanging_process_does_not_block_another_operator() -> None:
     with serving(holding(files(AFTER))) as well, serving(hang) as stuck:
         config = configured(
             {"name": "a-stuck", "sidecar": {"url": root(stuck)}}, {"name": "well", "sidecar": {"url": root(well)}}
@@ -339,8 +327,7 @@ def mark(namespace: str, controller: str = "raycluster") -> dict[str, str]:
     return {"__name__": "controller_runtime_max_concurrent_reconciles", **labels}
 
 
-def test_a_whole_store() -> None:
-    """Each KubeRay operator there is a target, named after the store and where it is, and asked for alone."""
+def test_store_discovery_makes_a_target_per_kuberay_operator() -> None:
     marks = [mark("ray-a"), mark("ray-b"), mark("cert", "certificate")]
     with stores.serving(stores.succeed(marks)) as server:
         config = configured({"name": "dev", "fleet": {"url": server.url}, "version": "1.6.0"})
@@ -355,8 +342,7 @@ def test_a_whole_store() -> None:
     assert first.limit_seconds == 35.0
 
 
-def test_a_store_of_another_profile() -> None:
-    """Its operators are looked for in place of KubeRay's, and analysed with it."""
+def test_store_discovery_follows_the_profile() -> None:
     marks = [mark("ray-a"), mark("flux-system", "kustomization")]
     with stores.serving(stores.succeed(marks)) as server:
         config = configured({"name": "dev", "fleet": {"url": server.url}, "profile": "flux"})
@@ -366,8 +352,7 @@ def test_a_store_of_another_profile() -> None:
     assert (target.name, target.spec.profile) == ("dev/flux-system/operator", "flux")
 
 
-def test_a_store_without_operators() -> None:
-    """It is a failure of the store's own name, and not silence."""
+def test_store_without_operators_is_a_failure() -> None:
     with stores.serving(stores.succeed([])) as server:
         (store,) = run_of(configured({"name": "dev", "fleet": {"url": server.url}})).targets
         with pytest.raises(NothingToAnalyseError):

@@ -17,8 +17,7 @@ class Time:
         return self.now
 
 
-def test_a_result_is_made_once_until_it_is_old() -> None:
-    """Each key has its own; a clock that was set back makes it anew."""
+def test_value_is_cached_until_it_expires() -> None:
     time, numbers = Time(), count()
     remembered: TtlCache[str, int] = TtlCache(time)
 
@@ -34,24 +33,21 @@ def test_a_result_is_made_once_until_it_is_old() -> None:
     assert get("a") == 3
 
 
-def test_what_was_asked_for_last_stays() -> None:
-    """No more than so many are kept."""
+def test_least_recently_used_key_is_evicted() -> None:
     remembered: TtlCache[int, int] = TtlCache(Time(), most=2)
     numbers = count()
     got = [remembered.get(key, lambda: (next(numbers), 10.0)) for key in (1, 2, 1, 3, 1, 2)]
     assert got == [0, 1, 0, 2, 0, 3]
 
 
-def test_an_error_is_not_remembered() -> None:
-    """The next one who asks has it made again."""
+def test_error_is_not_cached() -> None:
     remembered: TtlCache[str, int] = TtlCache(Time())
     with pytest.raises(ZeroDivisionError):
         remembered.get("a", lambda: (1 // 0, 10.0))
     assert remembered.get("a", lambda: (7, 10.0)) == 7
 
 
-def test_who_asks_meanwhile_waits_for_it() -> None:
-    """Many at a time have it made once, and another key is not held up by it."""
+def test_concurrent_gets_compute_once() -> None:
     remembered: TtlCache[str, int] = TtlCache(Time())
     begun, going, numbers, got = threading.Event(), threading.Event(), count(), list[int]()
 

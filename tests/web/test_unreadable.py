@@ -1,4 +1,4 @@
-"""Rows of the history that cannot be read: every page and the API go on with what is left."""
+"""Pages and API with damaged rows in the history."""
 
 from typing import Final
 
@@ -47,8 +47,7 @@ def addresses(client: FlaskClient) -> list[str]:
 
 
 @pytest.mark.parametrize("damage", DAMAGES)
-def test_every_page(world: World, damage: str) -> None:
-    """What is damaged costs no page, and the next report is as good as ever."""
+def test_damaged_row_breaks_no_page(world: World, damage: str) -> None:
     client = world.client()
     before = {address: client.get(address).status_code for address in addresses(client)}
     assert {"/", "/metrics", "/api/v1/operators", "/api/v1/operators/a/reports", "/operators/a"} <= before.keys()
@@ -66,8 +65,7 @@ def test_every_page(world: World, damage: str) -> None:
     assert 'operator="a"' in client.get("/metrics").text
 
 
-def test_a_report_of_its_own(world: World) -> None:
-    """Whoever asks for the one that cannot be read is told so."""
+def test_damaged_report_itself_is_500(world: World) -> None:
     with world.store._connections.write() as connection:
         connection.execute("UPDATE reports SET verdict = x'7b7d' WHERE id = 2")
         connection.execute("UPDATE documents SET data = x'00' WHERE report_id = 3")

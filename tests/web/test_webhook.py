@@ -1,4 +1,4 @@
-"""Notices on their way, against real servers on loopback."""
+"""Webhook delivery, against real servers on loopback."""
 
 import json
 import socket
@@ -148,8 +148,7 @@ def failing(url_file: Path, lost: int = 1, **settings: Any) -> str:
         return webhook.figures.last_error
 
 
-def test_json(url_file: Path) -> None:
-    """All that is known of each notice is posted, to the path and query of the URL."""
+def test_notices_are_posted_as_json(url_file: Path) -> None:
     with hooked(statuses(204)) as hook, sending(url_file) as webhook:
         url_file.write_text(f"{hook.url}\n")
         webhook.send([notice(), notice("us", NoticeKind.RESOLVED)])
@@ -164,8 +163,7 @@ def test_json(url_file: Path) -> None:
     assert webhook.name == "webhook"
 
 
-def test_slack(url_file: Path) -> None:
-    """One message for all; nothing of an operator's name becomes a mention, a link, or another line."""
+def test_slack_message_escapes_names(url_file: Path) -> None:
     hostile = "<!channel> & <http://evil|ok>\n\u202eCRITICAL"
     with hooked(statuses(200)) as hook, sending(url_file, body=make_slack_body) as webhook:
         url_file.write_text(hook.url)
@@ -180,16 +178,14 @@ def test_slack(url_file: Path) -> None:
     assert body["mrkdwn"] is False
 
 
-def test_many_in_one_message() -> None:
-    """A message has an end; the webhook gets all of them."""
+def test_slack_message_is_capped_and_json_is_complete() -> None:
     notices = [notice(f"t{number}", NoticeKind.RESOLVED) for number in range(50)]
     lines = json.loads(make_slack_body(notices))["text"].splitlines()
     assert (len(lines), lines[-1]) == (21, "and 30 more")
     assert len(json.loads(make_json_body(notices))["notices"]) == 50
 
 
-def test_tried_again(url_file: Path) -> None:
-    """What may pass is tried again: overload and faults of the other side."""
+def test_503_and_429_are_retried(url_file: Path) -> None:
     with hooked(statuses(503, 429, 200)) as hook, sending(url_file) as webhook:
         url_file.write_text(hook.url)
         webhook.send([notice()])
@@ -197,8 +193,7 @@ def test_tried_again(url_file: Path) -> None:
         assert (webhook.figures.last_error, len(hook.received)) == ("", 3)
 
 
-def test_the_other_side_says_when(url_file: Path) -> None:
-    """Its ``Retry-After`` is heeded, up to the longest pause; a date in the past asks for none."""
+def test_retry_after_is_honoured_up_to_the_maximum(url_file: Path) -> None:
     with (
         hooked(statuses(429, 200, Retry_After="3600")) as hook,
         sending(url_file, longest_pause_seconds=0.3) as webhook,
@@ -214,8 +209,7 @@ def test_the_other_side_says_when(url_file: Path) -> None:
         until(lambda: webhook.figures.sent == 1)
 
 
-def test_refused(url_file: Path) -> None:
-    """What does not pass is given up at once."""
+def test_404_is_not_retried(url_file: Path) -> None:
     with hooked(statuses(404)) as hook:
         url_file.write_text(hook.url)
         assert failing(url_file, lost=2) == "status 404"
@@ -223,38 +217,33 @@ def test_refused(url_file: Path) -> None:
 
 
 def test_redirects_are_not_followed(url_file: Path) -> None:
-    """They could lead the secret anywhere."""
     with hooked(statuses(302, Location="http://127.0.0.1:1/")) as hook:
         url_file.write_text(hook.url)
         assert failing(url_file) == "status 302; redirects are not followed"
 
 
 @pytest.mark.parametrize("behave", [hang, drip])
-def test_no_answer_in_time(behave: Behaviour, url_file: Path) -> None:
-    """A server that says nothing, or a byte now and then, takes no longer than the time-out."""
+def test_silent_or_dripping_server_times_out(behave: Behaviour, url_file: Path) -> None:
     with hooked(behave) as hook:
         url_file.write_text(hook.url)
         assert failing(url_file, timeout_seconds=0.2, attempts=2) == "no answer within 0.2 s"
         assert len(hook.received) == 2
 
 
-def test_no_http(url_file: Path) -> None:
-    """Whatever answers is told from a webhook."""
+def test_non_http_answer_is_reported(url_file: Path) -> None:
     with hooked(babble) as hook:
         url_file.write_text(hook.url)
         assert failing(url_file, attempts=1) == "no HTTP answer that can be read: BadStatusLine"
 
 
-def test_nobody_there(url_file: Path) -> None:
-    """A port that nobody listens at is tried several times, then given up."""
+def test_refused_connection_is_reported(url_file: Path) -> None:
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         url_file.write_text(f"http://127.0.0.1:{taken.getsockname()[1]}/{SECRET}")
         assert failing(url_file, attempts=2) == "no connection: Connection refused"
 
 
-def test_no_trust(url_file: Path) -> None:
-    """A server without HTTPS behind an https URL is no connection."""
+def test_https_to_plain_http_server_is_reported(url_file: Path) -> None:
     with hooked(statuses(200)) as hook:
         url_file.write_text(hook.url.replace("http://", "https://"))
         assert failing(url_file, attempts=1).startswith("no connection: ")
@@ -264,14 +253,13 @@ def test_no_trust(url_file: Path) -> None:
     "text",
     ["", "ftp://x/y", "http://", "http://x:99999/", "http://x/ y", "http://x/\nhttp://y/", "http://x/" + "y" * 9000],
 )
-def test_a_file_without_a_url(text: str, url_file: Path) -> None:
-    """It is told by its file, without what is in it."""
+def test_invalid_url_file_is_named_without_its_content(text: str, url_file: Path) -> None:
     url_file.write_text(text)
     assert failing(url_file, attempts=1) == f"the file {url_file} holds no http or https URL on one line"
 
 
-def test_the_url_may_come_later(url_file: Path) -> None:
-    """The file is read at each attempt: a mounted secret may come late, and be changed."""
+def test_url_file_is_reread_on_each_attempt(url_file: Path) -> None:
+    """A mounted secret may arrive late or change."""
     with hooked(statuses(200)) as hook, sending(url_file, attempts=1000, longest_pause_seconds=0.02) as webhook:
         webhook.send([notice()])
         until(lambda: "cannot be read: No such file" in webhook.figures.last_error)
@@ -279,8 +267,7 @@ def test_the_url_may_come_later(url_file: Path) -> None:
         until(lambda: webhook.figures.sent == 1)
 
 
-def test_nothing_secret_is_told(url_file: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """Neither figures, nor logs, nor the sender itself show the URL."""
+def test_logs_and_errors_hide_the_url(url_file: Path, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(0)
     with hooked(statuses(500)) as hook:
         url_file.write_text(hook.url)
@@ -290,7 +277,6 @@ def test_nothing_secret_is_told(url_file: Path, caplog: pytest.LogCaptureFixture
 
 
 def test_a_malformed_answer_puts_no_url_in_the_log(url_file: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """Its status counts, whatever its header looks like."""
     caplog.set_level(0)
 
     def malform(receiver: Receiver) -> None:
@@ -302,8 +288,7 @@ def test_a_malformed_answer_puts_no_url_in_the_log(url_file: Path, caplog: pytes
     assert SECRET not in caplog.text
 
 
-def test_sending_never_waits(url_file: Path) -> None:
-    """While a server hangs notices wait, and the oldest are lost where they are too many; stopping is quick."""
+def test_send_does_not_block_and_drops_notices_when_full(url_file: Path) -> None:
     with hooked(hang) as hook:
         url_file.write_text(hook.url)
         webhook = Webhook(
@@ -318,9 +303,7 @@ def test_sending_never_waits(url_file: Path) -> None:
         assert webhook.stop()
 
 
-def test_a_fault_of_our_own_is_told(url_file: Path) -> None:
-    """Whatever happens while a notice is sent, nobody else is disturbed."""
-
+def test_internal_error_is_reported_as_failure(url_file: Path) -> None:
     def faulty(_notices: object) -> bytes:
         raise ZeroDivisionError
 
@@ -329,8 +312,7 @@ def test_a_fault_of_our_own_is_told(url_file: Path) -> None:
         assert failing(url_file, body=faulty) == "a fault of this program: ZeroDivisionError"
 
 
-def test_which_there_are() -> None:
-    """Those whose file the configuration names."""
+def test_webhooks_are_made_from_configured_url_files() -> None:
     config = load_config(None, {}, {"notify.slack_url_file": "slack", "notify.webhook_url_file": "hook"})
     hook, slack = make_webhooks(config.notify)
     assert (hook.name, hook.url_file, hook.body) == ("webhook", Path("hook"), make_json_body)
@@ -338,6 +320,5 @@ def test_which_there_are() -> None:
     assert make_webhooks(load_config(None, {}, {}).notify) == ()
 
 
-def test_stopped_before_it_began(url_file: Path) -> None:
-    """There is nothing to wait for."""
+def test_stop_before_start_succeeds(url_file: Path) -> None:
     assert Webhook(WebhookSettings(name="webhook", url_file=url_file), lambda: 0.5).stop()

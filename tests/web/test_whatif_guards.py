@@ -1,4 +1,4 @@
-"""What stands between readers and what-ifs: what speaks against a change, limits, and names that are markup."""
+"""What-if pages: warnings, rate limits and hostile names."""
 
 import re
 
@@ -36,8 +36,7 @@ class TestGuards:
         assert whatifs.stop()
         return seen(client, address).text
 
-    def test_a_raise_that_does_not_help(self) -> None:
-        """What the report says against it is beside the prediction: one hot key is not helped by more workers."""
+    def test_unhelpful_raise_shows_the_objection_of_the_report(self) -> None:
         world = Asking()
         world.watched()
         row = world.store.latest("one")
@@ -57,8 +56,7 @@ class TestGuards:
 
 
 class TestRateLimit:
-    def test_each_reader_apart(self) -> None:
-        """Who asks too often is told when to try again, as a page; others are not held up."""
+    def test_rate_limit_is_per_client(self) -> None:
         whatifs, _ = played(JobQueueRules(), Clocked(), per_minute=2)
         world = Asking(whatifs=whatifs)
         world.watched()
@@ -72,8 +70,7 @@ class TestRateLimit:
         other = client.post(PATH, data=FOUR, environ_base={"REMOTE_ADDR": "127.0.0.2"})
         assert other.status_code == 303
 
-    def test_behind_a_proxy(self) -> None:
-        """Each reader whom it names has his own; a header from elsewhere counts for nothing."""
+    def test_rate_limit_is_per_user_behind_a_proxy(self) -> None:
         whatifs, _ = played(JobQueueRules(), Clocked(), per_minute=1)
         world = Asking(whatifs=whatifs, access=Access(user_header="X-User", proxies=["127.0.0.1"]))
         world.watched()
@@ -85,8 +82,7 @@ class TestRateLimit:
 
 
 @pytest.mark.parametrize("name", HOSTILE)
-def test_hostile_names(name: str) -> None:
-    """A name is text on the page and in its exports, and the way to its what-if and back is kept."""
+def test_hostile_names_are_escaped(name: str) -> None:
     whatifs, begun = played(RULES, Clocked())
     world = Asking(whatifs=whatifs)
     world.watched(name)

@@ -73,8 +73,7 @@ def refreshes(page: Seen) -> bool:
 
 
 class TestForm:
-    def test_what_is_advised_stands_in_it(self, stage: Stage) -> None:
-        """And what is in force is one link away; each value has a label and says what it is."""
+    def test_form_is_prefilled_with_the_advice(self, stage: Stage) -> None:
         world, _ = stage
         page = seen(world.client(), PATH)
         advised = values(page)
@@ -87,15 +86,13 @@ class TestForm:
         labels = [tag for tag, _ in page.elements if tag == "label"]
         assert len(labels) == 4
 
-    def test_the_operators_pages_lead_there(self, stage: Stage) -> None:
-        """And back."""
+    def test_operator_and_whatif_pages_link_to_each_other(self, stage: Stage) -> None:
         world, _ = stage
         assert PATH in seen(world.client(), "/operators/one").hrefs()
         assert "/operators/one" in seen(world.client(), PATH).hrefs()
         assert "is unknown" in seen(world.client(), "/what-if/nobody", 404).text.lower()
 
-    def test_values_that_cannot_be(self, stage: Stage) -> None:
-        """The form comes back as it was, each wrong value with what is allowed beside it; nothing is begun."""
+    def test_invalid_values_return_the_form_with_errors(self, stage: Stage) -> None:
         world, begun = stage
         given = {"concurrency": "<b>0</b>", "qps": "fast", "burst": "5", "cpu": ""}
         answer = posted(world.client(), given)
@@ -109,8 +106,7 @@ class TestForm:
         assert all(str(one["aria-describedby"]).endswith("-wrong") for one in wrong)
         assert not begun
 
-    def test_nothing_to_simulate_from(self) -> None:
-        """The page says why, and what to do; nothing can be asked."""
+    def test_missing_load_is_explained_without_a_form(self) -> None:
         whatifs, begun = played(RULES, Clocked())
         world = Asking(whatifs=whatifs)
         world.analysed("one")
@@ -125,15 +121,13 @@ class TestForm:
         assert "missing QPS" in answer.text
         assert not begun
 
-    def test_a_basis_of_another_version(self) -> None:
-        """Is as good as none."""
+    def test_snapshot_in_unknown_format_is_unusable(self) -> None:
         world = Asking(whatifs=played(RULES, Clocked())[0])
         world.analysed("one")
         world.store.set_whatif_snapshot("one", NOW, b'{"form": 7}')
         assert "the stored load cannot be read" in seen(world.client(), PATH).text
 
-    def test_an_older_load(self, stage: Stage) -> None:
-        """Where the last analysis saw none, the one before is used, and the page says so."""
+    def test_earlier_load_is_used_with_a_note(self, stage: Stage) -> None:
         world, _ = stage
         world.store.set_whatif_snapshot("one", NOW, None, "the operator was idle")
         assert (
@@ -141,15 +135,13 @@ class TestForm:
             in seen(world.client(), PATH).text
         )
 
-    def test_settings_that_were_changed_since(self, stage: Stage) -> None:
-        """The page says under which ones the load was seen."""
+    def test_settings_changed_since_the_load_are_noted(self, stage: Stage) -> None:
         world, _ = stage
         knob = FleetKnob(direction=Direction.KEEP, current=4.0, value=4.0)
         world.analysed("one", NOW - 1.0, concurrency=knob)
         assert "Concurrency was 1 when the load was observed and is 4 now" in seen(world.client(), PATH).text
 
-    def test_settings_that_were_changed_after_a_run(self, stage: Stage) -> None:
-        """A link to a result warns also after a load with the new settings was stored."""
+    def test_result_warns_about_settings_changed_after_the_run(self, stage: Stage) -> None:
         world, begun = stage
         address = asked(world.client(), FOUR)
         until(lambda: begun)
@@ -162,8 +154,7 @@ class TestForm:
         world.analysed("one", NOW - 1.0, concurrency=FleetKnob(direction=Direction.KEEP, current=4.0, value=4.0))
         assert "was 1 when the load was observed and is 4 now" in seen(world.client(), address).text
 
-    def test_turned_off(self) -> None:
-        """The page says by what."""
+    def test_disabled_whatif_names_the_setting(self) -> None:
         world = Asking()
         world.watched()
         assert "What-if runs are disabled: whatif.at_a_time is 0." in seen(world.client(), PATH).text
@@ -172,8 +163,7 @@ class TestForm:
 
 
 class TestRun:
-    def test_for_real(self) -> None:
-        """More workers are predicted to make keys wait less; with the form alone: a table, a map and curves."""
+    def test_real_run_predicts_less_wait_with_more_workers(self) -> None:
         whatifs = WhatIfRunner(JobQueueRules(limit_seconds=300.0), TINY)
         world = Asking(whatifs=whatifs)
         world.watched()
@@ -200,8 +190,7 @@ class TestRun:
         assert {"heat-now", "heat-asked"} <= marked
         assert values(page)["concurrency"] == "4"
 
-    def test_progress(self, stage: Stage) -> None:
-        """While it goes on the page says what is done, and asks again by itself; the answer comes before the map."""
+    def test_running_page_refreshes_and_shows_partial_results(self, stage: Stage) -> None:
         world, begun = stage
         client = world.client()
         address = asked(client, FOUR)
@@ -221,7 +210,6 @@ class TestRun:
 
     @pytest.mark.parametrize("is_assumed", [False, True])
     def test_an_assumed_capacity_gets_a_warning(self, stage: Stage, *, is_assumed: bool) -> None:
-        """It comes with the first answer."""
         world, begun = stage
         client, answer = world.client(), results()[0]
         address = asked(client, FOUR)
@@ -231,8 +219,7 @@ class TestRun:
         until(lambda: "With 4 workers" in seen(client, address).text)
         assert ("how much more the API server" in seen(client, address).text) is is_assumed
 
-    def test_waiting_and_a_full_line(self, stage: Stage) -> None:
-        """Who waits is told; who does not even get to wait is told when to try again."""
+    def test_waiting_is_shown_and_full_queue_is_503(self, stage: Stage) -> None:
         world, begun = stage
         client = world.client()
         asked(client, FOUR)
@@ -243,8 +230,7 @@ class TestRun:
         assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
         assert "Too many what-if runs are waiting; try again in 10 s." in Seen(answer.text).text
 
-    def test_cancelling(self, stage: Stage) -> None:
-        """By the button of the page, which has no script; afterwards it can be asked again."""
+    def test_cancelled_run_can_be_started_again(self, stage: Stage) -> None:
         world, begun = stage
         client = world.client()
         address = asked(client, FOUR)
@@ -262,8 +248,7 @@ class TestRun:
         assert asked(client, FOUR) == address
         until(lambda: len(begun) == 2)
 
-    def test_a_failure(self, stage: Stage) -> None:
-        """Says why."""
+    def test_failed_run_shows_its_reason(self, stage: Stage) -> None:
         world, begun = stage
         client = world.client()
         address = asked(client, FOUR)
@@ -272,8 +257,7 @@ class TestRun:
         until(lambda: not refreshes(seen(client, address)))
         assert "Failed. Its process ended early" in seen(client, address).text
 
-    def test_leaving(self) -> None:
-        """Whoever does not ask again for a while finds it ended when he comes back."""
+    def test_run_is_abandoned_when_the_page_stops_polling(self) -> None:
         clock = Clocked()
         whatifs, begun = played(RULES, clock)
         world = Asking(whatifs=whatifs)
@@ -291,8 +275,7 @@ class TestRun:
         assert "this page was closed" in seen(client, address).text
         assert whatifs.stop()
 
-    def test_a_link_after_a_restart(self, stage: Stage) -> None:
-        """It offers its settings to be predicted again, and leads to the same result then."""
+    def test_result_link_after_restart_offers_a_rerun(self, stage: Stage) -> None:
         world, _ = stage
         address = asked(world.client(), {"concurrency": "4", "qps": "off", "cpu": "0.5"})
         whatifs, begun = played(RULES, Clocked())
@@ -306,8 +289,7 @@ class TestRun:
         assert "not stored any more" not in seen(client, address).text
         assert not begun
 
-    def test_a_link_without_a_run(self, stage: Stage) -> None:
-        """Finds the run of its settings by itself; settings that cannot be are left for the form to tell."""
+    def test_link_without_run_id_finds_the_run_by_settings(self, stage: Stage) -> None:
         world, _ = stage
         client = world.client()
         asked(client, FOUR)
@@ -315,8 +297,7 @@ class TestRun:
         assert not refreshes(seen(client, f"{PATH}?concurrency=5"))
         assert values(seen(client, f"{PATH}?concurrency=0"))["concurrency"] == "0"
 
-    def test_the_run_of_another(self, stage: Stage) -> None:
-        """Is not shown under this operator's name."""
+    def test_run_of_another_operator_is_not_shown(self, stage: Stage) -> None:
         world, _ = stage
         client = world.client()
         run = parse_qs(urlsplit(asked(client, FOUR)).query)["run"][0]
@@ -324,8 +305,7 @@ class TestRun:
         assert "not stored any more" in seen(client, f"/what-if/two?run={run}").text
 
 
-def test_another_site(stage: Stage) -> None:
-    """Nothing is begun for a page of another site, nor by reading."""
+def test_cross_origin_and_get_requests_start_no_run(stage: Stage) -> None:
     world, begun = stage
     client = world.client()
     assert posted(client, FOUR, Origin="http://evil.example").status_code == 403
@@ -337,8 +317,7 @@ def test_another_site(stage: Stage) -> None:
 
 
 @pytest.mark.parametrize("form", ["html", "markdown", "json"])
-def test_exports(stage: Stage, form: str) -> None:
-    """A result can be kept as a file, which has no form and says where it is from."""
+def test_exported_result_has_no_form(stage: Stage, form: str) -> None:
     world, begun = stage
     client = world.client()
     address = asked(client, FOUR)
@@ -352,8 +331,7 @@ def test_exports(stage: Stage, form: str) -> None:
     assert ("With 4 workers" in answer.text) is (form != "json")
 
 
-def test_a_damaged_history() -> None:
-    """The page says that the basis cannot be read; the next analysis brings another one."""
+def test_damaged_snapshot_is_reported() -> None:
     world = Asking(whatifs=played(RULES, Clocked())[0], store=Store.open(None, now=NOW))
     world.watched()
     with world.store._connections.write() as connection:
@@ -361,8 +339,7 @@ def test_a_damaged_history() -> None:
     assert "is damaged" in seen(world.client(), PATH, 200).text
 
 
-def test_what_is_asked_matches_what_is_played() -> None:
-    """The results that these tests play are those of the question that they ask."""
+def test_fixture_results_match_the_requested_settings() -> None:
     one = parse_candidate(FOUR, basis().settings)
     assert make_axes_around(basis().settings, one, (None, None), workers=2, qps_values=1).concurrency == (1, 4)
     assert [cell.concurrency for cell in results()[0].cells] == [1, 4]

@@ -1,4 +1,4 @@
-"""A service that what-ifs can be asked of, with the load of a real recording, and processes that tests play."""
+"""A service for what-if tests, with a recorded load and scripted worker processes."""
 
 import threading
 from collections.abc import Iterator
