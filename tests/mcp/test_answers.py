@@ -1,4 +1,4 @@
-"""What an agent reads: right, bounded, and with foreign text marked."""
+"""Answers of the tools: correct, bounded, and with untrusted text quoted."""
 
 import gzip
 import json

@@ -34,7 +34,7 @@ def run_shell(script, folder, code=0, **variables):
 
 
 def test_the_skill_has_the_front_matter_of_the_specification():
-    """agentskills/agentskills, docs/specification.mdx."""
+    """Source: agentskills/agentskills, docs/specification.mdx."""
     front = yaml.safe_load(SKILL.read_text(encoding="utf-8").split("---\n")[1])
     assert set(front) == {"name", "description", "license", "compatibility"}
     assert front["name"] == SKILL.parent.name
@@ -102,6 +102,6 @@ def test_the_toolset_has_each_tool_and_its_prerequisite_holds(tmp_path):
     assert "version" in run_shell(TOOLSET["prerequisites"][0]["command"], tmp_path)
 
 
-def test_a_parameter_of_the_toolset_becomes_no_option_and_no_command(tmp_path):
+def test_toolset_parameter_cannot_inject_options_or_commands(tmp_path):
     assert "must be one of" in run_tool("diagnose", {"operator": "x --facts y $(touch z)"}, tmp_path, code=3)
     assert not list(tmp_path.iterdir())

@@ -25,7 +25,7 @@ def test_the_worst_of_many_operators_comes_first():
     assert "1 of 1" in call(world, "list_operators", name_contains="C29")
 
 
-def test_an_old_report_and_a_broken_source_are_not_passed_off_as_the_present():
+def test_outdated_report_and_broken_source_are_flagged():
     world = World()
     world.analysed("old", NOW - 7200.0)
     world.analysed("broken")

@@ -160,7 +160,7 @@ def test_the_server_ends_during_an_observation(number, code):
                 process.kill()
 
 
-def test_without_the_extra_command_and_service_name_it(monkeypatch, capsys):
+def test_missing_mcp_extra_is_named_by_command_and_service(monkeypatch, capsys):
     monkeypatch.setitem(sys.modules, "advisor.mcp.server", None)
     assert run("mcp", "--recording", str(SATURATED)) == 2
     assert "pip install '.[mcp]'" in capsys.readouterr().err
