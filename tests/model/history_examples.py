@@ -1,4 +1,4 @@
-"""Histories of keys and priorities made by hand, with what is known and what is not."""
+"""Example histories of keys and priorities, with known and unknown values."""
 
 from advisor.model.load_history import (
     ControllerPriorities,

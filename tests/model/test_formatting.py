@@ -56,8 +56,7 @@ from advisor.model.signal import Quality, Signal, Unit, measured, missing
         (2.5, "furlongs", "2.5"),
     ],
 )
-def test_format_value(value: float, unit: Unit | str, text: str) -> None:
-    """A figure in the unit that fits its size, with three digits at most."""
+def test_value_is_formatted_in_a_fitting_unit(value: float, unit: Unit | str, text: str) -> None:
     assert format_value(value, unit) == text
 
 
@@ -73,14 +72,12 @@ def test_format_value(value: float, unit: Unit | str, text: str) -> None:
         (measured(60.0, Unit.SECONDS, origin="x", high=90.0), "60 s"),
     ],
 )
-def test_format_signal(signal: Signal, text: str) -> None:
-    """A signal's value with its bounds where they say more; a missing one is unknown, never zero."""
+def test_signal_is_formatted_with_bounds_or_as_unknown(signal: Signal, text: str) -> None:
     assert format_signal(signal) == text
 
 
 @given(st.floats(-1e12, 1e12), st.sampled_from(list(Unit)))
-def test_every_figure_has_a_text(value: float, unit: Unit) -> None:
-    """Any number in any unit has a text with a digit in it, on one line, and the sign is kept."""
+def test_any_value_formats_to_one_line_with_its_sign(value: float, unit: Unit) -> None:
     text = format_value(value, unit)
     assert any(character.isdigit() for character in text)
     assert "\n" not in text
@@ -103,14 +100,12 @@ def test_every_figure_has_a_text(value: float, unit: Unit) -> None:
         (258_962.0, "over x 1000"),
     ],
 )
-def test_a_change_is_a_percentage_or_from_a_doubling_on_a_factor(ratio: float, text: str) -> None:
-    """Small changes read best as a percentage, large ones as a factor, and beyond a thousand the factor is idle."""
+def test_change_is_a_percentage_or_from_double_a_factor(ratio: float, text: str) -> None:
     assert format_change(ratio) == text
 
 
 @pytest.mark.parametrize(
     ("most", "text"), [(3, "a, b, c"), (5, "a, b, c"), (2, "a, b and 1 more"), (1, "a and 2 more")]
 )
-def test_some_of_many_names(most: int, text: str) -> None:
-    """As many as are wanted, and how many there are beside."""
+def test_long_name_list_is_cut_and_counted(most: int, text: str) -> None:
     assert format_names(["a", "b", "c"], most) == text

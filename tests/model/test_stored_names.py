@@ -1,8 +1,4 @@
-"""Names in data that users have: stored history, reports, recordings, the API and settings files.
-
-``tests/data/stored-names.json`` has them by place, whatever classes and attributes are called. A name in it is never
-taken out. ``UPDATE_GOLDEN=1`` adds new ones.
-"""
+"""Names in stored data must stay; ``UPDATE_GOLDEN=1`` adds new ones to ``tests/data/stored-names.json``."""
 
 import os
 from collections.abc import Iterable, Iterator, Mapping
@@ -179,14 +175,12 @@ def pinned() -> dict[str, Names]:
 
 
 @pytest.mark.parametrize("place", PLACES)
-def test_names_stay(place: str) -> None:
-    """A renamed attribute keeps its name in data."""
+def test_stored_names_are_unchanged(place: str) -> None:
     problems = list(broken(place, inspect.type_info(PLACES[place]), pinned()[place]))
     assert not problems, "\n".join(problems)
 
 
 def test_new_names_are_pinned() -> None:
-    """So that they stay from now on as well."""
     known = pinned()
     new = [
         f"{place}{path}: {name}"
@@ -219,8 +213,7 @@ class _Grown(msgspec.Struct):
     third: int
 
 
-def test_what_is_seen() -> None:
-    """A rename without the old name, a default that is taken away, a new key that old data lack."""
+def test_check_detects_renames_and_missing_defaults() -> None:
     names = {"": names_at(inspect.type_info(_Old))}
     assert names == {"": ["first", "second?"]}
     assert list(broken("x", inspect.type_info(_Kept), names)) == []

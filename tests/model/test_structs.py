@@ -1,4 +1,4 @@
-"""Every value type of the model: frozen, without a dictionary of its own, and the same after a trip through JSON."""
+"""The model's structs are frozen, slotted, and round-trip through JSON."""
 
 import importlib
 import inspect
@@ -308,15 +308,13 @@ def held(value: object) -> Iterator[msgspec.Struct]:
             yield from held(each)
 
 
-def test_examples_hold_every_struct() -> None:
-    """No struct of the model is without an example below."""
+def test_every_struct_has_an_example() -> None:
     found = {type(each) for example in EXAMPLES for each in held(example)}
     assert {each for each in found if each.__module__.startswith(advisor.model.__name__)} == set(structs())
 
 
 @pytest.mark.parametrize("struct", structs(), ids=lambda struct: struct.__qualname__)
 def test_is_frozen_and_slotted(struct: type[msgspec.Struct]) -> None:
-    """No field of a value can be changed, and none can be added."""
     example = next(each for one in EXAMPLES for each in held(one) if type(each) is struct)
     assert struct.__struct_config__.frozen
     assert not hasattr(example, "__dict__")
@@ -327,7 +325,6 @@ def test_is_frozen_and_slotted(struct: type[msgspec.Struct]) -> None:
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example).__qualname__)
 def test_json_round_trip(example: msgspec.Struct) -> None:
-    """A value written as JSON and read back is equal, and so is its JSON."""
     text = msgspec.json.encode(example)
     back = msgspec.json.decode(text, type=type(example))
     assert back == example
@@ -335,8 +332,7 @@ def test_json_round_trip(example: msgspec.Struct) -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example).__qualname__)
-def test_unlike_types_are_refused(example: msgspec.Struct) -> None:
-    """What is not an object of that form is refused when it is read."""
+def test_json_of_wrong_shape_is_refused(example: msgspec.Struct) -> None:
     with pytest.raises(msgspec.ValidationError):
         msgspec.json.decode(b"[1]", type=type(example))
 
@@ -354,24 +350,20 @@ def test_unlike_types_are_refused(example: msgspec.Struct) -> None:
     )
     | st.builds(missing, st.sampled_from(Unit), st.text())
 )
-def test_any_signal_survives(signal: Signal) -> None:
-    """A signal with any value, bounds, texts and window is the same after JSON."""
+def test_any_signal_round_trips_through_json(signal: Signal) -> None:
     assert msgspec.json.decode(msgspec.json.encode(signal), type=Signal) == signal
 
 
-def test_a_signal_that_breaks_the_rules_is_refused_when_read() -> None:
-    """A signal without value and without reason does not come in by JSON either."""
+def test_signal_without_value_or_reason_is_refused_on_decoding() -> None:
     with pytest.raises(msgspec.ValidationError, match="either a value or a reason"):
         msgspec.json.decode(b'{"unit":"seconds"}', type=Signal)
 
 
-def test_what_a_signal_does_not_have_is_not_written() -> None:
-    """Absent bounds and defaults are left out of the text."""
+def test_signal_json_omits_defaults() -> None:
     assert msgspec.json.encode(measured(1.0, Unit.COUNT, origin="o")) == b'{"unit":"count","value":1.0,"origin":"o"}'
 
 
-def test_knobs_are_in_the_order_shown() -> None:
-    """Each setting with its advice, in the order in which they are shown."""
+def test_knobs_are_in_display_order() -> None:
     assert ADVICE.knobs() == (
         ("concurrency", ADVICE.concurrency),
         ("qps", ADVICE.qps),
@@ -381,20 +373,17 @@ def test_knobs_are_in_the_order_shown() -> None:
     )
 
 
-def test_controller_by_name() -> None:
-    """A controller is found by its label, or there is none."""
+def test_controller_is_found_by_name_or_none() -> None:
     assert isinstance(SIGNALS, OperatorSignals)
     assert SIGNALS.controller("raycluster") is SIGNALS.controllers[0]
     assert SIGNALS.controller("rayjob") is None
 
 
-def test_a_record_of_no_key_has_empty_names() -> None:
-    """What a line does not tell is empty, not made up."""
+def test_log_record_defaults_are_empty() -> None:
     one = LogRecord(time=1.0, subject=Subject.LINE)
     assert (one.controller, one.namespace, one.name, one.reconcile_id, one.detail) == ("", "", "", "", "")
     assert (one.delay_seconds, one.exact) == (None, False)
 
 
-def test_series_have_no_dictionary_of_their_own() -> None:
-    """A series is slotted: there are many of them."""
+def test_series_is_slotted() -> None:
     assert not hasattr(Series("x", {}), "__dict__")
