@@ -1,4 +1,4 @@
-"""The result of a fleet made by hand."""
+"""An example fleet result."""
 
 from typing import Final
 

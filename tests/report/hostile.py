@@ -1,4 +1,4 @@
-"""A report in which every text that can come from outside tries to become something else."""
+"""A report with injection attempts in every untrusted text."""
 
 from typing import Final, TypeVar
 

@@ -1,4 +1,4 @@
-"""Reports that have little to say, in every form."""
+"""Reports with few data, in every format."""
 
 import json
 
@@ -45,8 +45,7 @@ def bare() -> Report:
 
 
 @pytest.mark.parametrize("form", ["text", "markdown", "html"])
-def test_what_is_absent_has_no_heading(form: str, bare: Report) -> None:
-    """Without keys, effects, episodes, patches or gaps nothing is said about them, and facts have no time."""
+def test_empty_sections_have_no_heading(form: str, bare: Report) -> None:
     text = _rendered(bare, form)
     for title in ("Who takes", "Expected effect", "Episodes", "Patch", "not known", "Over time", "busy worker", "1970"):
         assert title not in text
@@ -55,6 +54,5 @@ def test_what_is_absent_has_no_heading(form: str, bare: Report) -> None:
     assert "1 GiB" in text
 
 
-def test_without_a_timeline_json_has_null(bare: Report) -> None:
-    """The key is there, and null says that nothing is known over time."""
+def test_missing_timeline_is_null_in_json(bare: Report) -> None:
     assert json.loads(render(bare, "json"))["timeline"] is None

@@ -8,21 +8,18 @@ def bars(before: float | None, after: float | None, predicted: Interval | None =
     return [attributes for tag, attributes in document.elements if tag in ("rect", "line")]
 
 
-def test_the_longer_one_is_whole() -> None:
-    """Bars are in proportion, before above after."""
+def test_bars_are_proportional_with_before_on_top() -> None:
     was, now = bars(4.0, 1.0)
     assert (was["class"], was["width"], now["class"], now["width"]) == ("was", "100", "is", "25")
     assert float(was["y"]) < float(now["y"])
 
 
-def test_what_was_predicted() -> None:
-    """A bracket from one end to the other, which fits in too."""
+def test_predicted_interval_is_drawn_as_a_bracket() -> None:
     _, now, across, low, high = bars(2.0, 1.0, Interval(1.5, 4.0))
     assert now["width"] == "25"
     assert (across["x1"], across["x2"], low["x1"], high["x1"]) == ("37.5", "100", "37.5", "100")
 
 
-def test_nothing_to_show() -> None:
-    """A side that is not known has no picture; zeros have empty bars."""
+def test_unknown_side_draws_nothing_and_zeros_draw_empty_bars() -> None:
     assert draw_before_after(None, 1.0) == draw_before_after(1.0, None) == ""
     assert [one["width"] for one in bars(0.0, 0.0)] == ["0", "0"]

@@ -33,7 +33,6 @@ BEGIN = 1795980685.0  # 2026-11-29 19:31:25 UTC
     ],
 )
 def test_values_have_round_ticks(highest: float, unit: str, labels: list[str]) -> None:
-    """Few lines, at numbers that people count in."""
     assert [label for _, label in value_ticks(highest, unit)] == labels
 
 
@@ -48,13 +47,11 @@ def test_values_have_round_ticks(highest: float, unit: str, labels: list[str]) -
     ],
 )
 def test_times_have_round_ticks(seconds: float, labels: list[str]) -> None:
-    """Ticks are at round UTC times, labelled as finely as they lie."""
     assert [label for _, label in time_ticks(BEGIN, BEGIN + seconds)] == labels
 
 
 @given(st.floats(0.0, 1e9), st.sampled_from(["seconds", "count", "ratio"]))
-def test_the_axis_holds_every_value(highest: float, unit: str) -> None:
-    """The last tick is not below the highest value, and there are at most five, each with a label of its own."""
+def test_axis_covers_the_highest_value(highest: float, unit: str) -> None:
     ticks = value_ticks(highest, unit)
     assert ticks[0] == (0.0, "0")
     assert ticks[-1][0] >= highest * (1 - 1e-6)
@@ -64,15 +61,13 @@ def test_the_axis_holds_every_value(highest: float, unit: str) -> None:
 
 @given(st.floats(1.0, 1e8), st.floats(0.0, 2e9))
 @example(77_760_001.0, 0.015625)
-def test_ticks_lie_inside_and_apart(seconds: float, start: float) -> None:
-    """Ticks of time lie between the ends, at equal distance."""
+def test_time_ticks_are_inside_and_evenly_spaced(seconds: float, start: float) -> None:
     ticks = [time for time, _ in time_ticks(start, start + seconds)]
     assert len(ticks) <= 6
     assert all(start - 1e-3 <= time <= start + seconds + 1e-3 for time in ticks)
     assert len({round(later - earlier, 3) for earlier, later in pairwise(ticks)}) <= 1
 
 
-def test_a_scale_is_linear() -> None:
-    """It may run backwards, as the vertical one does."""
+def test_scale_is_linear_and_may_be_reversed() -> None:
     scale = Scale(0.0, 10.0, 100.0, 0.0)
     assert [scale(value) for value in (0.0, 5.0, 10.0)] == [100.0, 50.0, 0.0]

@@ -39,31 +39,26 @@ def path(drawn: str) -> str:
     return found[1]
 
 
-def test_a_chart_whole(golden: Golden) -> None:
-    """Two curves over four episodes, with all axes and labels."""
+def test_chart_matches_golden(golden: Golden) -> None:
     lines = [Line("busy", "first", (0, 1, 4, 4, 2.5, 0), filled=True), Line("configured", "second", (4, 4, 4, 4, 4, 4))]
     drawn = draw_chart(Chart("Workers", "count", BOUNDS, lines, EPISODES), "chart-0")
     golden.check("report/chart.svg", f"{drawn}\n")
 
 
-def test_a_curve_is_made_of_stairs() -> None:
-    """Each value holds for its interval; equal ones are one step."""
+def test_curve_is_drawn_as_steps() -> None:
     assert path(draw_chart(chart(0, 0, 2, 2, 1, 0), "c")) == "M56 172H187.3V30H318.7V101H384.3V172H450"
 
 
-def test_a_curve_has_gaps_where_nothing_is_known() -> None:
-    """An unknown value is no zero: the curve ends, and begins again where something is known."""
+def test_unknown_values_leave_gaps() -> None:
     assert path(draw_chart(chart(None, 1, None, None, 1, None), "c")) == "M121.7 30H187.3M318.7 30H384.3"
 
 
-def test_an_area_stands_on_the_axis() -> None:
-    """Each unbroken part is closed along the axis."""
+def test_filled_area_is_closed_along_the_axis() -> None:
     drawn = draw_chart(chart(None, 1, None, None, 1, None), "c")
     assert 'd="M121.7 172V30H187.3V172ZM318.7 172V30H384.3V172Z"' in drawn
 
 
-def test_a_chart_is_told_in_words() -> None:
-    """Who cannot see it learns the time, the highest value with its time, and the last one."""
+def test_chart_has_a_text_description() -> None:
     drawn = draw_chart(chart(0, 0, 2, 2, 1, None), "c")
     words = "From 2026-11-29 19:31:20 to 2026-11-29 19:32:20 UTC. keys: highest 2 at 19:31:50, last 1."
     assert f'<desc id="c-desc">{words}</desc>' in drawn
@@ -71,7 +66,6 @@ def test_a_chart_is_told_in_words() -> None:
 
 
 def test_the_verdict_is_always_labelled_and_labels_never_overlap() -> None:
-    """A short verdict keeps its label; a neighbour whose label would run into it loses its own."""
     short = (
         episode(EpisodeKind.QUIET, 0, 5),
         episode(EpisodeKind.LOAD, 5, 6, is_verdict=True),
@@ -84,15 +78,13 @@ def test_the_verdict_is_always_labelled_and_labels_never_overlap() -> None:
     assert labels == ["load (verdict)", "load", "load", "load"]
 
 
-def test_an_episode_beyond_the_samples_ends_with_them() -> None:
-    """Bands do not leave the picture."""
+def test_episode_band_is_clipped_to_the_chart() -> None:
     long = msgspec.structs.replace(EPISODES[2], episode=Episode(EpisodeKind.LOAD, Window(0.0, 4e9), ""))
     drawn = draw_chart(chart(0, 0, 0, 0, 0, 1, episodes=(long,)), "c")
     assert '<rect class="band load verdict" x="56" y="22" width="394" height="150"/>' in drawn
 
 
-def test_shares_fill_the_bar_and_no_more() -> None:
-    """What is not covered stays open; shares that add up to more by their bounds are cut at the end."""
+def test_shares_are_clipped_to_the_bar() -> None:
     shares = [BudgetShare("api_server", "API server", 0.7, 0.5, 0.9), BudgetShare("cpu", "CPU", 0.4, None, None)]
     drawn = draw_shares(shares, "all")
     assert '<rect class="share api_server" x="0" y="0" width="70" height="10"/>' in drawn
@@ -100,6 +92,5 @@ def test_shares_fill_the_bar_and_no_more() -> None:
 
 
 @pytest.mark.parametrize(("low", "high", "lines"), [(0.5, 0.9, 3), (0.7, 0.7, 0), (None, None, 0)])
-def test_bounds_are_drawn_where_there_are_any(low: float | None, high: float | None, lines: int) -> None:
-    """A line from bound to bound with an end each; none where the share is exact."""
+def test_bounds_are_drawn_only_where_known(low: float | None, high: float | None, lines: int) -> None:
     assert draw_range(BudgetShare("api_server", "API server", 0.7, low, high)).count("<line") == lines

@@ -36,33 +36,27 @@ def refused() -> Comparison:
     return compare_reports(before, made(known={"qps": -1.0}), ComparisonRules())
 
 
-def test_text(worked: Comparison, golden: Golden) -> None:
-    """The worked example in a pipe, whole."""
+def test_text_matches_golden(worked: Comparison, golden: Golden) -> None:
     golden.check("comparison/worked-example.txt", plain_comparison(worked, width=WIDTH))
 
 
-def test_verbose_text(worked: Comparison, golden: Golden) -> None:
-    """With settings that stayed and what chance can do, whole."""
+def test_verbose_text_matches_golden(worked: Comparison, golden: Golden) -> None:
     golden.check("comparison/worked-example-verbose.txt", plain_comparison(worked, width=WIDTH, verbose=True))
 
 
-def test_markdown(worked: Comparison, golden: Golden) -> None:
-    """The worked example for a pull request, whole."""
+def test_markdown_matches_golden(worked: Comparison, golden: Golden) -> None:
     golden.check("comparison/worked-example.md", comparison_markdown(worked))
 
 
-def test_a_refusal_in_text(refused: Comparison, golden: Golden) -> None:
-    """What cannot be compared says why, and what is not known on a side, whole."""
+def test_refusal_text_matches_golden(refused: Comparison, golden: Golden) -> None:
     golden.check("comparison/refused.txt", plain_comparison(refused, width=WIDTH, verbose=True))
 
 
-def test_a_refusal_in_markdown(refused: Comparison, golden: Golden) -> None:
-    """The same for a pull request, whole."""
+def test_refusal_markdown_matches_golden(refused: Comparison, golden: Golden) -> None:
     golden.check("comparison/refused.md", comparison_markdown(refused))
 
 
 def test_checked_predictions_are_a_table(golden: Golden) -> None:
-    """Each prediction stands with its interval and what was measured; those without a measure say why."""
     settings = {"concurrency": 4.0, "qps": 100.0, "burst": 200.0}
     after = msgspec.structs.replace(
         made({f"{CONTROLLER}queue_wait_seconds_mean": 3.0, "process.cpu_cores": None}, known=settings),
@@ -76,13 +70,11 @@ def test_checked_predictions_are_a_table(golden: Golden) -> None:
     assert '<span class="word">inside</span>' in html
 
 
-def test_html(worked: Comparison, golden: Golden) -> None:
-    """The worked example as a file for a browser, whole."""
+def test_html_matches_golden(worked: Comparison, golden: Golden) -> None:
     golden.check_page("comparison/worked-example.html", render_comparison_html(worked))
 
 
-def test_html_of_a_refusal(refused: Comparison) -> None:
-    """Unknown figures have a reason; unchanged settings and tolerances are shown with verbose."""
+def test_refusal_html_gives_reasons_and_verbose_details(refused: Comparison) -> None:
     plain, verbose = (render_comparison_html(refused, verbose=verbose) for verbose in (False, True))
     assert "the analysis before refuses a verdict (not-leader)" in plain
     assert 'id="unknown"' in plain
@@ -91,15 +83,13 @@ def test_html_of_a_refusal(refused: Comparison) -> None:
     assert "cpu_limit_cores" not in plain
 
 
-def test_hostile_html(worked: Comparison) -> None:
-    """Texts from elsewhere are text, whatever they hold; only elements that are meant are there, each with its name."""
+def test_html_escapes_hostile_text(worked: Comparison) -> None:
     document = Document(render_comparison_html(hostile_value(worked), verbose=True))
     assert {tag for tag, _ in document.elements} <= ALLOWED
     assert "".join(document.text).count(TEXT) > 20
 
 
-def test_what_stayed_is_said_to_have_stayed(golden: Golden) -> None:
-    """Without a change of settings that is said; limits stand with their units; all predictions can be checked."""
+def test_unchanged_settings_markdown_matches_golden(golden: Golden) -> None:
     same = made(known={"concurrency": 4.0, "cpu_limit_cores": 0.5})
     predictions = (msgspec.structs.replace(example().predictions[0], low=1.0, high=5.0),)
     before = msgspec.structs.replace(same, predictions=predictions)
@@ -108,8 +98,7 @@ def test_what_stayed_is_said_to_have_stayed(golden: Golden) -> None:
     golden.check("comparison/nothing-set-verbose.txt", plain_comparison(result, width=WIDTH, verbose=True))
 
 
-def test_the_load_is_taken_out_in_a_column_of_its_own() -> None:
-    """Where the loads differ, the change at equal load stands beside the change."""
+def test_different_loads_add_an_equal_load_column() -> None:
     larger = made({"demand.clusters_created": 120.0, "demand.pods_created": 720.0})
     text = plain_comparison(compare_reports(made(), larger, ComparisonRules()), width=WIDTH)
     lines = [re.split(r"  +", line.strip()) for line in text.splitlines()]
@@ -117,41 +106,35 @@ def test_the_load_is_taken_out_in_a_column_of_its_own() -> None:
     assert ["* cluster ready time, mean", "24 s", "24 s", "0%", "-17%", "better"] in lines
 
 
-def test_narrow_terminals_lose_nothing(worked: Comparison) -> None:
-    """On 60 columns no line is longer."""
+def test_text_fits_60_columns(worked: Comparison) -> None:
     text = plain_comparison(worked, width=60)
     assert max(len(line) for line in text.splitlines()) <= 60
 
 
 def test_a_terminal_gets_colour(worked: Comparison) -> None:
-    """Colour goes with a terminal only; the words are the same."""
     printed = StringIO()
     print_comparison(worked, Console(file=printed, width=WIDTH, force_terminal=True, color_system="standard"))
     assert "\x1b[1;32mIt got better" in printed.getvalue()
 
 
-def test_markdown_leaves_other_texts_as_they_are(worked: Comparison) -> None:
-    """Mark-up, cell ends and line ends in a text from the input do not become Markdown."""
+def test_markdown_escapes_input_text(worked: Comparison) -> None:
     before = msgspec.structs.replace(worked.before, version="1.7|<b>\n# no")
     text = comparison_markdown(msgspec.structs.replace(worked, before=before))
     assert "operator 1.7\\|\\<b> # no, load episode" in text
 
 
-def test_json_fits_its_schema_and_can_be_read_back(worked: Comparison, refused: Comparison) -> None:
-    """Both documents are valid against the published schema and decode to what was compared."""
+def test_json_matches_schema_and_round_trips(worked: Comparison, refused: Comparison) -> None:
     schema = json.loads(SCHEMA.read_text(encoding="utf-8"))
     for one in (worked, refused):
         jsonschema.validate(json.loads(format_json(one)), schema)
         assert msgspec.json.decode(format_json(one), type=Comparison) == one
 
 
-def test_the_published_schema_is_the_one_of_the_code() -> None:
-    """The file in the package has not drifted from the types."""
+def test_published_schema_matches_the_code() -> None:
     assert json.loads(SCHEMA.read_text(encoding="utf-8")) == json.loads(json.dumps(comparison_schema()))
 
 
-def test_json_contract(worked: Comparison) -> None:
-    """The keys that others rely on are where they are promised to be."""
+def test_json_has_the_promised_keys(worked: Comparison) -> None:
     document = json.loads(format_json(worked))
     assert document["schema"] == "kuberay-advisor/comparison/v1"
     assert document["outcome"] == "better"
@@ -169,7 +152,6 @@ def test_json_contract(worked: Comparison) -> None:
 
 
 def test_the_documentation_names_each_default() -> None:
-    """Tolerances and factors in docs/forecast.md are those of the code."""
     page = (ROOT / "docs" / "forecast.md").read_text(encoding="utf-8")
     rules = ComparisonRules()
     assert f"the tolerance is {rules.tolerance:.0%}" in page

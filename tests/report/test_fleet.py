@@ -1,4 +1,4 @@
-"""How the result of a fleet is shown: the same in every form, with nothing in it taken for markup."""
+"""Rendering of fleet results in every format."""
 
 import json
 from io import StringIO
@@ -26,20 +26,17 @@ from tests.report.fleet_examples import BEGAN, DOWN, analysed, example, failed, 
 from tests.support import ROOT, Golden
 
 
-def test_text(golden: Golden) -> None:
-    """Plain lines for a pipe, each below 120 columns; failures of one reason in one line, at the end."""
+def test_text_matches_golden_within_120_columns(golden: Golden) -> None:
     text = plain_fleet(example(), width=120)
     golden.check("fleet/example.txt", text)
     assert max(map(len, text.splitlines())) <= 120
 
 
-def test_markdown(golden: Golden) -> None:
-    """What a ticket takes."""
+def test_markdown_matches_golden(golden: Golden) -> None:
     golden.check("fleet/example.md", render_fleet_markdown(example()))
 
 
-def test_json(golden: Golden) -> None:
-    """The published schema describes it, it reads back as it was, and each operator is one line."""
+def test_json_matches_golden_and_schema(golden: Golden) -> None:
     text = render_fleet_json(example())
     golden.check("fleet/example.json", text)
     published = json.loads((ROOT / "advisor" / "schemas" / "fleet-v1.schema.json").read_text(encoding="utf-8"))
@@ -49,8 +46,7 @@ def test_json(golden: Golden) -> None:
     assert sum('"name":' in line for line in text.splitlines()) == 13
 
 
-def test_an_interrupted_run_says_how_far_it_got() -> None:
-    """Every form says it above all else, and how to go on."""
+def test_interrupted_run_shows_its_progress() -> None:
     part = msgspec.structs.replace(example(), operators=example().operators[:2], left=("a", "b", "c"))
     line = "Interrupted: 2 of 5 operators are finished; the same command goes on from there."
     for text in (plain_fleet(part, width=120), render_fleet_markdown(part)):
@@ -60,8 +56,7 @@ def test_an_interrupted_run_says_how_far_it_got() -> None:
 
 
 @pytest.mark.parametrize("fleet", [Fleet(began=BEGAN, made=BEGAN, operators=(), left=()), None])
-def test_without_a_verdict_there_is_no_table(fleet: Fleet | None) -> None:
-    """Where nothing was analysed the reasons stand alone."""
+def test_fleet_without_verdicts_has_no_table(fleet: Fleet | None) -> None:
     shown = fleet or Fleet(began=BEGAN, made=BEGAN, operators=(failed("a"),), left=())
     for text in (plain_fleet(shown, width=120), render_fleet_markdown(shown)):
         assert "queue wait" not in text
@@ -78,7 +73,6 @@ def on_a_terminal(fleet: Fleet, width: int) -> str:
 
 
 def test_a_terminal_gets_colour() -> None:
-    """What is critical stands out; the lines are those of a pipe."""
     shown = on_a_terminal(example(), 140)
     assert "\x1b[1;31mcritical" in shown
     lines = [line.rstrip() for line in Text.from_ansi(shown).plain.splitlines()]
@@ -89,8 +83,7 @@ def test_a_terminal_gets_colour() -> None:
     ("width", "missing"),
     [(120, []), (110, ["age of data"]), (90, ["age of data", "burst"]), (80, ["age of data", "burst", "lost"])],
 )
-def test_a_narrow_terminal_gets_what_matters_most(width: int, missing: list[str]) -> None:
-    """Cells are whole, no line is broken, and what is left out is said."""
+def test_narrow_terminal_drops_columns_and_names_them(width: int, missing: list[str]) -> None:
     lines = Text.from_ansi(on_a_terminal(example(), width)).plain.splitlines()
     assert max(map(cell_len, lines)) <= width
     (head,) = (line for line in lines if line.startswith("operator "))
@@ -100,8 +93,7 @@ def test_a_narrow_terminal_gets_what_matters_most(width: int, missing: list[str]
     assert said == ([f"A wider terminal shows {', '.join(missing)} as well."] if missing else [])
 
 
-def test_names_are_shown_whole() -> None:
-    """A name can be searched for however long it is: lines get longer in a pipe, and fold on a terminal."""
+def test_long_names_are_not_truncated() -> None:
     healthy = verdict(FindingCode.HEALTHY, Severity.INFO)
     name = "cluster-0001/" + "long" * 30
     fleet = Fleet(
@@ -115,8 +107,7 @@ def test_names_are_shown_whole() -> None:
     assert "concurrency" in folded
 
 
-def test_the_head_counts() -> None:
-    """Severities that occur, failures, and one operator as one."""
+def test_summary_counts_severities_and_failures() -> None:
     one = Fleet(
         began=BEGAN, made=BEGAN, operators=(analysed("a", verdict(FindingCode.HEALTHY, Severity.INFO)),), left=()
     )
@@ -132,13 +123,11 @@ def test_the_head_counts() -> None:
     ("seconds", "text"),
     [(-5.0, "0 s"), (0.0, "0 s"), (119.0, "119 s"), (121.0, "2 min"), (7300.0, "2 h"), (200000.0, "2 d")],
 )
-def test_ages(seconds: float, text: str) -> None:
-    """Each in its own unit; a clock that is ahead makes no age below zero."""
+def test_age_has_a_fitting_unit_and_is_never_negative(seconds: float, text: str) -> None:
     assert format_age(seconds) == text
 
 
-def test_names_are_not_markup() -> None:
-    """An operator may be called anything, and a store may answer anything."""
+def test_hostile_names_are_escaped() -> None:
     name = "[bold]<script>|*x*\x1b[31m"
     healthy = verdict(FindingCode.HEALTHY, Severity.INFO)
     answer = msgspec.structs.replace(DOWN, error="<b>\x1b[2J</b>")

@@ -72,25 +72,21 @@ def document(request: pytest.FixtureRequest, example: Report) -> Document:
     return Document(render_html(hostile(example) if request.param == "hostile" else example))
 
 
-def test_html_of_the_example(example: Report, golden: Golden) -> None:
-    """The document on the example, whole."""
+def test_example_matches_golden(example: Report, golden: Golden) -> None:
     golden.check_page("report/saturated-one-worker.html", render_html(example))
 
 
 @pytest.mark.parametrize("name", ["standby-replica", "hot-key-big-scale-up"])
-def test_html_of_other_cases(name: str, data: Path, golden: Golden) -> None:
-    """Documents on a refusal without any controller, and on a hot key, whole."""
+def test_other_recordings_match_golden(name: str, data: Path, golden: Golden) -> None:
     report = analyse(RecordingSource(data / "recordings" / name), Options())
     golden.check_page(f"report/{name}.html", render_html(report))
 
 
-def test_nothing_but_known_elements(document: Document) -> None:
-    """No script, image, frame, form or link to a style: whatever the input, only elements that are meant."""
+def test_html_has_only_allowed_elements(document: Document) -> None:
     assert {tag for tag, _ in document.elements} <= ALLOWED
 
 
-def test_nothing_runs_and_nothing_is_loaded(document: Document) -> None:
-    """No event handler, no style attribute, no address: links lead inside the page only."""
+def test_html_has_no_handlers_or_external_links(document: Document) -> None:
     for _, attributes in document.elements:
         for name, value in attributes.items():
             assert not name.startswith("on")
@@ -98,8 +94,7 @@ def test_nothing_runs_and_nothing_is_loaded(document: Document) -> None:
             assert name != "href" or re.fullmatch(r"#[a-z]+(-\d+)*", value)
 
 
-def test_links_lead_to_sections(document: Document) -> None:
-    """Each link inside the page has its target, and no id is given twice."""
+def test_links_have_targets_and_ids_are_unique(document: Document) -> None:
     ids = Counter(attributes["id"] for _, attributes in document.elements if "id" in attributes)
     assert max(ids.values()) == 1
     for _, attributes in document.elements:
@@ -107,8 +102,7 @@ def test_links_lead_to_sections(document: Document) -> None:
         assert all(name in ids for name in attributes.get("aria-labelledby", "").split())
 
 
-def test_the_policy_allows_the_documents_own_style_only(example: Report) -> None:
-    """A browser that honours the policy runs nothing and loads nothing, even if something had slipped through."""
+def test_content_security_policy_allows_only_own_style(example: Report) -> None:
     html = render_html(example)
     style = html.partition("<style>")[2].partition("</style>")[0]
     digest = base64.b64encode(hashlib.sha256(style.encode()).digest()).decode()
@@ -118,8 +112,7 @@ def test_the_policy_allows_the_documents_own_style_only(example: Report) -> None
     assert "@import" not in style
 
 
-def test_readers_find_their_way(document: Document) -> None:
-    """One of each landmark, one main heading, each table with heads and a name, each chart with a description."""
+def test_html_has_landmarks_table_heads_and_chart_descriptions(document: Document) -> None:
     for tag in ("header", "nav", "main", "footer", "h1"):
         assert len(document.all(tag)) == 1
     assert document.all("html") == [{"lang": "en"}]
@@ -132,13 +125,11 @@ def test_readers_find_their_way(document: Document) -> None:
 
 
 def test_hostile_text_is_shown_as_text(example: Report) -> None:
-    """A name or message that looks like markup is read by people exactly as it is."""
     shown = "".join(Document(render_html(hostile(example))).text)
     assert shown.count(TEXT) > 50
 
 
-def test_without_samples_there_are_no_charts(example: Report) -> None:
-    """A report that knows no timeline, keys, predictions, patches, actions or figures still makes a document."""
+def test_report_without_timeline_has_no_charts(example: Report) -> None:
     advice = msgspec.structs.replace(example.advice, patches=(), actions=())
     bare = msgspec.structs.replace(
         example,
@@ -156,8 +147,7 @@ def test_without_samples_there_are_no_charts(example: Report) -> None:
     assert [one["id"] for one in document.all("section")] == ["advice", "findings"]
 
 
-def test_charts_are_those_of_the_controllers_that_worked(example: Report) -> None:
-    """At most three controllers have charts, the busiest first; those that hardly worked have none."""
+def test_only_three_busiest_controllers_get_charts(example: Report) -> None:
     assert example.timeline is not None
     template = {one.quantity: one for one in example.timeline.series if one.controller == "raycluster"}
     busy = {"a": 1.0, "b": 4.0, "c": 0.01, "d": 2.0, "e": 3.0}
@@ -172,8 +162,7 @@ def test_charts_are_those_of_the_controllers_that_worked(example: Report) -> Non
     assert "Time of a request" not in html
 
 
-def test_the_whole_request_is_shown_where_its_parts_are_not_known(example: Report) -> None:
-    """Without the limiter's series there is one curve and no legend."""
+def test_request_chart_has_one_curve_without_limiter_series(example: Report) -> None:
     assert example.timeline is not None
     series = tuple(one for one in example.timeline.series if one.quantity == "request_seconds_mean")
     timeline = msgspec.structs.replace(example.timeline, series=series)

@@ -36,20 +36,17 @@ def tokens(text: str) -> list[Token]:
     return [inner for token in PARSER.parse(text) for inner in (token, *(token.children or ()))]
 
 
-def test_markdown_of_the_example(example: Report, golden: Golden) -> None:
-    """The comment on the example, whole."""
+def test_example_matches_golden(example: Report, golden: Golden) -> None:
     golden.check("report/saturated-one-worker.md", render_markdown_report(example))
 
 
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "hot-key-big-scale-up"])
-def test_markdown_of_other_cases(name: str, data: Path, golden: Golden) -> None:
-    """Comments on a throttled client, a refusal, and a hot key, whole."""
+def test_other_recordings_match_golden(name: str, data: Path, golden: Golden) -> None:
     report = analyse(RecordingSource(data / "recordings" / name), Options())
     golden.check(f"report/{name}.md", render_markdown_report(report))
 
 
-def test_hostile_texts_become_nothing(example: Report) -> None:
-    """No name or error text becomes an element, a link, a mention, a heading or a cell."""
+def test_hostile_text_creates_no_markup(example: Report) -> None:
     text = render_markdown_report(hostile(example))
     found = tokens(text)
     assert {token.type for token in found} & {"link_open", "image", "s_open", "em_open", "blockquote_open"} == set()
@@ -63,8 +60,7 @@ def test_hostile_texts_become_nothing(example: Report) -> None:
     assert set(headings[1:]) - own <= {"About the input"}
 
 
-def test_a_hostile_table_keeps_its_columns(example: Report) -> None:
-    """Each row has as many cells as the head, whatever bars its texts hold."""
+def test_hostile_text_keeps_table_columns(example: Report) -> None:
     widths: list[int] = []
     for token in tokens(render_markdown_report(hostile(example))):
         if token.type == "tr_open":
@@ -78,8 +74,7 @@ def test_a_hostile_table_keeps_its_columns(example: Report) -> None:
 
 
 @given(st.text())
-def test_escaped_text_shows_as_it_is(text: str) -> None:
-    """Whatever the text, a reader sees it, on one line and nothing else."""
+def test_any_escaped_text_renders_as_itself(text: str) -> None:
     (*_, item) = [token for token in PARSER.parse(f"- x {escape_markdown(text)}.") if token.type == "inline"]
     shown = "".join(child.content for child in item.children or () if child.type == "text")
     assert {child.type for child in item.children or ()} <= {"text", "html_inline"}
@@ -89,15 +84,13 @@ def test_escaped_text_shows_as_it_is(text: str) -> None:
 @pytest.mark.parametrize(
     "text", ["# a", "- a", "+ a", "> a", "1. a", "12) a", "===", "---", "* a", "    a", "```", "~~~"]
 )
-def test_the_beginning_of_a_line_is_only_text(text: str) -> None:
-    """Nothing at the beginning of a text makes a heading, a list, a quotation or code."""
+def test_escaped_line_start_creates_no_block(text: str) -> None:
     found = PARSER.parse(escape_markdown(text))
     assert [token.type for token in found] == ["paragraph_open", "inline", "paragraph_close"]
     assert "".join(token.content for token in found[1].children or () if token.type == "text") == text.strip()
 
 
-def test_a_patch_cannot_end_its_fence(example: Report) -> None:
-    """Backticks in a patch are inside, however many there are."""
+def test_backticks_in_patch_do_not_end_the_fence(example: Report) -> None:
     patch = Patch(kind="other", title="a & b", text="x: 1\n````\n# no heading\n")
     advice = msgspec.structs.replace(example.advice, patches=(patch,))
     text = render_markdown_report(msgspec.structs.replace(example, advice=advice))
@@ -105,15 +98,13 @@ def test_a_patch_cannot_end_its_fence(example: Report) -> None:
 
 
 def test_code_with_backticks_stays_code(example: Report) -> None:
-    """A name with backticks is shown with them; an empty name is a blank."""
     keys = tuple(msgspec.structs.replace(one, name=name) for one, name in zip(example.keys, ("a``b", ""), strict=False))
     text = render_markdown_report(msgspec.structs.replace(example, keys=keys, namespaces=()))
     codes = [token.content for token in tokens(text) if token.type == "code_inline"]
     assert f"raycluster {keys[0].namespace}/a``b" in codes
 
 
-def test_of_many_episodes_the_costly_ones_are_listed(example: Report) -> None:
-    """Twenty episodes at most, in order of time, the verdict's among them, and how many were left out."""
+def test_only_twenty_costliest_episodes_are_listed(example: Report) -> None:
     verdict = next(one for one in example.episodes if one.is_verdict)
     other = msgspec.structs.replace(verdict, is_verdict=False)
     many = tuple(
@@ -135,13 +126,12 @@ def test_of_many_episodes_the_costly_ones_are_listed(example: Report) -> None:
 
 
 @pytest.mark.parametrize("name", ["slow-dashboard", "verbose-log", "retry-bucket-classic-queue"])
-def test_a_comment_fits_into_an_issue(name: str, shared: Path) -> None:
-    """GitHub takes 65,536 characters; the comments on the largest recordings come nowhere near."""
+def test_report_fits_a_github_comment(name: str, shared: Path) -> None:
+    """GitHub allows 65,536 characters."""
     report = analyse(RecordingSource(shared / "recordings" / name), Options())
     assert len(render_markdown_report(report)) < 30_000
 
 
-def test_texts_from_outside_are_in_the_comment(example: Report) -> None:
-    """Escaping loses nothing: the text of a note is shown."""
+def test_escaping_loses_no_text(example: Report) -> None:
     shown = "".join(token.content for token in tokens(render_markdown_report(hostile(example))) if token.type == "text")
     assert " ".join(TEXT.split()) in shown

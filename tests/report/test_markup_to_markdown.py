@@ -23,17 +23,14 @@ from advisor.report.markup import Markup, blocks, element
         (element("details", element("summary", "More"), element("p", "told")), "#### More\n\ntold"),
     ],
 )
-def test_elements(markup: Markup, text: str) -> None:
-    """Each element becomes what Markdown has for it; text shows as it is."""
+def test_elements_convert_to_markdown(markup: Markup, text: str) -> None:
     assert markup_to_markdown(markup, root="http://here").strip() == text
 
 
-def test_a_table() -> None:
-    """Heads, cells and code with bars in it; an empty cell stays one."""
+def test_table_converts_with_escaped_bars() -> None:
     table = wide_table("t", ("name", "value"), [[element("code", "a|b"), "1|2"], ["c", None]])
     assert markup_to_markdown(table) == "| name | value |\n| --- | --- |\n| `a\\|b` | 1\\|2 |\n| c |   |\n"
 
 
-def test_the_origin() -> None:
-    """It is said at the end."""
+def test_origin_is_appended() -> None:
     assert markup_to_markdown(element("p", "a"), origin="http://here/x?y=1") == "a\n\nFrom <http://here/x?y=1>\n"

@@ -25,8 +25,7 @@ def texts(value: Any) -> Iterator[str]:
         yield from texts(item)
 
 
-def test_settings_and_patches_are_the_operators_own(shared: Path) -> None:
-    """No flag, chart value or object of KubeRay, in whatever another operator is advised to set."""
+def test_advice_for_other_operators_has_no_kuberay_terms(shared: Path) -> None:
     seen = 0
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
         loaded = load_facts(read_facts(path))

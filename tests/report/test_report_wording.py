@@ -25,18 +25,15 @@ OBJECTS = "no object timeline in the input"
         (SignalFactory(Window(0.0, 1.0), "").missing(Unit.SECONDS).missing or "", "facts"),
     ],
 )
-def test_what_can_be_had(reason: str, part: str) -> None:
-    """Each reason for which something can be done says what."""
+def test_fixable_missing_reason_has_a_hint(reason: str, part: str) -> None:
     assert part in get_hint(reason)
 
 
 @pytest.mark.parametrize("reason", ["none ended in the window", "nothing was counted in the window", "anything else"])
-def test_what_did_not_happen(reason: str) -> None:
-    """Nothing can be had of it."""
+def test_absence_of_events_has_no_hint(reason: str) -> None:
     assert get_hint(reason) == ""
 
 
-def test_reasons_are_those_that_are_given() -> None:
-    """A recording without a log has a reason of those above."""
+def test_recording_without_log_gives_the_hinted_reason() -> None:
     report = analyse(RecordingSource(ROOT / "tests" / "data" / "recordings" / "standby-replica"), Options())
     assert f"{LOG} in the input" in {one.reason for one in report.missing}

@@ -29,32 +29,27 @@ def example() -> Report:
     return analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
 
 
-def test_text_report(example: Report, golden: Golden) -> None:
-    """The plain report on the example, whole."""
+def test_text_matches_golden(example: Report, golden: Golden) -> None:
     golden.check("report/saturated-one-worker.txt", plain_report(example, width=WIDTH))
 
 
-def test_verbose_text_report(example: Report, golden: Golden) -> None:
-    """With origins of all figures and what is not known, whole."""
+def test_verbose_text_matches_golden(example: Report, golden: Golden) -> None:
     golden.check("report/saturated-one-worker-verbose.txt", plain_report(example, width=WIDTH, verbose=True))
 
 
 @pytest.mark.parametrize("name", SHIPPED)
-def test_text_report_of_other_cases(name: str, data: Path, golden: Golden) -> None:
-    """Reports with a throttled client, a refusal, and a hot key, whole."""
+def test_text_of_other_recordings_matches_golden(name: str, data: Path, golden: Golden) -> None:
     report = analyse(RecordingSource(data / "recordings" / name), Options())
     golden.check(f"report/{name}.txt", plain_report(report, width=WIDTH))
 
 
-def test_narrow_terminals_lose_nothing(example: Report) -> None:
-    """On 60 columns no line is longer, and the advice is still there."""
+def test_text_fits_60_columns(example: Report) -> None:
     text = plain_report(example, width=60)
     assert max(len(line) for line in text.splitlines()) <= 60
     assert "reconcileConcurrency: 4" in text
 
 
 def test_a_terminal_gets_colour_and_a_pipe_none(example: Report) -> None:
-    """Colour goes with a terminal only; the words are the same."""
     coloured = StringIO()
     print_report(example, Console(file=coloured, width=WIDTH, force_terminal=True, color_system="standard"))
     assert "\x1b[" in coloured.getvalue()
@@ -62,7 +57,6 @@ def test_a_terminal_gets_colour_and_a_pipe_none(example: Report) -> None:
 
 
 def test_notes_on_the_input_are_shown(example: Report) -> None:
-    """What was skipped while reading stands in the report."""
     source = msgspec.structs.replace(example.source, notes=(ReadNote(where="a.om", message="3 lines skipped"),))
     text = plain_report(msgspec.structs.replace(example, source=source), width=WIDTH)
     assert "About the input\n  - a.om: 3 lines skipped\n" in text
@@ -70,19 +64,16 @@ def test_notes_on_the_input_are_shown(example: Report) -> None:
 
 @pytest.mark.parametrize("name", SHIPPED)
 def test_json_fits_its_schema(name: str, data: Path) -> None:
-    """Every report is valid against the published schema."""
     report = analyse(RecordingSource(data / "recordings" / name), Options())
     schema = json.loads((ROOT / "advisor" / "schemas" / "report-v1.schema.json").read_text(encoding="utf-8"))
     jsonschema.validate(json.loads(render_json(report)), schema)
 
 
-def test_json_can_be_read_back(example: Report) -> None:
-    """The JSON form holds everything: decoding it gives an equal report."""
+def test_json_round_trips(example: Report) -> None:
     assert msgspec.json.decode(render_json(example), type=Report) == example
 
 
-def test_json_contract(example: Report) -> None:
-    """The keys that others rely on are where they are promised to be."""
+def test_json_has_the_promised_keys(example: Report) -> None:
     document = json.loads(render_json(example))
     assert set(document) >= {"findings", "advice", "predictions", "figures", "missing", "episodes"}
     assert set(document["findings"][0]) >= {"code", "severity", "confidence", "evidence"}
@@ -91,15 +82,13 @@ def test_json_contract(example: Report) -> None:
     assert set(document["missing"][0]) == {"name", "reason"}
 
 
-def test_the_published_schema_is_the_one_of_the_code() -> None:
-    """The file in the package has not drifted from the types."""
+def test_published_schema_matches_the_code() -> None:
     published = json.loads((ROOT / "advisor" / "schemas" / "report-v1.schema.json").read_text(encoding="utf-8"))
     assert published == json.loads(json.dumps(report_schema()))
 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.code.value)
-def test_pages_name_their_thresholds(rule: Rule) -> None:
-    """Each finding's page has its parts, and each threshold with its default."""
+def test_finding_pages_name_their_thresholds(rule: Rule) -> None:
     page = render_finding_page(rule)
     for part in ("When it is found", "What would refute it", "What to do", "What not to do", "Sources"):
         assert f"\n## {part}\n" in page
@@ -108,7 +97,6 @@ def test_pages_name_their_thresholds(rule: Rule) -> None:
 
 
 def test_an_inferred_version_is_marked(example: Report) -> None:
-    """A version that was not stated is shown as what it is."""
     settings = msgspec.structs.replace(example.settings, version="1.7", version_inferred=True)
     first = plain_report(msgspec.structs.replace(example, settings=settings), width=WIDTH).splitlines()[0]
     assert first.startswith("kuberay operator 1.7 (by what it exposes): recording from")
@@ -122,8 +110,9 @@ def test_an_inferred_version_is_marked(example: Report) -> None:
         ("cpu_cores", 0.1, 0.4, "Set cpu 0.1 cores -> 0.4 cores; keep the rest."),
     ],
 )
-def test_the_advice_in_one_line(name: str, current: float, value: float, line: str, example: Report) -> None:
-    """Settings are named as people call them, with units."""
+def test_advice_line_names_settings_with_units(
+    name: str, current: float, value: float, line: str, example: Report
+) -> None:
     unchanged = msgspec.structs.replace(
         example.advice.concurrency, direction=Direction.KEEP, value=example.advice.concurrency.current
     )
@@ -133,7 +122,6 @@ def test_the_advice_in_one_line(name: str, current: float, value: float, line: s
 
 
 def test_the_timeline_is_compact_in_json(example: Report) -> None:
-    """Each series has one line of the document, so that it stays readable and small."""
     assert example.timeline is not None
     lines = [line for line in render_json(example).splitlines() if '"values":' in line]
     assert len(lines) == len(example.timeline.series)

@@ -13,11 +13,11 @@ from advisor.model.formatting import format_setting, format_setting_change
         ("memory_bytes", 2.0**29, 2.0**30, "memory 512 MiB -> 1 GiB"),
     ],
 )
-def test_a_move(name: str, before: float | None, after: float | None, text: str) -> None:
-    """From what to what, with units; a limiter that is off, and a value that is not known, are no numbers."""
+def test_setting_change_shows_both_values_with_units(
+    name: str, before: float | None, after: float | None, text: str
+) -> None:
     assert format_setting_change(name, before, after) == text
 
 
-def test_a_word_for_what_is_not_known() -> None:
-    """Where a dash would be too little."""
+def test_unknown_setting_uses_the_given_placeholder() -> None:
     assert format_setting("qps", None, "unknown") == "unknown"

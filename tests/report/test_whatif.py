@@ -1,4 +1,4 @@
-"""How a what-if result is shown: the same in every form, with nothing in it taken for markup."""
+"""Rendering of what-if results in every format."""
 
 import json
 import re
@@ -30,28 +30,24 @@ def changed(**parts: object) -> WhatIf:
     return msgspec.structs.replace(example(), **parts)
 
 
-def test_text(golden: Golden) -> None:
-    """Plain lines for a pipe, each below 120 columns, with the parameters on demand."""
+def test_text_matches_golden(golden: Golden) -> None:
     text = plain_whatif(example(), width=120, verbose=True)
     golden.check("whatif/example-verbose.txt", text)
     assert plain_whatif(example(), width=120) in text
 
 
-def test_markdown(golden: Golden) -> None:
-    """What a pull request takes."""
+def test_markdown_matches_golden(golden: Golden) -> None:
     golden.check("whatif/example.md", render_whatif_markdown(example()))
 
 
-def test_html(golden: Golden) -> None:
-    """One page with a picture, a table and no script."""
+def test_html_matches_golden_and_loads_nothing(golden: Golden) -> None:
     page = render_whatif_html(example())
     golden.check_page("whatif/example.html", page)
     assert "<script" not in page
     assert not re.search(r"(?:src|href)=\"(?!#)", page)
 
 
-def test_json(golden: Golden) -> None:
-    """The published schema describes it, and it reads back as it was."""
+def test_json_matches_golden_and_schema(golden: Golden) -> None:
     text = render_whatif_json(example())
     golden.check("whatif/example.json", text)
     published = json.loads((ROOT / "advisor" / "schemas" / "whatif-v1.schema.json").read_text(encoding="utf-8"))
@@ -61,15 +57,13 @@ def test_json(golden: Golden) -> None:
 
 
 def test_a_terminal_gets_colour() -> None:
-    """The settings to choose stand out."""
     console = Console(file=StringIO(), force_terminal=True, color_system="standard", width=140)
     with console.capture() as capture:
         print_whatif(example(), console)
     assert "\x1b[1;32m" in capture.get()
 
 
-def test_the_answer_is_one_sentence() -> None:
-    """What to set, what it is now, and how sure that is."""
+def test_summary_names_the_smallest_sufficient_settings() -> None:
     assert summarise_result(example()) == (
         "The smallest settings that keep the mean queue wait within 5 s are 4 workers, QPS 100 with burst 200: "
         "2 s (1.6-2.6), now 9 s (7.2-12)."
@@ -88,8 +82,7 @@ def test_the_answer_is_one_sentence() -> None:
     )
 
 
-def test_an_interrupted_run_says_how_far_it_got() -> None:
-    """Every form says it above all else."""
+def test_interrupted_run_shows_its_progress() -> None:
     part = changed(cells=example().cells[:3], smallest=None, best=(), cells_wanted=9)
     line = "Interrupted: 3 of 9 combinations are finished."
     for text in (plain_whatif(part, width=120), render_whatif_markdown(part), render_whatif_html(part)):
@@ -110,13 +103,13 @@ def test_an_interrupted_run_says_how_far_it_got() -> None:
         (0.5, 0.25, 0.75, "ratio", "50% (25%-75%)"),
     ],
 )
-def test_intervals_are_short(value: float, low: float | None, high: float | None, unit: str, text: str) -> None:
-    """In the unit of the value, with two digits; none where there is no width."""
+def test_interval_is_formatted_in_the_unit_of_its_value(
+    value: float, low: float | None, high: float | None, unit: str, text: str
+) -> None:
     assert format_interval(Interval(quantity="some", unit=unit, value=value, low=low, high=high)) == text
 
 
-def test_the_load_is_one_line() -> None:
-    """Only what there is."""
+def test_load_description_omits_zero_counts() -> None:
     empty = dict.fromkeys(("existing", "created", "pods", "scalings", "deletions", "restarts"), 0)
     nothing = LoadSummary(name="a", arrival_seconds=0.0, duration_seconds=None, **empty)
     assert describe_load(changed(load=nothing)) == "load of a: nothing"
@@ -126,8 +119,7 @@ def test_the_load_is_one_line() -> None:
     )
 
 
-def test_limits_have_their_column_where_there_are_any() -> None:
-    """A CPU limit is shown once one cell has one, and named in the answer."""
+def test_cpu_limit_column_appears_only_when_used() -> None:
     limited = changed(
         cells=(cell(1, 20.0, 9.0, is_now=True, limit=None), cell(1, 20.0, 4.0, limit=0.5)), smallest=1, best=()
     )
@@ -141,8 +133,7 @@ def pictures(result: WhatIf) -> list[ET.Element]:
     return [ET.fromstring(str(one)) for one in draw_heat_maps(result)]
 
 
-def test_a_heat_map_says_in_words_what_it_shows() -> None:
-    """Every cell is in the description, with what is special about it; darker is longer."""
+def test_heat_map_describes_every_cell() -> None:
     (figure,) = pictures(example())
     svg = figure.find("svg")
     assert svg is not None
@@ -156,8 +147,7 @@ def test_a_heat_map_says_in_words_what_it_shows() -> None:
     assert (levels[0], levels[-1]) == ("level-5", "level-0")
 
 
-def test_each_burst_and_limit_has_its_picture() -> None:
-    """Where a burst is tried with every QPS it is a picture of its own; cells without limiter are in each."""
+def test_each_burst_and_limit_has_its_own_heat_map() -> None:
     cells = tuple(
         cell(1, qps, wait, burst=burst, limit=1.0)
         for qps, wait in ((20.0, 4.0), (50.0, 3.0), (-1.0, 1.0))
@@ -172,8 +162,7 @@ def test_each_burst_and_limit_has_its_picture() -> None:
     assert [len(one.findall("svg/rect")) for one in figures] == [3, 3]
 
 
-def test_no_waits_no_picture() -> None:
-    """Where nothing waited there is nothing to colour, and the page stands without it."""
+def test_result_without_waits_has_no_heat_map() -> None:
     bare = tuple(msgspec.structs.replace(one, estimates=()) for one in example().cells)
     result = changed(cells=bare, best=(BestSettings(quantity="makespan_seconds", cell=0),))
     assert list(draw_heat_maps(result)) == []
@@ -182,8 +171,7 @@ def test_no_waits_no_picture() -> None:
     assert len(pictures(one_wait)) == 1
 
 
-def test_names_are_not_markup() -> None:
-    """A recording may be called anything."""
+def test_hostile_names_are_escaped() -> None:
     name = "<script>|*x*"
     load = msgspec.structs.replace(example().load, name=name)
     result = changed(load=load, notes=(name,))

@@ -1,4 +1,4 @@
-"""A what-if result made by hand, so that what is shown does not move with the model."""
+"""A fixed what-if result, so that rendering tests do not depend on the simulator."""
 
 from typing import Final
 
