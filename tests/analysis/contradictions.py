@@ -1,4 +1,4 @@
-"""Statements of one report that cannot hold together."""
+"""Finds statements in a report that contradict each other."""
 
 from collections.abc import Iterator
 from itertools import pairwise

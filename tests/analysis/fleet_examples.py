@@ -1,4 +1,4 @@
-"""Fleets of facts files, which are analysed quickly, and engines that run them in this process."""
+"""Example fleets of facts files, and engines that run in this process."""
 
 from collections.abc import Callable, Generator, Iterator, Sequence
 from pathlib import Path

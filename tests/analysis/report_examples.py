@@ -1,4 +1,4 @@
-"""Reports made up for comparisons: the shipped example with other figures."""
+"""Variants of the example report, for comparisons."""
 
 from collections.abc import Mapping
 from functools import cache

@@ -44,16 +44,14 @@ def row(quantity: str = "makespan_seconds", predicted: float = 10.0, measured: f
     )
 
 
-def test_a_real_operator_is_repeated() -> None:
-    """Calibrated on a recording, the simulator runs its load as the operator did: within 10 %."""
+def test_simulator_reproduces_its_calibration_run_within_10_percent() -> None:
     rows = {one.quantity: one for one in backtest([loaded(EXAMPLE)], [loaded(EXAMPLE)], draws=4)}
     for quantity in ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean"):
         assert abs(rows[quantity].relative_error or 0.0) < 0.1
         assert rows[quantity].holds
 
 
-def test_only_settings_and_demand_of_a_target_are_used() -> None:
-    """How long a target was looked on after its end is an outcome; its own figures are only compared with."""
+def test_forecast_uses_only_settings_and_demand_of_the_target() -> None:
     target = point(OperatorSettings(concurrency=4))
     calibration = calibrate([point(OperatorSettings(concurrency=1))], random.Random)
     task = make_forecast_task(target, calibration, 3)
@@ -68,7 +66,6 @@ def test_only_settings_and_demand_of_a_target_are_used() -> None:
 
 
 def test_a_recording_without_objects_is_refused(tmp_path: Path) -> None:
-    """Without object changes there is no load to repeat."""
     for path in EXAMPLE.iterdir():
         if not path.name.startswith("objects"):
             shutil.copy(path, tmp_path)
@@ -77,8 +74,7 @@ def test_a_recording_without_objects_is_refused(tmp_path: Path) -> None:
 
 
 class TestSummary:
-    def test_what_is_noise_does_not_count(self) -> None:
-        """Times below 0.2 s and limiter waits below 5 ms say nothing about a prediction."""
+    def test_rows_below_the_noise_floor_are_dropped(self) -> None:
         rows = [
             row(),
             row(measured=0.1),
@@ -88,15 +84,13 @@ class TestSummary:
         ]
         assert drop_noise(rows) == [rows[0], rows[3]]
 
-    def test_one_sentence(self) -> None:
-        """Median and worst error, and how many intervals held."""
+    def test_summary_gives_median_worst_error_and_coverage(self) -> None:
         assert summarise_rows([row(), row(predicted=11.0)]) == (
             "2 figures above noise: off by 31% (median) and 38% (worst); the interval held 1 of them (50%)."
         )
         assert summarise_rows([]) == "Nothing above noise was predicted and measured."
 
-    def test_forms(self) -> None:
-        """JSON is a list of the rows; Markdown is a table with the sentence under it."""
+    def test_rows_are_rendered_as_json_and_markdown(self) -> None:
         assert '"relative_error": 0.25' in format_json([row()])
         text = backtest_markdown([row(), row(measured=0.0)])
         assert "| r | makespan_seconds | 10 s | 8 s | 12 s | 8 s | +25% | yes |" in text
@@ -119,24 +113,21 @@ class TestAgainstTheRealOperator:
         assert max(errors) <= 0.30
 
     @pytest.mark.timeout(400)
-    def test_one_point_up_to_four_times_the_workers(self, shared: Path) -> None:
-        """From one worker alone: every QPS at one and four workers."""
+    def test_one_recording_predicts_up_to_four_times_the_workers(self, shared: Path) -> None:
         names = [
             path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c*")) if "-c16-" not in path.name
         ]
         self.check(self.rows(shared, ["grid-1.7.0-c1-q100"], names))
 
     @pytest.mark.timeout(400)
-    def test_beyond_that_the_interval_holds(self, shared: Path) -> None:
-        """Sixteen times the workers saturate the API server; the intervals hold the truth in four cases of five."""
+    def test_intervals_hold_at_sixteen_times_the_workers(self, shared: Path) -> None:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c16-*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100"], names, draws=10)
         self.check(rows)
         assert sum(one.holds for one in rows) >= 0.8 * len(rows)
 
     @pytest.mark.timeout(400)
-    def test_two_points(self, shared: Path) -> None:
-        """From one and sixteen workers: every other cell of the grid, and the intervals hold four of five."""
+    def test_two_recordings_predict_the_whole_grid(self, shared: Path) -> None:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100", "grid-1.7.0-c16-q100"], names, draws=6)
         self.check(rows)
@@ -155,12 +146,12 @@ class TestAgainstTheRealOperator:
         ],
         ids=["classic", "saturated", "another-pace", "throttled", "throttled-one", "throttled-classic", "hot-key"],
     )
-    def test_other_loads_and_queues(self, shared: Path, calibrated_on: list[str], targets: list[str]) -> None:
-        """The classic queue, a steady pace instead of a burst, throttled clients, a hot key."""
+    def test_other_loads_and_queues_are_predicted(
+        self, shared: Path, calibrated_on: list[str], targets: list[str]
+    ) -> None:
         self.check(self.rows(shared, calibrated_on, targets))
 
-    def test_the_best_number_of_workers_is_found(self, shared: Path) -> None:
-        """From one and sixteen workers: the best forecast makespan is at most one doubling from the measured best."""
+    def test_best_worker_count_is_found_within_one_doubling(self, shared: Path) -> None:
         folder = shared / "recordings"
         one, many = (loaded(folder / f"grid-1.7.0-c{workers}-q100") for workers in (1, 16))
         calibration = calibrate([one, many], random.Random)

@@ -1,4 +1,4 @@
-"""What careful people said about public incidents, against what is said from the same facts."""
+"""Diagnoses of public incidents, against their model-labelled answers."""
 
 import re
 import sys
@@ -41,7 +41,6 @@ def faults(made: Report, expected: dict[str, Any]) -> list[str]:
 
 
 def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Nearly all cases that decide get finding, advice and figures; the others are reported."""
     rows = [(path, expected["confidence"], faults(report(path), expected)) for path, expected in cases(all_shared)]
     with capsys.disabled():
         for path, confidence, wrong in rows:
@@ -56,19 +55,15 @@ def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.Captur
     assert right >= ENOUGH * len(deciding), [(path.name, wrong) for path, wrong in deciding if wrong]
 
 
-def test_nothing_that_must_not_be_said_is_said(all_shared: Path) -> None:
-    """In no case that decides is there a warning that would be wrong."""
+def test_no_forbidden_warning_is_given(all_shared: Path) -> None:
     for path, expected in cases(all_shared):
         if expected["confidence"] == "high":
             wrong = [fault for fault in faults(report(path), expected) if fault.startswith("warns")]
             assert wrong == [], path.name
 
 
-def test_a_case_is_not_known_by_its_name(shared: Path, tmp_path: Path) -> None:
-    """Without its evaluation, under another file and controller name, a case gets the same findings and advice.
-
-    KubeRay's own controllers keep their names, since what they do is known.
-    """
+def test_renaming_a_case_keeps_findings_and_advice(shared: Path, tmp_path: Path) -> None:
+    """KubeRay's controllers keep their names, because the analysis knows what they do."""
     for number, (path, _) in enumerate(cases(shared)):
         document = yaml.safe_load(path.read_text(encoding="utf-8"))
         for key in EVALUATION_KEYS:
@@ -88,8 +83,7 @@ def test_a_case_is_not_known_by_its_name(shared: Path, tmp_path: Path) -> None:
         ]
 
 
-def test_the_evaluation_is_ignored(shared: Path, tmp_path: Path) -> None:
-    """A case with and without its evaluation gives the same report, to the byte."""
+def test_evaluation_keys_do_not_change_the_report(shared: Path, tmp_path: Path) -> None:
     path, _ = next(cases(shared))
     document = yaml.safe_load(path.read_text(encoding="utf-8"))
     bare = tmp_path / "bare.yaml"
@@ -100,8 +94,7 @@ def test_the_evaluation_is_ignored(shared: Path, tmp_path: Path) -> None:
 OF_KUBERAY = re.compile(r"Ray|--qps|--burst|--reconcile-concurrency|kuberay-operator|kuberay_")
 
 
-def test_nothing_of_kuberay_is_said_of_other_operators(shared: Path) -> None:
-    """Reports on other operators name no flag, release or kind of KubeRay's; each says by which profile it goes."""
+def test_reports_on_other_operators_have_no_kuberay_terms(shared: Path) -> None:
     others = 0
     for path, _ in cases(shared):
         made = report(path)

@@ -40,8 +40,7 @@ def read(path: Path) -> OperatingPoint:
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4])
-def test_a_higher_qps_is_forecast_as_it_turns_out(tmp_path: Path, workers: int) -> None:
-    """From a throttled operator alone, the load under five times the QPS takes as long as it does then."""
+def test_higher_qps_is_forecast_within_10_percent(tmp_path: Path, workers: int) -> None:
     throttled, faster = (read(record(tmp_path, workers, *limit)) for limit in ((20.0, 30), (100.0, 200)))
     assert throttled.measured.limiter_wait_seconds_mean is None
     rows = {one.quantity: one for one in backtest([throttled], [faster], draws=0)}
@@ -50,7 +49,6 @@ def test_a_higher_qps_is_forecast_as_it_turns_out(tmp_path: Path, workers: int) 
 
 
 def test_a_higher_qps_is_forecast_for_real_operators() -> None:
-    """KubeRay 1.6.1 with 2, 8 and 16 workers, from QPS 20 to 100."""
     changes = (("100x3", "100x3-c2-q100"), ("100x3-c8-q20", "100x3-c8-q100"), ("40x8", "40x8-c16-q100"))
     errors = [
         abs(row.relative_error)
@@ -63,7 +61,7 @@ def test_a_higher_qps_is_forecast_for_real_operators() -> None:
 
 
 def test_the_writes_of_users_are_not_counted_twice() -> None:
-    """The simulator creates the clusters too, so calibration takes a request's time from after their arrival."""
+    """The simulator creates the clusters too, so calibration takes the request time from after their arrival."""
     rows = list(backtest([read(REAL / "classic-200x3-run3")], [read(REAL / "classic-200x3-c2-q100-run3")], draws=0))
     assert [one.relative_error for one in rows] == pytest.approx([0.0] * 3, abs=0.1)
 
@@ -76,8 +74,7 @@ def test_the_queue_of_the_burst_is_not_counted_twice() -> None:
     assert [one.holds for one in backtest([throttled], [read(REAL / "classic-40x8-c16-q100")], draws=16)] == [True] * 3
 
 
-def test_what_cannot_be_distinguished_gets_no_number(tmp_path: Path) -> None:
-    """A burst of five Pods shows no request time: the report advises a higher QPS, and says why it predicts nothing."""
+def test_tiny_burst_gets_advice_but_no_forecast(tmp_path: Path) -> None:
     path = record(tmp_path, 1, 5.0, 5)
     report = analyse(RecordingSource(path), Options())
     assert report.advice.qps.moves

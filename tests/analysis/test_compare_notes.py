@@ -22,7 +22,6 @@ PACED: dict[str, float | None] = {f"{CONTROLLER}depth_peak": 2.0}
 
 
 def test_settings_that_changed_are_listed() -> None:
-    """Each setting has both values; what a side does not know is not called a change."""
     result = verdict(made(known={"concurrency": 1.0, "qps": None}), made(known={"concurrency": 4.0, "qps": 50.0}))
     found = {one.name: one for one in result.settings}
     assert (found["concurrency"].before, found["concurrency"].after, found["concurrency"].changed) == (1.0, 4.0, True)
@@ -40,13 +39,13 @@ def test_settings_that_changed_are_listed() -> None:
         ),
     ],
 )
-def test_what_changed_is_judged(before: dict[str, float | None], after: dict[str, float | None], note: str) -> None:
-    """No change, or several at once, leave open what did it."""
+def test_no_change_or_several_changes_are_noted(
+    before: dict[str, float | None], after: dict[str, float | None], note: str
+) -> None:
     assert note in verdict(made(known=before), made(known=after)).notes
 
 
-def test_qps_and_burst_are_one_change() -> None:
-    """They are two settings of one limiter."""
+def test_qps_and_burst_count_as_one_change() -> None:
     notes = verdict(made(known={"qps": 10.0, "burst": 20.0}), made(known={"qps": 100.0, "burst": 200.0})).notes
     assert not any("changed" in note for note in notes)
 
@@ -58,14 +57,12 @@ def test_qps_and_burst_are_one_change() -> None:
         (FindingCode.HEALTHY, Severity.INFO, "nothing holds the operator back any more (healthy; before it"),
     ],
 )
-def test_a_limit_that_moved_is_named(code: FindingCode, severity: Severity, note: str) -> None:
-    """What limits now, and what did before."""
+def test_shifted_bottleneck_is_named(code: FindingCode, severity: Severity, note: str) -> None:
     notes = verdict(made(), made(LESS_WAIT, code=code, severity=severity)).notes
     assert any(one.startswith(note) for one in notes)
 
 
-def test_what_is_only_mentioned_is_no_limit() -> None:
-    """A first finding that does no harm does not limit."""
+def test_info_finding_is_not_a_bottleneck() -> None:
     notes = verdict(made(), made(LESS_WAIT, code=FindingCode.API_SERVER_SLOW, severity=Severity.INFO)).notes
     assert not any("limit" in one for one in notes)
 
@@ -78,15 +75,14 @@ def test_what_is_only_mentioned_is_no_limit() -> None:
         (6.0, None),
     ],
 )
-def test_added_workers_that_bought_little_are_named(factor: float, note: str | None) -> None:
-    """Less than half of the throughput that the workers promised is little."""
+def test_added_workers_with_little_gain_are_noted(factor: float, note: str | None) -> None:
     after = scaled(sustained_pods_per_second=factor)
     notes = verdict(made(known={"concurrency": 1.0}), made(after, known={"concurrency": 8.0})).notes
     assert [one for one in notes if "times the workers" in one] == ([] if note is None else [note])
 
 
-def test_paced_work_comes_at_its_own_rate_whatever_the_workers() -> None:
-    """Where clusters came one by one, throughput is the demand, and says nothing about workers."""
+def test_paced_load_gets_no_note_on_worker_gain() -> None:
+    """Its throughput is the demand, whatever the number of workers."""
     notes = verdict(made(PACED, known={"concurrency": 1.0}), made(PACED, known={"concurrency": 8.0})).notes
     assert not any("times the workers" in one for one in notes)
 
@@ -107,7 +103,6 @@ def predicting() -> Report:
 def test_predictions_are_checked_where_the_advice_was_followed(
     wait: float, result: PredictionResult, workers: float
 ) -> None:
-    """With the advised workers, or some between, what was measured lies inside, below or above the interval."""
     after = made({f"{CONTROLLER}queue_wait_seconds_mean": wait}, known={"concurrency": workers})
     (check,) = verdict(predicting(), after).predictions
     assert (check.measured, check.result, check.reason) == (wait, result, "")
@@ -123,19 +118,16 @@ def test_predictions_are_checked_where_the_advice_was_followed(
     ],
 )
 def test_predictions_for_other_settings_are_not_checked(settings_after: dict[str, float | None], reason: str) -> None:
-    """The difference is named; what was measured is still there."""
     (check,) = verdict(predicting(), made(known=settings_after)).predictions
     assert (check.measured, check.result, check.reason) == (9.0, PredictionResult.NOT_CHECKED, reason)
 
 
-def test_a_kept_setting_that_is_not_known_after_does_not_matter() -> None:
-    """Only a difference that is known stands against a check."""
+def test_unknown_kept_setting_does_not_block_the_check() -> None:
     (check,) = verdict(predicting(), made(known={"concurrency": 4.0, "qps": None})).predictions
     assert check.result is PredictionResult.INSIDE
 
 
-def test_a_limiter_that_is_off_lies_beyond_any_limit() -> None:
-    """Advice to raise QPS is not followed by turning the limiter off, which is more than was advised."""
+def test_limiter_off_does_not_match_an_advised_qps() -> None:
     before = predicting()
     qps = msgspec.structs.replace(before.advice.qps, direction=Direction.RAISE, current=10.0, value=50.0)
     before = msgspec.structs.replace(before, advice=msgspec.structs.replace(before.advice, qps=qps))
@@ -144,8 +136,7 @@ def test_a_limiter_that_is_off_lies_beyond_any_limit() -> None:
 
 
 @pytest.mark.parametrize(("load", "result"), [({}, PredictionResult.INSIDE), (PACED, PredictionResult.NOT_CHECKED)])
-def test_only_a_burst_has_a_time_to_drain(load: dict[str, float | None], result: PredictionResult) -> None:
-    """A steady load lasts as long as it is observed."""
+def test_drain_time_is_checked_only_for_a_burst(load: dict[str, float | None], result: PredictionResult) -> None:
     drain = Prediction(quantity="drain_seconds", unit="seconds", now=30.0, then=9.0, low=8.0, high=12.0, method="made")
     after = made({**load, "demand.drain_seconds": 10.0}, known={"concurrency": 4.0})
     (check,) = verdict(made(load, predictions=(drain,)), after).predictions
@@ -153,21 +144,18 @@ def test_only_a_burst_has_a_time_to_drain(load: dict[str, float | None], result:
 
 
 def test_a_prediction_without_a_measure_is_not_checked() -> None:
-    """Where the figure is missing after, that is said."""
     after = made({f"{CONTROLLER}queue_wait_seconds_mean": None}, known={"concurrency": 4.0})
     (check,) = verdict(predicting(), after).predictions
     assert check.reason == "not measured after: not among its figures"
 
 
 def test_predictions_are_not_checked_against_another_load() -> None:
-    """They were for the load before."""
     after = made({"demand.clusters_created": 200.0, "demand.pods_created": 1200.0}, known={"concurrency": 4.0})
     (check,) = verdict(predicting(), after).predictions
     assert (check.result, check.reason) == (PredictionResult.NOT_CHECKED, "the two cannot be compared")
 
 
-def test_advice_without_a_change_has_nothing_to_follow() -> None:
-    """Predictions with advice to keep everything are checked as they stand."""
+def test_predictions_are_checked_when_advice_keeps_everything() -> None:
     before = predicting()
     knob = msgspec.structs.replace(before.advice.concurrency, direction=Direction.KEEP, current=1.0, value=1.0)
     before = msgspec.structs.replace(before, advice=msgspec.structs.replace(before.advice, concurrency=knob))
@@ -175,8 +163,7 @@ def test_advice_without_a_change_has_nothing_to_follow() -> None:
     assert check.result is PredictionResult.INSIDE
 
 
-def test_loads_may_differ_by_the_whole_factor() -> None:
-    """240 and 360 Pods differ by exactly 1.5, whatever their logarithms round to."""
+def test_loads_differing_by_exactly_the_factor_are_alike() -> None:
     few, many = ({"demand.clusters_created": 72.0, "demand.pods_created": pods} for pods in (240.0, 360.0))
     load = verdict(made(few), made(many)).load
     assert {one.name: one.alike for one in load if one.alike is not None} == {

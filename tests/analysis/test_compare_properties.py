@@ -45,7 +45,6 @@ def reports(values: st.SearchStrategy[float | None]) -> st.SearchStrategy[Report
 @given(before=reports(ANYTHING), after=reports(ANYTHING))
 @settings(max_examples=150)
 def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
-    """Whatever the figures, there is a verdict with a reason, and it can be written as JSON with finite numbers."""
     result = verdict(before, after)
     assert result.reasons
     assert msgspec.json.decode(format_json(result), type=Comparison) == result
@@ -56,7 +55,6 @@ def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
 @given(report=reports(AMOUNTS))
 @settings(max_examples=100)
 def test_a_report_does_not_differ_from_itself(report: Report) -> None:
-    """Nothing is better or worse than itself, and where it is comparable there is no clear change."""
     result = verdict(report, report)
     assert result.outcome in (Outcome.NO_CLEAR_CHANGE, Outcome.NOT_COMPARABLE)
     assert {one.trend for one in result.quantities} <= {Trend.SAME, Trend.UNKNOWN}
@@ -65,7 +63,6 @@ def test_a_report_does_not_differ_from_itself(report: Report) -> None:
 @given(before=reports(AMOUNTS), after=reports(AMOUNTS))
 @settings(max_examples=150)
 def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report) -> None:
-    """The verdict, and the trend of each quantity, turn round with the sides."""
     forth, back = verdict(before, after), verdict(after, before)
     assert back.outcome is SWAPPED.get(forth.outcome, forth.outcome)
     turned = {Trend.BETTER: Trend.WORSE, Trend.WORSE: Trend.BETTER}
@@ -77,8 +74,9 @@ def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report
     factor=st.floats(0.01, 100.0), before=st.floats(0.1, 1e3), pods=st.floats(0.7, 1.4), ready=st.floats(0.01, 100.0)
 )
 @settings(max_examples=150)
-def test_swapping_comparable_sides_swaps_the_verdict(factor: float, before: float, pods: float, ready: float) -> None:
-    """The same for loads close enough for a verdict."""
+def test_swapping_sides_with_similar_load_swaps_the_outcome(
+    factor: float, before: float, pods: float, ready: float
+) -> None:
     one = made(scaled(waiting_key_seconds=before))
     other = made(
         scaled(

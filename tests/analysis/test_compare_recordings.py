@@ -28,8 +28,7 @@ def quantity(comparison: Comparison, name: str) -> Quantity:
     return found
 
 
-def test_ten_workers_instead_of_one() -> None:
-    """The worked example: better, at the cost of a slower API server and of conflicts."""
+def test_ten_workers_are_better_than_one_with_costs() -> None:
     result = verdict(example(), after_ten())
     assert result.outcome is Outcome.BETTER
     wait, ready = quantity(result, "queue_wait_seconds_mean"), quantity(result, "ready_seconds_mean")
@@ -56,7 +55,6 @@ REPEATS = ("grid-1.7.0-c4-q100", "grid-1.7.0-c4-q100-repeat1", "grid-1.7.0-c4-q1
 
 @pytest.mark.parametrize(("before", "after"), list(itertools.permutations(REPEATS, 2)))
 def test_identical_runs_show_no_clear_change(shared: Path, before: str, after: str) -> None:
-    """Three equal runs show no difference in either direction."""
     assert verdict(recorded(shared, before), recorded(shared, after)).outcome is Outcome.NO_CLEAR_CHANGE
 
 
@@ -74,8 +72,7 @@ def test_identical_runs_show_no_clear_change(shared: Path, before: str, after: s
         ("c16-q100", "c16-qoff", Outcome.NO_CLEAR_CHANGE),
     ],
 )
-def test_settings_of_one_load_are_told_apart(shared: Path, before: str, after: str, outcome: Outcome) -> None:
-    """One load under two settings: the verdict agrees with how long the load really took."""
+def test_outcome_agrees_with_measured_makespan(shared: Path, before: str, after: str, outcome: Outcome) -> None:
     names = [f"grid-1.7.0-{name}" for name in (before, after)]
     before_report, after_report = (recorded(shared, name) for name in names)
     assert verdict(before_report, after_report).outcome is outcome
@@ -91,8 +88,7 @@ def test_settings_of_one_load_are_told_apart(shared: Path, before: str, after: s
     assert same or (took[1] < took[0]) == (outcome is Outcome.BETTER)
 
 
-def test_four_workers_were_predicted(shared: Path) -> None:
-    """The advice for one worker was four; waits, ready times, requests and CPU came out inside the intervals."""
+def test_predictions_for_four_workers_hold(shared: Path) -> None:
     before = recorded(shared, "grid-1.7.0-c1-q100", simulated=True)
     result = verdict(before, recorded(shared, "grid-1.7.0-c4-q100"))
     results = {one.quantity: one.result for one in result.predictions}
@@ -115,19 +111,14 @@ def test_four_workers_were_predicted(shared: Path) -> None:
     ],
 )
 def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before: str, after: str, words: str) -> None:
-    """Another queue, a standby, errors, another pace: each is the first reason."""
     result = verdict(recorded(shared, before), recorded(shared, after))
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert words in result.reasons[0]
 
 
 @pytest.mark.timeout(400)
-def test_every_pair_of_one_load_is_told_apart(shared: Path) -> None:
-    """Over all pairs of settings the verdict never contradicts the time until all clusters were ready.
-
-    Makespans of identical runs lie 8 % apart: within that nothing may be claimed, and from a quarter on it must be.
-    What lies between is left to the verdict, so long as it does not point the other way.
-    """
+def test_no_pair_of_settings_gets_an_outcome_against_its_makespan(shared: Path) -> None:
+    """Makespans of identical runs differ by 8 %. Within that no change may be claimed; from 25 % on it must be."""
     took = {
         folder.name: json.loads((folder / "expected.json").read_text(encoding="utf-8"))["measured"]["makespan_seconds"]
         for folder in sorted((shared / "recordings").glob("grid-1.7.0-*"))

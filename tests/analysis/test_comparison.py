@@ -33,7 +33,6 @@ def quantity(comparison: Comparison, name: str) -> Quantity:
 
 
 def test_less_waiting_and_sooner_ready_is_better() -> None:
-    """Waits and ready times that fell beyond noise, at the same load, make it better; the reasons have the figures."""
     result = verdict(made(), made({**LESS_WAIT, **SOONER}))
     assert result.outcome is Outcome.BETTER
     assert result.summary == "It got better: wait in the queue per created Pod fell from 4 s to 1.2 s (-70%)."
@@ -41,12 +40,10 @@ def test_less_waiting_and_sooner_ready_is_better() -> None:
 
 
 def test_more_waiting_is_worse() -> None:
-    """The other way round it is worse."""
     assert verdict(made({**LESS_WAIT, **SOONER}), made()).outcome is Outcome.WORSE
 
 
 def test_more_errors_alone_are_worse() -> None:
-    """With the same waits, a tenth of the reconciles failing is worse."""
     result = verdict(made(), made({f"{CONTROLLER}error_ratio": 0.1}))
     assert result.outcome is Outcome.WORSE
     assert result.reasons[0] == "failed reconciles (without conflicts) rose from 0% to 10%"
@@ -55,23 +52,20 @@ def test_more_errors_alone_are_worse() -> None:
 @pytest.mark.parametrize(
     "source", [{"log.conflicts": 30.0}, {"client.conflicts_per_second": 1.0}], ids=["log", "client"]
 )
-def test_conflicts_are_no_errors(source: dict[str, float | None]) -> None:
-    """Failures that are conflicts, by the log or by the client, are a cost and not an error."""
+def test_conflicts_are_a_cost_not_an_error(source: dict[str, float | None]) -> None:
     result = verdict(made(), made({f"{CONTROLLER}error_ratio": 0.1, "client.conflict_ratio": 0.2, **source}))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
     assert quantity(result, "error_ratio").after == 0.0
     assert result.costs == ("writes refused as conflicts rose from 0% to 20%",)
 
 
-def test_errors_that_are_control_flow_are_left_out_where_both_logs_tell_them() -> None:
-    """The share without control flow is used when both sides have it."""
+def test_control_flow_errors_are_excluded_when_both_sides_know_them() -> None:
     net = {f"{CONTROLLER}error_ratio": 0.5, f"{CONTROLLER}error_ratio_net": 0.0}
     assert quantity(verdict(made(net), made(net)), "error_ratio").after == 0.0
     assert quantity(verdict(made(), made(net)), "error_ratio").after == 0.5
 
 
-def test_better_and_worse_at_once_is_no_clear_change() -> None:
-    """Less waiting with many errors is not called better; both are named."""
+def test_mixed_changes_are_no_clear_change() -> None:
     result = verdict(made(), made({**LESS_WAIT, f"{CONTROLLER}error_ratio": 0.1}))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
     assert result.reasons[0].startswith("some got better and some worse, wait in the queue per created Pod fell")
@@ -79,14 +73,12 @@ def test_better_and_worse_at_once_is_no_clear_change() -> None:
 
 
 def test_small_differences_are_no_clear_change() -> None:
-    """What identical runs differ by is no change."""
     result = verdict(made(), made(scaled(waiting_key_seconds=1.1, ready_seconds_mean=0.9, ready_seconds_p95=0.9)))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
     assert result.reasons[0] == ("wait in the queue per created Pod: 4 s -> 4.4 s, within the noise of identical runs")
 
 
-def test_waits_that_nobody_feels_are_the_same() -> None:
-    """Ten times a millisecond is still at once."""
+def test_millisecond_waits_are_no_clear_change() -> None:
     before = scaled(waiting_key_seconds=1e-4, busy_worker_seconds=1e-4)
     after = scaled(waiting_key_seconds=1e-3, busy_worker_seconds=1e-3)
     assert verdict(made(before), made(after)).outcome is Outcome.NO_CLEAR_CHANGE
@@ -99,25 +91,23 @@ def test_waits_that_nobody_feels_are_the_same() -> None:
         ((0.5, 41.0), (1.0, 1.0), "but keys left workers sooner instead"),
     ],
 )
-def test_waiting_that_moves_between_queue_and_workers_is_no_change(
+def test_wait_moved_between_queue_and_workers_is_no_change(
     before: tuple[float, float], after: tuple[float, float], words: str
 ) -> None:
-    """Where queue and workers together hold keys as long as before, more or less of it in the queue does not count."""
     sides = (scaled(waiting_key_seconds=wait, busy_worker_seconds=busy) for wait, busy in (before, after))
     result = verdict(*map(made, sides))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
     assert words in result.reasons[0]
 
 
-def test_a_ready_time_must_move_as_a_whole() -> None:
-    """A mean that falls while the 0.95 quantile stays only tells of another order of the same work."""
+def test_lower_mean_ready_time_alone_is_no_clear_change() -> None:
+    """With the same 0.95 quantile it is only another order of the same work."""
     result = verdict(made(), made(scaled(ready_seconds_mean=0.7)))
     assert quantity(result, "ready_seconds_mean").trend is Trend.BETTER
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
 
 
-def test_what_got_worse_beside_it_is_its_cost() -> None:
-    """Slower writes, limiter waits and more work a reconcile are named as what the improvement cost."""
+def test_worsened_side_figures_are_listed_as_costs() -> None:
     result = verdict(
         made(),
         made(
@@ -139,8 +129,7 @@ def test_what_got_worse_beside_it_is_its_cost() -> None:
 # --- load
 
 
-def test_load_is_taken_out() -> None:
-    """A burst a third larger that waits a third longer is the same; one that waits no longer is better."""
+def test_quantities_are_normalised_by_load() -> None:
     larger = {"demand.clusters_created": 133.0, "demand.pods_created": 800.0}
     longer = scaled(waiting_key_seconds=1.78, busy_worker_seconds=1.33, ready_seconds_mean=1.33, ready_seconds_p95=1.33)
     assert verdict(made(), made({**larger, **longer})).outcome is Outcome.NO_CLEAR_CHANGE
@@ -161,7 +150,6 @@ def test_load_is_taken_out() -> None:
     ],
 )
 def test_loads_that_differ_too_much_are_not_comparable(change: dict[str, float | None], words: str) -> None:
-    """Twice the clusters, twice the Pods a cluster, or none at all: no verdict; what grows with load is not judged."""
     result = verdict(made(), made(change))
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert "the loads differ by more than a factor 1.5" in result.reasons[0]
@@ -171,13 +159,11 @@ def test_loads_that_differ_too_much_are_not_comparable(change: dict[str, float |
 
 
 def test_a_quiet_episode_is_named_where_loads_differ() -> None:
-    """Where only one verdict is about a quiet episode, that explains the loads."""
     result = verdict(made(), made({"demand.clusters_created": 0.0, "demand.pods_created": 0.0}, kind=EpisodeKind.QUIET))
     assert result.reasons[0].endswith("(the verdict after is about a quiet episode)")
 
 
-def test_a_few_objects_are_chance() -> None:
-    """Two Pods against four are no load to compare; reconciles stand in."""
+def test_few_objects_fall_back_to_reconciles_as_load() -> None:
     few = {"demand.clusters_created": 1.0, "demand.pods_created": 2.0}
     result = verdict(made(few), made({**few, "demand.pods_created": 4.0}))
     assert result.outcome is not Outcome.NOT_COMPARABLE
@@ -186,7 +172,6 @@ def test_a_few_objects_are_chance() -> None:
 
 
 def test_without_objects_reconciles_stand_for_the_load() -> None:
-    """A change counts only if it holds with and without the number of reconciles taken out."""
     lean: dict[str, float | None] = dict.fromkeys(DEMAND)
     twice_as_many = scaled(reconciles=2.0, waiting_key_seconds=4.0, busy_worker_seconds=4.0)
     result = verdict(made(lean), made({**lean, **twice_as_many}))
@@ -197,8 +182,7 @@ def test_without_objects_reconciles_stand_for_the_load() -> None:
     assert verdict(made(lean), made({**lean, **much_less})).outcome is Outcome.BETTER
 
 
-def test_too_many_reconciles_are_another_load_where_nothing_else_tells() -> None:
-    """Five times the reconciles without an object timeline are not compared; with one they are a result."""
+def test_five_times_the_reconciles_without_objects_is_not_comparable() -> None:
     lean: dict[str, float | None] = dict.fromkeys(DEMAND)
     result = verdict(made(lean), made({**lean, **scaled(reconciles=5.0)}))
     assert result.outcome is Outcome.NOT_COMPARABLE
@@ -206,8 +190,7 @@ def test_too_many_reconciles_are_another_load_where_nothing_else_tells() -> None
     assert verdict(made(), made(scaled(reconciles=5.0))).outcome is not Outcome.NOT_COMPARABLE
 
 
-def test_clusters_alone_can_tell_the_load() -> None:
-    """Where Pods are not known, the clusters created are the load, and waits are shared out by reconciles."""
+def test_clusters_stand_for_the_load_without_pod_counts() -> None:
     lean: dict[str, float | None] = {"demand.pods_created": None}
     result = verdict(made(lean), made({**lean, "demand.clusters_created": 120.0, **scaled(ready_seconds_p95=1.2)}))
     assert quantity(result, "ready_seconds_p95").normalised_ratio == pytest.approx(1.0)
@@ -215,7 +198,6 @@ def test_clusters_alone_can_tell_the_load() -> None:
 
 
 def test_paced_loads_are_compared_by_their_rate() -> None:
-    """Clusters that came one by one for twice as long are the same load; at twice the pace they are another."""
     longer = scaled(
         clusters_created=2.0, pods_created=2.0, reconciles=2.0, waiting_key_seconds=2.0, busy_worker_seconds=2.0
     )
@@ -225,8 +207,7 @@ def test_paced_loads_are_compared_by_their_rate() -> None:
     assert verdict(made(PACED), made({**longer, **PACED})).outcome is Outcome.NOT_COMPARABLE
 
 
-def test_ready_times_of_paced_loads_grow_with_the_pods_of_a_cluster() -> None:
-    """Clusters of a third more Pods that take a third longer are the same; the pace does not matter to one cluster."""
+def test_paced_ready_times_are_normalised_by_pods_per_cluster() -> None:
     larger = {**PACED, "demand.pods_created": 800.0, **scaled(ready_seconds_mean=1.33, ready_seconds_p95=1.33)}
     result = verdict(made(PACED), made(larger))
     assert quantity(result, "ready_seconds_mean").normalised_ratio == pytest.approx(1.0, abs=0.01)
@@ -238,7 +219,6 @@ def test_ready_times_of_paced_loads_grow_with_the_pods_of_a_cluster() -> None:
 
 
 def test_a_refusal_is_not_comparable() -> None:
-    """Where one analysis gives no advice there is nothing to compare with, and no figure is judged."""
     result = verdict(made(code=FindingCode.NOT_LEADER, refuses=True), made())
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert result.reasons == ("the analysis before refuses a verdict (not-leader)",)
@@ -247,21 +227,19 @@ def test_a_refusal_is_not_comparable() -> None:
 
 
 def test_errors_that_dominate_one_side_are_not_comparable() -> None:
-    """Keys that wait for their next try do not wait for a worker; what still compares is said."""
+    """Keys in backoff do not wait for a worker."""
     result = verdict(made(), made(scaled(write_api_seconds_mean=4.0), code=FindingCode.ERROR_RETRIES))
     assert result.reasons == ("error-retries dominates after only, so waiting does not mean the same on both sides",)
     assert "still comparable: API server time per write rose from 30 ms to 120 ms (x 4)" in result.notes
 
 
-def test_the_same_situation_on_both_sides_is_comparable() -> None:
-    """A hot key before and after can be compared, and so can one that is only mentioned."""
+def test_hot_key_on_both_sides_or_as_info_is_comparable() -> None:
     hot = FindingCode.HOT_KEY
     assert verdict(made(code=hot), made(code=hot)).outcome is Outcome.NO_CLEAR_CHANGE
     assert verdict(made(), made(code=hot, severity=Severity.INFO)).outcome is Outcome.NO_CLEAR_CHANGE
 
 
-def test_a_start_is_not_compared_with_a_load() -> None:
-    """The initial list is another kind of load, even where it does no harm."""
+def test_startup_is_not_comparable_with_load() -> None:
     start = made(code=FindingCode.RESYNC_LOAD, severity=Severity.INFO, kind=EpisodeKind.STARTUP)
     assert verdict(start, made()).outcome is Outcome.NOT_COMPARABLE
 
@@ -277,10 +255,7 @@ def test_a_start_is_not_compared_with_a_load() -> None:
     ],
     ids=["by version", "by what it exposes"],
 )
-def test_queues_of_two_generations_are_not_comparable_but_ready_times_are(
-    before: dict[str, Any], after: dict[str, Any]
-) -> None:
-    """The order of keys differs, so waits are not judged; ready times still are."""
+def test_different_queue_kinds_compare_only_ready_times(before: dict[str, Any], after: dict[str, Any]) -> None:
     result = verdict(made(**before), made(**{**after, "figures": {**after.get("figures", {}), **SOONER}}))
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert result.reasons[0].startswith("the queues are of different generations (classic, priority)")
@@ -288,26 +263,22 @@ def test_queues_of_two_generations_are_not_comparable_but_ready_times_are(
     assert quantity(result, "ready_seconds_p95").trend is Trend.BETTER
 
 
-def test_an_unknown_queue_is_no_obstacle() -> None:
-    """Where neither figures nor version tell the queue, nothing is claimed about it."""
+def test_unknown_queue_kind_stays_comparable() -> None:
     assert verdict(made(version=None), made(version="9.9")).outcome is Outcome.NO_CLEAR_CHANGE
 
 
 def test_an_unknown_load_is_not_comparable() -> None:
-    """Without objects and reconciles the load is not known."""
     lean = {**dict.fromkeys(DEMAND), f"{CONTROLLER}reconciles": None, f"{CONTROLLER}reconciles_per_second": None}
     result = verdict(made(lean), made(lean))
     assert result.reasons == ("the load is not known on both sides",)
 
 
-def test_a_rate_of_reconciles_tells_their_number() -> None:
-    """Where reconciles are not counted, their rate over the episode is."""
+def test_reconcile_count_falls_back_to_the_rate() -> None:
     lean: dict[str, float | None] = {f"{CONTROLLER}reconciles": None}
     assert verdict(made(lean), made(lean)).load[-1].before == 300.0
 
 
 def test_without_wait_and_ready_time_there_is_no_verdict() -> None:
-    """Errors alone do not tell whether it got better."""
     lean = {
         name: None for name in BURST if "wait" in name or "ready" in name or name == f"{CONTROLLER}waiting_key_seconds"
     }
@@ -318,7 +289,6 @@ def test_without_wait_and_ready_time_there_is_no_verdict() -> None:
 
 
 def test_an_empty_report_is_not_comparable() -> None:
-    """Reports without any figure or episode are said to be that, without a fault."""
     bare = made(NOTHING_KNOWN, episodes=())
     result = verdict(bare, bare)
     assert result.outcome is Outcome.NOT_COMPARABLE

@@ -1,4 +1,4 @@
-"""No report contradicts itself."""
+"""Consistency of figures, findings and advice within a report."""
 
 import os
 from pathlib import Path
@@ -28,7 +28,6 @@ _USUAL: Final = frozenset(
 
 @pytest.mark.timeout(400)
 def test_reports_do_not_contradict_themselves(shared: Path) -> None:
-    """Figures, findings, checks and advice of each report hold together."""
     recordings = shared_recordings(shared)
     options = override(Options(), ("policy.most_simulated_pods=0",))
     chosen = recordings.keys() if os.environ.get(_ALL) else _USUAL & recordings.keys()

@@ -11,24 +11,21 @@ def client(source: str, **figures: float) -> Evidence:
     return Evidence(source, Facts(client=msgspec.convert(figures, ClientFacts)))
 
 
-def test_the_most_precise_source_counts_for_each_figure() -> None:
-    """The first that has it; others fill what it leaves open."""
+def test_first_source_with_a_figure_wins() -> None:
     made = combine((client("a", qps=20.0), client("b", qps=20.0, burst=30.0), client("c", burst=40.0, in_flight=1.0)))
     assert made.facts.client == ClientFacts(qps=20.0, burst=30.0, in_flight=1.0)
     assert made.sources == {"client.qps": "a", "client.burst": "b", "client.in_flight": "c"}
     assert made.notes == ()
 
 
-def test_a_reader_learns_where_sources_disagree() -> None:
-    """Which figure counts, which does not, and where each is from; small differences are none."""
+def test_disagreeing_sources_are_noted() -> None:
     (note,) = combine((client("scrape", qps=20.0), client("ticket", qps=100.0))).notes
     assert note.where == "scrape"
     assert all(part in note.message for part in ("client.qps", "20", "100", "ticket"))
     assert combine((client("scrape", in_flight=20.0), client("ticket", in_flight=25.0))).notes == ()
 
 
-def test_one_controller_by_the_names_of_two_releases() -> None:
-    """Releases of KubeRay label it differently; one of which nothing is known still counts as seen."""
+def test_controller_labels_of_two_releases_are_merged() -> None:
     labels = {"raycluster-controller": ControllerFacts(depth_mean=3.0)}
     made = combine(
         (
@@ -45,8 +42,7 @@ def test_one_controller_by_the_names_of_two_releases() -> None:
 
 
 @given(st.lists(st.builds(ProcessFacts, restarts=st.none() | st.integers(0, 3), leader=st.none() | st.booleans())))
-def test_nothing_is_lost_and_nothing_made_up(given_facts: list[ProcessFacts]) -> None:
-    """Each figure is the first that is known, also where it is zero or false."""
+def test_first_known_value_wins_even_if_zero_or_false(given_facts: list[ProcessFacts]) -> None:
     made = combine([Evidence(str(at), Facts(process=one)) for at, one in enumerate(given_facts)]).facts.process
     for name in ("restarts", "leader"):
         assert getattr(made, name) == next(

@@ -35,14 +35,13 @@ WORKING: Final = ControllerFacts(
 )
 
 
-def test_nothing_follows_from_nothing() -> None:
-    """No controller, or one without figures."""
+def test_empty_facts_give_no_figures() -> None:
     assert figures() == {}
     assert figures(ControllerFacts()) == {}
 
 
-def test_workers_for_what_arrives() -> None:
-    """3 a second of 0.7 s keep 2.1 workers busy, which are 70% of 3."""
+def test_needed_workers_follow_from_arrivals() -> None:
+    """3 a second of 0.7 s keep 2.1 workers busy, which is 70% of 3."""
     assert figures(WORKING) == {"needed_workers": 3.0, "throughput_per_second": 2.0}
 
 
@@ -58,15 +57,15 @@ def test_workers_for_what_arrives() -> None:
         (DemandFacts(items_in_burst=10.0, api_calls_per_item=1.0), ClientFacts(qps=1.0, burst=50.0), 1.75),
     ],
 )
-def test_a_batch_drains_no_faster_than_workers_and_limiter(
+def test_batch_drain_time_is_bound_by_workers_and_limiter(
     demand: DemandFacts, client: ClientFacts, seconds: float
 ) -> None:
-    """The larger of items x 0.7 s / 4 workers and (calls - Burst) / QPS; without a limiter the workers alone."""
+    """The larger of items x 0.7 s / 4 workers and (calls - Burst) / QPS."""
     assert figures(WORKING, demand=demand, client=client)["drain_seconds"] == seconds
 
 
-def test_without_a_batch_the_backlog_drains() -> None:
-    """40 keys at most less 4 workers, 0.7 s each, by 4 workers."""
+def test_drain_time_without_batch_uses_the_backlog() -> None:
+    """(40 keys - 4 workers) x 0.7 s / 4 workers."""
     deep = ControllerFacts(
         max_concurrent_reconciles=4.0,
         reconciles_per_second=2.0,
@@ -88,36 +87,35 @@ def test_without_a_batch_the_backlog_drains() -> None:
         (5.0, None, DemandFacts(), 0.0),
     ],
 )
-def test_qps_for_what_arrives(calls: float, adds: float | None, demand: DemandFacts, qps: float) -> None:
-    """Arrivals or the periodic load, whichever is more, times the calls of a reconcile."""
+def test_needed_qps_is_reconcile_rate_times_calls(
+    calls: float, adds: float | None, demand: DemandFacts, qps: float
+) -> None:
     one = ControllerFacts(api_calls_per_reconcile=calls, adds_per_second=adds)
     assert figures(one, demand=demand)["needed_qps"] == qps
 
 
-def test_qps_is_that_of_the_neediest_controller() -> None:
-    """Each kind has a bucket of its own."""
+def test_needed_qps_is_the_maximum_over_controllers() -> None:
+    """Each kind has its own token bucket."""
     one = ControllerFacts(api_calls_per_reconcile=5.0, adds_per_second=3.0)
     other = ControllerFacts(api_calls_per_reconcile=2.0, adds_per_second=20.0)
     assert figures(one, other, demand=DemandFacts())["needed_qps"] == 40.0
 
 
 @pytest.mark.parametrize(("qps", "wait"), [(20.0, 0.1), (100.0, 0.0)])
-def test_the_wait_in_the_limiter(qps: float, wait: float) -> None:
-    """Four workers that all write: 4 / QPS less the 0.1 s of a write, never negative."""
+def test_limiter_wait_follows_from_workers_and_qps(qps: float, wait: float) -> None:
+    """4 workers / QPS - 0.1 s for the write, and never negative."""
     client = ClientFacts(qps=qps, request_seconds_mean=0.1, limiter_wait_seconds_mean=0.0)
     made = figures(WORKING, client=client)
     assert made["limiter_wait_seconds"] == wait
     assert made["bucket_demand_per_second"] == 40.0
 
 
-def test_no_limiter_no_wait() -> None:
-    """Off, or not known: nothing is said."""
+def test_limiter_off_or_unknown_gives_no_wait_figure() -> None:
     for client in (ClientFacts(qps=-1.0, request_seconds_mean=0.1), ClientFacts(qps=20.0)):
         assert "limiter_wait_seconds" not in figures(WORKING, client=client)
 
 
-def test_the_throughput_is_that_of_the_busiest() -> None:
-    """Of several controllers."""
+def test_throughput_is_that_of_the_busiest_controller() -> None:
     assert (
         figures(WORKING, ControllerFacts(active_workers_mean=3.0, reconciles_per_second=9.0))["throughput_per_second"]
         == 9.0

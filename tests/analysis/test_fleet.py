@@ -1,4 +1,4 @@
-"""Many operators in one run: what comes out, what goes on, and what goes wrong."""
+"""Analysing a fleet: results, resuming and failures."""
 
 import json
 import os
@@ -57,8 +57,7 @@ def timeless(run: FleetRun) -> Fleet:
     return msgspec.structs.replace(run.fleet, began=0.0, made=0.0, operators=operators)
 
 
-def test_each_operator_has_its_report_and_its_line(tmp_path: Path) -> None:
-    """Worst first, those that failed last; a report is that of the operator alone, under its name."""
+def test_each_operator_gets_a_report_and_a_row_worst_first(tmp_path: Path) -> None:
     out = tmp_path / "out"
     entries = fleet_of(tmp_path)
     run = analyse_fleet(plan_of(entries, out), Here())
@@ -79,14 +78,12 @@ def test_each_operator_has_its_report_and_its_line(tmp_path: Path) -> None:
 
 
 def test_the_result_fits_its_schema(tmp_path: Path) -> None:
-    """What is on disk is what the published schema describes."""
     analyse_fleet(plan_of(fleet_of(tmp_path), tmp_path / "out"), Here())
     schema = json.loads((ROOT / "advisor" / "schemas" / "fleet-v1.schema.json").read_text(encoding="utf-8"))
     jsonschema.validate(json.loads((tmp_path / "out" / "fleet.json").read_text(encoding="utf-8")), schema)
 
 
-def test_recordings_have_an_age(tmp_path: Path) -> None:
-    """The last sample's time is in the line; stated settings take precedence over those of the recording."""
+def test_recording_row_has_data_time_and_stated_settings(tmp_path: Path) -> None:
     path = RECORDINGS / "grid-c1-q100" / "metrics.om.gz"
     entry = FleetEntry(name="one", recording=str(path), version="1.6.1", args=("--qps=30", "--burst=40"))
     (one,) = analyse_fleet(plan_of([entry], tmp_path), Here()).fleet.operators
@@ -95,8 +92,7 @@ def test_recordings_have_an_age(tmp_path: Path) -> None:
     assert (one.verdict.version, one.verdict.qps.current, one.verdict.burst.current) == ("1.6.1", 30.0, 40.0)
 
 
-def test_every_engine_gives_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Here, in processes and on Ray: the same lines and the same reports, byte for byte."""
+def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     entries = [
         *fleet_of(tmp_path),
         FleetEntry(name="standby", recording=str(RECORDINGS / "standby-replica" / "metrics.om.gz")),
@@ -116,8 +112,7 @@ def test_every_engine_gives_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyP
     ("form", "ending", "begin"),
     [("markdown", "md", "## CRITICAL"), ("html", "html", "<!"), ("text", "txt", "needy operator 1.7.0")],
 )
-def test_reports_in_another_form(form: str, ending: str, begin: str, tmp_path: Path) -> None:
-    """Each report stands beside its JSON; a later run without the form leaves none of it."""
+def test_extra_report_format_is_written_beside_the_json(form: str, ending: str, begin: str, tmp_path: Path) -> None:
     entries = [facts(tmp_path, "needy", SATURATED)]
     out = tmp_path / "out"
     analyse_fleet(plan_of(entries, out, form=form), Here())
@@ -126,8 +121,7 @@ def test_reports_in_another_form(form: str, ending: str, begin: str, tmp_path: P
     assert sorted(path.name for path in out.iterdir()) == ["fleet.json", "needy.json"]
 
 
-def test_what_is_finished_is_not_done_again(tmp_path: Path) -> None:
-    """A second run looks only at what failed; lines and time of the first one stay."""
+def test_second_run_repeats_only_failed_operators(tmp_path: Path) -> None:
     entries = fleet_of(tmp_path)
     first = analyse_fleet(plan_of(entries, tmp_path / "out"), Here(), clock=lambda: 1000.0)
     again = Here()
@@ -140,8 +134,7 @@ def test_what_is_finished_is_not_done_again(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("change", ["facts", "options", "form", "told", "report", "fresh"])
-def test_what_has_changed_is_done_again(change: str, tmp_path: Path) -> None:
-    """Input, settings of the analysis, form, entry or a missing report: no line of other settings is kept."""
+def test_changed_input_or_settings_are_analysed_again(change: str, tmp_path: Path) -> None:
     recording = RECORDINGS / "standby-replica" / "metrics.om.gz"
     entries = [facts(tmp_path, "calm", CALM), FleetEntry(name="standby", recording=str(recording))]
     out = tmp_path / "out"
@@ -165,8 +158,7 @@ def test_what_has_changed_is_done_again(change: str, tmp_path: Path) -> None:
     assert run.fleet.began == (1000.0 if len(wanted) == 1 else 2000.0)
 
 
-def test_who_is_no_longer_in_the_fleet_has_no_line(tmp_path: Path) -> None:
-    """Only the selected operators have lines; reports of others stay."""
+def test_removed_operator_has_no_row_but_keeps_its_report(tmp_path: Path) -> None:
     entries = fleet_of(tmp_path)
     analyse_fleet(plan_of(entries, tmp_path / "out"), Here())
     run = analyse_fleet(plan_of(entries[:1], tmp_path / "out"), Here())
@@ -175,7 +167,6 @@ def test_who_is_no_longer_in_the_fleet_has_no_line(tmp_path: Path) -> None:
 
 
 def test_ctrl_c_keeps_what_is_finished(tmp_path: Path) -> None:
-    """What is finished is on disk with what is left, and the same plan goes on from there."""
     plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
     with pytest.raises(FleetInterruptedError) as error:
         analyse_fleet(plan, Here(after=2), clock=lambda: 1000.0)
@@ -191,8 +182,7 @@ def test_ctrl_c_keeps_what_is_finished(tmp_path: Path) -> None:
     assert timeless(run) == timeless(uninterrupted)
 
 
-def test_the_state_is_written_meanwhile(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A kill costs about a second's work: each second what is finished is on disk, and from the start what is left."""
+def test_state_is_saved_during_the_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(fleet_module, "_SAVE_SECONDS", 0.0)
     out = tmp_path / "out"
     seen: list[tuple[int, int]] = []
@@ -205,8 +195,7 @@ def test_the_state_is_written_meanwhile(tmp_path: Path, monkeypatch: pytest.Monk
     assert seen == [(0, 4), (1, 3), (2, 2), (3, 1)]
 
 
-def test_a_fresh_run_that_is_interrupted_forgets_the_old_lines(tmp_path: Path) -> None:
-    """Lines of the run before do not come back: their reports are being written anew."""
+def test_interrupted_fresh_run_drops_old_rows(tmp_path: Path) -> None:
     plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
     analyse_fleet(plan, Here())
     with pytest.raises(FleetInterruptedError):
@@ -216,7 +205,6 @@ def test_a_fresh_run_that_is_interrupted_forgets_the_old_lines(tmp_path: Path) -
 
 @pytest.mark.parametrize("content", [b"{", b'{"schema": "kuberay-advisor/report/v1"}', b"\xff", b"[]"])
 def test_a_state_that_cannot_be_read_is_not_overwritten(content: bytes, tmp_path: Path) -> None:
-    """Somebody else's file is an error that says how to go on; --fresh does so."""
     (tmp_path / "fleet.json").write_bytes(content)
     plan = plan_of([facts(tmp_path, "calm", CALM)], tmp_path)
     with pytest.raises(InputFormatError, match=r"is no result of a fleet: .*\(--fresh analyses all operators again"):
@@ -225,22 +213,19 @@ def test_a_state_that_cannot_be_read_is_not_overwritten(content: bytes, tmp_path
     assert analyse_fleet(plan_of(plan.entries, tmp_path, fresh=True), Here()).fleet.analysed()
 
 
-def test_a_state_that_cannot_be_opened(tmp_path: Path) -> None:
-    """A folder in its place is named."""
+def test_folder_in_place_of_state_file_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "fleet.json").mkdir()
     with pytest.raises(InputNotFoundError, match=r"fleet\.json: cannot be read"):
         analyse_fleet(plan_of([], tmp_path), Here())
 
 
-def test_a_folder_that_cannot_be_made(tmp_path: Path) -> None:
-    """A file in its place is an error before anything is analysed."""
+def test_file_in_place_of_output_folder_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "out").write_text("mine", encoding="utf-8")
     with pytest.raises(OutputError, match="cannot be made"):
         analyse_fleet(plan_of(fleet_of(tmp_path), tmp_path / "out"), Here())
 
 
 def test_a_failure_leaves_no_old_report(tmp_path: Path) -> None:
-    """Who fails has no report of an earlier run that could be taken for today's; the error is that of ``analyze``."""
     entries = [facts(tmp_path, "calm", CALM)]
     out = tmp_path / "out"
     analyse_fleet(plan_of(entries, out, form="text"), Here())
@@ -254,9 +239,7 @@ def test_a_failure_leaves_no_old_report(tmp_path: Path) -> None:
     assert [path.name for path in out.iterdir()] == ["fleet.json"]
 
 
-def test_a_fault_of_this_program_stops_no_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is a line with its place in the program."""
-
+def test_internal_error_becomes_a_failure_row(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def broken(entry: FleetEntry, now: float) -> object:
         raise ZeroDivisionError("division by zero")
 
@@ -269,8 +252,7 @@ def test_a_fault_of_this_program_stops_no_other(tmp_path: Path, monkeypatch: pyt
     assert (elsewhere.error, elsewhere.where) == ("a fault of this program: RuntimeError: NameError: so", "")
 
 
-def test_one_that_hangs_costs_its_own_time_only(tmp_path: Path) -> None:
-    """It is ended, its line says how to give it longer, half a report is removed, and the others have theirs."""
+def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     out = tmp_path / "out"
     out.mkdir()
@@ -303,8 +285,7 @@ class Breaks(Here):
         raise AdvisorError("the cluster is gone", where="engine ray")
 
 
-def test_a_worker_that_dies_costs_one_and_an_engine_that_breaks_loses_nothing(tmp_path: Path) -> None:
-    """A dead process is a line; where nothing goes on any more, what is finished is on disk."""
+def test_worker_death_and_engine_failure_keep_finished_results(tmp_path: Path) -> None:
     plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
     with pytest.raises(AdvisorError, match="engine ray: the cluster is gone"):
         analyse_fleet(plan, Breaks())
@@ -314,8 +295,7 @@ def test_a_worker_that_dies_costs_one_and_an_engine_that_breaks_loses_nothing(tm
     assert state.left == ("gone", "needier")
 
 
-def test_scraping_has_its_time_on_top(tmp_path: Path) -> None:
-    """Five minutes of scraping are no time-out."""
+def test_scrape_duration_is_added_to_the_time_limit(tmp_path: Path) -> None:
     scrape = ScrapeSpec(urls=("http://127.0.0.1:1/metrics",), duration="5m")
     entries = [facts(tmp_path, "calm", CALM), FleetEntry(name="live", scrape=scrape)]
     engine = Here(after=0)
@@ -324,8 +304,8 @@ def test_scraping_has_its_time_on_top(tmp_path: Path) -> None:
     assert engine.seconds == [60.0, 360.0]
 
 
-def test_a_report_that_is_nowhere_is_a_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A line without its report would promise what is not there: on Ray the nodes have to share the folder."""
+def test_report_missing_from_the_folder_is_a_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """On Ray, the nodes must share the folder."""
     verdict = analyse_task(FleetTask(facts(tmp_path, "calm", CALM), 0.0, Options(), tmp_path))
     monkeypatch.setattr("advisor.analysis.fleet.analyse_task", lambda _: verdict)
     (one,) = analyse_fleet(plan_of([facts(tmp_path, "calm", CALM)], tmp_path / "out"), Here()).fleet.operators
@@ -333,8 +313,7 @@ def test_a_report_that_is_nowhere_is_a_failure(tmp_path: Path, monkeypatch: pyte
     assert one.failure.hint == "all nodes have to share this folder"
 
 
-def test_progress_counts(tmp_path: Path) -> None:
-    """Done, failed, left; what an earlier run has finished is done."""
+def test_progress_counts_done_failed_and_left(tmp_path: Path) -> None:
     plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
     told: list[str] = []
     analyse_fleet(plan, Here(), told.append)
@@ -350,8 +329,7 @@ def test_progress_counts(tmp_path: Path) -> None:
     assert again[0] == "operators: 3 done, 0 failed, 1 left"
 
 
-def test_names_may_be_anything(tmp_path: Path) -> None:
-    """A name with a slash, a dot in front or the name of the state's own file has a file of its own."""
+def test_any_name_gets_its_own_report_file(tmp_path: Path) -> None:
     names = ("prod/eu", ".hidden", "fleet", "FLEET.x", "../up")
     entries = [msgspec.structs.replace(facts(tmp_path, "calm", CALM), name=name) for name in names]
     run = analyse_fleet(plan_of(entries, tmp_path / "out"), Here())
@@ -365,8 +343,7 @@ def test_names_may_be_anything(tmp_path: Path) -> None:
     assert len(list((tmp_path / "out").iterdir())) == 6
 
 
-def test_severity_goes_before_lost_time(tmp_path: Path) -> None:
-    """Among those of one severity who lost more comes first, then the name decides."""
+def test_sort_is_by_severity_then_lost_time_then_name(tmp_path: Path) -> None:
     verdict = analyse_task(FleetTask(facts(tmp_path, "a", CALM), 0.0, Options(), tmp_path))
     assert isinstance(verdict, FleetVerdict)
     made = [

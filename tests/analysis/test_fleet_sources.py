@@ -1,4 +1,4 @@
-"""From entries of a fleet to sources, and from a store to entries."""
+"""Sources for fleet entries, and entries for the operators of a store."""
 
 import datetime as dt
 from pathlib import Path
@@ -31,8 +31,7 @@ RAY = Operator("eu", "ray", "operator", "cluster", controllers=("raycluster",), 
 OTHER = Operator("eu", "cert", "manager", "cluster", controllers=("certificate",))
 
 
-def test_scraping() -> None:
-    """The operator is looked at for as long as the entry says, and known by what it says beside."""
+def test_scrape_entry_uses_its_duration_and_args() -> None:
     with serving(sequence(snapshots())) as server:
         scrape = ScrapeSpec(urls=(server.url,), duration="0.6s", interval="0.1s")
         entry = FleetEntry(name="live", scrape=scrape, version="1.7.0", args=("--qps=30",))
@@ -45,8 +44,7 @@ def test_scraping() -> None:
     assert get_observation_seconds(FleetEntry(name="told", facts="some.yaml")) == 0.0
 
 
-def test_scraping_with_an_authority_that_is_not_there(tmp_path: Path) -> None:
-    """Files of the settings are looked at when the operator's turn comes."""
+def test_missing_ca_file_fails_when_the_entry_is_loaded(tmp_path: Path) -> None:
     scrape = ScrapeSpec(urls=("https://127.0.0.1:1",), ca_file=str(tmp_path / "ca.pem"))
     with pytest.raises(InputNotFoundError, match="holds no certificate"):
         load_entry(FleetEntry(name="live", scrape=scrape), 0.0)
@@ -78,10 +76,9 @@ class Asked:
         (dt.datetime(1970, 1, 1, 1), 3600.0),
     ],
 )
-def test_a_store_is_opened_and_closed(
+def test_store_client_gets_the_spec_and_is_closed_afterwards(
     until: dt.datetime | float | None, end: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The one operator that is meant, for the time that is meant; the connections are closed afterwards."""
     found: list[tuple[Asked, OperatorFilter, Window]] = []
 
     def find(client: Asked, where: OperatorFilter, span: Window) -> Operator:
@@ -103,9 +100,7 @@ def test_a_store_is_opened_and_closed(
     assert span == Window(end - 600.0, end)
 
 
-def test_a_store_is_read_with_what_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    """An entry with a store goes the same way as any other source."""
-
+def test_store_entry_without_samples_is_nothing_to_analyse(monkeypatch: pytest.MonkeyPatch) -> None:
     def empty(self: PrometheusSource, selection: object) -> object:
         raise NothingToAnalyseError("no samples", where="here")
 
@@ -116,8 +111,7 @@ def test_a_store_is_read_with_what_is_told(monkeypatch: pytest.MonkeyPatch) -> N
         load_entry(FleetEntry(name="a", prometheus=PrometheusSpec(url=STORE)), 0.0)
 
 
-def test_what_the_options_say_can_stand_in_a_file(tmp_path: Path) -> None:
-    """A store named on the command line becomes the spec that means the same."""
+def test_store_options_round_trip_through_a_spec(tmp_path: Path) -> None:
     access = Access(
         bearer_token_file=tmp_path / "token",
         headers={"X-A": "1"},
@@ -136,8 +130,7 @@ def test_what_the_options_say_can_stand_in_a_file(tmp_path: Path) -> None:
     assert make_access(make_store_spec(STORE, command, OperatorFilter(), seconds=60.0, until=7.0)) == command
 
 
-def test_each_operator_that_is_found_is_an_entry() -> None:
-    """KubeRay's alone, with where it is; the matchers that found it stay."""
+def test_each_found_kuberay_operator_becomes_an_entry() -> None:
     spec = PrometheusSpec(url=STORE, matchers=('env="prod"',), last="1h")
     (entry,) = make_entries([RAY, OTHER], spec, narrowed=False, overrides=Setup(version="1.7.0", args=("--qps=1",)))
     assert entry == FleetEntry(
@@ -157,8 +150,7 @@ def test_each_operator_that_is_found_is_an_entry() -> None:
     assert check_entry(entry) == entry
 
 
-def test_operators_of_others_have_to_be_asked_for() -> None:
-    """Where somebody narrowed the choice to them they are entries; else it is an error."""
+def test_other_operators_need_an_explicit_filter() -> None:
     (entry,) = make_entries([OTHER], PrometheusSpec(url=STORE), narrowed=True)
     assert entry.name == "eu/cert/manager"
     with pytest.raises(NothingToAnalyseError, match="there is only operators of others in this store"):
@@ -167,8 +159,7 @@ def test_operators_of_others_have_to_be_asked_for() -> None:
         make_entries([], PrometheusSpec(url=STORE), narrowed=True)
 
 
-def test_names_that_are_found_are_made_fit() -> None:
-    """Labels may hold anything and differ in case alone: each entry has a name to show and a file of its own."""
+def test_found_names_are_made_printable_and_unique() -> None:
     names = ("Ray", "ray", "RAY", "r\x1bay", "", "x" * 500)
     found = [Operator("", name, "", controllers=("rayjob",)) for name in names]
     entries = make_entries(found, PrometheusSpec(url=STORE), narrowed=False)

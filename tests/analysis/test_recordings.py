@@ -1,4 +1,4 @@
-"""What a real operator did, against what is said about it."""
+"""Diagnoses of recordings of a real operator, against their expected verdicts."""
 
 import json
 import shutil
@@ -47,7 +47,6 @@ def table(rows: list[tuple[str, Report, list[str]]]) -> str:
 
 @pytest.mark.timeout(400)
 def test_verdicts_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Of the recordings with a verdict nearly all get it: finding, nothing that must not be said, no wrong advice."""
     rows = [
         (folder.name, report, answer.faults(report))
         for folder, answer in recordings_with_verdict(all_shared)
@@ -61,8 +60,7 @@ def test_verdicts_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]
 
 @pytest.mark.parametrize("left_out", ["operator.log.gz", "objects.jsonl.gz"])
 @pytest.mark.timeout(400)
-def test_verdicts_hold_with_less_input(shared: Path, tmp_path: Path, left_out: str) -> None:
-    """Without the log, or without the object timeline, the verdicts still hold."""
+def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left_out: str) -> None:
     rows = []
     for folder, answer in recordings_with_verdict(shared):
         lean = tmp_path / folder.name
@@ -75,7 +73,6 @@ def test_verdicts_hold_with_less_input(shared: Path, tmp_path: Path, left_out: s
 
 @pytest.mark.timeout(400)
 def test_the_answer_key_is_never_read(shared: Path, tmp_path: Path) -> None:
-    """With the answer key stripped and the folder renamed, every byte of the report stays the same."""
     for number, (folder, _) in enumerate(recordings_with_verdict(shared)):
         stripped = tmp_path / f"r{number}"
         shutil.copytree(folder, stripped, ignore=shutil.ignore_patterns(*ANSWER_FILES))
@@ -95,10 +92,9 @@ def test_the_answer_key_is_never_read(shared: Path, tmp_path: Path) -> None:
         ("hot-key-big-scale-up", "hot-key", ("keep", "keep", "keep")),
     ],
 )
-def test_verdicts_of_the_shipped_recordings(
+def test_shipped_recordings_get_their_verdict_and_advice(
     data: Path, name: str, finding: str, directions: tuple[str, str, str]
 ) -> None:
-    """The recordings among the tests' own data get their verdict and advice."""
     report = analyse(RecordingSource(data / "recordings" / name), Options())
     advice = report.advice
     assert report.findings[0].code.value == finding

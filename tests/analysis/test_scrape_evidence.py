@@ -28,8 +28,7 @@ def raycluster(evidence: ScrapeEvidence, *, average: bool = False) -> Controller
     return (evidence.average if average else evidence.exact).controllers["raycluster"]
 
 
-def test_one_scrape_says_how_it_is_now_and_was_since_the_start(tmp_path: Path) -> None:
-    """The queue and busy workers are of now; times of a reconcile are means over all of them."""
+def test_one_scrape_gives_gauges_and_means_since_start(tmp_path: Path) -> None:
     evidence = read(save(tmp_path / "now.txt", paste(BUSY), BUSY))
     average = raycluster(evidence, average=True)
     assert (average.depth_mean, average.active_workers_mean) == (100.0, 1.0)
@@ -39,15 +38,13 @@ def test_one_scrape_says_how_it_is_now_and_was_since_the_start(tmp_path: Path) -
     assert "a second scrape" in said(evidence)
 
 
-def test_rates_are_those_of_as_many_busy_workers_as_now(tmp_path: Path) -> None:
-    """The worker idled for a part of the time before; while it is busy it ends a reconcile every 225 ms."""
+def test_rate_follows_from_currently_busy_workers(tmp_path: Path) -> None:
     average = raycluster(read(save(tmp_path / "now.txt", paste(BUSY), BUSY)), average=True)
     assert average.reconciles_per_second == pytest.approx(1 / 0.225, rel=0.1)
     assert average.queue_wait_seconds_mean is None
 
 
-def test_an_average_is_no_rate_of_a_busier_time(tmp_path: Path) -> None:
-    """An operator that idled for a day and has a backlog now does not work as slowly as its average says."""
+def test_long_idle_uptime_gives_no_rate_for_a_busy_scrape(tmp_path: Path) -> None:
     text = paste(BUSY).replace(
         "process_start_time_seconds 1.79598066824e+09", f"process_start_time_seconds {BUSY - 86400}"
     )
@@ -56,8 +53,7 @@ def test_an_average_is_no_rate_of_a_busier_time(tmp_path: Path) -> None:
     assert average.active_workers_mean == 1.0
 
 
-def test_totals_are_rates_since_the_start(tmp_path: Path) -> None:
-    """Of an operator that is not busier than usual: reconciles by the seconds since then."""
+def test_idle_scrape_gives_totals_over_uptime_as_rates(tmp_path: Path) -> None:
     evidence = read(save(tmp_path / "idle.txt", paste(IDLE), IDLE))
     total = sum(
         float(line.split()[1])
@@ -69,8 +65,7 @@ def test_totals_are_rates_since_the_start(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("written", [STARTED - 1e6, IDLE])
-def test_the_process_knows_the_time_better_than_a_copied_file(written: float, tmp_path: Path) -> None:
-    """Its last garbage collection was at most two minutes ago."""
+def test_last_gc_time_corrects_an_implausible_file_time(written: float, tmp_path: Path) -> None:
     start, now = STARTED - 40000.0, IDLE
     text = paste(IDLE).replace("1.79598066824e+09", str(start)) + f"{LAST_GC} {now - 60.0}\n"
     rate = raycluster(read(save(tmp_path / "idle.txt", text, written)), average=True).reconciles_per_second
@@ -79,16 +74,14 @@ def test_the_process_knows_the_time_better_than_a_copied_file(written: float, tm
     assert rate == pytest.approx(exact, rel=0.01)
 
 
-def test_without_a_believable_time_there_is_no_rate(tmp_path: Path) -> None:
-    """A file older than the process was not written by that scrape; means are as good as ever."""
+def test_file_older_than_the_process_gives_no_rate(tmp_path: Path) -> None:
     timed = raycluster(read(save(tmp_path / "idle.txt", paste(IDLE), IDLE)), average=True)
     untimed = raycluster(read(save(tmp_path / "idle.txt", paste(IDLE), STARTED - 1e6)), average=True)
     assert untimed.reconciles_per_second is None
     assert untimed.reconcile_seconds_mean == timed.reconcile_seconds_mean is not None
 
 
-def test_two_scrapes_say_what_happened_in_between(tmp_path: Path) -> None:
-    """In whatever order they are given; nothing is an average since the start."""
+def test_two_scrapes_give_rates_between_them(tmp_path: Path) -> None:
     files = [save(tmp_path / f"{at}.txt", paste(at), at) for at in (LATER, FIRST)]
     evidence = read(*files)
     exact = raycluster(evidence)
@@ -99,8 +92,7 @@ def test_two_scrapes_say_what_happened_in_between(tmp_path: Path) -> None:
     assert "14 s between the first scrape and the last" in said(evidence)
 
 
-def test_scrapes_in_one_file_without_times(tmp_path: Path) -> None:
-    """Means of what happened in between are known, rates are not, and the report says how to get them."""
+def test_scrapes_without_times_give_means_but_no_rates(tmp_path: Path) -> None:
     evidence = read(save(tmp_path / "both.txt", paste(FIRST) + paste(LATER), LATER))
     exact = raycluster(evidence)
     assert exact.reconciles_per_second is None
@@ -108,8 +100,7 @@ def test_scrapes_in_one_file_without_times(tmp_path: Path) -> None:
     assert "curl --include" in said(evidence)
 
 
-def test_headers_time_scrapes_in_one_file(tmp_path: Path) -> None:
-    """``curl -i`` prints when the operator answered."""
+def test_date_headers_time_the_scrapes_in_one_file(tmp_path: Path) -> None:
     answers = [
         f"HTTP/1.1 200 OK\nDate: {date}\n\n{paste(at)}"
         for at, date in ((FIRST, "Sun, 29 Nov 2026 19:31:37 GMT"), (LATER, "Sun, 29 Nov 2026 19:31:51 GMT"))
@@ -118,14 +109,12 @@ def test_headers_time_scrapes_in_one_file(tmp_path: Path) -> None:
     assert exact.reconciles_per_second == pytest.approx(4.4, abs=0.3)
 
 
-def test_another_process_is_left_out(tmp_path: Path) -> None:
-    """A standby replica, or the operator before its restart, has totals of its own."""
+def test_scrape_of_another_process_is_left_out(tmp_path: Path) -> None:
     other = paste(FIRST).replace("1.79598066824e+09", "1.79590000000e+09")
     files = save(tmp_path / "other.txt", other, FIRST), save(tmp_path / "now.txt", paste(LATER), LATER)
     assert "scrapes left out of another process: 1" in said(read(*files))
 
 
-def test_the_same_scrape_twice_is_one(tmp_path: Path) -> None:
-    """Nothing happened in between."""
+def test_duplicate_scrape_counts_once(tmp_path: Path) -> None:
     evidence = read(save(tmp_path / "both.txt", paste(BUSY) * 2, BUSY))
     assert "one scrape" in said(evidence)

@@ -32,7 +32,6 @@ def test_one_worker_shows_where_a_small_server_saturates() -> None:
 
 @pytest.mark.parametrize("lag_seconds", [0.002, 0.02])
 def test_a_large_server_is_not_taken_for_a_small_one(tmp_path: Path, lag_seconds: float) -> None:
-    """At 5,000 writes a second more workers help, however long a binding takes."""
     world = replace(WORLD, server_work_seconds=0.0002, pod_work_seconds=0.0002, watch_lag_seconds=lag_seconds)
     for workers in (1, 2):
         load = WorkloadFile(workload=LOAD, settings=OperatorSettings(concurrency=workers), world=world, seed=1)
@@ -43,7 +42,7 @@ def test_a_large_server_is_not_taken_for_a_small_one(tmp_path: Path, lag_seconds
 
 @pytest.mark.parametrize(("name", "is_assumed"), [("workers-70x5-run1", True), ("workers-70x5-run3", False)])
 def test_an_assumed_capacity_is_reported(name: str, *, is_assumed: bool) -> None:
-    """Only where the recording shows no queue, and only for settings that could saturate the server."""
+    """Only if the recording shows no queue at the server, and the settings could saturate it."""
     assert forecast_workers(name, 4).assumes_capacity is is_assumed
     assert not forecast_workers(name, 1).assumes_capacity
     actions = analyse(RecordingSource(REAL / name), Options()).advice.actions
@@ -65,6 +64,6 @@ def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:
     ("name", "workers", "is_guess"),
     [("sizing-100x3-c4-q100", 1, True), ("sizing-100x3-c4-q100", 4, False), ("classic-200x3-run1", 1, False)],
 )
-def test_fewer_workers_than_waited_for_the_server_are_a_guess(name: str, workers: int, *, is_guess: bool) -> None:
-    """Four workers doubled the time of a request, which their recording does not show; throttled ones did not."""
+def test_fewer_workers_than_a_saturating_run_are_a_guess(name: str, workers: int, *, is_guess: bool) -> None:
+    """Four workers doubled the request time, which their recording does not show; throttled ones did not."""
     assert forecast_workers(name, workers).is_beyond is is_guess

@@ -26,8 +26,7 @@ def compared(after: Report) -> Comparison:
 
 
 class TestBasis:
-    def test_what_was_advised_was_set(self) -> None:
-        """Then the predictions are about it, also on the way there; of the report stays what comparisons ask for."""
+    def test_baseline_keeps_predictions_when_advice_was_followed(self) -> None:
         partly = make_change_baseline(example(), 6, 3000.0, made(known={"concurrency": 2.0}).settings)
         basis = make_change_baseline(example(), 7, 4000.0, made(known={"concurrency": 4.0}).settings)
         assert (partly.reason, basis.reason) == ("", "")
@@ -35,49 +34,41 @@ class TestBasis:
         assert basis.before.timeline is None
         assert basis.before.figures == example().figures
 
-    def test_something_else_was_set(self) -> None:
-        """Then it was not predicted, and why is said."""
+    def test_baseline_names_the_deviation_from_the_advice(self) -> None:
         basis = make_change_baseline(example(), 7, 4000.0, after_ten().settings)
         assert basis.reason == "concurrency was to become 4 and is 10"
 
-    def test_nothing_was_predicted(self) -> None:
-        """A report that predicts nothing says so, whatever was set."""
+    def test_baseline_notes_a_report_without_predictions(self) -> None:
         basis = make_change_baseline(made(), 7, 4000.0, after_ten().settings)
         assert basis.reason.startswith("the report before predicted nothing")
 
-    def test_is_kept_whole(self) -> None:
-        """It survives being written and read."""
+    def test_baseline_round_trips_through_json(self) -> None:
         basis = make_change_baseline(example(), 7, 4000.0, after_ten().settings)
         assert msgspec.json.decode(msgspec.json.encode(basis), type=type(basis)) == basis
 
 
 class TestMeasure:
-    def test_only_what_lies_wholly_after(self) -> None:
-        """An episode that began before the change, or before it had settled, tells nothing of it."""
+    def test_only_episodes_after_settling_measure_a_change(self) -> None:
         for begin in (SEEN - 100.0, SEEN, SEEN + 59.0):
             assert measure_change(example(), moved(after_ten(), begin), SEEN, RULES) is None
         assert compared(after_ten()).outcome is Outcome.BETTER
 
-    def test_not_a_start(self) -> None:
-        """What an operator does while it starts is no effect of its settings."""
+    def test_startup_episode_does_not_measure_a_change(self) -> None:
         start = made(kind=EpisodeKind.STARTUP)
         assert measure_change(example(), moved(start, SEEN + 100.0), SEEN, RULES) is None
 
-    def test_without_an_episode(self) -> None:
-        """Then the time that was read counts."""
+    def test_report_without_episodes_uses_its_whole_window(self) -> None:
         after = moved(msgspec.structs.replace(made(), episodes=()), SEEN + 60.0)
         assert measure_change(made(), after, SEEN, RULES) is not None
         assert measure_change(made(), after, SEEN + 1.0, RULES) is None
 
     def test_predictions_are_checked(self) -> None:
-        """Each with what was measured, where it is about what was set."""
         advised = made({f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0})
         by_name = {one.quantity: one for one in compared(advised).predictions}
         wait = by_name["queue_wait_seconds_mean"]
         assert (wait.measured, wait.result.value) == (3.0, "inside")
 
-    def test_less_load_is_not_taken_for_better(self) -> None:
-        """Waits that fell because of less load are reported as such, and no prediction is checked."""
+    def test_less_load_is_not_comparable(self) -> None:
         quiet = made(
             {
                 "demand.pods_created": 60.0,
@@ -106,16 +97,14 @@ class TestState:
             (True, SEEN + 5.0, SEEN + 10.0, ChangeState.MEASURED),
         ],
     )
-    def test_of_a_change(
+    def test_change_state_follows_measurement_next_change_and_time(
         self, is_measured: bool | None, following: float | None, now: float, expected: ChangeState
     ) -> None:
-        """Measured is the last word; another change before that ends the waiting, and so does time."""
         outcomes = {True: compared(after_ten()), False: compared(made(refuses=True)), None: None}
         assert get_change_state(outcomes[is_measured], SEEN, following, now, RULES) is expected
 
 
-def test_error() -> None:
-    """A part of what was predicted, above zero where more came; none of nothing."""
+def test_error_ratio_is_relative_to_the_prediction() -> None:
     assert error_ratio(2.0, 3.0) == 0.5
     assert error_ratio(2.0, 1.0) == -0.5
     assert error_ratio(0.0, 1.0) is None

@@ -1,4 +1,4 @@
-"""A simulated recording is read like a real one, and says what happened in the run."""
+"""Recordings and live runs of the simulated operator."""
 
 import json
 from dataclasses import replace
@@ -87,14 +87,12 @@ VERDICTS = {
 
 
 @pytest.mark.parametrize("code", VERDICTS)
-def test_the_analysis_finds_what_was_put_in(code: str, tmp_path: Path) -> None:
-    """Each situation gets its verdict, as from a real operator."""
+def test_each_simulated_fault_gets_its_verdict(code: str, tmp_path: Path) -> None:
     _, report = recorded(tmp_path, VERDICTS[code])
     assert report.findings[0].code == code
 
 
-def test_a_writer_that_nobody_asked_for(tmp_path: Path) -> None:
-    """One cluster is written all the time: it is named."""
+def test_constant_writer_is_found_as_hot_key(tmp_path: Path) -> None:
     writer = Writer(("a/old-3",), 40.0, 5.0, 55.0)
     file = file_of(
         Workload(existing=EXISTING, writers=(writer,), duration_seconds=60.0), OperatorSettings(concurrency=4)
@@ -104,8 +102,7 @@ def test_a_writer_that_nobody_asked_for(tmp_path: Path) -> None:
     assert report.findings[0].subject == "a/old-3"
 
 
-def test_conflicts(tmp_path: Path) -> None:
-    """Many workers and a cache that lags: the operator is in its own way."""
+def test_cache_lag_with_many_workers_gives_conflicts(tmp_path: Path) -> None:
     file = file_of(settings=OperatorSettings(concurrency=16), world=replace(WORLD, watch_lag_seconds=0.2))
     result, report = recorded(tmp_path, file)
     assert result.conflicts > 20
@@ -115,8 +112,7 @@ def test_conflicts(tmp_path: Path) -> None:
 class TestFigures:
     @pytest.mark.parametrize("queue", list(QueueKind))
     @pytest.mark.parametrize("limited", [False, True])
-    def test_they_are_those_of_the_run(self, queue: QueueKind, limited: bool, tmp_path: Path) -> None:
-        """Sums and counts are exact; what a log at info level tells is at most that."""
+    def test_recorded_figures_equal_those_of_the_run(self, queue: QueueKind, limited: bool, tmp_path: Path) -> None:
         settings = OperatorSettings(4, qps=10.0 if limited else 100.0, burst=20, queue=queue)
         result = record_simulation(file_of(settings=settings), tmp_path, RecordingPlan())
         loaded = load_source(RecordingSource(tmp_path))
@@ -142,8 +138,7 @@ class TestFigures:
         assert (signals.settings.version, signals.settings.concurrency.value) == (get_version(settings), 4.0)
         assert (signals.settings.qps.value, signals.settings.burst.value) == (settings.qps, 20.0)
 
-    def test_the_load_can_be_run_again(self, tmp_path: Path) -> None:
-        """What arrived when and when it was ready is in the objects."""
+    def test_recorded_objects_reproduce_the_load(self, tmp_path: Path) -> None:
         result = record_simulation(file_of(), tmp_path, RecordingPlan())
         point = get_operating_point("again", load_source(RecordingSource(tmp_path))).point
         assert len(point.workload.arrivals) == len(BURST.arrivals)
@@ -151,16 +146,14 @@ class TestFigures:
         assert point.measured.makespan_seconds == pytest.approx(result.makespan_seconds, abs=0.01)
         assert point.measured.ready_seconds_mean == pytest.approx(result.ready_seconds_mean, abs=0.01)
 
-    def test_two_settings_can_be_compared(self, tmp_path: Path) -> None:
-        """More workers were better, and the comparison says so."""
+    def test_more_simulated_workers_compare_as_better(self, tmp_path: Path) -> None:
         _, before = recorded(tmp_path / "before", file_of())
         _, after = recorded(tmp_path / "after", file_of(settings=replace(SETTINGS, concurrency=4)))
         assert compare_reports(before, after, ComparisonRules()).outcome is Outcome.BETTER
 
 
 class TestFiles:
-    def test_the_same_bytes_each_time(self, tmp_path: Path) -> None:
-        """Nothing of the clock or of chance is in a recording."""
+    def test_recording_is_byte_for_byte_repeatable(self, tmp_path: Path) -> None:
         for name in ("one", "two"):
             record_simulation(file_of(), tmp_path / name, RecordingPlan())
         files = sorted(path.name for path in (tmp_path / "one").iterdir())
@@ -168,8 +161,7 @@ class TestFiles:
         for name in files:
             assert (tmp_path / "one" / name).read_bytes() == (tmp_path / "two" / name).read_bytes()
 
-    def test_what_the_setup_says(self, tmp_path: Path) -> None:
-        """Version, arguments and times; not what was put in."""
+    def test_setup_has_version_args_and_times(self, tmp_path: Path) -> None:
         start = 1_700_000_000.0
         result, report = recorded(tmp_path, file_of(), RecordingPlan(interval_seconds=1.0, start=start))
         setup = json.loads((tmp_path / "setup.json").read_bytes())
@@ -184,8 +176,7 @@ class TestFiles:
         }
         assert report.source.window.start == start
 
-    def test_all_series(self, tmp_path: Path) -> None:
-        """As upstream one for each object, or one in all."""
+    def test_all_series_enlarges_the_file_and_keeps_findings(self, tmp_path: Path) -> None:
         some = RecordingPlan()
         for name, plan in (("all", replace(some, selection=None)), ("some", some)):
             record_simulation(file_of(), tmp_path / name, plan)
@@ -196,23 +187,19 @@ class TestFiles:
             tmp_path / "some" / "metrics.om.gz"
         ).stat().st_size
 
-    def test_a_folder_that_holds_something(self, tmp_path: Path) -> None:
-        """It is left as it is."""
+    def test_non_empty_folder_is_refused_and_untouched(self, tmp_path: Path) -> None:
         (tmp_path / "mine").write_text("keep", encoding="utf-8")
         with pytest.raises(OutputError, match="not empty"):
             record_simulation(file_of(), tmp_path, RecordingPlan())
         assert [path.name for path in tmp_path.iterdir()] == ["mine"]
 
-    def test_a_folder_that_cannot_be_made(self, tmp_path: Path) -> None:
-        """The error names it."""
+    def test_uncreatable_folder_is_an_error(self, tmp_path: Path) -> None:
         (tmp_path / "file").touch()
         with pytest.raises(OutputError, match="cannot be written"):
             record_simulation(file_of(), tmp_path / "file" / "folder", RecordingPlan())
 
     @pytest.mark.parametrize("is_new", [True, False])
-    def test_an_end_in_the_middle(self, is_new: bool, tmp_path: Path) -> None:
-        """What was written is taken back; a folder that was there stays."""
-
+    def test_interrupt_removes_the_partial_recording(self, is_new: bool, tmp_path: Path) -> None:
         def interrupt(text: str) -> None:
             if "10 s" in text:
                 raise KeyboardInterrupt
@@ -227,8 +214,7 @@ class TestFiles:
 
 
 class TestLive:
-    def test_it_follows_the_clock(self) -> None:
-        """At its pace, and beyond the end of its workload."""
+    def test_live_operator_follows_the_clock(self) -> None:
         clock = [100.0]
         operator = make_operator(file_of(), DEFAULT_START)
         live = LiveOperator(operator, 2.0, lambda: clock[0])
@@ -245,8 +231,7 @@ class TestLive:
         assert operator.is_over
         assert live.objects.read(position)[0]
 
-    def test_whoever_scrapes_sees_the_present(self) -> None:
-        """A scrape goes on to its own time."""
+    def test_scrape_advances_the_live_operator(self) -> None:
         clock = [0.0]
         live = LiveOperator(
             make_operator(file_of(settings=replace(SETTINGS, cpu_limit_cores=1.0)), 0.0), 1.0, lambda: clock[0]
@@ -257,8 +242,7 @@ class TestLive:
         assert "workqueue_depth" in names
         assert "kube_pod_container_resource_limits" in {family.name for family in live.container_metrics()}
 
-    def test_one_that_has_begun(self) -> None:
-        """It goes on from where it is, and after a restart its log tells the workers that it is then started with."""
+    def test_live_operator_resumes_and_logs_workers_after_restart(self) -> None:
         workload = Workload(existing=EXISTING, restarts=(Restart(30.0, 2.0, replace(SETTINGS, concurrency=7)),))
         operator = make_operator(file_of(replace(workload, duration_seconds=60.0)), DEFAULT_START)
         operator.live(20_000_000_000)
@@ -272,8 +256,7 @@ class TestLive:
         assert ['"worker count":1}' in line for line in workers] == [True] * 3 + [False] * 3
         assert all('"worker count":7}' in line for line in workers[3:])
 
-    def test_a_machine_that_is_too_slow(self) -> None:
-        """It says how far behind it is, and lets nobody wait for long."""
+    def test_slow_machine_reports_its_lag(self) -> None:
         times = iter(range(1000))
         live = LiveOperator(make_operator(file_of(), 0.0), 1000.0, lambda: float(next(times)))
         assert live.catch_up() > 900.0
