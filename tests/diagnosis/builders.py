@@ -1,8 +1,4 @@
-"""Builds signals and cases from a few figures.
-
-Every signal is missing unless a test gives it, except for a quiet, healthy operator's basics, so that a test names only
-what matters. Values become real signals with an origin; nothing here is a stand-in for the product's own types.
-"""
+"""Builds signals and cases from a few figures; the defaults are those of a quiet, healthy operator."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, TypeAlias, TypeVar

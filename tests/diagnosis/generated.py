@@ -1,7 +1,4 @@
-"""Facts of made-up operators whose trouble is known: figures follow from a queue's arithmetic, numbers are drawn.
-
-Each maker draws the parameters of one kind of trouble and works out every figure that a person could have measured.
-"""
+"""Random facts of operators with a known fault; the figures follow from queueing arithmetic."""
 
 from collections.abc import Callable, Iterator
 from random import Random

@@ -313,8 +313,7 @@ ROWS: Final = (
 
 
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row.situation)
-def test_row(row: Row) -> None:
-    """Each situation leads to its finding first, and to its directions."""
+def test_each_row_gives_its_finding_and_directions(row: Row) -> None:
     diagnosis = diagnose(row.case)
     assert diagnosis.primary.code is row.primary
     advice, basis = make_advice([diagnosis], diagnosis, Policy(), ())
@@ -325,6 +324,5 @@ def test_row(row: Row) -> None:
 
 
 def test_each_finding_is_in_the_table() -> None:
-    """Every finding leads a row, but for the state of the data and a wrong reading, which never come alone."""
     missing = {code for code in FindingCode if code not in {row.primary for row in ROWS}}
     assert missing == {FindingCode.METRICS_MISSING, FindingCode.METRICS_MISREAD}

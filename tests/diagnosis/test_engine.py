@@ -51,7 +51,6 @@ def ranked(*wanted: tuple[FindingCode, Severity, float], monkeypatch: pytest.Mon
 
 
 def test_severity_comes_before_lost_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A critical finding precedes a warning that explains more; among equals more lost time comes first."""
     order = ranked(
         (FindingCode.HOT_KEY, Severity.INFO, 900.0),
         (FindingCode.CPU_LIMITED, Severity.WARNING, 500.0),
@@ -62,8 +61,7 @@ def test_severity_comes_before_lost_time(monkeypatch: pytest.MonkeyPatch) -> Non
     assert order == ["client-throttled", "api-server-slow", "cpu-limited", "hot-key"]
 
 
-def test_equals_are_in_alphabetical_order(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The order never depends on that of the rules."""
+def test_ties_are_in_alphabetical_order(monkeypatch: pytest.MonkeyPatch) -> None:
     order = ranked(
         (FindingCode.WORKERS_SATURATED, Severity.WARNING, 5.0),
         (FindingCode.CPU_LIMITED, Severity.WARNING, 5.0),
@@ -72,8 +70,7 @@ def test_equals_are_in_alphabetical_order(monkeypatch: pytest.MonkeyPatch) -> No
     assert order == ["cpu-limited", "workers-saturated"]
 
 
-def test_places_within_one_severity(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The all-clear comes before notes, the state of the data last, whatever they explain."""
+def test_healthy_ranks_first_and_missing_metrics_last_within_severity(monkeypatch: pytest.MonkeyPatch) -> None:
     order = ranked(
         (FindingCode.METRICS_MISSING, Severity.INFO, 99.0),
         (FindingCode.HOT_KEY, Severity.INFO, 50.0),
@@ -90,8 +87,7 @@ def test_places_within_one_severity(monkeypatch: pytest.MonkeyPatch) -> None:
     assert order == ["over-provisioned", "hot-key"]
 
 
-def test_missing_core_series_are_no_problem_of_the_operator(monkeypatch: pytest.MonkeyPatch) -> None:
-    """They come first as a warning, and the all-clear stays beside them."""
+def test_missing_core_series_keep_healthy_beside_them(monkeypatch: pytest.MonkeyPatch) -> None:
     order = ranked(
         (FindingCode.METRICS_MISSING, Severity.WARNING, 0.0),
         (FindingCode.HEALTHY, Severity.INFO, 0.0),
@@ -102,15 +98,13 @@ def test_missing_core_series_are_no_problem_of_the_operator(monkeypatch: pytest.
 
 @pytest.mark.parametrize("severity", [Severity.WARNING, Severity.CRITICAL])
 def test_healthy_gives_way_to_any_problem(severity: Severity, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A warning or worse is not healthy."""
     order = ranked(
         (FindingCode.HOT_KEY, severity, 0.0), (FindingCode.HEALTHY, Severity.INFO, 0.0), monkeypatch=monkeypatch
     )
     assert order == ["hot-key"]
 
 
-def test_a_refusal_stands_alone() -> None:
-    """Nothing else is said beside it, but for missing series that explain it."""
+def test_refusal_suppresses_all_but_missing_metrics() -> None:
     assert codes(diagnosed(saturated(), loaded_client(), scrapes=2)) == ["insufficient-data"]
     alone = diagnosed(saturated(), classic_client(), scrapes=2, absent=("workqueue_depth",))
     assert codes(alone) == ["insufficient-data", "metrics-missing"]
@@ -121,27 +115,23 @@ def test_a_refusal_stands_alone() -> None:
     assert not diagnosed().refuses
 
 
-def test_there_is_always_a_finding(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Where no rule holds, that is what is said."""
+def test_no_matching_rule_gives_insufficient_data(monkeypatch: pytest.MonkeyPatch) -> None:
     assert ranked(monkeypatch=monkeypatch) == ["insufficient-data"]
 
 
-def test_waiting_that_only_notes_explain_is_unexplained(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A note beside keys that wait is no verdict."""
+def test_waiting_with_only_info_findings_is_insufficient_data(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine, "RULES", (rule_for("write-conflicts"),))
     one = case(saturated(), loaded_client(conflict_ratio=0.2, conflicts_per_second=1.0), key(share=0.1))
     assert codes(diagnose(one)) == ["insufficient-data", "write-conflicts"]
 
 
-def test_nothing_but_a_controllers_name_is_insufficient() -> None:
-    """A controller without figures: not healthy, and nothing is advised."""
+def test_controller_without_figures_is_insufficient_data() -> None:
     made = diagnosed(unknown_controller(), absent=("workqueue_depth",))
     assert made.refuses
     assert set(codes(made)) == {"insufficient-data", "metrics-missing"}
 
 
-def test_the_primary_is_the_first() -> None:
-    """Saturated workers beside a release without durations."""
+def test_primary_is_the_first_finding() -> None:
     made = diagnosed(saturated(), classic_client(write_requests_per_second=35.0))
     assert codes(made) == ["workers-saturated", "metrics-missing"]
     assert made.primary is made.findings[0]
@@ -149,7 +139,6 @@ def test_the_primary_is_the_first() -> None:
 
 
 def test_shares_of_lost_time_are_ratios() -> None:
-    """Each finding explains a part of what was lost, never more than all of it."""
     jobs = saturated("rayjob", workers=2.0)
     made = diagnosed(jobs, loaded_client(), budget(external=estimated("external", 0.8, low=0.7, high=0.9)))
     assert codes(made) == ["external-call-slow", "workers-saturated"]
@@ -181,19 +170,16 @@ def episode(
         ((episode(Severity.INFO), episode(Severity.INFO)), 0),
     ],
 )
-def test_the_episode_of_the_verdict(episodes: tuple[Diagnosis, ...], chosen: int) -> None:
-    """The most time lost to something worth a warning; else the most work after start-up; the first among equals."""
+def test_verdict_episode_is_the_one_with_most_lost_time(episodes: tuple[Diagnosis, ...], chosen: int) -> None:
     assert verdict_index(episodes) == chosen
 
 
-def test_a_refusal_is_no_verdict_where_another_episode_has_one() -> None:
-    """An episode that says nothing does not outweigh one that says something."""
+def test_verdict_prefers_an_episode_without_refusal() -> None:
     refusal = diagnosis_of(a_finding(FindingCode.INSUFFICIENT_DATA, Severity.CRITICAL, refuses=True))
     assert verdict_index([refusal, episode(Severity.WARNING, lost=1.0)]) == 1
 
 
 def test_there_is_one_rule_for_each_module_and_code() -> None:
-    """A new module is not forgotten, and no code has two rules."""
     names = sorted(module.name for module in pkgutil.iter_modules(findings.__path__))
     assert sorted(rule.code.value.replace("-", "_") for rule in RULES) == names
     assert len(RULES) == len({rule.code for rule in RULES}) == len(FindingCode)
@@ -201,7 +187,6 @@ def test_there_is_one_rule_for_each_module_and_code() -> None:
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.code.value)
 def test_pages_are_complete(rule: Rule) -> None:
-    """Each page says something in each part and names thresholds that exist, once."""
     assert rule_for(rule.code.value) is rule
     assert rule.title
     assert not rule.title.endswith(".")
@@ -220,7 +205,6 @@ def test_pages_are_complete(rule: Rule) -> None:
 
 
 def test_an_unknown_code_names_the_known_ones() -> None:
-    """Somebody who mistypes a code sees what there is."""
     with pytest.raises(UnknownNameError, match="workers-saturated") as caught:
         rule_for("workers-saturatd")
     assert caught.value.exit_code == 2
@@ -228,7 +212,6 @@ def test_an_unknown_code_names_the_known_ones() -> None:
 
 @pytest.mark.parametrize("kind", [Thresholds, Policy])
 def test_every_setting_is_used(kind: type[msgspec.Struct]) -> None:
-    """A threshold that no rule reads, or a bound that no advice reads, would promise what it does not do."""
     folder = ROOT / "advisor"
     owners = ("thresholds.py", "policy.py")
     sources = [path for path in folder.rglob("*.py") if path.name not in owners]
@@ -238,13 +221,11 @@ def test_every_setting_is_used(kind: type[msgspec.Struct]) -> None:
 
 
 def test_every_threshold_is_on_a_page() -> None:
-    """Whoever wants to move a threshold finds the findings that it moves."""
     named = {name for rule in RULES for name in rule.page.thresholds}
     assert named == set(Thresholds.__struct_fields__)
 
 
 def test_harm_grows_with_the_wait() -> None:
-    """The order of severities is that of the waits."""
     order = [Severity.INFO, Severity.WARNING, Severity.CRITICAL]
     waits = [case(controller(queue_wait_seconds_mean=wait)).harm for wait in (0.1, 2.0, 20.0)]
     assert waits == order

@@ -1,4 +1,4 @@
-"""Verdicts on incomplete figures: of made-up operators whose trouble is known, and of public reports."""
+"""Verdicts on incomplete figures, from generated facts and public reports."""
 
 import json
 import os
@@ -45,8 +45,7 @@ def judged(report: Report, kind: Kind) -> str:
 
 
 @pytest.mark.parametrize("name", KINDS)
-def test_one_figure_less(name: str) -> None:
-    """Complete figures give the verdict; with any one of them missing it stays, or the causes left are named."""
+def test_one_missing_figure_never_gives_a_wrong_verdict(name: str) -> None:
     kind, tally = KINDS[name], Counter[str]()
     for seed in range(8):
         facts = kind.make(Random(seed))
@@ -57,8 +56,7 @@ def test_one_figure_less(name: str) -> None:
     assert tally["open"] <= 0.05 * tally.total()
 
 
-def test_several_figures_less() -> None:
-    """Half-complete evidence is the most dangerous: hardly ever a wrong claim."""
+def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
     tally = Counter[str]()
     for kind in KINDS.values():
         for seed in range(40):
@@ -73,8 +71,7 @@ def test_several_figures_less() -> None:
 @pytest.mark.parametrize(
     ("tool", "folders"), [("partial.py", ["cases"]), ("thinned.py", ["recordings", "recordings-1.8.0"])]
 )
-def test_public_reports_and_recordings_with_less(all_shared: Path, tool: str, folders: list[str]) -> None:
-    """The bars of the shared tools hold: cases with figures left out, recordings with series left out."""
+def test_reduced_cases_and_recordings_pass_the_shared_checks(all_shared: Path, tool: str, folders: list[str]) -> None:
     command = Path(sys.executable).with_name("kuberay-advisor")
     done = subprocess.run(
         [sys.executable, all_shared / "tools" / tool, command, *(all_shared / one for one in folders)],
@@ -86,8 +83,7 @@ def test_public_reports_and_recordings_with_less(all_shared: Path, tool: str, fo
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_a_dialogue_leads_to_the_answer(shared: Path) -> None:
-    """Answering the few questions of a report leads from partial evidence to the right finding."""
+def test_answering_the_questions_leads_to_the_right_finding(shared: Path) -> None:
     tool = runpy.run_path(str(shared / "tools" / "partial.py"))
     tally, rounds = Counter[str](), []
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
@@ -136,8 +132,7 @@ def _answer(figure: str, complete: dict[str, Any], known: dict[str, Any]) -> boo
     return key in source
 
 
-def test_small_reports_as_people_make_them(all_shared: Path) -> None:
-    """Nineteen reports of a few figures each: none gets a wrong answer, nearly all the right one or two causes."""
+def test_small_reports_get_no_wrong_verdict(all_shared: Path) -> None:
     tool = runpy.run_path(str(all_shared / "tools" / "partial.py"))
     tally = Counter[str]()
     for path in sorted((all_shared / "partial").glob("*.facts.yaml")):

@@ -31,8 +31,7 @@ def slow(
     return saturated(workers=workers), loaded_client(write_api_seconds_mean=seconds, **given), budget(api_server=share)
 
 
-def test_slow_writes_that_fill_the_time_hold() -> None:
-    """Writes of 200 ms in nine tenths of the busy time; what a usual server would take is not counted as lost."""
+def test_slow_writes_filling_busy_time_are_critical() -> None:
     made = must_find(CODE, case(*slow()))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.MEDIUM)
     assert made.evidence[0].value == 0.2
@@ -43,8 +42,8 @@ def test_slow_writes_that_fill_the_time_hold() -> None:
     }
 
 
-def test_a_single_worker_waits_for_latency_and_no_contention() -> None:
-    """One worker at a time sends one request at a time: worth a note, since another worker would help."""
+def test_slow_writes_of_single_worker_are_info() -> None:
+    """One worker causes no contention, and another worker would help."""
     assert must_find(CODE, case(*slow(workers=1.0))).severity is Severity.INFO
     shedding = must_find(CODE, case(*slow(workers=1.0, too_many_requests_ratio=0.2)))
     assert shedding.severity is Severity.CRITICAL
@@ -53,14 +52,12 @@ def test_a_single_worker_waits_for_latency_and_no_contention() -> None:
 @pytest.mark.parametrize(
     ("seconds", "share", "holds"), [(0.1, 0.5, True), (0.099, 0.9, False), (0.2, 0.49, False), (None, 0.9, False)]
 )
-def test_its_thresholds(seconds: float | None, share: float, holds: bool) -> None:
-    """Both the time of a write and its share of the busy time have to be there."""
+def test_needs_both_slow_writes_and_their_time_share(seconds: float | None, share: float, holds: bool) -> None:
     requests = loaded_client(write_api_seconds_mean=seconds, write_requests_per_second=0.0)
     assert (examine(CODE, case(saturated(), requests, budget(api_server=share))) is not None) == holds
 
 
-def test_the_thresholds_are_settings() -> None:
-    """Each threshold moves the condition or the loss."""
+def test_thresholds_are_configurable() -> None:
     assert examine(CODE, case(*slow(0.06), thresholds=adjusted(slow_write_seconds=0.05))) is not None
     assert examine(CODE, case(*slow(0.2, 0.3), thresholds=adjusted(api_share=0.3))) is not None
     assert examine(CODE, case(*slow(), thresholds=adjusted(slow_write_seconds=0.3))) is None
@@ -69,8 +66,7 @@ def test_the_thresholds_are_settings() -> None:
 
 
 @pytest.mark.parametrize(("ratio", "holds"), [(0.05, True), (0.049, False)])
-def test_shed_load_holds(ratio: float, holds: bool) -> None:
-    """A material part of the answers being 429 is enough, however quick the others are."""
+def test_share_of_429_responses_is_enough(ratio: float, holds: bool) -> None:
     made = examine(CODE, case(saturated(), loaded_client(too_many_requests_ratio=ratio)))
     assert (made is not None) == holds
     if made is not None:
@@ -79,8 +75,7 @@ def test_shed_load_holds(ratio: float, holds: bool) -> None:
         assert made.severity is Severity.CRITICAL
 
 
-def test_a_few_refusals_are_chance() -> None:
-    """One 429 among ten requests of a quiet hour says nothing; an unknown number of requests leaves the ratio."""
+def test_few_429_responses_are_ignored() -> None:
     few = client(requests_per_second=0.1, too_many_requests_ratio=0.1)
     assert examine(CODE, case(controller(), few)) is None
     assert examine(CODE, case(controller(), few, thresholds=adjusted(fewest_errors=1))) is not None
@@ -90,8 +85,7 @@ def test_a_few_refusals_are_chance() -> None:
     assert examine(CODE, case(controller(), unknown)) is not None
 
 
-def test_the_refusals_that_count_are_a_setting() -> None:
-    """A lower ratio finds fewer refusals."""
+def test_429_ratio_is_configurable() -> None:
     one = case(
         saturated(), loaded_client(too_many_requests_ratio=0.02), thresholds=adjusted(too_many_requests_ratio=0.02)
     )
@@ -99,21 +93,20 @@ def test_the_refusals_that_count_are_a_setting() -> None:
 
 
 @pytest.mark.parametrize(("utilisation", "severity"), [(0.7, Severity.WARNING), (0.69, Severity.INFO)])
-def test_severity_without_harm(utilisation: float, severity: Severity) -> None:
-    """Where nobody waits yet, mostly busy workers make it a warning."""
+def test_severity_without_waiting_follows_utilisation(utilisation: float, severity: Severity) -> None:
     one = case(controller(utilisation=utilisation), loaded_client(write_api_seconds_mean=0.2), budget(api_server=0.9))
     assert must_find(CODE, one).severity is severity
 
 
-def test_a_cpu_quota_refutes_slow_writes_but_not_refusals() -> None:
-    """A stopped process sees every request stretched; a 429 is the server's own word."""
+def test_cpu_quota_refutes_slow_writes_but_not_429() -> None:
+    """Throttling stretches every request, but a 429 comes from the server."""
     quota = process(cpu_cores=0.1, cpu_limit_cores=0.1, cpu_throttled_ratio=0.5)
     assert examine(CODE, case(*slow(), quota)) is None
     assert examine(CODE, case(*slow(too_many_requests_ratio=0.5), quota)) is not None
 
 
 def test_a_limiter_without_histogram_refutes_it() -> None:
-    """Before 1.7 a full bucket stretches each write as much as a slow server would."""
+    """Before 1.7 a saturated limiter stretches each write as a slow server would."""
     requests = classic_client(write_requests_per_second=5.0)
     known = settings(version="1.6.1", qps=20.0)
     one = case(saturated(), requests, demand(sustained_pods_per_second=20.0), known)
@@ -121,7 +114,6 @@ def test_a_limiter_without_histogram_refutes_it() -> None:
 
 
 def test_the_time_of_a_write_is_inferred_before_1_7() -> None:
-    """Without durations the workers' busy time over the writes stands in, with low confidence."""
     requests = classic_client(write_requests_per_second=5.0, post_requests_per_second=4.0)
     known = settings(version="1.6.1", concurrency=1.0)
     made = must_find(CODE, case(saturated(), requests, known, queue="classic"))
@@ -129,24 +121,21 @@ def test_the_time_of_a_write_is_inferred_before_1_7() -> None:
     assert made.evidence[2].value == pytest.approx((100.0 - 1.0) / 500.0)
 
 
-def test_polling_dashboards_is_not_the_api_server() -> None:
-    """Inferred times say nothing where controllers mostly wait for something else."""
+def test_dashboard_polling_is_not_a_slow_api_server() -> None:
     requests = classic_client(write_requests_per_second=0.5, post_requests_per_second=0.2)
     one = case(saturated("rayjob", workers=4.0), controller(utilisation=0.1), requests, settings(version="1.6.1"))
     assert causes.external_bound(one)
     assert examine(CODE, one) is None
 
 
-def test_a_limiter_that_may_be_why_hides_the_server() -> None:
-    """With an unknown QPS the inferred time may be the limiter's: no finding blames the server."""
+def test_unknown_qps_prevents_blaming_the_server() -> None:
     requests = classic_client(write_requests_per_second=5.0, post_requests_per_second=5.0)
     one = case(saturated(), requests, settings(version="1.6.1", qps=None, burst=None), queue="classic")
     assert causes.cause_hidden(one)
     assert examine(CODE, one) is None
 
 
-def test_measured_bounds_are_told_in_the_checks() -> None:
-    """Where limiter and throttling are measured the checks say so."""
+def test_measured_limiter_and_quota_answer_the_checks() -> None:
     quota = process(cpu_cores=0.02, cpu_limit_cores=0.1, cpu_throttled_ratio=0.0)
     requests = loaded_client(write_api_seconds_mean=0.2)
     one = case(saturated(), requests, quota, budget(api_server=0.9, client_limiter=0.0))
@@ -155,8 +144,7 @@ def test_measured_bounds_are_told_in_the_checks() -> None:
     assert made.confidence is Confidence.HIGH
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """Missing durations are not slow ones."""
+def test_unknown_figures_give_no_finding() -> None:
     one = case(unknown_controller(), classic_client(write_requests_per_second=None), process(cpu_cores=None))
     assert examine(CODE, one) is None
     assert causes.excess_share(one) == 0.0

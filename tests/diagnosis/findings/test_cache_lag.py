@@ -29,8 +29,7 @@ def lacking(seconds: float | None, **given: Given) -> object:
 IDLE = controller(busy_workers_mean=0.01)
 
 
-def test_missing_pods_and_a_skipped_group_hold() -> None:
-    """The log's skipped group makes it certain."""
+def test_missing_pods_and_skipped_group_give_high_confidence() -> None:
     made = must_find(CODE, case(IDLE, lacking(300.0), log(blocked_groups=1.0, blocked_seconds_peak=250.0)))
     assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
     assert [one.value for one in made.evidence[:3]] == [1.0, 250.0, 300.0]
@@ -39,8 +38,7 @@ def test_missing_pods_and_a_skipped_group_hold() -> None:
 
 
 @pytest.mark.parametrize(("seconds", "holds"), [(61.0, True), (60.9, False), (None, False)])
-def test_the_time_that_counts(seconds: float | None, holds: bool) -> None:
-    """A minute beyond what the operator worked; without a log with medium confidence; the setting moves it."""
+def test_missing_pod_time_threshold_is_configurable(seconds: float | None, holds: bool) -> None:
     made = examine(CODE, case(IDLE, lacking(seconds)))
     assert (made is not None) == holds
     if made is not None:
@@ -50,47 +48,41 @@ def test_the_time_that_counts(seconds: float | None, holds: bool) -> None:
 
 @pytest.mark.parametrize(("seconds", "holds"), [(30.0, True), (29.9, False)])
 def test_without_objects_the_log_decides(seconds: float, holds: bool) -> None:
-    """A group skipped for longer than a create can take; the setting moves it."""
     assert (examine(CODE, case(IDLE, log(blocked_seconds_peak=seconds))) is not None) == holds
     moved = adjusted(blocked_group_seconds=20.0)
     assert examine(CODE, case(IDLE, log(blocked_seconds_peak=seconds), thresholds=moved)) is not None
 
 
-def test_objects_that_are_complete_refute_the_log() -> None:
-    """Where the timeline shows no cluster lacking Pods, a skipped group kept nobody."""
+def test_complete_clusters_refute_the_log() -> None:
     assert examine(CODE, case(IDLE, lacking(0.0), log(blocked_seconds_peak=90.0))) is None
 
 
 def test_many_ordinary_starts_do_not_add_up() -> None:
-    """Each start settles within two seconds after its last Pod: a hundred of them are no lag."""
     assert examine(CODE, case(IDLE, lacking(200.0, clusters_created=100.0))) is None
     assert examine(CODE, case(IDLE, lacking(300.0, clusters_created=100.0))) is not None
 
 
 @pytest.mark.parametrize(("busy", "holds"), [(0.49, True), (0.5, False)])
 def test_busy_workers_refute_it(busy: float, holds: bool) -> None:
-    """An operator that works may just not have come to it; the setting moves it."""
+    """A busy operator may not have reached the cluster yet."""
     one = controller(busy_workers_mean=busy)
     assert (examine(CODE, case(one, lacking(500.0))) is not None) == holds
     assert examine(CODE, case(one, lacking(500.0), thresholds=adjusted(idle_workers=0.1))) is None
 
 
-def test_waiting_keys_explain_the_time() -> None:
-    """What keys waited in the queue is not the cache's doing."""
+def test_queue_wait_refutes_it() -> None:
     waited = controller(busy_workers_mean=0.01, depth_mean=5.0, backlog_mean=2.0)
     assert examine(CODE, case(waited, lacking(500.0))) is None
 
 
 def test_failures_refute_it() -> None:
-    """Pods that are refused are not late; settings move it."""
     fails = controller(busy_workers_mean=0.01, errors_per_second=0.5)
     assert examine(CODE, case(fails, lacking(500.0))) is None
     assert examine(CODE, case(fails, lacking(500.0), thresholds=adjusted(error_ratio=0.5))) is not None
     assert examine(CODE, case(fails, lacking(500.0), thresholds=adjusted(fewest_errors=100))) is not None
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """Without objects and log nothing is known to lack; a standby sees objects and does nothing."""
+def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller())) is None
     assert examine(CODE, case(NO_CONTROLLERS, lacking(500.0))) is None
 
@@ -102,8 +94,7 @@ def created(rate: float | None = 10.0, **given: Given) -> tuple[object, object]:
     return client(requests_per_second_by_code=codes), demand(**(batch | given))
 
 
-def test_more_creations_than_were_asked_for_hold() -> None:
-    """Two hundred objects where a hundred were requested: a stale cache hid new ones."""
+def test_more_creations_than_requested_are_a_warning() -> None:
     made = must_find(CODE, case(IDLE, *created()))
     assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.MEDIUM)
     assert "200 objects were created where 100 were requested" in made.summary
@@ -122,12 +113,10 @@ def test_more_creations_than_were_asked_for_hold() -> None:
         (10.0, {"api_calls_per_item": 2.0}, False),
     ],
 )
-def test_the_surplus_that_counts(rate: float | None, given: Given, holds: bool) -> None:
-    """A twentieth more; where it is not known what an item needs, events may be the rest."""
+def test_creation_surplus_needs_its_threshold(rate: float | None, given: Given, holds: bool) -> None:
     assert (examine(CODE, case(IDLE, *created(rate, **given))) is not None) == holds
 
 
-def test_the_surplus_is_a_setting_and_a_backlog_refutes_it() -> None:
-    """Twice as many is within a looser setting; while keys wait the creations are of other items."""
+def test_looser_surplus_setting_or_backlog_refutes_it() -> None:
     assert examine(CODE, case(IDLE, *created(), thresholds=adjusted(surplus_ratio=1.0))) is None
     assert examine(CODE, case(saturated(), *created())) is None

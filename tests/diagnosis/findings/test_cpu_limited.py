@@ -23,8 +23,7 @@ def quota(used: float | None = 0.095, limit: float | None = 0.1, throttled: floa
     return process(cpu_cores=used, cpu_limit_cores=limit, cpu_throttled_ratio=throttled, cpu_throttled_seconds=50.0)
 
 
-def test_a_process_at_its_quota_holds() -> None:
-    """CPU near the limit and many throttled periods: certain, and as bad as the wait."""
+def test_process_at_its_quota_is_critical() -> None:
     made = must_find(CODE, case(saturated(), loaded_client(), quota()))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert [one.value for one in made.evidence[:3]] == [0.095, 0.1, 0.6]
@@ -43,13 +42,13 @@ def test_a_process_at_its_quota_holds() -> None:
         (0.1, 0.0, 0.9, False),
     ],
 )
-def test_its_thresholds(used: float | None, limit: float | None, throttled: float | None, holds: bool) -> None:
-    """Use and throttling, or the one that is known; where there is no limit nothing is limited."""
+def test_needs_cpu_use_or_throttling_at_threshold(
+    used: float | None, limit: float | None, throttled: float | None, holds: bool
+) -> None:
     assert (examine(CODE, case(saturated(), quota(used, limit, throttled))) is not None) == holds
 
 
-def test_the_thresholds_are_settings() -> None:
-    """Each threshold moves the condition."""
+def test_thresholds_are_configurable() -> None:
     assert examine(CODE, case(saturated(), quota(0.06), thresholds=adjusted(cpu_used_ratio=0.5))) is not None
     assert examine(CODE, case(saturated(), quota(0.1, 0.1, 0.1), thresholds=adjusted(cpu_throttled_ratio=0.1)))
     assert examine(CODE, case(saturated(), quota(), thresholds=adjusted(cpu_used_ratio=0.99))) is None
@@ -58,26 +57,22 @@ def test_the_thresholds_are_settings() -> None:
 
 
 @pytest.mark.parametrize(("busy", "severity"), [(0.5, Severity.WARNING), (0.4, Severity.INFO)])
-def test_an_idle_operator_is_a_note(busy: float, severity: Severity) -> None:
-    """A quota that binds while workers hardly work holds nobody up."""
+def test_idle_operator_at_quota_is_info(busy: float, severity: Severity) -> None:
     assert must_find(CODE, case(controller(busy_workers_mean=busy), quota())).severity is severity
 
 
-def test_unknown_throttling_is_less_sure() -> None:
-    """Without the container's periods only the use is known."""
+def test_unknown_throttling_gives_medium_confidence() -> None:
     made = must_find(CODE, case(saturated(), quota(0.1, 0.1, None)))
     assert made.confidence is Confidence.MEDIUM
     assert checks_of(made) == {"Is the process stopped in most periods?": None}
 
 
-def test_it_needs_no_controller() -> None:
-    """Without a controller the quota itself is shown."""
+def test_is_found_without_a_controller() -> None:
     made = must_find(CODE, case(NO_CONTROLLERS, quota()))
     assert len(made.evidence) == 2
 
 
-def test_without_container_series_it_does_not_hold() -> None:
-    """An unknown limit is no limit."""
+def test_unknown_cpu_limit_gives_no_finding() -> None:
     one = case(saturated(), process(cpu_cores=3.0))
     assert not causes.cpu_bound(one)
     assert examine(CODE, one) is None

@@ -26,8 +26,7 @@ def failing(per_second: float | None, **given: Given) -> object:
 LOG = log(control_flow_errors=0.0, conflicts=0.0, commonest_error="exceeded quota")
 
 
-def test_failures_hold() -> None:
-    """Half of the reconciles failing is critical and certain, and the commonest error is shown."""
+def test_half_of_reconciles_failing_is_critical() -> None:
     made = must_find(CODE, case(failing(1.0), LOG))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert made.evidence[0].value == 0.5
@@ -40,14 +39,12 @@ def test_failures_hold() -> None:
 @pytest.mark.parametrize(
     ("rate", "severity"), [(0.4, Severity.WARNING), (0.39, None), (0.98, Severity.WARNING), (1.0, Severity.CRITICAL)]
 )
-def test_the_ratio_that_counts(rate: float, severity: Severity | None) -> None:
-    """A fifth is a warning, half is critical."""
+def test_severity_follows_the_error_ratio(rate: float, severity: Severity | None) -> None:
     made = examine(CODE, case(failing(rate), LOG))
     assert (made.severity if made else None) == severity
 
 
-def test_the_thresholds_are_settings() -> None:
-    """Each threshold moves the condition."""
+def test_thresholds_are_configurable() -> None:
     assert examine(CODE, case(failing(0.3), LOG, thresholds=adjusted(error_ratio=0.15))) is not None
     assert examine(CODE, case(failing(0.5), LOG, thresholds=adjusted(error_ratio=0.3))) is None
     few = failing(0.04, reconciles_per_second=0.05)
@@ -56,18 +53,15 @@ def test_the_thresholds_are_settings() -> None:
 
 
 def test_conflicts_and_control_flow_are_left_out() -> None:
-    """What the log tells to be conflicts or control flow is not a failure."""
     assert examine(CODE, case(failing(0.5), log(conflicts=40.0, control_flow_errors=0.0))) is None
     assert examine(CODE, case(failing(0.5), log(conflicts=0.0, control_flow_errors=40.0))) is None
 
 
 def test_without_a_log_conflicts_come_from_the_client() -> None:
-    """409 on PUT and PATCH stands in for the log's conflicts."""
     assert examine(CODE, case(failing(0.5), client(conflicts_per_second=0.3))) is None
 
 
-def test_without_a_log_it_is_less_sure() -> None:
-    """Without a log, control flow is not excluded unless half of the reconciles fail."""
+def test_missing_log_lowers_confidence() -> None:
     made = must_find(CODE, case(failing(0.5)))
     assert made.confidence is Confidence.MEDIUM
     assert checks_of(made) == {"Are the errors conflicts or control flow?": None}
@@ -82,19 +76,17 @@ def test_fifteen_per_cent_without_a_log_is_not_a_finding() -> None:
 
 
 def test_a_ratio_stands_in_for_an_unknown_rate() -> None:
-    """Where only the ratio of errors is known, the count follows from the reconciles."""
     assert examine(CODE, case(failing(None, error_ratio=0.6))) is not None
     assert examine(CODE, case(failing(None, error_ratio=0.1))) is None
     assert examine(CODE, case(failing(None, error_ratio=None))) is None
 
 
-def test_clusters_that_are_not_ready_are_what_is_lost() -> None:
-    """Keys in backoff are in no gauge; the clusters' time tells what failing costs."""
+def test_lost_time_comes_from_unready_clusters() -> None:
+    """Keys in backoff appear in no gauge."""
     made = must_find(CODE, case(failing(1.0), LOG, demand(unready_cluster_seconds=1000.0)))
     assert made.lost_seconds == pytest.approx(500.0)
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """Unknown errors are none, and errors without known reconciles have no ratio."""
+def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller())) is None
     assert examine(CODE, case(unknown_controller(errors_per_second=2.0))) is None

@@ -33,8 +33,7 @@ def polling(low: float | None = 0.8, *, busy: float = 2.0, **given: Given) -> tu
     return saturated("rayjob", **(values | given)), controller(busy_workers_mean=0.0), client(), budget(external=share)
 
 
-def test_time_that_nothing_else_explains_holds() -> None:
-    """At least eight tenths of the RayJob workers' time is outside API server, limiter and CPU."""
+def test_unexplained_worker_time_is_critical() -> None:
     made = must_find(CODE, case(*polling()))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert made.subject == "rayjob"
@@ -43,21 +42,18 @@ def test_time_that_nothing_else_explains_holds() -> None:
 
 
 @pytest.mark.parametrize(("low", "holds"), [(0.5, True), (0.49, False), (0.0, False)])
-def test_the_share_that_decides(low: float, holds: bool) -> None:
-    """The lower bound has to reach half, as only that is certain; the setting moves it."""
+def test_lower_bound_of_share_must_reach_threshold(low: float, holds: bool) -> None:
     assert (examine(CODE, case(*polling(low))) is not None) == holds
     assert examine(CODE, case(*polling(0.3), thresholds=adjusted(external_share=0.3))) is not None
     assert examine(CODE, case(*polling(0.8), thresholds=adjusted(external_share=0.9))) is None
 
 
 def test_a_share_without_bounds_proves_nothing() -> None:
-    """Only a lower bound is certain."""
     assert examine(CODE, case(saturated("rayjob"), client(), budget(external=0.9))) is None
 
 
 @pytest.mark.parametrize(("busy", "holds"), [(0.5, True), (0.49, False)])
-def test_idle_workers_wait_for_nothing(busy: float, holds: bool) -> None:
-    """From half a busy worker on; the setting moves it."""
+def test_idle_workers_refute_it(busy: float, holds: bool) -> None:
     assert (examine(CODE, case(*polling(busy=busy))) is not None) == holds
     assert examine(CODE, case(*polling(busy=0.2), thresholds=adjusted(idle_workers=0.1))) is not None
 
@@ -66,13 +62,12 @@ def test_idle_workers_wait_for_nothing(busy: float, holds: bool) -> None:
     ("wait", "severity"), [(5.0, Severity.CRITICAL), (1.0, Severity.WARNING), (0.9, Severity.INFO)]
 )
 def test_severity_follows_the_wait(wait: float, severity: Severity) -> None:
-    """Slow dashboards that make nobody wait are worth a note."""
     one = case(*polling(queue_wait_seconds_mean=wait, oldest_wait_seconds_peak=wait))
     assert must_find(CODE, one).severity is severity
 
 
 def test_controllers_without_external_calls_refute_it() -> None:
-    """RayClusters wait for nothing but the API server."""
+    """RayCluster reconciles call only the API server."""
     one = case(saturated("raycluster"), client(), budget(external=estimated("external", 0.9, low=0.9, high=1.0)))
     assert causes.external_controllers_busy_share(one) == 0.0
     assert examine(CODE, one) is None
@@ -85,46 +80,39 @@ def classic(writes: float | None = 1.0, *more: object, busy: float = 2.0) -> tup
     return (jobs, requests, settings(version="1.6.1", concurrency=2.0), *more)
 
 
-def test_before_1_7_writes_that_cannot_fill_the_time_hold() -> None:
-    """One write a second, even if each took 100 ms, fills a twentieth of two workers' time."""
+def test_before_1_7_few_writes_give_medium_confidence() -> None:
     made = must_find(CODE, case(*classic(), queue="classic"))
     assert made.confidence is Confidence.MEDIUM
     assert checks_of(made) == {"Can the API server's time explain it?": None}
 
 
 @pytest.mark.parametrize(("writes", "holds"), [(9.7, True), (9.9, False), (None, False)])
-def test_before_1_7_writes_may_explain_it(writes: float | None, holds: bool) -> None:
-    """Writes and CPU that may fill half of the time refute it; unknown writes prove nothing."""
+def test_before_1_7_many_or_unknown_writes_refute_it(writes: float | None, holds: bool) -> None:
     assert (examine(CODE, case(*classic(writes))) is not None) == holds
 
 
-def test_what_a_slow_write_takes_is_a_setting() -> None:
-    """Were writes usually as slow as a second, they might explain it."""
+def test_slow_write_time_is_configurable() -> None:
     assert examine(CODE, case(*classic(), thresholds=adjusted(slow_write_seconds=1.0))) is None
 
 
-def test_before_1_7_cpu_time_may_explain_it() -> None:
-    """Two cores of computing are not two workers waiting."""
+def test_before_1_7_cpu_time_refutes_it() -> None:
     assert examine(CODE, case(*classic(1.0, process(cpu_cores=1.5)))) is None
     assert examine(CODE, case(*classic(1.0, process(cpu_cores=None)))) is not None
 
 
 def test_before_1_7_a_cpu_quota_refutes_it() -> None:
-    """A stopped process waits for nobody."""
     quota = process(cpu_cores=0.1, cpu_limit_cores=0.1, cpu_throttled_ratio=0.9)
     assert examine(CODE, case(*classic(1.0, quota))) is None
 
 
-def test_before_1_7_a_full_bucket_refutes_it() -> None:
-    """Waits in the client's limiter look the same from the workers."""
+def test_before_1_7_saturated_limiter_refutes_it() -> None:
     known = settings(version="1.6.1", concurrency=2.0, qps=5.0)
     jobs = saturated("rayjob", workers=2.0)
     one = case(jobs, classic_client(write_requests_per_second=1.0), known, demand(sustained_pods_per_second=5.0))
     assert examine(CODE, one) is None
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """Unknown busy time is no waiting."""
+def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller("rayjob"))) is None
     assert examine(CODE, case(NO_CONTROLLERS)) is None
 
@@ -132,15 +120,14 @@ def test_nothing_known_is_no_finding() -> None:
 @pytest.mark.parametrize(
     ("timeouts", "severity"), [(0.1, Severity.WARNING), (0.0, Severity.INFO), (None, Severity.INFO)]
 )
-def test_time_outs_are_a_warning_though_nobody_waits(timeouts: float | None, severity: Severity) -> None:
-    """Calls that end in a time-out hold a worker for all of it; the next few will make keys wait."""
+def test_timeouts_are_a_warning_without_waiting_keys(timeouts: float | None, severity: Severity) -> None:
+    """Each holds a worker for the whole timeout."""
     calm: Given = {"queue_wait_seconds_mean": 0.1, "oldest_wait_seconds_peak": 0.2}
     one = case(*polling(**calm), external(timeouts_per_second=timeouts))
     assert must_find(CODE, one).severity is severity
 
 
-def test_told_calls_make_an_unknown_controller_one_that_calls() -> None:
-    """Of an operator that is not known, somebody has to tell that it calls others."""
+def test_unknown_controller_needs_stated_external_calls() -> None:
     share = budget(external=estimated("external", 0.9, low=0.9, high=0.9))
     unknown = saturated("spark", workers=2.0)
     assert examine(CODE, case(unknown, client(), share)) is None

@@ -27,8 +27,7 @@ def memory(used: Value, limit: Value = LIMIT, **given: Value) -> object:
     return process(memory_bytes=used, memory_limit_bytes=limit, **given)
 
 
-def test_kills_hold() -> None:
-    """The kernel's word: critical, whatever is in use now, and all lost time is its doing."""
+def test_oom_kills_are_critical() -> None:
     made = must_find(CODE, case(saturated(), loaded_client(), memory(0.2 * LIMIT, oom_kills=3.0)))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert [one.value for one in made.evidence] == [0.2 * LIMIT, LIMIT, 3.0, 0.0]
@@ -48,35 +47,31 @@ def test_kills_hold() -> None:
         (None, LIMIT, 0.0, None),
     ],
 )
-def test_its_thresholds(used: Value, limit: Value, kills: Value, severity: Severity | None) -> None:
-    """A kill, or nine tenths of the limit; without a limit nothing is close to it."""
+def test_severity_follows_kills_and_memory_use(
+    used: Value, limit: Value, kills: Value, severity: Severity | None
+) -> None:
     made = examine(CODE, case(controller(), memory(used, limit, oom_kills=kills)))
     assert (made.severity if made else None) == severity
 
 
-def test_the_threshold_is_a_setting() -> None:
-    """A stricter one finds less."""
+def test_threshold_is_configurable() -> None:
     assert examine(CODE, case(memory(0.95 * LIMIT), thresholds=adjusted(memory_used_ratio=0.97))) is None
 
 
-def test_memory_in_use_explains_no_waiting() -> None:
-    """A working set near its limit costs no time: it does not hide what holds the workers up."""
+def test_high_memory_use_explains_no_lost_time() -> None:
     made = diagnosed(saturated(queue_wait_seconds_mean=2.0), loaded_client(), memory(0.95 * LIMIT))
     assert codes(made) == ["workers-saturated", "memory-limited"]
     assert must_find(CODE, made.case).lost_seconds == 0.0
 
 
-def test_the_whole_observation_counts() -> None:
-    """A kill outside the episode is one all the same."""
+def test_kill_outside_the_episode_counts() -> None:
     whole = signals(controller(), memory(0.1 * LIMIT, oom_kills=1.0))
     assert must_find(CODE, case(controller(), whole=whole)).severity is Severity.CRITICAL
 
 
 def test_an_operator_that_dies_before_it_works_is_diagnosed() -> None:
-    """Without any controller series the process alone tells enough."""
     assert codes(diagnosed(NO_CONTROLLERS, memory(0.99 * LIMIT, oom_kills=4.0))) == ["memory-limited"]
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """Memory that nobody looked at."""
+def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(controller(), process())) is None

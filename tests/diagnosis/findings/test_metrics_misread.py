@@ -19,8 +19,7 @@ from tests.diagnosis.builders import (
 CODE = FindingCode.METRICS_MISREAD
 
 
-def test_a_percentile_that_a_decade_bucket_made_up() -> None:
-    """A mean of 0.05 s beside a quantile of 7 s, which may be anything from 1 s on: a note beside the all-clear."""
+def test_quantile_inflated_by_wide_bucket_is_info() -> None:
     made = diagnosed(controller(queue_wait_seconds_mean=0.05, queue_wait_seconds_p99=7.0))
     assert codes(made) == ["healthy", "metrics-misread"]
     one = must_find(CODE, made.case)
@@ -43,14 +42,13 @@ def test_a_percentile_that_a_decade_bucket_made_up() -> None:
         (None, 0.01, False),
     ],
 )
-def test_the_quantiles_that_count(quantile: Value, mean: Value, holds: bool) -> None:
-    """At least three times the mean, long enough to alarm somebody, and inside a bucket."""
+def test_quantile_must_be_long_and_far_above_the_mean(quantile: Value, mean: Value, holds: bool) -> None:
     one = case(controller(queue_wait_seconds_mean=mean, queue_wait_seconds_p99=quantile))
     assert (examine(CODE, one) is not None) == holds
 
 
-def test_limiter_waits_of_others() -> None:
-    """A third of the requests wait while no worker is busy: events and the lease, not reconciles."""
+def test_limiter_waits_with_idle_workers_are_info() -> None:
+    """Events and lease renewals wait there too."""
     made = must_find(CODE, case(controller(), client(limited_share=0.37, limiter_wait_seconds_mean=0.28)))
     assert made.severity is Severity.INFO
     assert made.evidence[0].value == 0.37
@@ -60,26 +58,22 @@ def test_limiter_waits_of_others() -> None:
 @pytest.mark.parametrize(
     ("share", "busy", "holds"), [(0.25, 0.49, True), (0.249, 0.1, False), (0.9, 0.5, False), (None, 0.1, False)]
 )
-def test_the_waits_that_count(share: Value, busy: float, holds: bool) -> None:
-    """A quarter of the requests, and workers idle."""
+def test_limiter_waits_need_share_and_idle_workers(share: Value, busy: float, holds: bool) -> None:
     assert (examine(CODE, case(controller(busy_workers_mean=busy), client(limited_share=share))) is not None) == holds
 
 
 def test_busy_workers_refute_it() -> None:
-    """Where keys wait for workers the limiter's waits may be theirs."""
     assert examine(CODE, case(saturated(), loaded_client(limited_share=0.9))) is None
     brief = controller(busy_workers_mean=0.1, backlog_peak=3.0)
     assert examine(CODE, case(brief, client(limited_share=0.9))) is None
 
 
-def test_both_are_told_together() -> None:
-    """In one sentence, each with its evidence."""
+def test_both_misreadings_share_one_finding() -> None:
     one = case(controller(queue_wait_seconds_p99=7.0), client(limited_share=0.37))
     assert len(must_find(CODE, one).evidence) == 2
 
 
-def test_the_thresholds_are_settings() -> None:
-    """Each moves the condition."""
+def test_thresholds_are_configurable() -> None:
     wait = controller(queue_wait_seconds_mean=1.0, queue_wait_seconds_p99=2.0, busy_workers_mean=0.6)
     assert examine(CODE, case(wait, thresholds=adjusted(misread_quantile_factor=2.0))) is not None
     limited = client(limited_share=0.1)
@@ -88,6 +82,5 @@ def test_the_thresholds_are_settings() -> None:
     assert examine(CODE, case(wait, limited, thresholds=moved)) is not None
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """No quantile and no limiter histogram."""
+def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller(), client(limited_share=None))) is None

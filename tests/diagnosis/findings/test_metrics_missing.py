@@ -18,8 +18,7 @@ from tests.diagnosis.builders import (
 CODE = FindingCode.METRICS_MISSING
 
 
-def test_absent_core_series_hold() -> None:
-    """Series that every operator has are a warning by name, unless keys are known not to wait."""
+def test_absent_core_series_are_named() -> None:
     absent = ("workqueue_depth", "workqueue_adds_total")
     assert must_find(CODE, case(absent=absent)).severity is Severity.INFO
     made = must_find(CODE, case(saturated(), absent=absent))
@@ -28,8 +27,7 @@ def test_absent_core_series_hold() -> None:
     assert made.next_steps
 
 
-def test_a_release_without_durations_is_a_note() -> None:
-    """Before 1.7 the client's durations and waits are inferred."""
+def test_release_without_durations_is_info() -> None:
     made = must_find(CODE, case(classic_client()))
     assert made.severity is Severity.INFO
     assert [one.text for one in made.evidence] == ["request duration: unknown", "limiter wait: unknown"]
@@ -37,14 +35,12 @@ def test_a_release_without_durations_is_a_note() -> None:
     assert not made.next_steps
 
 
-def test_a_limiter_that_is_off_is_not_missed() -> None:
-    """It has no samples by design."""
+def test_disabled_limiter_is_not_reported_missing() -> None:
     made = must_find(CODE, case(classic_client(), settings(qps=-1.0, burst=0.0)))
     assert [one.text for one in made.evidence] == ["request duration: unknown"]
 
 
-def test_both_together() -> None:
-    """Core series and durations."""
+def test_missing_series_and_durations_share_one_finding() -> None:
     made = must_find(CODE, case(saturated(), classic_client(), absent=("workqueue_depth",)))
     assert made.severity is Severity.WARNING
     assert len(made.evidence) == 3
@@ -52,17 +48,15 @@ def test_both_together() -> None:
 
 @pytest.mark.parametrize("requests", [0.0, None])
 def test_no_requests_need_no_durations(requests: float | None) -> None:
-    """An operator that sends nothing has no durations to show."""
     assert examine(CODE, case(classic_client(requests_per_second=requests))) is None
 
 
 def test_a_complete_operator_refutes_it() -> None:
-    """Everything is there."""
     assert examine(CODE, case()) is None
 
 
 def test_a_standby_refutes_it() -> None:
-    """It has no controller series by design; a leader and an instance with controllers should have them."""
+    """A standby has no controller series by design."""
     assert examine(CODE, case(NO_CONTROLLERS, process(leader=0.0), absent=("workqueue_depth",))) is None
     assert examine(CODE, case(NO_CONTROLLERS, process(leader=1.0), absent=("workqueue_depth",))) is not None
     assert examine(CODE, case(controller(), process(leader=0.0), absent=("workqueue_depth",))) is not None
@@ -78,6 +72,7 @@ def test_a_standby_refutes_it() -> None:
         ({"reconciles": 50.0}, ("rest_client_requests_total",), False),
     ],
 )
-def test_blindness_refuses(given: Given, absent: tuple[str, ...], refuses: bool) -> None:
-    """No advice may rest on a working controller of which nothing tells whether its keys wait."""
+def test_working_controller_without_wait_figures_refuses_advice(
+    given: Given, absent: tuple[str, ...], refuses: bool
+) -> None:
     assert must_find(CODE, case(unknown_controller(**given), absent=absent)).refuses == refuses

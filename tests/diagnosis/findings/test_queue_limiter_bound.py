@@ -35,8 +35,7 @@ def found(queue: str = "classic", name: str = "sparkapplication", **given: Given
     return examine(CODE, case(retrying(name, **given), queue=queue))
 
 
-def test_the_classic_retry_bucket_of_ten_a_second() -> None:
-    """Ten adds a second, all of them retries, and nine of ten workers idle."""
+def test_ten_retries_a_second_on_classic_queue_are_a_warning() -> None:
     made = must_find(CODE, case(retrying(), queue="classic"))
     assert (made.severity, made.confidence, made.subject) == (Severity.WARNING, Confidence.HIGH, "sparkapplication")
     assert [one.value for one in made.evidence] == [10.0, 10.0, 0.0, 0.1]
@@ -45,36 +44,32 @@ def test_the_classic_retry_bucket_of_ten_a_second() -> None:
 
 
 def test_twenty_ray_services_on_the_classic_queue_are_healthy() -> None:
-    """Each is polled every 2 s: ten adds a second by timers, which do not pass the bucket."""
+    """Each is polled every 2 s: ten adds a second, but timers do not pass the bucket."""
     polled: Given = {"workers": 10.0, "requeue_after_ratio": 0.98}
     assert found(name="rayservice", **polled) is None
     assert codes(diagnosed(retrying("rayservice", **polled), queue="classic"))[0] == "healthy"
 
 
-def test_timers_that_nobody_counted_are_not_taken_for_retries() -> None:
-    """KubeRay's controllers poll: where the timers are not known, only failures pass the bucket for certain."""
+def test_uncounted_timers_are_not_taken_for_retries() -> None:
     assert found(name="rayservice", requeue_after_ratio=None) is None
     assert found(name="rayservice", reconciles_per_second=None, reconciles=None) is None
     assert found(name="rayservice", requeue_after_ratio=None, errors_per_second=9.0) is not None
 
 
-def test_of_an_unknown_operator_delayed_adds_are_retries_with_what_cannot_be_told() -> None:
-    """The check says that timers were not counted."""
+def test_unknown_operator_leaves_the_timer_check_open() -> None:
     made = found(requeue_after_ratio=None)
     assert made is not None
     assert checks_of(made)["Are the delayed adds timers?"] is None
 
 
 @pytest.mark.parametrize(("queue", "confidence"), [("classic", Confidence.HIGH), ("unknown", Confidence.MEDIUM)])
-def test_an_unknown_queue_makes_it_less_certain(queue: str, confidence: Confidence) -> None:
-    """It may be the priority queue."""
+def test_unknown_queue_kind_lowers_confidence(queue: str, confidence: Confidence) -> None:
     made = found(queue)
     assert made is not None
     assert made.confidence is confidence
 
 
-def test_the_priority_queue_has_no_bucket() -> None:
-    """From KubeRay 1.7 on."""
+def test_priority_queue_gives_no_finding() -> None:
     assert found("priority") is None
 
 
@@ -99,17 +94,14 @@ def test_the_priority_queue_has_no_bucket() -> None:
         ({"backlog_mean": 1.0}, False),
     ],
 )
-def test_its_thresholds(given: Given, holds: bool) -> None:
-    """Adds at ten a second, as many rate-limited ones, and idle workers."""
+def test_needs_ten_limited_adds_a_second_and_idle_workers(given: Given, holds: bool) -> None:
     assert (found(**given) is not None) == holds
 
 
-def test_the_tolerance_is_a_setting() -> None:
-    """A stricter one finds less."""
+def test_tolerance_is_configurable() -> None:
     one = case(retrying(adds_per_second=9.0), queue="classic", thresholds=adjusted(retry_bucket_tolerance=0.05))
     assert examine(CODE, one) is None
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """No rates at all."""
+def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller(), queue="classic")) is None

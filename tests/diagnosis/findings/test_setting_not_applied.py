@@ -17,8 +17,7 @@ from tests.diagnosis.builders import (
 CODE = FindingCode.SETTING_NOT_APPLIED
 
 
-def test_a_flag_that_did_not_take_effect() -> None:
-    """The values file says 10, the controller has one worker, and its keys wait."""
+def test_unapplied_concurrency_flag_is_critical() -> None:
     made = must_find(CODE, case(saturated(configured_concurrency=10.0), loaded_client()))
     assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
     assert [one.value for one in made.evidence] == [10.0, 1.0, 6.0]
@@ -28,8 +27,8 @@ def test_a_flag_that_did_not_take_effect() -> None:
 
 
 @pytest.mark.parametrize(("version", "reached"), [("1.1.1", False), ("1.2.0", True), (None, True)])
-def test_a_release_whose_flag_does_not_reach_the_controller(version: str | None, reached: bool) -> None:
-    """Up to KubeRay 1.1 RayJobs have one worker whatever the flag says, and an upgrade is the cure."""
+def test_release_that_ignores_the_flag_suggests_upgrade(version: str | None, reached: bool) -> None:
+    """Up to KubeRay 1.1, RayJobs have one worker whatever the flag says."""
     jobs = saturated("rayjob", configured_concurrency=10.0)
     made = must_find(CODE, case(jobs, loaded_client(), settings(version=version)))
     assert ("does not reach it" in made.summary) is not reached
@@ -40,30 +39,25 @@ def test_a_release_whose_flag_does_not_reach_the_controller(version: str | None,
     ("configured", "workers", "holds"),
     [(10.0, 1.0, True), (1.0, 10.0, True), (4.0, 4.0, False), (None, 4.0, False), (4.0, None, False)],
 )
-def test_only_known_and_different_numbers_hold(configured: Value, workers: float | None, holds: bool) -> None:
-    """Fewer or more than configured; an unknown side differs from nothing."""
+def test_needs_known_and_different_worker_counts(configured: Value, workers: float | None, holds: bool) -> None:
     one = controller(workers=workers, configured_concurrency=configured)
     assert (examine(CODE, case(one)) is not None) == holds
 
 
 def test_without_waiting_it_is_a_warning() -> None:
-    """The next load will find it."""
     assert must_find(CODE, case(controller(configured_concurrency=10.0))).severity is Severity.WARNING
 
 
 def test_workers_that_are_fixed_by_design_are_no_fault() -> None:
-    """The certificates' controller has one worker under any flag."""
     assert examine(CODE, case(controller("raycluster-mtls", workers=1.0, configured_concurrency=10.0))) is None
 
 
-def test_the_controller_whose_keys_wait_is_named() -> None:
-    """Of several that differ."""
+def test_controller_with_waiting_keys_is_the_subject() -> None:
     made = must_find(
         CODE, case(controller(configured_concurrency=9.0), saturated("rayjob", configured_concurrency=9.0))
     )
     assert made.subject == "rayjob"
 
 
-def test_nothing_known_is_no_finding() -> None:
-    """Neither number is known."""
+def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller())) is None
