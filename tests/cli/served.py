@@ -1,4 +1,4 @@
-"""The program serving a simulated operator, for tests that scrape one."""
+"""Runs the command that serves a simulated operator, for tests that scrape it."""
 
 import re
 import subprocess

@@ -10,7 +10,6 @@ EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 
 
 def test_json_has_one_row_for_each_quantity(capsys: pytest.CaptureFixture[str]) -> None:
-    """A list of rows with exactly the published keys."""
     assert run("backtest", "--calibrate", EXAMPLE, EXAMPLE, "--draws", "2", "--output", "json") == 0
     rows = json.loads(capsys.readouterr().out)
     assert [one["quantity"] for one in rows] == [
@@ -25,22 +24,19 @@ def test_json_has_one_row_for_each_quantity(capsys: pytest.CaptureFixture[str]) 
     assert {one["recording"] for one in rows} == {"saturated-one-worker"}
 
 
-def test_markdown(capsys: pytest.CaptureFixture[str]) -> None:
-    """A table for a page."""
+def test_markdown_output_is_a_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("backtest", "--calibrate", EXAMPLE, EXAMPLE, "--draws", "2", "--output", "markdown") == 0
     assert capsys.readouterr().out.startswith("| recording | quantity | predicted |")
 
 
-def test_text(capsys: pytest.CaptureFixture[str]) -> None:
-    """A table and one sentence."""
+def test_text_output_is_a_table_and_a_summary(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("backtest", "--calibrate", EXAMPLE, EXAMPLE, "--draws", "2") == 0
     lines = capsys.readouterr().out.splitlines()
     assert lines[0].split()[:3] == ["recording", "quantity", "predicted"]
     assert lines[-1].startswith("3 figures above noise: off by ")
 
 
-def test_nothing_to_run_again(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """A recording without object changes is named, with what to do."""
+def test_recording_without_load_exits_with_4(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copy(Path(EXAMPLE) / "metrics.om.gz", tmp_path)
     assert run("backtest", "--calibrate", EXAMPLE, str(tmp_path)) == 4
     error = capsys.readouterr().err
@@ -48,6 +44,5 @@ def test_nothing_to_run_again(tmp_path: Path, capsys: pytest.CaptureFixture[str]
     assert "describe the load in a workload file" in error
 
 
-def test_a_calibration_is_needed() -> None:
-    """Without --calibrate there is nothing to predict from."""
+def test_missing_calibrate_option_exits_with_2() -> None:
     assert run("backtest", EXAMPLE) == 2

@@ -1,4 +1,4 @@
-"""Inputs that are broken in the ways inputs break: a clear error or a stated partial result, in bounded memory."""
+"""Broken inputs give a clear error or a partial result, in bounded memory."""
 
 import gzip
 import json
@@ -86,10 +86,9 @@ def wrong_types(lines: list[bytes]) -> bytes:
         (wrong_types, "lines skipped"),
     ],
 )
-def test_what_can_be_read_is_analysed(
+def test_damaged_file_is_analysed_with_a_note(
     broken: Callable[[list[bytes]], bytes], said: str, lines: list[bytes], tmp_path: Path
 ) -> None:
-    """The good part is enough for the same finding, and the report says what was skipped."""
     path = tmp_path / "metrics.om"
     path.write_bytes(broken(lines))
     document = report(path)
@@ -119,18 +118,16 @@ def clock_set_back(lines: list[bytes]) -> bytes:
 
 
 @pytest.mark.parametrize("broken", [not_a_number, repeated, clock_set_back])
-def test_what_does_no_harm_changes_nothing(
+def test_harmless_damage_keeps_the_findings(
     broken: Callable[[list[bytes]], bytes], lines: list[bytes], tmp_path: Path
 ) -> None:
-    """The finding is that of the untouched file."""
     path = tmp_path / "metrics.om"
     path.write_bytes(broken(lines))
     assert findings_of(report(path)) == findings_of(report(EXAMPLE))
 
 
 @pytest.mark.parametrize("value", ["-0.5", ".nan", ".inf", "soon", "[1]", "2026-01-01"])
-def test_impossible_facts_name_their_place(value: str, tmp_path: Path) -> None:
-    """Negative durations, no numbers and wrong types are refused with the path in the file."""
+def test_invalid_facts_error_names_the_key(value: str, tmp_path: Path) -> None:
     path = tmp_path / "a.facts.yaml"
     path.write_text(f"controllers:\n  raycluster:\n    reconcile_seconds_mean: {value}\n", encoding="utf-8")
     code, printed, errors = analysed("--facts", str(path))
@@ -140,7 +137,6 @@ def test_impossible_facts_name_their_place(value: str, tmp_path: Path) -> None:
 
 
 def test_negative_durations_in_the_log_are_skipped(tmp_path: Path) -> None:
-    """A log whose clock went back gives no span, and the metrics still give the finding."""
     folder = tmp_path / "recording"
     folder.mkdir()
     (folder / "metrics.om.gz").write_bytes(EXAMPLE.read_bytes())
@@ -151,8 +147,7 @@ def test_negative_durations_in_the_log_are_skipped(tmp_path: Path) -> None:
 
 
 @pytest.mark.timeout(400)
-def test_a_million_label_values_are_cut_off_and_said(lines: list[bytes], tmp_path: Path) -> None:
-    """An exporter that invents labels neither fills the memory nor hides what was there before."""
+def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_path: Path) -> None:
     path = tmp_path / "metrics.om.gz"
     with gzip.open(path, "wb", compresslevel=1) as file:
         file.write(b"\n".join([*lines, b""]))
@@ -168,7 +163,6 @@ def test_a_million_label_values_are_cut_off_and_said(lines: list[bytes], tmp_pat
 
 @pytest.mark.timeout(400)
 def test_a_line_of_a_gigabyte_is_skipped(lines: list[bytes], tmp_path: Path) -> None:
-    """It is unpacked piece by piece, never kept, and the lines around it count."""
     path = tmp_path / "metrics.om.gz"
     piece = gzip.compress(b"x" * (1 << 24), compresslevel=1)
     with path.open("wb") as file:

@@ -1,4 +1,4 @@
-"""Facts, log lines and scrapes as people have them, alone and together."""
+"""Facts, log lines and scrapes as input, alone and combined."""
 
 import json
 import subprocess
@@ -42,8 +42,7 @@ def report(capsys: pytest.CaptureFixture[str], *options: str) -> dict[str, Any]:
     return made
 
 
-def test_one_scrape_and_what_a_ticket_says(scrape: str, facts: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """The scrape knows the number of workers, the ticket how long users wait; together they tell the cause."""
+def test_scrape_and_facts_are_combined(scrape: str, facts: str, capsys: pytest.CaptureFixture[str]) -> None:
     made = report(capsys, "--facts", facts, "--recording", scrape)
     assert made["findings"][0]["code"] == "workers-saturated"
     figures = made["figures"]
@@ -56,7 +55,6 @@ def test_one_scrape_and_what_a_ticket_says(scrape: str, facts: str, capsys: pyte
 
 
 def test_a_log_line_is_evidence(log: str, facts: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """Alone and with others."""
     for options in ((), ("--facts", facts), ("--args", "--qps=5")):
         figures = report(capsys, "--log", log, *options)["figures"]
         assert figures["log.throttle_wait_seconds_peak"]["value"] == 17.2
@@ -64,32 +62,28 @@ def test_a_log_line_is_evidence(log: str, facts: str, capsys: pytest.CaptureFixt
 
 
 @pytest.mark.parametrize(("group", "profile"), [("acid.zalan.do", "generic"), ("ray.io", "kuberay")])
-def test_the_requests_of_a_line_tell_whose_operator_it_is(
+def test_request_path_in_log_line_selects_the_profile(
     group: str, profile: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Nothing of KubeRay is said of an operator that asks for the objects of others."""
     line = f"{LINE.rstrip()}, request: GET:https://10.0.0.1:443/apis/{group}/v1/namespaces/a/things\n"
     made = report(capsys, "--log", str(save(tmp_path / "line.log", line, BUSY)))
     assert made["profile"]["name"] == profile
 
 
-def test_a_log_beside_samples_that_have_none(capsys: pytest.CaptureFixture[str]) -> None:
-    """Of an OpenMetrics file the log may lie elsewhere."""
+def test_log_option_adds_a_log_to_a_metrics_file(capsys: pytest.CaptureFixture[str]) -> None:
     log = EXAMPLE.parent / "operator.log.gz"
     assert report(capsys, "--recording", str(EXAMPLE))["source"]["log_lines"] == 0
     assert report(capsys, "--recording", str(EXAMPLE), "--log", str(log))["source"]["log_lines"] > 0
 
 
-def test_a_scrape_through_a_pipe(scrape: str) -> None:
-    """As ``curl ... | kuberay-advisor analyze --recording -``."""
+def test_scrape_is_read_from_stdin(scrape: str) -> None:
     command = (sys.executable, "-c", "from advisor.cli import main; main()", "analyze", "--recording", "-")
     with Path(scrape).open("rb") as metrics:
         done = subprocess.run(command, stdin=metrics, capture_output=True, text=True, check=True)
     assert "averages" in done.stdout
 
 
-def test_a_recording_and_what_only_people_know(facts: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """What was measured counts; what no series shows is as stated."""
+def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.CaptureFixture[str]) -> None:
     Path(facts).write_text(
         "controllers: {raycluster: {max_concurrent_reconciles: 8, api_calls_per_reconcile: 7}}\n"
         "demand: {pods_pending: 40}\n"
@@ -108,7 +102,6 @@ def test_a_recording_and_what_only_people_know(facts: str, capsys: pytest.Captur
     assert [one["code"] for one in made["findings"]] == [one["code"] for one in alone["findings"]]
 
 
-def test_two_recordings_are_not_one(scrape: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """Scrapes without times go together; a recording has all figures of its own."""
+def test_recording_and_scrape_cannot_be_combined(scrape: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("analyze", "--recording", str(EXAMPLE), "--recording", scrape) == 2
     assert "is a recording" in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""What ``analyze --fleet`` does: its options, its output, its exit codes, and Ctrl-C."""
+"""``analyze --fleet``: options, output, exit codes and Ctrl-C."""
 
 import json
 import os
@@ -59,8 +59,7 @@ def parsed(*args: str) -> tuple[FleetOptions | None, ReportOutput]:
     return found[0]
 
 
-def test_options_become_one_argument(tmp_path: Path) -> None:
-    """Each option has its place; without any there is no fleet; a folder may be there already."""
+def test_options_are_parsed_into_fleet_options(tmp_path: Path) -> None:
     assert parsed()[0] is None
     assert parsed("--fleet", "f.yaml")[0] == FleetOptions(Path("f.yaml"), None, 120.0, False, None, "local")
     given = ("--jobs", "8", "--timeout", "5m", "--fresh", "--report-form", "html", "--engine", "ray")
@@ -83,15 +82,13 @@ def test_options_become_one_argument(tmp_path: Path) -> None:
         (("--fleet", "a", "--out", "/no/such/folder/out"), "there is no folder /no/such/folder."),
     ],
 )
-def test_wrong_use(args: tuple[str, ...], message: str) -> None:
-    """What contradicts itself is refused."""
+def test_conflicting_options_are_refused(args: tuple[str, ...], message: str) -> None:
     with pytest.raises(click.UsageError) as error:
         parsed(*args)
     assert message in error.value.message
 
 
-def test_options_have_the_names_that_there_are() -> None:
-    """Without importing what knows them."""
+def test_option_choices_match_engines_and_report_formats() -> None:
     assert fleetoptions._ENGINES == ENGINES
     assert set(fleetoptions._FORMS) == set(REPORT_FORMS)
 
@@ -99,14 +96,12 @@ def test_options_have_the_names_that_there_are() -> None:
 @pytest.mark.parametrize(
     ("folder", "form", "message"), [(None, "text", "--out DIR"), (Path(), "html", "The summary is")]
 )
-def test_what_a_fleet_needs(folder: Path | None, form: str, message: str) -> None:
-    """A folder for the reports, and a form that a summary has."""
+def test_fleet_needs_output_folder_and_summary_format(folder: Path | None, form: str, message: str) -> None:
     with pytest.raises(click.UsageError, match=message):
         run_fleet(request((), folder, form))
 
 
-def test_the_whole_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """A fleet file, its reports in a folder, settings for all of them, and the exit code of --fail-on."""
+def test_fleet_file_is_analysed_with_set_and_fail_on(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "fleet.yaml"
     lines = "".join(f"- {{name: {one.name}, facts: {one.facts}}}\n" for one in fleet_of(tmp_path))
     file.write_text(f"operators:\n{lines}", encoding="utf-8")
@@ -127,17 +122,15 @@ def test_the_whole_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -
         (("--fleet", "/no/such/fleet.yaml", "--out", "out"), 3, "/no/such/fleet.yaml: cannot be read"),
     ],
 )
-def test_a_fleet_is_an_input_of_its_own(
+def test_fleet_excludes_other_inputs(
     args: tuple[str, ...], code: int, message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """It goes with no other."""
     assert run("analyze", *args) == code
     assert message in " ".join(capsys.readouterr().err.split())
 
 
 @pytest.mark.parametrize("form", ["text", "markdown", "json"])
 def test_the_summary_is_printed(form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """In the requested form, alone on standard output; JSON equals the file in the folder."""
     assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out", form)) == 0
     printed = capsys.readouterr()
     assert printed.err == ""
@@ -148,17 +141,15 @@ def test_the_summary_is_printed(form: str, tmp_path: Path, capsys: pytest.Captur
 def test_a_terminal_gets_colour(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """On a terminal the table is coloured."""
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("TERM", "xterm")
     assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out")) == 0
     assert "\x1b[1;31mcritical" in capsys.readouterr().out
 
 
-def test_what_was_finished_before_is_told(
+def test_reused_results_are_noted_on_stderr(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], engines: list[tuple[str, int | None, Here]]
 ) -> None:
-    """Nobody takes yesterday's lines for today's: standard error says so, and how to have them anew."""
     entries = fleet_of(tmp_path)[:2]
     assert run_fleet(request(entries, tmp_path / "out", jobs=3)) == 0
     first = capsys.readouterr()
@@ -189,8 +180,9 @@ def test_what_was_finished_before_is_told(
         (("facts: none",), "critical", 3),
     ],
 )
-def test_exit_codes(texts: tuple[str, ...], fail_on: str | None, code: int, tmp_path: Path) -> None:
-    """A failed operator is no reason to fail as long as one was analysed; --fail-on looks at all of them."""
+def test_exit_code_follows_failures_and_fail_on(
+    texts: tuple[str, ...], fail_on: str | None, code: int, tmp_path: Path
+) -> None:
     entries = tuple(facts(tmp_path, f"op-{index}", text) for index, text in enumerate(texts))
     assert run_fleet(request(entries, tmp_path / "out", fail_on=fail_on)) == code
 
@@ -198,7 +190,6 @@ def test_exit_codes(texts: tuple[str, ...], fail_on: str | None, code: int, tmp_
 def test_ctrl_c_shows_what_is_finished(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The summary so far, how to go on, and the exit code of an interruption."""
     monkeypatch.setattr("advisor.cli.fleet_command.get_engine", lambda *_, **__: Here(after=1))
     assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out")) == 130
     printed = capsys.readouterr()
@@ -241,8 +232,7 @@ def wait_until(holds: Callable[[], bool]) -> None:
         time.sleep(0.05)
 
 
-def test_a_run_that_is_interrupted_goes_on(tmp_path: Path) -> None:
-    """Ctrl-C in the middle: workers end, what is finished stays; the same command does the rest and nothing else."""
+def test_interrupted_run_resumes_with_the_rest(tmp_path: Path) -> None:
     file, out = hanging_fleet(tmp_path), tmp_path / "out"
     command = [sys.executable, "-c", _PROGRAM, str(file), str(out)]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -267,8 +257,7 @@ def test_a_run_that_is_interrupted_goes_on(tmp_path: Path) -> None:
     assert (out / "calm.json").stat().st_mtime_ns == report
 
 
-def test_a_terminal_shows_how_far_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Done, failed and left, while it takes a while; one line is left of it after Ctrl-C."""
+def test_terminal_shows_progress_until_ctrl_c(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     file, out = hanging_fleet(tmp_path), tmp_path / "out"
     script = f"import sys; sys.argv = ['-c', {str(file)!r}, {str(out)!r}]{_PROGRAM}"

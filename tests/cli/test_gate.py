@@ -32,35 +32,31 @@ def run(allowed: Path, *rest: str) -> Result:
     ("bounds", "is_allowed"),
     [("most: 30", True), ("most: 20", False), ("least: 20, most: 30", True), ("least: 25", False)],
 )
-def test_a_figure_and_its_range(tmp_path: Path, bounds: str, *, is_allowed: bool) -> None:
-    """Clusters of the recording are ready after 24 s in the mean."""
+def test_exit_code_follows_the_allowed_range(tmp_path: Path, bounds: str, *, is_allowed: bool) -> None:
     result = run(write(tmp_path, f"{{demand.ready_seconds_mean: {{{bounds}}}}}"), str(EXAMPLE))
     (checked,) = msgspec.json.decode(result.output, type=tuple[CheckedFigure, ...])
     assert checked.is_allowed is is_allowed
     assert result.return_value == (0 if is_allowed else 1)
 
 
-def test_the_time_until_all_clusters_are_ready(tmp_path: Path) -> None:
-    """The last cluster of the recording is ready 26.8 s after the first was created."""
+def test_drain_time_is_checked_against_its_range(tmp_path: Path) -> None:
+    """The recording's last cluster is ready 26.8 s after the first was created."""
     assert run(write(tmp_path, "{demand.drain_seconds: {least: 26.7, most: 26.9}}"), str(EXAMPLE)).return_value == 0
 
 
-def test_what_is_not_known_is_not_allowed(tmp_path: Path) -> None:
-    """A gate is not green for a figure that is misspelt or missing."""
+def test_unknown_figure_fails_the_gate(tmp_path: Path) -> None:
     result = run(write(tmp_path, "{demand.ready_seconds_men: {most: 1000}}"), str(EXAMPLE))
     (checked,) = msgspec.json.decode(result.output, type=tuple[CheckedFigure, ...])
     assert result.return_value == 1
     assert "demand.ready_seconds_mean" in checked.reason
 
 
-def test_a_workload_is_run_first(tmp_path: Path) -> None:
-    """A scenario needs no recording."""
+def test_workload_is_simulated_and_checked(tmp_path: Path) -> None:
     result = run(write(tmp_path, "{demand.clusters_created: {least: 100, most: 100}}"), "--workload", str(BURST))
     assert result.return_value == 0
 
 
 @pytest.mark.parametrize("figures", ["{}", "{a: {}}", "{a: {least: 2, most: 1}}", "{a: {max: 2}}"])
-def test_ranges_that_say_nothing_are_refused(tmp_path: Path, figures: str) -> None:
-    """Each with its place in the file."""
+def test_invalid_ranges_are_refused(tmp_path: Path, figures: str) -> None:
     with pytest.raises(InputFormatError):
         read_allowed_ranges(write(tmp_path, figures))

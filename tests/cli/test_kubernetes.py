@@ -54,7 +54,6 @@ def cluster(tmp_path: Path) -> Iterator[Cluster]:
 
 
 def test_an_operator_is_found_and_analysed_with_reads_alone(cluster: Cluster) -> None:
-    """Version, arguments, limits, log and objects come from the cluster; nothing is written to it."""
     install_operator(cluster.api, "--reconcile-concurrency=1", "--qps=100", "--burst=200")
     cluster.api.put(raw("RayCluster", "one"))
     cluster.api.say(f"kuberay/{POD}", "2026-12-24T12:00:00.000000001Z", '{"level":"info","ts":"2026-12-24T12:00:00Z"}')
@@ -70,8 +69,7 @@ def test_an_operator_is_found_and_analysed_with_reads_alone(cluster: Cluster) ->
     assert cluster.api.verbs == {"GET"}
 
 
-def test_kubectl_needs_no_option(cluster: Cluster) -> None:
-    """As a plugin of kubectl the cluster is the input."""
+def test_kubectl_plugin_defaults_to_the_cluster(cluster: Cluster) -> None:
     install_operator(cluster.api)
     with simulated_metrics(cluster.api, WORKLOADS / "steady-arrivals.yaml"):
         report = cluster.analyze("-n", "kuberay", program="/usr/local/bin/kubectl-kuberay_advisor")
@@ -79,7 +77,6 @@ def test_kubectl_needs_no_option(cluster: Cluster) -> None:
 
 
 def test_the_documented_role_allows_every_request(cluster: Cluster) -> None:
-    """Each request of an analysis is one that the page's ClusterRole has a rule for."""
     rules = yaml.safe_load(read_example("analyze", "with-only-kubectl"))["rules"]
     allowed = {
         (group, resource, verb)
@@ -108,7 +105,6 @@ def forbid(*parts: str) -> Callable[[Asked], int | None]:
 
 
 def test_what_is_forbidden_is_left_out_and_named(cluster: Cluster) -> None:
-    """The rest is analysed, and each note has the rule that would allow more."""
     install_operator(cluster.api)
     cluster.api.refuse = forbid("/log", "/rayclusters", "/nodes/")
     with simulated_metrics(cluster.api, WORKLOADS / "steady-arrivals.yaml"):
@@ -119,7 +115,6 @@ def test_what_is_forbidden_is_left_out_and_named(cluster: Cluster) -> None:
 
 
 def test_rights_in_one_namespace_are_enough(cluster: Cluster) -> None:
-    """What may be read is used: the operator is looked for in the context's own namespace."""
     install_operator(cluster.api, namespace="default")
     cluster.api.put(raw("RayCluster", "one", namespace="default"))
     cluster.api.refuse = lambda asked: None if "/namespaces/default/" in asked.path else 403
@@ -131,8 +126,8 @@ def test_rights_in_one_namespace_are_enough(cluster: Cluster) -> None:
     assert report["source"]["object_changes"] == 1
 
 
-def test_a_viewer_of_two_namespaces_gets_the_phases_of_a_start(cluster: Cluster) -> None:
-    """Kubernetes' role `view` has no pods/proxy; the operator is in a usual namespace, and Events show the pull."""
+def test_view_role_in_two_namespaces_gets_start_phases(cluster: Cluster) -> None:
+    """Kubernetes' role `view` has no pods/proxy; the Events show the image pull."""
     install_operator(cluster.api, "--watch-namespace=team-a", namespace="ray-system")
     created = int(time.time()) - 70
     cluster.api.put(raw("RayCluster", "one", creationTimestamp=datetime.fromtimestamp(created, UTC).isoformat()))
@@ -145,8 +140,7 @@ def test_a_viewer_of_two_namespaces_gets_the_phases_of_a_start(cluster: Cluster)
     assert any('["pods/proxy"]' in one["message"] for one in report["source"]["notes"])
 
 
-def test_the_configuration_file_is_read(cluster: Cluster) -> None:
-    """With --config the flags do not count."""
+def test_operator_config_file_overrides_its_flags(cluster: Cluster) -> None:
     data = {"config.yaml": "kind: Configuration\nreconcileConcurrency: 4\nqps: 50\nburst: 80\n"}
     cluster.api.put({"kind": "ConfigMap", "metadata": {"name": "kuberay-config", "namespace": "kuberay"}, "data": data})
     install_operator(
@@ -162,7 +156,6 @@ def test_the_configuration_file_is_read(cluster: Cluster) -> None:
 
 
 def test_another_operator_is_found_by_its_profile(cluster: Cluster) -> None:
-    """Its webhook is no second operator."""
     spec = {"containers": [{"name": "manager", "image": "spark:2.5.0", "args": ["--metrics-bind-address=:8123"]}]}
     for name in ("spark-operator-controller", "spark-operator-webhook"):
         deployment = {"selector": {"matchLabels": {"app": name}}, "template": {"spec": spec}}
@@ -206,8 +199,7 @@ def test_without_one_running_operator_the_reason_is_shown(
     assert [part for part in parts if part not in done.stderr] == []
 
 
-def test_a_recording_of_a_cluster(cluster: Cluster, tmp_path: Path) -> None:
-    """`record --kubernetes` writes what `analyze --recording` reads."""
+def test_record_writes_setup_and_objects_of_a_cluster(cluster: Cluster, tmp_path: Path) -> None:
     install_operator(cluster.api, "--qps=30")
     cluster.api.put(raw("RayCluster", "one"))
     with simulated_metrics(cluster.api, WORKLOADS / "burst.yaml"):

@@ -1,4 +1,4 @@
-"""Where ``analyze`` writes a report, what it shows meanwhile, and how it ends."""
+"""Output files, progress and exit codes of ``analyze``."""
 
 import contextlib
 import json
@@ -39,7 +39,6 @@ def run(*args: str) -> int:
 
 @pytest.mark.parametrize("form", ["text", *FORMS])
 def test_a_report_goes_to_a_file(form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """--out writes what would have been printed, and prints nothing; nothing else is left in the folder."""
     assert run("--recording", str(EXAMPLE), "--output", form) == 0
     printed = capsys.readouterr().out
     assert run("--recording", str(EXAMPLE), "--output", form, "--out", str(tmp_path / "report")) == 0
@@ -48,22 +47,19 @@ def test_a_report_goes_to_a_file(form: str, tmp_path: Path, capsys: pytest.Captu
     assert list(tmp_path.iterdir()) == [tmp_path / "report"]
 
 
-def test_the_folder_must_exist(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """A folder that is not there is an error before anything is read, and is not made."""
+def test_missing_output_folder_exits_with_2(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     target = tmp_path / "none" / "report.html"
     assert run("--recording", "/no/such/recording", "--out", str(target)) == 2
     assert f"--out: there is no folder {target.parent}." in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_folder_is_no_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """--out names a file."""
+def test_folder_as_output_file_exits_with_2(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("--recording", str(EXAMPLE), "--out", str(tmp_path)) == 2
     assert "is a directory" in capsys.readouterr().err
 
 
 def test_a_file_is_replaced_whole_and_keeps_its_mode(tmp_path: Path) -> None:
-    """An old file gives way to the new one with the same permissions; a link to it stays a link."""
     file, link = tmp_path / "a", tmp_path / "b"
     file.write_text("old", encoding="utf-8")
     file.chmod(0o600)
@@ -74,8 +70,7 @@ def test_a_file_is_replaced_whole_and_keeps_its_mode(tmp_path: Path) -> None:
     assert link.is_symlink()
 
 
-def test_what_cannot_be_written_leaves_the_old_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A full disk in the middle of writing is an error with a hint; the old text is still there, and nothing else."""
+def test_failed_write_keeps_the_old_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = tmp_path / "a"
     file.write_text("old", encoding="utf-8")
 
@@ -90,8 +85,7 @@ def test_what_cannot_be_written_leaves_the_old_file(tmp_path: Path, monkeypatch:
     assert list(tmp_path.iterdir()) == [file]
 
 
-def test_a_pipe_is_written_as_it_is(tmp_path: Path) -> None:
-    """What is no regular file is not replaced by one."""
+def test_named_pipe_is_written_not_replaced(tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     with subprocess.Popen(["cat", str(pipe)], stdout=subprocess.PIPE, text=True) as reader:
@@ -104,21 +98,18 @@ def test_a_pipe_is_written_as_it_is(tmp_path: Path) -> None:
     ("recording", "severity", "code"),
     [(EXAMPLE, "critical", 1), (EXAMPLE, "warning", 1), (STANDBY, "critical", 0), (STANDBY, "warning", 1)],
 )
-def test_the_exit_code_can_tell_how_bad_it_is(
+def test_fail_on_exits_with_1_at_that_severity(
     recording: Path, severity: str, code: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """--fail-on ends with 1 for a finding of that severity or above; the report is printed all the same."""
     assert run("--recording", str(recording), "--output", "json", "--fail-on", severity) == code
     assert json.loads(capsys.readouterr().out)["findings"]
 
 
-def test_a_mere_remark_fails_nothing() -> None:
-    """--fail-on takes no severity below a warning."""
+def test_fail_on_info_is_refused() -> None:
     assert run("--recording", str(EXAMPLE), "--fail-on", "info") == 2
 
 
-def test_text_is_as_wide_as_in_a_pipe(tmp_path: Path) -> None:
-    """A file gets the plain form whatever the terminal."""
+def test_text_file_has_pipe_width(tmp_path: Path) -> None:
     assert run("--recording", str(EXAMPLE), "--verbose", "--out", str(tmp_path / "a.txt")) == 0
     report = analyse(RecordingSource(EXAMPLE), Options())
     assert (tmp_path / "a.txt").read_text(encoding="utf-8") == plain_report(report, width=120, verbose=True)
@@ -158,8 +149,7 @@ def everything(terminal: int) -> str:
 
 
 @pytest.mark.parametrize(("patience", "seconds", "shown"), [(30.0, 0.0, False), (0.0, 1.0, True)])
-def test_progress_is_shown_to_those_who_wait(*, patience: float, seconds: float, shown: bool) -> None:
-    """A quick run leaves no trace on the terminal, not even an invisible one; a slow one shows its step."""
+def test_progress_is_shown_only_for_slow_runs(*, patience: float, seconds: float, shown: bool) -> None:
     with on_a_terminal(PROGRESS.format(patience=patience, seconds=seconds)) as (_, terminal):
         printed = everything(terminal)
     assert ("reading the log" in printed) == shown
@@ -167,7 +157,6 @@ def test_progress_is_shown_to_those_who_wait(*, patience: float, seconds: float,
 
 
 def test_no_progress_without_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
-    """In a pipe nobody waits, also where colour is forced."""
     monkeypatch.setenv("FORCE_COLOR", "1")
     with delayed_progress("reading") as progress:
         assert progress is ignore_progress
@@ -187,7 +176,6 @@ main(["analyze", "--recording", "{EXAMPLE}"])
 
 
 def test_an_interrupt_on_a_terminal_leaves_one_line() -> None:
-    """Ctrl-C in the middle of an analysis: the progress goes away, one word is left, no traceback, exit code 130."""
     with on_a_terminal(INTERRUPTED) as (process, terminal):
         printed = b""
         while b"reading metrics" not in printed:

@@ -1,4 +1,4 @@
-"""What is stated on the command line about the operator."""
+"""Overrides on the command line: version and arguments of the operator."""
 
 import json
 from pathlib import Path
@@ -11,8 +11,7 @@ from tests.support import ROOT, run
 SAMPLES = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 
 
-def test_stated_arguments_fill_what_no_metric_tells(capsys: pytest.CaptureFixture[str]) -> None:
-    """QPS and Burst are in no series; once stated they are known, and the patches start from them."""
+def test_args_option_supplies_qps_and_burst(capsys: pytest.CaptureFixture[str]) -> None:
     stated = ("--version", "1.7.0", "--args", "--qps=37 --burst '74'")
     assert run("analyze", "--recording", str(SAMPLES), "--output", "json", *stated) == 0
     settings = json.loads(capsys.readouterr().out)["settings"]
@@ -20,8 +19,7 @@ def test_stated_arguments_fill_what_no_metric_tells(capsys: pytest.CaptureFixtur
     assert (settings["version"], settings["version_inferred"]) == ("1.7.0", False)
 
 
-def test_what_is_stated_goes_before_what_the_recording_says(capsys: pytest.CaptureFixture[str]) -> None:
-    """Whoever states something knows better than a file that came along; what is not stated stays."""
+def test_overrides_take_precedence_over_the_recording(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("analyze", "--recording", str(SAMPLES.parent), "--output", "json", "--args", "--qps=37") == 0
     settings = json.loads(capsys.readouterr().out)["settings"]
     assert (settings["qps"]["value"], settings["version"]) == (37.0, "1.7.0")
@@ -31,7 +29,6 @@ def test_what_is_stated_goes_before_what_the_recording_says(capsys: pytest.Captu
 def test_a_release_newer_than_all_known_is_treated_as_the_newest(
     version: str, data: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Defaults, advice and patch are those of the newest release known, and the report says so once."""
     samples = str(data / "recordings" / "throttled-one-worker" / "metrics.om.gz")
     options = ("--recording", samples, "--args=--enable-some-new-switch --qps=5 --burst=10")
     assert run("analyze", *options, "--version", version) == 0
@@ -43,8 +40,7 @@ def test_a_release_newer_than_all_known_is_treated_as_the_newest(
     assert f"values for the kuberay-operator chart {latest().series}\n" in text
 
 
-def test_arguments_go_before_what_somebody_remembers(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Beside a facts file they say the settings exactly, and the report names figures that they correct."""
+def test_args_take_precedence_over_facts_with_a_note(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     facts = tmp_path / "a.facts.yaml"
     facts.write_text(
         "operator: {name: kuberay, version: '1.6.0'}\n"

@@ -1,4 +1,4 @@
-"""Operators that are not KubeRay's, by way of the command line."""
+"""Profiles of other operators on the command line."""
 
 import json
 import re
@@ -45,22 +45,19 @@ def report(capsys: pytest.CaptureFixture[str], *args: str) -> Any:
 
 
 class TestProfiles:
-    def test_they_are_listed(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """Each with its sentence, and as a list of JSON."""
+    def test_profiles_are_listed_as_text_and_json(self, capsys: pytest.CaptureFixture[str]) -> None:
         assert run("profiles") == 0
         assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == [one.name for one in PROFILES]
         assert run("profiles", "--output", "json") == 0
         assert len(json.loads(capsys.readouterr().out)) == len(PROFILES)
 
-    def test_one_is_shown_whole(self, capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
-        """With the source of each value."""
+    def test_builtin_profile_matches_golden(self, capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
         assert run("profiles", "flux") == 0
         golden.check("cli/profile-flux.txt", capsys.readouterr().out)
 
-    def test_all_ways_and_all_that_is_known_are_shown(
+    def test_custom_profile_matches_golden(
         self, tmp_path: Path, capsys: pytest.CaptureFixture[str], golden: Golden
     ) -> None:
-        """Of a file of one's own as well: own flags, variables, fields, fixed workers, who waits."""
         text = """
 name: mine
 title: Mine
@@ -76,8 +73,7 @@ deployment: mine
         assert run("profiles", facts(tmp_path, text)) == 0
         golden.check("cli/profile-own.txt", capsys.readouterr().out)
 
-    def test_what_is_none(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """An unknown name, and the word that leaves the choice open."""
+    def test_unknown_profile_and_auto_exit_with_2(self, capsys: pytest.CaptureFixture[str]) -> None:
         assert run("profiles", "nope") == 2
         assert "there is no profile 'nope'" in capsys.readouterr().err
         assert run("profiles", "auto") == 2
@@ -85,13 +81,15 @@ deployment: mine
 
 
 class TestReports:
-    def test_an_operator_that_no_profile_knows(self, capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
-        """The example that is shipped, whole: finding, advice and words, and nothing of KubeRay."""
+    def test_report_on_unknown_operator_matches_golden(
+        self, capsys: pytest.CaptureFixture[str], golden: Golden
+    ) -> None:
         assert run("analyze", "--recording", str(EXAMPLE)) == 0
         golden.check("report/other-operator.txt", capsys.readouterr().out)
 
-    def test_one_that_a_profile_knows(self, tmp_path: Path, capsys: pytest.CaptureFixture[str], golden: Golden) -> None:
-        """A patch with its own flag."""
+    def test_report_on_flux_matches_golden(
+        self, tmp_path: Path, capsys: pytest.CaptureFixture[str], golden: Golden
+    ) -> None:
         assert run("analyze", "--facts", facts(tmp_path)) == 0
         golden.check("report/flux.txt", capsys.readouterr().out)
 
@@ -99,17 +97,15 @@ class TestReports:
         "form", [("--verbose",), ("--output", "json"), ("--output", "markdown"), ("--output", "html")]
     )
     @pytest.mark.parametrize("kind", ["recording", "facts"])
-    def test_no_form_speaks_of_kuberay(
+    def test_no_format_mentions_kuberay(
         self, form: tuple[str, ...], kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        """No flag, release or kind of KubeRay's stands anywhere."""
         given = str(EXAMPLE) if kind == "recording" else facts(tmp_path)
         assert run("analyze", f"--{kind}", given, *form) == 0
         assert OF_KUBERAY.findall(capsys.readouterr().out) == []
 
     @pytest.mark.parametrize("profile", ["generic", "kueue"])
-    def test_what_is_chosen_goes_before_what_is_seen(self, profile: str, capsys: pytest.CaptureFixture[str]) -> None:
-        """Even of KubeRay itself: then its version, defaults and simulation are left out."""
+    def test_chosen_profile_overrides_recognition(self, profile: str, capsys: pytest.CaptureFixture[str]) -> None:
         found = report(capsys, "--recording", str(KUBERAY), "--profile", profile)
         assert found["profile"]["name"] == profile
         assert found["profile"]["why"] == "it was chosen"
@@ -118,7 +114,6 @@ class TestReports:
         assert {one["kind"] for one in found["advice"]["patches"]} == {"words"}
 
     def test_kuberay_is_recognised(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """It is recognised, and the report says by what."""
         found = report(capsys, "--recording", str(KUBERAY), "--profile", "auto")
         assert found["profile"] == {
             "name": "kuberay",
@@ -126,8 +121,9 @@ class TestReports:
             "why": "by its controllers raycluster, rayjob, rayservice",
         }
 
-    def test_a_profile_of_ones_own(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """Its flag is read from the arguments, its default stands in, and the patch has its Deployment."""
+    def test_custom_profile_supplies_flags_and_defaults(
+        self, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         profile = tmp_path / "own.yaml"
         profile.write_text(read_example("formats", "profile"), encoding="utf-8")
         args = "manager --kube-api-qps=40 --max-concurrent-reconciles=2"
@@ -140,8 +136,7 @@ class TestReports:
         assert (figure["value"], figure["origin"].startswith("--max-concurrent-reconciles")) == (2, True)
         assert "controllers.restore.configured_concurrency" not in found["figures"]
 
-    def test_it_is_scraped_like_any(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """A live operator behind HTTP, with names that nobody knows."""
+    def test_scraped_unknown_operator_gets_generic_profile(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(sequence(snapshots(EXAMPLE)[4:])) as server:
             args = ("--scrape", server.url, "--for", "1s", "--interval", "200ms")
             found = report(capsys, *args)
@@ -157,17 +152,15 @@ class TestReports:
             ("{version: '1.7.0'}", "flux", "by its controllers kustomization"),
         ],
     )
-    def test_facts_tell(
+    def test_facts_select_the_profile(
         self, operator: str, name: str, why: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        """By a profile, a name, or the controllers."""
         text = FLUX.replace("{name: kustomize-controller}", operator)
         found = report(capsys, "--facts", facts(tmp_path, text))["profile"]
         assert (found["name"], found["why"]) == (name, why)
         assert report(capsys, "--facts", facts(tmp_path, text), "--profile", "generic")["profile"]["name"] == "generic"
 
-    def test_facts_that_name_none(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """An unknown profile is an error with its place; a file cannot be named there."""
+    def test_facts_cannot_name_a_profile_file(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         text = FLUX.replace("{name: kustomize-controller}", "{profile: ./own.yaml}")
         assert run("analyze", "--facts", facts(tmp_path, text)) == 3
         assert "there is no profile './own.yaml'" in (printed := capsys.readouterr().err)
@@ -175,8 +168,7 @@ class TestReports:
 
 
 class TestOtherCommands:
-    def test_what_cannot_be_simulated_is_refused(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """A what-if of another operator says why, and what else to do."""
+    def test_whatif_of_other_operator_exits_with_4(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         assert run("whatif", "--recording", str(EXAMPLE)) == 4
         assert "only KubeRay's reconciles can be simulated" in capsys.readouterr().err
         assert run("whatif", "--recording", str(KUBERAY), "--profile", "flux") == 4
@@ -184,16 +176,16 @@ class TestOtherCommands:
         assert run("whatif", "--facts", facts(tmp_path), "--profile", "flux") == 4
         assert "this is a Flux operator" in capsys.readouterr().err
 
-    def test_two_of_them_are_compared(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """Named as it is called, in each form."""
+    def test_comparison_of_other_operators_has_no_kuberay_terms(
+        self, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         for form in ("text", "markdown", "html", "json"):
             assert run("compare", str(EXAMPLE), str(EXAMPLE), "--output", form) == 0
             assert OF_KUBERAY.findall(capsys.readouterr().out) == []
         assert run("compare", facts(tmp_path), facts(tmp_path), "--profile", "kueue", "--output", "markdown") == 0
         assert capsys.readouterr().out.startswith("## kustomize-controller operator before and after: ")
 
-    def test_a_recording_keeps_what_was_chosen(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """So that it is read with the same profile later; without a choice the profile is recognised."""
+    def test_recording_stores_the_chosen_profile(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(sequence(snapshots(EXAMPLE)[4:])) as server:
             scrape = ("record", "--scrape", server.url, "--for", "1s", "--interval", "200ms")
             assert run(*scrape, "--out", str(tmp_path / "chosen"), "--profile", "cert-manager") == 0
@@ -206,8 +198,7 @@ class TestOtherCommands:
         }
         assert report(capsys, "--recording", str(tmp_path / "seen"))["profile"]["name"] == "generic"
 
-    def test_a_fleet_may_name_them(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """For all, for one, and as a file beside it."""
+    def test_fleet_file_selects_profiles(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         (tmp_path / "own.yaml").write_text("name: own\ntitle: Own\nsummary: Ours.\n", encoding="utf-8")
         fleet = tmp_path / "fleet.yaml"
         fleet.write_text(

@@ -21,8 +21,7 @@ def span_of(recording: Path) -> tuple[str, ...]:
     return "--until", str(setup["end"] + 2), "--last", f"{setup['end'] - setup['start'] + 4:.0f}s"
 
 
-def test_one_command_diagnoses_an_operator(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """The address of a store is all that has to be said, beside the time."""
+def test_analyze_diagnoses_from_the_store_address_alone(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     recording = data / "recordings" / NAME
     with served(find_or_leave_out("system"), recording) as address:
         assert run("analyze", "--prometheus", address, *span_of(recording), "--output", "json") == 0
@@ -31,8 +30,9 @@ def test_one_command_diagnoses_an_operator(data: Path, capsys: pytest.CaptureFix
     assert report["source"]["kind"] == "prometheus"
 
 
-def test_what_the_store_has_becomes_a_recording(data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """``record --prometheus`` keeps what an analysis reads; the recording gets the same report as the store."""
+def test_recording_from_store_gives_the_same_report(
+    data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     recording = data / "recordings" / NAME
     out = tmp_path / "out"
     with served(find_or_leave_out("system"), recording) as address:
@@ -48,10 +48,9 @@ def test_what_the_store_has_becomes_a_recording(data: Path, tmp_path: Path, caps
         assert _without_origins(of_recording[key]) == _without_origins(of_store[key])
 
 
-def test_the_summary_of_a_patch_reads_the_same_period_again(
+def test_patch_summary_command_repeats_the_analysis_without_the_address(
     data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Its commands select the same operator, and leave the store's address out of the pull request."""
     monkeypatch.chdir(tmp_path)
     Path("values.yaml").touch()
     recording = data / "recordings" / NAME
@@ -76,7 +75,6 @@ def _without_origins(what: object) -> object:
 
 
 def test_pseudonyms_hide_names_of_the_store(data: Path, tmp_path: Path) -> None:
-    """No namespace, Pod or address of the store is in the recording."""
     recording, out = data / "recordings" / NAME, tmp_path / "out"
     with served(find_or_leave_out("system"), recording) as address:
         run("record", "--prometheus", address, *span_of(recording), "--out", str(out), "--pseudonyms")
@@ -86,8 +84,7 @@ def test_pseudonyms_hide_names_of_the_store(data: Path, tmp_path: Path) -> None:
     assert run("analyze", "--recording", str(out)) == 0
 
 
-def test_queries_are_explained_and_not_asked(golden: Golden, capsys: pytest.CaptureFixture[str]) -> None:
-    """Each query with purpose and cost; nobody listens at the address, and nobody has to."""
+def test_explain_queries_sends_no_request(golden: Golden, capsys: pytest.CaptureFixture[str]) -> None:
     address = ("--prometheus", "http://127.0.0.1:1", "--until", "2026-11-30T03:00:00Z")
     assert run("analyze", *address, "--last", "7d", "--namespace", "ray", "--explain-queries") == 0
     golden.check("queries/week.txt", capsys.readouterr().out)
@@ -107,16 +104,12 @@ def test_queries_are_explained_and_not_asked(golden: Golden, capsys: pytest.Capt
         (("--prometheus", "http://a", "--for", "5m"), "--for belongs to --scrape URL"),
     ],
 )
-def test_options_that_cannot_be_are_refused(
-    arguments: tuple[str, ...], said: str, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """Wrong use ends with exit code 2 and says which option."""
+def test_invalid_options_exit_with_2(arguments: tuple[str, ...], said: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("analyze", *arguments) == 2
     assert said in " ".join(capsys.readouterr().err.split())
 
 
-def test_a_store_without_an_operator_says_what_to_look_at(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """A Prometheus that scrapes no operator is exit code 4, with what is missing."""
+def test_store_without_operator_exits_with_4(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     text = tmp_path / "other.om"
     text.write_text("# TYPE a gauge\na 1 1796000000.0\n# EOF\n", encoding="utf-8")
     with served(find_or_leave_out("system"), text) as address:
@@ -125,8 +118,7 @@ def test_a_store_without_an_operator_says_what_to_look_at(tmp_path: Path, capsys
     assert "no series controller_runtime_max_concurrent_reconciles in this time" in said
 
 
-def test_a_store_that_is_not_there_is_named(capsys: pytest.CaptureFixture[str]) -> None:
-    """Exit code 3, the address, and what could be the reason."""
+def test_unreachable_store_exits_with_3(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("analyze", "--prometheus", "http://127.0.0.1:1") == 3
     said = capsys.readouterr().err
     assert "http://127.0.0.1:1" in said
@@ -134,7 +126,6 @@ def test_a_store_that_is_not_there_is_named(capsys: pytest.CaptureFixture[str]) 
 
 
 def test_all_operators_of_a_store_are_analysed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """``--all`` finds every cluster's operator, writes a report of each, and names the worst first."""
     fleet, tool, out = Fleet(8), find_or_leave_out("system"), tmp_path / "out"
     create_tsdb(tool, fleet.texts(), tmp_path / "tsdb")
     with running(tool, tmp_path / "tsdb") as address:
@@ -160,9 +151,8 @@ def test_all_operators_of_a_store_are_analysed(tmp_path: Path, capsys: pytest.Ca
         (("--fresh", "--facts", "x"), "--fresh belongs to --fleet FILE or --all"),
     ],
 )
-def test_options_of_many_operators_go_together(
+def test_mismatched_fleet_options_exit_with_2(
     arguments: tuple[str, ...], said: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """What makes no sense for one operator is refused there, and the reverse."""
     assert run("analyze", *arguments) == 2
     assert said in " ".join(capsys.readouterr().err.split())

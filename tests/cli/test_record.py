@@ -44,8 +44,7 @@ def wait_for(condition: object) -> None:
 
 
 class TestAnalyzeScrape:
-    def test_a_report_is_printed(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """Scraping for a moment ends in a report; standard error has one line at the start and one at the end."""
+    def test_scrape_prints_a_report_and_two_progress_lines(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(sequence(snapshots())) as server:
             assert run("analyze", "--scrape", server.url, "--output", "json", *SHORT) == 0
         printed = capsys.readouterr()
@@ -56,8 +55,7 @@ class TestAnalyzeScrape:
             "scrapes that succeeded: 4, that failed: 0",
         ]
 
-    def test_headers_token_and_authority(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """What a protected endpoint asks for is sent, over a checked connection."""
+    def test_headers_token_and_ca_file_are_used(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         token = tmp_path / "token"
         token.write_text("secret-token\n", encoding="utf-8")
         options = ("--header", "X-Scope: a", "--bearer-token-file", str(token))
@@ -70,8 +68,7 @@ class TestAnalyzeScrape:
             assert "the certificate is not trusted" in capsys.readouterr().err
             assert run(*url, "--insecure") == 0
 
-    def test_only_replicas_that_wait(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """A standby is recognised."""
+    def test_standby_replicas_give_not_leader(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(answer(UP)) as one, serving(answer(UP)) as other:
             assert run("analyze", "--scrape", one.url, "--scrape", other.url, "--output", "json", *SHORT) == 0
         assert json.loads(capsys.readouterr().out)["findings"][0]["code"] == "not-leader"
@@ -92,29 +89,27 @@ class TestAnalyzeScrape:
             (("--scrape", "http://a", "--bearer-token-file", __file__), "holds no token of one line of ASCII"),
         ],
     )
-    def test_wrong_use(self, args: tuple[str, ...], error: str, capsys: pytest.CaptureFixture[str]) -> None:
-        """Wrong use is refused before any request."""
+    def test_invalid_scrape_options_exit_with_2(
+        self, args: tuple[str, ...], error: str, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         assert run("analyze", *args) == 2
         assert error in " ".join(capsys.readouterr().err.split())
 
-    def test_nobody_answers(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """The input cannot be read: where, why, and what to try."""
+    def test_failed_scrapes_exit_with_3(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(answer(b"", 404)) as server:
             assert run("analyze", "--scrape", server.url, *SHORT) == 3
         error = capsys.readouterr().err
         assert f"error: {server.url}: no scrape succeeded of 4, the last one: status 404 Not Found" in error
         assert "hint: " in error
 
-    def test_another_program_answers(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """Metrics of something else hold nothing to analyse."""
+    def test_unrelated_metrics_exit_with_4(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(answer(b"node_load1 1\n")) as server:
             assert run("analyze", "--scrape", server.url, *SHORT) == 4
         assert "fewer than two scrapes of an operator's series" in capsys.readouterr().err
 
 
 class TestInterrupts:
-    def test_the_first_ends_early_and_analyses(self) -> None:
-        """After Ctrl-C the report on what was collected comes, and says how long it took."""
+    def test_first_ctrl_c_ends_scraping_and_analyses(self) -> None:
         with serving(answer(UP)) as server:
             process = start(["analyze", "--scrape", server.url, "--for", "10m", "--interval", "0.1s"])
             wait_for(lambda: len(server.requests) >= 4)
@@ -125,8 +120,7 @@ class TestInterrupts:
         assert "ended early after" in out
         assert "Traceback" not in err
 
-    def test_the_second_interrupts(self) -> None:
-        """Ctrl-C again, while the first one's answers are awaited, ends at once."""
+    def test_second_ctrl_c_interrupts(self) -> None:
         with serving(hang) as server:
             process = start(["analyze", "--scrape", server.url, "--for", "10m", "--interval", "1m"])
             wait_for(lambda: server.requests)
@@ -137,8 +131,7 @@ class TestInterrupts:
         assert process.returncode == entry.INTERRUPTED
         assert err.endswith("interrupted\n")
 
-    def test_a_recording_is_finished(self, tmp_path: Path) -> None:
-        """A recording that is ended early is whole."""
+    def test_interrupted_recording_is_complete(self, tmp_path: Path) -> None:
         out = tmp_path / "out"
         with serving(answer(UP)) as server:
             process = start(["record", "--scrape", server.url, "--for", "10m", "--interval", "0.1s", "--out", str(out)])
@@ -151,7 +144,6 @@ class TestInterrupts:
         assert run("analyze", "--recording", str(out)) == 0
 
     def test_a_killed_recording_can_be_analysed(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """What was scraped before a kill is there."""
         out = tmp_path / "out"
         with serving(answer(UP)) as server:
             process = start(["record", "--scrape", server.url, "--for", "10m", "--interval", "0.1s", "--out", str(out)])
@@ -163,8 +155,7 @@ class TestInterrupts:
         assert source["samples"] >= 8
         assert "the compressed data has no end" in source["notes"][0]["message"]
 
-    def test_progress_on_a_terminal(self) -> None:
-        """On a terminal the state is shown while it lasts."""
+    def test_terminal_shows_scrape_progress(self) -> None:
         parent, child = pty.openpty()
         with serving(answer(UP)) as server:
             process = subprocess.Popen(
@@ -186,8 +177,9 @@ class TestInterrupts:
 
 
 class TestRecord:
-    def test_a_recording_is_made(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """Samples, log, objects and setup are written, and the next command is printed."""
+    def test_record_writes_files_and_prints_the_next_command(
+        self, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         out, log, objects = tmp_path / "my out", tmp_path / "log", tmp_path / "objects"
         log.write_text('{"level":"info","ts":"2026-11-29T19:31:09.191Z","msg":"x"}\n', encoding="utf-8")
         objects.touch()
@@ -203,8 +195,7 @@ class TestRecord:
         assert (out / "operator.log.gz").exists()
         assert (out / "objects.jsonl.gz").exists()
 
-    def test_options_for_what_is_kept(self, tmp_path: Path) -> None:
-        """All series on request, and pseudonyms."""
+    def test_all_series_and_pseudonyms_are_applied(self, tmp_path: Path) -> None:
         with serving(answer(UP + b'x{name="secret"} 1\n')) as server:
             args = ("record", "--scrape", server.url, "--out", str(tmp_path / "out"), *SHORT)
             assert run(*args, "--all-series", "--pseudonyms") == 0
@@ -213,8 +204,9 @@ class TestRecord:
         assert "secret" not in text
         assert "127.0.0.1" not in text
 
-    def test_trouble_is_told(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """Failed scrapes and files that cannot be read are said on standard error."""
+    def test_failed_scrapes_and_damaged_log_go_to_stderr(
+        self, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         log = tmp_path / "log.gz"
         log.write_bytes(gzip.compress(b"a\n")[:-8])
         with serving(sequence([UP, b"", UP])) as server:
@@ -233,10 +225,9 @@ class TestRecord:
             (("--scrape", "http://a"), 3, "the folder is not empty"),
         ],
     )
-    def test_wrong_use(
+    def test_invalid_record_options_are_refused(
         self, args: tuple[str, ...], code: int, error: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        """What cannot be done is refused at the start."""
         (tmp_path / "file").touch()
         assert run("record", "--out", str(tmp_path), *args) == code
         assert error in " ".join(capsys.readouterr().err.split())

@@ -31,8 +31,7 @@ def service(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]",
             process.kill()
 
 
-def test_it_watches_an_operator_and_shows_it(tmp_path: Path) -> None:
-    """Scraped, analysed and shown within seconds; SIGTERM ends it, and what was kept is there the next time."""
+def test_serve_shows_an_operator_and_keeps_its_history(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as operator:
         args = ("--scrape", operator.url, "--schedule-interval", "1s")
         with service(tmp_path, *args) as (process, port):
@@ -47,16 +46,14 @@ def test_it_watches_an_operator_and_shows_it(tmp_path: Path) -> None:
         assert row["report"] is not None
 
 
-def test_an_operator_that_is_not_there(tmp_path: Path) -> None:
-    """The pages say what is wrong, and the service goes on."""
+def test_unreachable_operator_is_shown_and_service_continues(tmp_path: Path) -> None:
     with service(tmp_path, "--sidecar", "http://127.0.0.1:1", "--schedule-interval", "1s") as (process, port):
         until(lambda: "Connection refused" in get(port, "/")[1])
         assert "Connection refused" in get(port, "/data")[1]
         assert process.poll() is None
 
 
-def test_the_settings_are_read_again(tmp_path: Path) -> None:
-    """SIGHUP takes a changed file; one that is wrong changes nothing, and the log says why."""
+def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
     config, log = tmp_path / "config.toml", tmp_path / "log"
     config.write_text('[[operators]]\nname = "first"\nsidecar = { url = "http://127.0.0.1:1" }\n')
     with service(tmp_path, "--config", str(config)) as (process, port):
@@ -71,8 +68,7 @@ def test_the_settings_are_read_again(tmp_path: Path) -> None:
         assert "second" in get(port, "/data")[1]
 
 
-def test_print_config(tmp_path: Path) -> None:
-    """Each setting is shown with where it is from, and nothing is served."""
+def test_print_config_shows_origins_without_serving(tmp_path: Path) -> None:
     environ = {**os.environ, "KUBERAY_ADVISOR_LISTEN_PORT": "9999"}
     command = [*PROGRAM, "--print-config", "--store-path", str(tmp_path / "x.db"), "--prometheus", "http://p"]
     done = subprocess.run(command, capture_output=True, text=True, check=True, env=environ, timeout=30.0)
@@ -89,8 +85,7 @@ def test_print_config(tmp_path: Path) -> None:
         (("--listen-host", "192.0.2.1"), 3, "192.0.2.1"),
     ],
 )
-def test_wrong_settings(tmp_path: Path, args: tuple[str, ...], code: int, text: str) -> None:
-    """It does not start, and says which setting is wrong."""
+def test_invalid_settings_prevent_the_start(tmp_path: Path, args: tuple[str, ...], code: int, text: str) -> None:
     command = [*PROGRAM, "--store-path", str(tmp_path / "h.db"), *args]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=30.0)
     assert text in done.stderr

@@ -1,4 +1,4 @@
-"""The command that watches an operator, and the option that reads from it. Its life is tested in tests/sidecar."""
+"""Options of ``sidecar`` and of ``analyze --sidecar``."""
 
 import json
 from pathlib import Path
@@ -27,13 +27,11 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[Settings]:
 
 
 class TestOptions:
-    def test_defaults(self, asked: list[Settings]) -> None:
-        """Without options they are those of the settings."""
+    def test_no_options_give_default_settings(self, asked: list[Settings]) -> None:
         assert run("sidecar") == 0
         assert asked == [Settings()]
 
-    def test_all_of_them(self, asked: list[Settings]) -> None:
-        """Each goes where it belongs."""
+    def test_every_option_reaches_the_settings(self, asked: list[Settings]) -> None:
         text = (
             "--operator-metrics https://op:8443/m --scrape-interval 2s --operator-cpu-limit 0.5 --log-file /l/op.log "
             "--from-start --no-watch --namespace a --namespace b --kubeconfig /k --qps 3 --burst 4 "
@@ -62,8 +60,9 @@ class TestOptions:
             )
         ]
 
-    def test_from_the_environment(self, asked: list[Settings], monkeypatch: pytest.MonkeyPatch) -> None:
-        """A Pod's variables say the same; the command line goes before them."""
+    def test_environment_sets_options_and_flags_override_it(
+        self, asked: list[Settings], monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         for name, value in {
             "OPERATOR_METRICS": "http://a:1/metrics",
             "LOG_STDIN": "true",
@@ -99,8 +98,9 @@ class TestOptions:
             (("ray/app.kubernetes.io/name=a",), LogPod(namespace="ray", selector="app.kubernetes.io/name=a")),
         ],
     )
-    def test_whose_log(self, asked: list[Settings], value: tuple[str, ...], pod: LogPod) -> None:
-        """A Pod by its name or its labels, in this namespace or another."""
+    def test_log_pod_is_selected_by_name_or_labels(
+        self, asked: list[Settings], value: tuple[str, ...], pod: LogPod
+    ) -> None:
         assert run("sidecar", "--log-pod", *value) == 0
         assert asked[0].log_pod == pod
 
@@ -119,18 +119,16 @@ class TestOptions:
             (("--listen", "a:70000"), "'a:70000' is no address"),
         ],
     )
-    def test_wrong_use(
+    def test_invalid_sidecar_options_exit_with_2(
         self, asked: list[Settings], capsys: pytest.CaptureFixture[str], args: tuple[str, ...], error: str
     ) -> None:
-        """Each is said before anything runs."""
         assert run("sidecar", *args) == 2
         assert error in capsys.readouterr().err
         assert asked == []
 
 
 class TestAnalyze:
-    def test_a_report(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """From what a sidecar holds, with its log and objects; nothing else is said."""
+    def test_analyze_reads_a_sidecar(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(holding(files())) as server:
             assert run("analyze", "--sidecar", server.url, "--output", "json", "--header", "X-A: b") == 0
             assert {handler.headers["X-A"] for handler in server.requests} == {"b"}
@@ -150,13 +148,13 @@ class TestAnalyze:
             (("--header", "A: b"), "--header belongs to --scrape URL."),
         ],
     )
-    def test_wrong_use(self, capsys: pytest.CaptureFixture[str], args: tuple[str, ...], error: str) -> None:
-        """Options that do not fit together."""
+    def test_conflicting_analyze_options_exit_with_2(
+        self, capsys: pytest.CaptureFixture[str], args: tuple[str, ...], error: str
+    ) -> None:
         assert run("analyze", *args) == 2
         assert error in capsys.readouterr().err
 
-    def test_no_sidecar(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """Exit code 3, and what to look at."""
+    def test_missing_sidecar_exits_with_3(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(holding({})) as server:
             assert run("analyze", "--sidecar", server.url) == 3
         assert "status 404 Not Found" in capsys.readouterr().err

@@ -40,10 +40,9 @@ def get(port: int, path: str) -> str:
 
 
 class TestRecord:
-    def test_a_recording_that_can_be_analysed(
+    def test_simulated_recording_can_be_analysed(
         self, workload: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        """The line that is printed leads on to the report."""
         folder = tmp_path / "a folder"
         assert run("simulate", str(workload), "--out", str(folder)) == 0
         printed = capsys.readouterr()
@@ -55,16 +54,14 @@ class TestRecord:
         assert document["findings"][0]["code"] == "workers-saturated"
         assert document["source"]["notes"] == []
 
-    def test_options(self, workload: Path, tmp_path: Path) -> None:
-        """Interval, start and all series."""
+    def test_interval_and_start_reach_the_setup(self, workload: Path, tmp_path: Path) -> None:
         folder = tmp_path / "out"
         options = ("--interval", "1s", "--start", "2020-01-01T01:00:00+01:00", "--all-series")
         assert run("simulate", str(workload), "--out", str(folder), *options) == 0
         setup = json.loads((folder / "setup.json").read_bytes())
         assert (setup["start"], setup["scrape_interval_seconds"]) == (1_577_836_800.0, 1.0)
 
-    def test_now(self, workload: Path, tmp_path: Path) -> None:
-        """The word now reads the clock."""
+    def test_start_now_uses_the_clock(self, workload: Path, tmp_path: Path) -> None:
         before = time.time()
         assert run("simulate", str(workload), "--out", str(tmp_path / "out"), "--start", "now") == 0
         start = json.loads((tmp_path / "out" / "setup.json").read_bytes())["start"]
@@ -89,21 +86,20 @@ class TestWrongUse:
             (("--out", "a", "--start", "1960-01-01"), "'1960-01-01' is neither now nor a time"),
         ],
     )
-    def test_what_cannot_be_meant(
+    def test_invalid_options_exit_with_2(
         self, args: tuple[str, ...], error: str, workload: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        """It is refused before anything is run."""
         assert run("simulate", str(workload), *args) == 2
         assert error in " ".join(capsys.readouterr().err.split())
 
-    def test_a_workload_that_is_none(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """The error names the file, and nothing is written."""
+    def test_missing_workload_exits_with_3_and_writes_nothing(
+        self, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         assert run("simulate", str(tmp_path / "absent.yaml"), "--out", str(tmp_path / "out")) == 3
         assert "absent.yaml" in capsys.readouterr().err
         assert list(tmp_path.iterdir()) == []
 
-    def test_a_taken_address(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """The error asks for another address."""
+    def test_address_in_use_exits_with_3(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(str(workload), "--serve", "127.0.0.1:0") as (_, port):
             assert run("simulate", str(workload), "--serve", f"127.0.0.1:{port}") == 3
         printed = capsys.readouterr().err
@@ -112,8 +108,7 @@ class TestWrongUse:
 
 
 class TestServe:
-    def test_for_a_while(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """It ends by itself after the time that it was given."""
+    def test_serving_ends_after_the_given_time(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         short = tmp_path / "short.yaml"
         short.write_text("clusters: {rc: {count: 1, workers: 1}}\n", encoding="utf-8")
         assert run("simulate", str(short), "--serve", ":0", "--for", "1s", "--pace", "100") == 0
@@ -122,13 +117,11 @@ class TestServe:
         assert over == "the workload has come to its end; the operator idles from now on"
         assert re.fullmatch(r"served until \d+ s of the run", last)
 
-    def test_a_machine_that_is_too_slow(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """It is reported once."""
+    def test_lag_of_slow_machine_is_reported_once(self, capsys: pytest.CaptureFixture[str]) -> None:
         _keep_up(lambda: 9.0, lambda: False, threading.Event(), 0.2)
         assert capsys.readouterr().err == "this machine is too slow for that pace: 9 s behind\n"
 
-    def test_scraped_while_it_runs(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """An analysis of a live operator finds what a recording of it would show."""
+    def test_live_simulation_is_diagnosed_by_scraping(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(str(workload), "--serve", "127.0.0.1:0") as (process, port):
             url = f"http://127.0.0.1:{port}"
             args = ("--scrape", url, "--for", "2s", "--interval", "0.2s", "--output", "json")
@@ -144,8 +137,7 @@ class TestServe:
         assert all(json.loads(line)["level"] for line in lines)
         assert json.loads(objects[0])["kind"] in ("Pod", "RayCluster")
 
-    def test_at_a_pace(self, workload: Path) -> None:
-        """Minutes pass in a moment, and a request to end ends it."""
+    def test_pace_speeds_up_and_sigterm_ends_serving(self, workload: Path) -> None:
         with serving(str(workload), "--serve", "127.0.0.1:0", "--pace", "100") as (process, port):
             for _ in range(400):
                 match = re.search(r'result="requeue_after"\} (\d+)', get(port, "/metrics"))

@@ -1,4 +1,4 @@
-"""What a command does not need is not imported: it would cost every start."""
+"""Commands import only what they need, to start quickly."""
 
 import json
 import subprocess
@@ -24,16 +24,14 @@ def imported(*args: str) -> set[str]:
 
 
 @pytest.mark.parametrize("option", ["--help", "--version"])
-def test_the_program_itself_needs_little(option: str) -> None:
-    """Neither an analysis nor a way in is imported to say which version this is."""
+def test_bare_program_imports_no_analysis(option: str) -> None:
     modules = imported(option)
     assert "advisor.cli.commands" in modules
     if option == "--version":
         assert not modules & {"rich", "yaml", "ssl", "advisor.analysis", "advisor.cli.record"}
 
 
-def test_facts_need_no_network_and_no_other_report(tmp_path: Path) -> None:
-    """An answer from facts imports neither other sources nor other forms of the report."""
+def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> None:
     facts = tmp_path / "a.facts.yaml"
     facts.write_text("controllers: {raycluster: {max_concurrent_reconciles: 1, utilisation: 1}}\n", encoding="utf-8")
     modules = imported("analyze", "--facts", str(facts))

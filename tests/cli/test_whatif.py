@@ -63,8 +63,7 @@ def estimate(cell: dict[str, Any], quantity: str) -> float:
     return found
 
 
-def test_two_recordings_say_what_more_workers_would_do(printed: Printed) -> None:
-    """The load of the first is tried in the world of both; the settings in force are among the cells, and measured."""
+def test_two_recordings_calibrate_the_grid(printed: Printed) -> None:
     found = printed("--recording", ONE, "--recording", SIXTEEN, *FEW)
     schema = json.loads((ROOT / "advisor" / "schemas" / "whatif-v1.schema.json").read_text(encoding="utf-8"))
     jsonschema.validate(found, schema)
@@ -83,7 +82,6 @@ def test_two_recordings_say_what_more_workers_would_do(printed: Printed) -> None
 
 
 def test_far_more_workers_are_a_guess(printed: Printed) -> None:
-    """Beyond four times the calibrated workers a cell is marked; so is one that needs more CPU than its limit."""
     found = printed("--recording", ONE, "--concurrency", "2,64", "--qps", "100", "--draws", "0")
     assert [one["is_beyond"] for one in found["cells"]] == [False, False, True]
     assert "writes a second" in found["notes"][0]
@@ -92,7 +90,6 @@ def test_far_more_workers_are_a_guess(printed: Printed) -> None:
 
 
 def test_a_workload_needs_no_recording(printed: Printed) -> None:
-    """The world is as stated, nothing was measured and nothing is beyond; draws give intervals."""
     found = printed("--workload", BURST, "--concurrency", "1,100", "--qps", "off", "--draws", "2")
     assert (found["measured"], found["points"]) == ([], [])
     assert not any(one["is_beyond"] for one in found["cells"])
@@ -101,8 +98,7 @@ def test_a_workload_needs_no_recording(printed: Printed) -> None:
     assert any("those of the workload file" in note for note in found["notes"])
 
 
-def test_a_workload_can_be_tried_on_a_recorded_operator(printed: Printed) -> None:
-    """Times and settings are those of the recording, the load is another; so nothing measured stands beside it."""
+def test_workload_runs_on_a_recorded_operator(printed: Printed) -> None:
     found = printed("--workload", BURST, "--recording", ONE, *FEW)
     assert (found["load"]["name"], found["load"]["created"]) == ("burst.yaml", 100)
     assert (found["measured"], [one["name"] for one in found["points"]]) == ([], ["grid-c1-q100"])
@@ -115,8 +111,7 @@ def test_a_workload_can_be_tried_on_a_recorded_operator(printed: Printed) -> Non
 
 
 @pytest.mark.parametrize(("facts", "created"), [(BATCH, 10), (RATES, 191)])
-def test_facts_may_carry_a_load(facts: str, created: int, printed: Printed, tmp_path: Path) -> None:
-    """A batch is run as stated; rates become clusters at an even pace."""
+def test_facts_supply_a_load(facts: str, created: int, printed: Printed, tmp_path: Path) -> None:
     path = tmp_path / "some.facts.yaml"
     path.write_text(facts, encoding="utf-8")
     found = printed("--facts", str(path), *FEW)
@@ -124,8 +119,7 @@ def test_facts_may_carry_a_load(facts: str, created: int, printed: Printed, tmp_
     assert any("facts file's rates and means" in note for note in found["notes"])
 
 
-def test_a_model_that_misses_the_present_says_so(printed: Printed, tmp_path: Path) -> None:
-    """What was measured and is not repeated is named, with both figures."""
+def test_model_that_misses_the_measurement_is_noted(printed: Printed, tmp_path: Path) -> None:
     path = tmp_path / "some.facts.yaml"
     path.write_text(BATCH.replace("drain_seconds: 4", "drain_seconds: 400"), encoding="utf-8")
     notes = printed("--facts", str(path), *FEW)["notes"]
@@ -142,18 +136,16 @@ def test_a_model_that_misses_the_present_says_so(printed: Printed, tmp_path: Pat
         (BATCH.replace(", limiter_wait_seconds_mean: 0.01", ""), "with client.limiter_wait_seconds_mean below it\n"),
     ],
 )
-def test_facts_that_carry_no_load_say_what_is_missing(
+def test_facts_without_load_name_the_missing_keys(
     facts: str, missing: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Nothing is made up; the keys that are needed are named."""
     path = tmp_path / "some.facts.yaml"
     path.write_text(facts, encoding="utf-8")
     assert run("whatif", "--facts", str(path)) == 4
     assert missing in capsys.readouterr().err
 
 
-def test_samples_alone_carry_a_load(printed: Printed) -> None:
-    """Number and size of clusters follow from the counters, and the settings are the stated ones."""
+def test_samples_alone_supply_a_load(printed: Printed) -> None:
     found = printed("--recording", f"{ONE}/metrics.om.gz", "--version", "1.7.0", "--args", "--qps=100", *FEW)
     assert (found["load"]["created"], found["load"]["pods"]) == (50, 450)
     assert "lost most time (from 4 s, 46 s long)" in found["notes"][-1]
@@ -165,8 +157,7 @@ def test_samples_alone_carry_a_load(printed: Printed) -> None:
     assert "makespan_seconds" not in measured
 
 
-def test_a_recording_with_objects_but_no_load_has_none(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Where objects were watched and none was created, rates do not stand in for it."""
+def test_recording_with_no_created_objects_exits_with_4(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     folder = shutil.copytree(ONE, tmp_path / "watched")
     changes = gzip.decompress((folder / "objects.jsonl.gz").read_bytes()).splitlines(keepends=True)
     pods = b"".join(line for line in changes if json.loads(line)["kind"] == "Pod")
@@ -182,16 +173,14 @@ def test_a_recording_with_objects_but_no_load_has_none(tmp_path: Path, capsys: p
         (f"{RECORDINGS}/standby-replica/metrics.om.gz", "the operator was idle while it was observed"),
     ],
 )
-def test_samples_that_carry_no_load_say_why(path: str, message: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """What is missing is named, and how to tell it."""
+def test_samples_without_load_name_what_is_missing(path: str, message: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("whatif", "--recording", path) == 4
     printed = " ".join(capsys.readouterr().err.split())
     assert message in printed
     assert ("--version and --args" in printed) == ("QPS" in message)
 
 
-def test_an_operator_that_is_scraped(printed: Printed, tmp_path: Path) -> None:
-    """Its load is run again under its own settings."""
+def test_scraped_operator_supplies_load_and_settings(printed: Printed, tmp_path: Path) -> None:
     load = tmp_path / "burst.yaml"
     load.write_text("clusters: {rc: {count: 400, workers: 4, over_seconds: 1}}\n", encoding="utf-8")
     options = ("--for", "8s", "--interval", "0.8s", "--version", "1.7.0", "--args", "--qps=100 --burst=200")
@@ -204,7 +193,6 @@ def test_an_operator_that_is_scraped(printed: Printed, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("form", ["text", "json", "markdown", "html"])
 def test_a_result_goes_to_a_file(form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """--out writes what would have been printed, and prints nothing."""
     args = ("whatif", "--workload", BURST, *FEW, "--output", form)
     assert run(*args) == 0
     shown = capsys.readouterr().out
@@ -215,7 +203,6 @@ def test_a_result_goes_to_a_file(form: str, tmp_path: Path, capsys: pytest.Captu
 
 
 def test_the_same_seed_gives_the_same_bytes(capsys: pytest.CaptureFixture[str]) -> None:
-    """Two runs agree, and another seed gives other intervals."""
     args = ("whatif", "--workload", BURST, "--concurrency", "1", "--qps", "off", "--draws", "3", "--output", "json")
     shown = []
     for seed in ("5", "5", "6"):
@@ -224,8 +211,9 @@ def test_the_same_seed_gives_the_same_bytes(capsys: pytest.CaptureFixture[str]) 
     assert shown[0] == shown[1] != shown[2]
 
 
-def test_a_terminal_is_printed_to(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    """On a terminal the result is coloured; -v adds what the model rests on."""
+def test_terminal_gets_colour_and_verbose_adds_the_model(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("TERM", "xterm")
     assert run("whatif", "--workload", BURST, *FEW, "-v") == 0
@@ -254,28 +242,22 @@ def test_a_terminal_is_printed_to(monkeypatch: pytest.MonkeyPatch, capsys: pytes
         (("--workload", BURST, "--engine", "slide-rule"), "'slide-rule' is not one of 'local', 'ray'"),
     ],
 )
-def test_wrong_use(args: tuple[str, ...], message: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """Exit code 2 with what is wrong."""
+def test_invalid_options_exit_with_2(args: tuple[str, ...], message: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("whatif", *args) == 2
     assert message in " ".join(capsys.readouterr().err.split())
 
 
-def test_every_engine_can_be_asked_for() -> None:
-    """The command has the names that there are, without importing what knows them."""
+def test_engine_choices_match_the_engines() -> None:
     assert _ENGINES == ENGINES
 
 
-def test_ray_that_is_absent_says_how_to_get_it(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """Before anything is read, with the line for pip."""
+def test_missing_ray_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setitem(sys.modules, "ray", None)
     assert run("whatif", "--workload", "/no/such/file.yaml", "--engine", "ray") == 2
     assert "pip install '.[ray]'" in capsys.readouterr().err
 
 
 def test_a_missing_file_is_named(capsys: pytest.CaptureFixture[str]) -> None:
-    """An input that is not there cannot be read."""
     assert run("whatif", "--workload", "/no/such/file.yaml") == 3
     assert "/no/such/file.yaml: cannot be read" in capsys.readouterr().err
 
@@ -305,7 +287,6 @@ class Interrupted:
 def test_ctrl_c_shows_what_is_finished(
     after: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The exit code is that of an interruption; the finished part is printed where there is one."""
     monkeypatch.setattr("advisor.engines.base.get_engine", lambda *_, **__: Interrupted(after))
     assert run("whatif", "--workload", BURST, *FEW) == 130
     printed = capsys.readouterr()
