@@ -155,7 +155,7 @@ sizing: .venv-test/.stamp ## simulate planned loads and write docs/operator-sizi
 	$(TEST)/python -m scripts.sizing
 
 .PHONY: fidelity
-fidelity: .venv-test/.stamp ## predict recordings of a real operator and write docs/fidelity.md
+fidelity: .venv-test/.stamp ## predict recordings of a real operator and write docs/validation/fidelity.md
 	$(TEST)/python -m scripts.fidelity $(RECORDINGS)
 
 # The lab: a real control plane and the real KubeRay controllers on loopback; CONTRIBUTING.md.

@@ -1,4 +1,4 @@
-"""Makes docs/conformance.md: behaviours of controller-runtime's queues, and the tests that check them.
+"""Write docs/validation/conformance.md: controller-runtime's behaviours, and the tests that check them.
 
 The behaviours are in tests/queueing/conformance.toml; tests are found by the ids in their names.
 """
@@ -33,7 +33,7 @@ After changing the controller-runtime version in its `go.mod`, record them again
 make conformance     # needs Go; shows what has changed
 ```
 
-Each version gives identical files. [The README](../tests/conformance/go/README.md) describes the format.
+Each version gives identical files. [The README](../../tests/conformance/go/README.md) describes the format.
 
 ## Behaviours, line by line
 
@@ -91,7 +91,7 @@ def _ids_in(name: str) -> list[str]:
 
 
 def page() -> str:
-    """Return the text of docs/conformance.md."""
+    """Return the text of docs/validation/conformance.md."""
     known = _functions()
     by_id: dict[str, list[str]] = {}
     for name, places in known.items():

@@ -1,4 +1,4 @@
-"""Write docs/fidelity.md: forecasts of the simulator compared with recordings of a real operator.
+"""Write docs/validation/fidelity.md: forecasts of the simulator compared with recordings of a real operator.
 
 ``python -m scripts.fidelity FOLDER ...`` from the root of the repository, where the folders hold the recordings
 that tests/data/forecasts does not. Other pages repeat its summary after ``<!-- fidelity -->``;
@@ -29,8 +29,9 @@ from advisor.simulator.forecast import QUANTITIES, forecast, make_forecast_task
 from advisor.simulator.operating_point import OperatingPoint
 from advisor.sources.recording import RecordingSource
 
-PAGE = Path(__file__).resolve().parent.parent / "docs" / "fidelity.md"
-RECORDINGS: Final = PAGE.parents[1] / "tests" / "data" / "forecasts"
+_ROOT: Final = Path(__file__).resolve().parent.parent
+PAGE = _ROOT / "docs" / "validation" / "fidelity.md"
+RECORDINGS: Final = _ROOT / "tests" / "data" / "forecasts"
 _DRAWS = 16
 _WORST = 0.30
 _RUNS: Final = ("-run1", "-run2", "-run3")
@@ -65,7 +66,12 @@ Differences between two runs with the same load and settings. "Worst above noise
 `tests/data/forecasts`. To renew one, run `make lab-run SCENARIO=NAME` on an idle machine, then
 `python -m scripts.cut_recording lab-recordings/NAME TARGET --without-log`.
 """
-SUMMARY_PAGES: Final = ("README.md", "docs/forecast.md")
+_README_SUMMARY: Final = """\
+Against real operators on a two-core machine, forecasts were off by {known[2]} in the median and {known[3]} at worst,
+unless they had to assume the API server's capacity. Those [miss the goal](docs/forecast.md#accuracy): they were off by
+{assumed[2]} in the median and {assumed[3]} at worst."""
+_ASSUMED: Final = "Depending on an assumed API server capacity"
+_OTHERS: Final = "All others"
 _SUMMARY: Final = re.compile(r"(?<=<!-- fidelity -->\n).*?(?=<!-- end of fidelity -->)", re.DOTALL)
 _SUMMARY_HEADS: Final = ("forecasts", "figures", "median error", "worst", "worst above noise", "within the interval")
 
@@ -279,7 +285,7 @@ class RecordingWithoutRequests(RecordingSource):
 
 
 def make_page(folders: Sequence[Path]) -> str:
-    """Return the text of docs/fidelity.md."""
+    """Return the text of docs/validation/fidelity.md."""
     paths = {path.name: path for folder in (RECORDINGS, *folders) for path in sorted(folder.iterdir())}
 
     @cache
@@ -308,8 +314,8 @@ def make_page(folders: Sequence[Path]) -> str:
     noise = measure_noise([point(name) for name in paths if _REPEAT.sub("", name) == one] for one in repeated)
     groups = {
         "All": development + held_out + assumed,
-        "Depending on an assumed API server capacity": assumed,
-        "All others": development + held_out,
+        _ASSUMED: assumed,
+        _OTHERS: development + held_out,
         "All others, held-out recordings only": held_out,
     }
     head = _HEAD.format(
@@ -363,12 +369,15 @@ def summarise(rows: Sequence[BacktestRow], noise: Mapping[str, Sequence[float]])
     return (str(len(rows)), *(f"{share:.0%}" for share in shares))
 
 
-def update_summary(name: str) -> str:
-    """Return the text of a page with the summary of docs/fidelity.md, which is its first table."""
-    summary = next(part for part in PAGE.read_text(encoding="utf-8").split("\n\n") if part.startswith("|"))
-    text, replaced = _SUMMARY.subn(f"\n{summary}\n\n", (PAGE.parents[1] / name).read_text(encoding="utf-8"))
-    assert replaced == 1, f"{name} has no place for the table of forecasts"
-    return text
+def update_summaries() -> Iterator[tuple[str, str]]:
+    """Yield path and text of each page that repeats the summary, which is the first table."""
+    table = next(part for part in PAGE.read_text(encoding="utf-8").split("\n\n") if part.startswith("|"))
+    rows = {cells[0]: cells for line in table.splitlines() for cells in [line.strip("| ").split(" | ")]}
+    sentences = _README_SUMMARY.format(known=rows[_OTHERS], assumed=rows[_ASSUMED])
+    for name, summary in (("README.md", sentences), ("docs/forecast.md", table)):
+        text, replaced = _SUMMARY.subn(f"\n{summary}\n\n", (_ROOT / name).read_text(encoding="utf-8"))
+        assert replaced == 1, f"{name} has no place for the summary of forecasts"
+        yield name, text
 
 
 if __name__ == "__main__":

@@ -51,10 +51,9 @@ def pages() -> Iterator[tuple[str, str]]:
         yield f"docs/findings/{rule.code.value}.md", render_finding_page(rule)
     yield "docs/settings.md", _settings()
     yield "docs/cli.md", _commands()
-    for name in fidelity.SUMMARY_PAGES:
-        yield name, fidelity.update_summary(name)
+    yield from fidelity.update_summaries()
     yield "docs/concepts.md", stories.page()
-    yield "docs/conformance.md", conformance.page()
+    yield "docs/validation/conformance.md", conformance.page()
     yield "docs/sidecar-metrics.md", _sidecar_metrics()
     yield "docs/profiles.md", _profiles()
     yield "docs/alerts.md", alerts.page()

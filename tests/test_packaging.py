@@ -49,6 +49,7 @@ def test_wheel_holds_every_file_of_the_package_and_nothing_else() -> None:
     with zipfile.ZipFile(only_in_dist("*.whl")) as wheel:
         shipped = {name for name in wheel.namelist() if ".dist-info/" not in name}
     manual = {f"advisor/{name}" for name in source_files("docs") if name.endswith(".md")}
+    manual -= {f"advisor/{name}" for name in source_files("docs/validation")}
     assert shipped == source_files("advisor") | manual
     assert "advisor/py.typed" in shipped
 

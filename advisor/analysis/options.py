@@ -12,13 +12,11 @@ class ComparisonRules(msgspec.Struct, frozen=True, kw_only=True):
     """Noise between equal runs, and the load differences that a comparison accepts; ratios are 0..1."""
 
     tolerance: float = 0.15
-    """Change of a figure in proportion to the work that identical runs show by chance. Three identical runs of a real
-    operator lay 7 to 9 % apart (wait per Pod, ready time, time of a write). The range of three is about 1.7 standard
-    deviations, so one run has 5 % and a difference of two 7 %; twice that is 15 %."""
+    """Relative change of a figure, at equal load, that counts as noise. It is two and a half times the median
+    difference between equal runs of a real operator (`kuberay-advisor docs forecast noise`)."""
     tolerance_per_pass: float = 0.6
-    """The same for figures per reconcile or per key handed out. How many notifications merge into one pass is chance:
-    the same three runs took 104 to 144 passes for the same Pods, so such figures lay 28 to 38 % apart. By the same
-    calculation, two runs can differ by a factor of 1.6."""
+    """The same for figures per reconcile or per key handed out. Chance determines how many events merge into one
+    reconcile: three equal runs took 104 to 144 reconciles for the same Pods."""
     least_seconds: float = 0.1
     """Waits and ready times that differ by less are equal: people do not notice 0.1 s."""
     least_request_seconds: float = 0.01

@@ -11,13 +11,19 @@ from advisor.errors import UnknownNameError, nearest
 
 _PACKAGE = Path(__file__).resolve().parent.parent
 _INDEX = "README"
+_VALIDATION = "validation/"
+_MOVED = "Moved to "
 
 
 def find_pages() -> dict[str, Path]:
-    """Return the file of each page by name; a folder's name stands for its README."""
+    """Return the file of each page by name; a folder's name stands for its README.
+
+    A page of validation/ has the name of the pointer to it and replaces that. The wheel has only the pointer.
+    """
     # In a checkout the manual is beside the package.
     folder = _PACKAGE / "docs" if (_PACKAGE / "docs").is_dir() else _PACKAGE.parent / "docs"
-    return {_to_page_name(path.relative_to(folder).as_posix()): path for path in sorted(folder.rglob("*.md"))}
+    paths = [*sorted(folder.rglob("*.md")), *folder.glob(f"{_VALIDATION}*.md")]
+    return {_to_page_name(path.relative_to(folder).as_posix()): path for path in paths}
 
 
 def split_sections(text: str) -> dict[str, str]:
@@ -38,7 +44,7 @@ def split_sections(text: str) -> dict[str, str]:
 
 
 def _to_page_name(path: str) -> str:
-    return path.removeprefix("docs/").removesuffix(".md").removesuffix(f"/{_INDEX}")
+    return path.removeprefix("docs/").removeprefix(_VALIDATION).removesuffix(".md").removesuffix(f"/{_INDEX}")
 
 
 def _to_anchor(title: str) -> str:
@@ -67,7 +73,7 @@ def docs(page: str, section: str | None) -> None:
     path, _, anchor = page.partition("#")
     pages = find_pages()
     text = pages[_select("page", _to_page_name(path), list(pages))].read_text(encoding="utf-8")
-    if title := section or anchor:
+    if (title := section or anchor) and not text.startswith(_MOVED):
         sections = split_sections(text)
         text = sections[_select("section", _to_anchor(title), list(sections))]
     show_markdown(text)

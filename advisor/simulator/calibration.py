@@ -23,11 +23,10 @@ _STEPS = 7
 RandomSource = Callable[[int], Random]
 # Least and greatest share of a write's time that is work of the API server, used without data on contention.
 _WORK_SHARE = (0.01, 0.3)
-# Factor by which times of the same system differ between runs: three equal runs of a real operator differed by 4 % in
-# makespan and by 13 % in queue wait (docs/fidelity.md).
+# Factor by which times of the same system differ between runs (docs/validation/fidelity.md#noise-of-equal-runs).
 _RUN_TO_RUN = 1.08
 # Default without conflicts: about one in five changes then reaches the cache after the reconcile that follows
-# immediately, as in recordings of clusters that arrive at a steady pace (docs/fidelity.md).
+# immediately, as in recordings of clusters that arrive at a steady pace (docs/validation/fidelity.md).
 _UNKNOWN_LAG_SECONDS = 0.0006
 _LONGEST_LAG_SECONDS = 0.05
 # Least time between two reconciles of a cluster: the way through queue and cache.

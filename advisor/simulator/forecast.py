@@ -19,7 +19,8 @@ from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Workload
 
 # What differs between equal runs of a real operator besides its response times, which are drawn: 80 % intervals as
-# factors (docs/fidelity.md). The mean queue wait depends on how many short last reconciles precede the last scrape.
+# factors (docs/validation/fidelity.md). The mean queue wait depends on how many short last reconciles precede the
+# last scrape.
 _RESIDUAL = {
     "makespan_seconds": 1.02,
     "ready_seconds_mean": 1.02,

@@ -63,7 +63,7 @@ _EXPLAINED = 0.7
 """Minimum share of measured CPU time that the model must explain without a warning."""
 
 _NEAR = 1.25
-"""Queue wait of identical runs of a real operator varies by this factor (docs/fidelity.md)."""
+"""Margin around an interval for the noise of equal runs (docs/validation/fidelity.md#noise-of-equal-runs)."""
 _NO_TIME_SECONDS = 0.2
 """Differences between shorter times are noise."""
 

@@ -60,8 +60,8 @@ links to its finding, at the address in "Advisor at".
 ## Testing
 
 **The dashboards have not been opened in Grafana.** Tests apply the rules of grafana/dashboard-linter, and run every
-query in a real Prometheus over recordings of real operators ([results](dashboards-data.md)). The pictures below are
-drawn from such recordings by this project's own code."""
+query in a real Prometheus over recordings of real operators ([results](validation/dashboards-data.md)). The pictures
+below are drawn from such recordings by this project's own code."""
 
 
 def page() -> str:

@@ -1,15 +1,18 @@
 """The command that shows the manual."""
 
 import re
+import shutil
 from pathlib import Path
 
 import pytest
 
 import advisor
+from advisor.cli import manual
 from advisor.cli.manual import find_pages, split_sections
 from tests.support import ROOT, run
 
 Capture = pytest.CaptureFixture[str]
+VALIDATION_PAGES = sorted(page.stem for page in (ROOT / "docs" / "validation").glob("*.md"))
 
 
 def test_every_page_is_there_outside_a_checkout(
@@ -17,8 +20,28 @@ def test_every_page_is_there_outside_a_checkout(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     for page in (ROOT / "docs").rglob("*.md"):
+        if page.stem in VALIDATION_PAGES:
+            continue
         assert run("docs", page.relative_to(ROOT).as_posix()) == 0
         assert capsys.readouterr().out == page.read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("name", VALIDATION_PAGES)
+@pytest.mark.parametrize("address", ["{}", "docs/{}.md", "docs/validation/{}.md"])
+def test_validation_page_is_shown_in_a_checkout(name, address, capsys, monkeypatch):
+    monkeypatch.setattr(manual, "_PACKAGE", ROOT / "advisor")
+    assert run("docs", address.format(name)) == 0
+    assert capsys.readouterr().out == (ROOT / "docs" / "validation" / f"{name}.md").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("name", VALIDATION_PAGES)
+@pytest.mark.parametrize("address", ["{}", "docs/{}.md#a-section", "docs/validation/{}.md"])
+def test_installed_package_points_to_validation_page(name, address, capsys, monkeypatch, tmp_path):
+    (tmp_path / "docs").mkdir()
+    shutil.copy(ROOT / "docs" / f"{name}.md", tmp_path / "docs")
+    monkeypatch.setattr(manual, "_PACKAGE", tmp_path)
+    assert run("docs", address.format(name)) == 0
+    assert f"docs/validation/{name}.md" in capsys.readouterr().out
 
 
 def test_the_index_lists_pages_by_the_names_that_the_command_takes(capsys: Capture) -> None:

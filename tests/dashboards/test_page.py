@@ -38,7 +38,7 @@ def test_the_page_names_every_choice() -> None:
 
 def test_the_data_page_has_every_query() -> None:
     """The table of a full run is of these panels."""
-    text = (ROOT / "docs" / "dashboards-data.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "validation" / "dashboards-data.md").read_text(encoding="utf-8")
     for query in queries():
         assert f"| {query.panel.dashboard} | {query.panel.title} ({chr(ord('A') + query.index)}) |" in text
 

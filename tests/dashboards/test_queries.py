@@ -1,6 +1,6 @@
 """Every query of every panel, asked of a real Prometheus that holds a recording of a real operator.
 
-With ADVISOR_DASHBOARDS=all every recording is played and docs/dashboards-data.md is written from it.
+With ADVISOR_DASHBOARDS=all every recording is played and docs/validation/dashboards-data.md is written from it.
 """
 
 import json
@@ -202,7 +202,7 @@ def _panel(query: str) -> str:
 )
 @pytest.mark.timeout(1800)
 def test_every_recording(shared: Path, tmp_path: Path) -> None:
-    """No error on any; docs/dashboards-data.md tells which panel has data on which."""
+    """No error on any; docs/validation/dashboards-data.md tells which panel has data on which."""
     tool = system_tool()
     found: dict[str, Answers] = {}
     with_log = set()
@@ -221,7 +221,7 @@ def test_every_recording(shared: Path, tmp_path: Path) -> None:
         if one.complaint
     }
     assert said == {}
-    (ROOT / "docs" / "dashboards-data.md").write_text(_page(found, with_log), encoding="utf-8")
+    (ROOT / "docs" / "validation" / "dashboards-data.md").write_text(_page(found, with_log), encoding="utf-8")
 
 
 def _page(found: Mapping[str, Answers], with_log: set[str]) -> str:
@@ -246,7 +246,7 @@ def _page(found: Mapping[str, Answers], with_log: set[str]) -> str:
         rows.append(f"| {query.panel.dashboard} | {title} | {len(have)} | {where} |")
     head = (
         "# Panel data on recorded operators\n\n"
-        "Every query of every [dashboard](dashboards.md) was run in Prometheus "
+        "Every query of every [dashboard](../dashboards.md) was run in Prometheus "
         f"{system_tool().version} on each of {len(found)} recordings of real operators,\n"
         f"with {INTERVAL} for `$__rate_interval`. The {len(with_log)} recordings "
         "with a log also have the metrics of a sidecar\nthat replayed them, and those of "

@@ -9,7 +9,7 @@ from tests.support import ROOT
 
 LIST: Final = tomllib.loads((ROOT / "tests" / "queueing" / "conformance.toml").read_text(encoding="utf-8"))
 LINES: Final[dict[str, dict[str, Any]]] = {one: line for section in LIST.values() for one, line in section.items()}
-PAGE: Final = (ROOT / "docs" / "conformance.md").read_text(encoding="utf-8")
+PAGE: Final = (ROOT / "docs" / "validation" / "conformance.md").read_text(encoding="utf-8")
 ROWS: Final = dict(re.findall(r"^\| ([A-Z]{2}-\w+) \| .* \| (.*) \|$", PAGE, flags=re.MULTILINE))
 # Number of lines of each kind.
 WANTED: Final = {"PQ": 28, "ML": 5, "CT": 56, "WU": 19, "ID": 2, "CF": 24, "HD": 6, "XT": 16, "CL": 13}

@@ -152,7 +152,8 @@ def test_what_is_in_it(built: Built) -> None:
         for path in (ROOT / "advisor").rglob("*")
         if path.is_file() and "__pycache__" not in path.parts
     }
-    manual = {f"advisor/{path.relative_to(ROOT).as_posix()}" for path in (ROOT / "docs").rglob("*.md")}
+    pages = (path for path in (ROOT / "docs").rglob("*.md") if path.parent.name != "validation")
+    manual = {f"advisor/{path.relative_to(ROOT).as_posix()}" for path in pages}
     assert files == wanted | manual
     assert sorted(path.name for path in packages.glob("kuberay_advisor-*.dist-info/licenses/*")) == [
         "LICENSE",

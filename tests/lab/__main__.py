@@ -24,7 +24,7 @@ from tests.support import shared_recordings
 
 _ROOT: Final = Path(__file__).resolve().parents[2]
 _OUT: Final = Path("lab-recordings")
-_DOCUMENT: Final = _ROOT / "docs" / "lab.md"
+_DOCUMENT: Final = _ROOT / "docs" / "validation" / "lab.md"
 _NEEDED_FOR_RUNS: Final = ("helm", "promtool", "prometheus")
 """Programs that no scenario needs."""
 _QUEUES: Final = {"classic": "1.6.1", "priority": "1.7.0"}
@@ -168,7 +168,7 @@ def smoke(out: Path) -> None:
 @_out
 @click.option("--shared", type=click.Path(path_type=Path), default=Path("tests/shared"), show_default=True)
 def report(out: Path, shared: Path) -> None:
-    """Write the tables of docs/lab.md from the recordings of earlier runs."""
+    """Write the tables of docs/validation/lab.md from the recordings of earlier runs."""
     runs = read_runs(out)
     if not runs:
         raise LabError(f"no runs in {out}; run: make lab-test")

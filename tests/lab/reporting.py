@@ -1,4 +1,4 @@
-"""The tables of ``docs/lab.md``: what the runs showed, when, and on which machine."""
+"""The tables of ``docs/validation/lab.md``: what the runs showed, when, and on which machine."""
 
 import datetime as dt
 import json
@@ -11,7 +11,7 @@ from typing import Any, Final
 from tests.lab.binaries import versions
 from tests.lab.processes import LabError
 from tests.lab.scenario import load_scenario
-from tests.lab.suite import ADVISED, LOOP, Loop, Run, held_against, spreads
+from tests.lab.suite import ADVISED, LOOP, Loop, Run, held_against
 from tests.verdicts import Answer
 
 _BEGIN: Final = "<!-- runs: begin -->\n"
@@ -29,7 +29,7 @@ def rewrite(document: Path, text: str) -> None:
 
 def tables(runs: Sequence[Run], shared: Mapping[str, Path]) -> str:
     """All tables, with what is verdict on the reference recordings beside it."""
-    return "\n".join([*_heading(runs), *_verdicts(runs, shared), *_loops(runs), *_noise(runs)])
+    return "\n".join([*_heading(runs), *_verdicts(runs, shared), *_loops(runs)])
 
 
 def _heading(runs: Sequence[Run]) -> Iterator[str]:
@@ -103,14 +103,4 @@ def _loops(runs: Sequence[Run]) -> Iterator[str]:
             loop.check.result.value,
             loop.outcome.value,
         )
-    yield ""
-
-
-def _noise(runs: Sequence[Run]) -> Iterator[str]:
-    yield "### Variation between identical runs"
-    yield ""
-    yield from _table("scenario", "quantity", "runs (s)", "range / mean")
-    for spread in spreads(runs):
-        values = ", ".join(f"{value:.3g}" for value in spread.values)
-        yield _row(spread.scenario, spread.quantity, values, f"{spread.relative:.0%}")
     yield ""

@@ -1,8 +1,7 @@
 """Suites of scenarios: each run analysed with the product and held against the verdict that is to be expected."""
 
 import json
-import statistics
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
@@ -67,25 +66,6 @@ class Run:
         return ", ".join(f"{name} {knob.direction.value}" for name, knob in self.report.advice.knobs()[:3])
 
 
-@dataclass(frozen=True, slots=True)
-class Spread:
-    """How far equal runs agree in one quantity (seconds)."""
-
-    scenario: str
-    quantity: str
-    values: tuple[float, ...]
-
-    @property
-    def mean(self) -> float:
-        """The mean of the runs."""
-        return statistics.fmean(self.values)
-
-    @property
-    def relative(self) -> float:
-        """From the least to the greatest, as a share of the mean."""
-        return (max(self.values) - min(self.values)) / self.mean if self.mean else 0.0
-
-
 def run_one(
     lab: Laboratory, name: str, out: Path, say: Callable[[str], None], *, concurrency: int | None = None
 ) -> Run:
@@ -114,21 +94,6 @@ def held_against(answer: Answer | None, name: str, folder: Path, measured: dict[
     """What the product says about a recording, against the right answer if there is one."""
     report = analyse(RecordingSource(folder), Options())
     return Run(name, folder, measured, report, () if answer is None else tuple(answer.faults(report)))
-
-
-def spreads(runs: Sequence[Run]) -> list[Spread]:
-    """Of each scenario with several runs, how far they agree."""
-    found = []
-    for name in dict.fromkeys(run.scenario for run in runs):
-        equal = [run.measured for run in runs if run.scenario == name]
-        for quantity, given in (
-            ("makespan", [one.get("makespan_seconds") for one in equal]),
-            ("mean queue wait", [one.get("raycluster", {}).get("queue_wait_seconds_mean") for one in equal]),
-        ):
-            values = tuple(value for value in given if value is not None)
-            if len(values) > 1:
-                found.append(Spread(name, quantity, values))
-    return found
 
 
 def closed_loop(lab: Laboratory, out: Path, say: Callable[[str], None]) -> list[str]:

@@ -68,7 +68,7 @@ def test_a_release_that_the_lab_has_not(tmp_path: Path) -> None:
 
 def test_a_report_of_nothing(tmp_path: Path) -> None:
     """The tables of before stay."""
-    document = ROOT / "docs" / "lab.md"
+    document = ROOT / "docs" / "validation" / "lab.md"
     before = document.read_bytes()
     done = lab(tmp_path, "report", "--out", "missing")
     assert done.returncode == 1

@@ -1,7 +1,6 @@
 import dataclasses
 import json
 import shutil
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -16,7 +15,7 @@ from tests.lab.laboratory import Laboratory
 from tests.lab.processes import LabError
 from tests.lab.reporting import rewrite, tables
 from tests.lab.scenario import Expected, Scenario, load_scenario, names
-from tests.lab.suite import ADVISED, SUITE, Loop, Run, closed_loop, judge, read_runs, spreads
+from tests.lab.suite import ADVISED, SUITE, Loop, Run, closed_loop, judge, read_runs
 from tests.support import ROOT
 
 EXAMPLE: Final = ROOT / "advisor" / "examples" / "saturated-one-worker"
@@ -74,11 +73,6 @@ def _left(folder: Path, recording: Path, makespan: float | None, wait: float | N
     (folder / "expected.json").write_text(json.dumps({"measured": measured}), encoding="utf-8")
 
 
-def measuring(run: Run, scenario: str, measured: Mapping[str, Any]) -> Run:
-    """The same run with another name and other figures."""
-    return dataclasses.replace(run, scenario=scenario, measured=dict(measured))
-
-
 def expecting(**expected: Any) -> Scenario:
     """A scenario with this verdict."""
     scenario = load_scenario("throttled-one-worker")
@@ -120,50 +114,6 @@ class TestRun:
         assert [name for name in SUITE if load_scenario(name).expected is None] == []
         assert SATURATED in SUITE
         assert ADVISED not in names()
-
-
-class TestSpreads:
-    def test_equal_runs_are_compared(self, throttled: Run) -> None:
-        """In makespan and mean wait, from the least to the greatest as a share of the mean."""
-        equal = [
-            measuring(throttled, "a", {"makespan_seconds": makespan, "raycluster": {"queue_wait_seconds_mean": wait}})
-            for makespan, wait in ((10.0, 2.0), (14.0, 2.0), (12.0, 2.0))
-        ]
-        makespan, wait = spreads(equal)
-        assert (makespan.scenario, makespan.quantity, makespan.values) == ("a", "makespan", (10.0, 14.0, 12.0))
-        assert makespan.mean == 12.0
-        assert makespan.relative == pytest.approx(1 / 3)
-        assert (wait.quantity, wait.values, wait.relative) == ("mean queue wait", (2.0, 2.0, 2.0), 0.0)
-
-    def test_scenarios_are_kept_apart(self, throttled: Run) -> None:
-        """In the order of their first runs; a single run has no spread."""
-        found = spreads(
-            [
-                measuring(throttled, name, {"makespan_seconds": makespan})
-                for name, makespan in (("b", 1.0), ("a", 5.0), ("b", 3.0), ("c", 7.0), ("a", 6.0))
-            ]
-        )
-        assert [(one.scenario, one.values) for one in found] == [("b", (1.0, 3.0)), ("a", (5.0, 6.0))]
-
-    def test_what_was_not_measured_is_left_out(self, throttled: Run) -> None:
-        """A run that never became ready has no makespan, and one without reconciles no wait."""
-        measured: list[dict[str, Any]] = [
-            {"raycluster": {"queue_wait_seconds_mean": 1.0}},
-            {"makespan_seconds": 5.0, "raycluster": {"queue_wait_seconds_mean": None}},
-            {"raycluster": {"queue_wait_seconds_mean": 3.0}},
-        ]
-        (only,) = spreads([measuring(throttled, "a", one) for one in measured])
-        assert (only.quantity, only.values, only.relative) == ("mean queue wait", (1.0, 3.0), 1.0)
-
-    def test_no_wait_at_all_agrees(self, throttled: Run) -> None:
-        """A mean of zero has no share."""
-        idle = {"raycluster": {"queue_wait_seconds_mean": 0.0}}
-        (only,) = spreads([measuring(throttled, "a", idle)] * 2)
-        assert only.relative == 0.0
-
-    def test_of_no_runs(self) -> None:
-        """There is none."""
-        assert spreads([]) == []
 
 
 class TestLoop:
@@ -269,17 +219,16 @@ class TestReports:
                 assert len({line.count("|") for line in lines}) == 1
                 assert set(lines[1]) <= set("| -")
                 assert all(line.startswith("| ") and line.endswith(" |") for line in lines)
-        # Three scenarios, one loop, two quantities of the one that ran twice.
-        assert found == [3, 1, 2]
+        # Three scenarios, one loop.
+        assert found == [3, 1]
         assert [line for line in text.splitlines() if line.startswith("#")] == [
             "### Verdicts, compared with the reference recordings",
             "### Effect of the advice",
-            "### Variation between identical runs",
         ]
         assert text.endswith("\n")
 
     def test_what_they_say(self, text: str) -> None:
-        """When, where and with what it ran; verdicts here and of the shared recordings; the loop; the spread."""
+        """When, where and with what it ran; verdicts here and of the shared recordings; the loop."""
         lines = text.splitlines()
         assert lines[0] == "Runs of 2026-11-29: 5."
         assert lines[2].startswith("Machine: ")
@@ -290,8 +239,6 @@ class TestReports:
         standby = "not-leader: concurrency no-number, qps no-number, burst no-number"
         assert f"| standby-replica | 1.7.0 | 1 | {standby} | 1 of 1 | no such recording |  |" in lines
         assert any(line.startswith("| run-1 | 1 -> 10 | 8.25 -> 1.75 | ") for line in lines)
-        assert "| throttled-one-worker | makespan | 30, 33 | 10% |" in lines
-        assert "| throttled-one-worker | mean queue wait | 2, 2.5 | 22% |" in lines
 
     def test_they_stand_between_the_marks(self, tmp_path: Path) -> None:
         """The text around stays as it is, and a second time replaces the first."""
@@ -304,6 +251,6 @@ class TestReports:
 
     def test_the_document_has_the_marks(self) -> None:
         """Once each, in order, so that tables have a place."""
-        text = (ROOT / "docs" / "lab.md").read_text(encoding="utf-8")
+        text = (ROOT / "docs" / "validation" / "lab.md").read_text(encoding="utf-8")
         assert text.count("<!-- runs: begin -->\n") == text.count("<!-- runs: end -->\n") == 1
         assert text.index("<!-- runs: begin -->") < text.index("<!-- runs: end -->")
