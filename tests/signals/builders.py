@@ -1,4 +1,4 @@
-"""Samples, log records and object changes from short descriptions, for every test that starts from raw data."""
+"""Builds samples, log records and object changes from short descriptions."""
 
 from array import array
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""What the API server says of itself."""
+"""Signals from the API server's own metrics."""
 
 from array import array
 
@@ -26,8 +26,7 @@ def durations(verb: str, total: float, count: float, instance: str = "a") -> lis
     ]
 
 
-def test_writes_of_all_servers_count_and_reads_do_not() -> None:
-    """The mean is over writes of every server."""
+def test_write_mean_covers_all_servers_and_excludes_reads() -> None:
     store = SeriesStore(
         [*durations("POST", 30.0, 100.0), *durations("PUT", 10.0, 100.0, "b"), *durations("GET", 99.0, 1.0)]
     )
@@ -36,21 +35,18 @@ def test_writes_of_all_servers_count_and_reads_do_not() -> None:
     assert signals.write_seconds_mean.value == pytest.approx(0.2)
 
 
-def test_no_429_is_none_refused() -> None:
-    """A code that never came has no series, and is zero."""
+def test_absent_429_series_is_zero_rejections() -> None:
     signals = ApiServerSeries(SeriesStore(durations("POST", 1.0, 10.0))).signals(WINDOW)
     assert signals is not None
     assert signals.rejected_per_second.value == 0.0
 
 
-def test_429_is_counted() -> None:
-    """What the server refused for load, a second."""
+def test_429_responses_give_the_rejection_rate() -> None:
     refused = series("apiserver_request_total", {0.0: 0.0, 100.0: 50.0}, code="429", instance="a")
     signals = ApiServerSeries(SeriesStore([*durations("POST", 1.0, 10.0), refused])).signals(WINDOW)
     assert signals is not None
     assert signals.rejected_per_second.value == pytest.approx(0.5)
 
 
-def test_without_its_series_nothing_is_said() -> None:
-    """An operator's own scrape holds none of them, and that is no gap in it."""
+def test_no_api_server_series_give_no_signals() -> None:
     assert ApiServerSeries(SeriesStore()).signals(WINDOW) is None

@@ -54,8 +54,7 @@ def example() -> list[Series]:
 
 
 class TestEverySignal:
-    def test_has_the_value_computed_by_hand(self) -> None:
-        """Each signal of the client, from the samples of ``example``."""
+    def test_client_signals_equal_hand_computed_values(self) -> None:
         found = client(*example()).signals(WINDOW, limiter_off=False)
         assert values(found) == {
             "requests_per_second": 3.75,  # 75 in 20 s
@@ -97,8 +96,7 @@ class TestEverySignal:
         }
         assert [verb.verb for verb in found.verbs] == ["GET", "POST", "PUT"]
 
-    def test_says_how_it_was_made(self) -> None:
-        """Time at the API server names both series; what Little's law gives is an estimate."""
+    def test_client_signals_carry_origin_and_quality(self) -> None:
         found = client(*example()).signals(WINDOW, limiter_off=False)
         assert found.api_seconds == Signal(
             unit=Unit.SECONDS,
@@ -116,8 +114,8 @@ class TestEverySignal:
 
 
 class TestConflicts:
-    def test_already_exists_is_no_conflict(self) -> None:
-        """409 on POST means that the object exists; only PUT and PATCH conflict, and only they are divided by."""
+    def test_409_on_post_is_not_a_conflict(self) -> None:
+        """It means that the object already exists."""
         found = client(
             requests("409", "POST", every(20, 0, 500)),
             requests("201", "POST", every(20, 0, 500)),
@@ -126,8 +124,7 @@ class TestConflicts:
         ).signals(WINDOW, limiter_off=False)
         assert (found.conflict_ratio.value, found.conflicts_per_second.value) == (0.25, 0.05)
 
-    def test_without_updates_the_ratio_is_not_known(self) -> None:
-        """No PUT and no PATCH: no share of them conflicted, and none is claimed."""
+    def test_conflict_ratio_is_unknown_without_updates(self) -> None:
         found = client(requests("409", "POST", every(20, 0, 5))).signals(WINDOW, limiter_off=False)
         assert (found.conflict_ratio.missing, found.conflicts_per_second.value) == (
             "nothing was counted in the window",
@@ -136,21 +133,18 @@ class TestConflicts:
 
 
 class TestLimiterOff:
-    def test_waits_for_nothing(self) -> None:
-        """A limiter that is off has no samples and no wait: zero is known, and all time is the API server's."""
+    def test_disabled_limiter_has_zero_wait(self) -> None:
         found = client(*duration("PUT", every(20, 0, 6), every(20, 0, 3))).signals(WINDOW, limiter_off=True)
         names = ("limiter_wait_seconds", "limiter_wait_seconds_mean", "limited_share", "api_seconds_mean")
         assert [getattr(found, name).value for name in (*names, "write_api_seconds_mean")] == [0.0, 0.0, 0.0, 2.0, 2.0]
 
-    def test_without_durations_the_mean_needs_requests(self) -> None:
-        """With the limiter off and no counted request there is no mean wait of a request."""
+    def test_mean_wait_is_unknown_without_request_durations(self) -> None:
         found = client(requests("200", "PUT", every(20, 0, 3))).signals(WINDOW, limiter_off=True)
         assert (found.limiter_wait_seconds.value, found.limiter_wait_seconds_mean.value) == (0.0, None)
 
 
 class TestAbsent:
     def test_without_any_series_all_is_missing(self) -> None:
-        """No client series: every figure is missing, none is zero, and each says why."""
         found = client().signals(WINDOW, limiter_off=False)
         assert [name for name, value in values(found).items() if value is not None] == []
         absent = "is not exposed: KubeRay has it from 1.7, other operators only where they register it"
@@ -169,8 +163,7 @@ class TestAbsent:
         }
         assert why["requests_per_second"] == "no sample in the window for: rate of rest_client_requests_total"
 
-    def test_durations_without_the_limiter_are_not_the_api_servers(self) -> None:
-        """Where the wait is not exposed it cannot be taken out, so no time is claimed to be the API server's."""
+    def test_api_time_is_unknown_without_limiter_series(self) -> None:
         found = client(*duration("PUT", every(20, 0, 6), every(20, 0, 3))).signals(WINDOW, limiter_off=False)
         assert found.request_seconds_mean.value == 2.0
         names = ("api_seconds", "api_seconds_mean", "write_api_seconds_mean", "limiter_wait_seconds", "limited_share")
@@ -179,7 +172,6 @@ class TestAbsent:
         assert found.verbs[0].api_seconds_mean.value is None
 
     def test_a_verb_that_was_never_limited_did_not_wait(self) -> None:
-        """Where the limiter counts other verbs, one that it does not count never passed it."""
         found = client(
             *duration("PUT", every(20, 0, 6), every(20, 0, 3)),
             *duration("POST", every(20, 0, 8), every(20, 0, 4)),
@@ -189,29 +181,24 @@ class TestAbsent:
         assert found.write_api_seconds_mean.value == 10.0 / 7.0
 
     def test_a_window_without_samples_is_not_a_window_without_requests(self) -> None:
-        """In a gap between scrapes no rate is known; it is not zero."""
         found = client(*example()).signals(Window(21, 29), limiter_off=False)
         assert [name for name, value in values(found).items() if value is not None] == []
 
-    def test_no_request_in_a_scraped_window_is_zero(self) -> None:
-        """Counters that stood still are known to have counted nothing."""
+    def test_unchanged_counters_give_zero_rates(self) -> None:
         found = client(requests("200", "PUT", every(10, 5, 5, 5))).signals(WINDOW, limiter_off=False)
         assert (found.requests_per_second.value, found.peak_post_per_second.value) == (0.0, 0.0)
         assert found.conflict_ratio.missing == "nothing was counted in the window"
 
-    def test_one_scrape_has_no_peak(self) -> None:
-        """A peak rate needs two scrapes."""
+    def test_one_scrape_has_no_peak_rate(self) -> None:
         assert client(*example()).signals(Window(5, 15), limiter_off=False).peak_post_per_second.value is None
 
-    def test_no_limited_request_has_no_share(self) -> None:
-        """Where no request passed the limiter in the window, no share of them waited."""
+    def test_limited_share_is_unknown_without_limited_requests(self) -> None:
         idle = limiter("PUT", every(10, 3, 3, 3), every(10, 5, 5, 5), every(10, 5, 5, 5))
         found = client(*idle).signals(WINDOW, limiter_off=False)
         assert found.limited_share.missing == "no limited request in the window"
         assert found.limiter_wait_seconds.value == 0.0
 
-    def test_writes_need_a_write(self) -> None:
-        """Reads alone say nothing about the time of a write."""
+    def test_write_time_is_unknown_without_writes(self) -> None:
         found = client(
             *duration("GET", every(20, 0, 6), every(20, 0, 3)),
             *limiter("GET", every(20, 0, 0), every(20, 0, 3), every(20, 0, 3)),
@@ -223,14 +210,13 @@ class TestAbsent:
     ("found", "exposes"),
     [([], (False, False)), (duration("GET", {0: 0}, {0: 0}), (True, False)), (example(), (True, True))],
 )
-def test_what_is_exposed(found: list[Series], exposes: tuple[bool, bool]) -> None:
-    """The two histograms are known to be there by their series."""
+def test_histograms_are_detected_by_their_series(found: list[Series], exposes: tuple[bool, bool]) -> None:
     one = client(*found)
     assert (one.exposes_durations, one.exposes_limiter) == exposes
 
 
-def test_wait_longer_than_the_request_is_no_negative_time() -> None:
-    """Streams are in the limiter and not in the durations; their wait cannot make the API server's time negative."""
+def test_wait_longer_than_request_gives_zero_api_time() -> None:
+    """Streams pass the limiter but are not in the request durations."""
     found = client(
         *duration("PUT", every(20, 0, 1), every(20, 0, 4)),
         *limiter("PUT", every(20, 0, 3), every(20, 0, 4), every(20, 0, 0)),

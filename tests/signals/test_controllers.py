@@ -51,8 +51,7 @@ def example() -> list[Series]:
 
 
 class TestEverySignal:
-    def test_has_the_value_computed_by_hand(self) -> None:
-        """Each signal of a controller, from the samples of ``example``."""
+    def test_controller_signals_equal_hand_computed_values(self) -> None:
         assert values(of(*example()).signals(WINDOW, LogShare(0.6, 3, 1))) == {
             "configured_concurrency": None,
             "max_concurrent_reconciles": 4.0,
@@ -93,14 +92,12 @@ class TestEverySignal:
             "api_calls_per_reconcile": None,
         }
 
-    def test_without_a_log_control_flow_cannot_be_told(self) -> None:
-        """What would remain of the failures is missing, not equal to them."""
+    def test_net_error_ratio_is_missing_without_a_log(self) -> None:
         found = of(*example()).signals(WINDOW, NOBODY)
         assert found.error_ratio.value == 0.1
         assert found.error_ratio_net.missing == "no operator log: control-flow errors are not known"
 
-    def test_carries_bounds_and_origin(self) -> None:
-        """Busy time is known up to the refresh of unfinished work, and says from which series it was made."""
+    def test_busy_time_carries_bounds_and_origin(self) -> None:
         assert of(*example()).signals(WINDOW, NOBODY).busy_worker_seconds == Signal(
             unit=Unit.WORKER_SECONDS,
             value=32.0,
@@ -111,8 +108,7 @@ class TestEverySignal:
             f"[{ORIGIN}]",
         )
 
-    def test_has_the_quality_that_its_identity_gives(self) -> None:
-        """Backlog and longest run are lower bounds, blocked keys and ages are estimates, the rest is exact."""
+    def test_each_signal_has_its_expected_quality(self) -> None:
         found = of(*example()).signals(WINDOW, LogShare(0.6, 3, 1))
         assert {
             name: quality
@@ -132,7 +128,6 @@ class TestEverySignal:
         }
 
     def test_quantile_without_an_upper_bucket_is_a_lower_bound(self) -> None:
-        """A p99 in the last bucket is at least the last bound."""
         times = buckets(
             "controller_runtime_reconcile_time_seconds",
             {"controller": "raycluster"},
@@ -151,13 +146,11 @@ class TestEverySignal:
 
 class TestMissing:
     def test_without_its_series_every_signal_is_missing(self) -> None:
-        """A controller of which only the number of workers is known has no other figure, and none is zero."""
         found = of(*controller(workers=(2, 2, 2))).signals(WINDOW, NOBODY)
         known = {name: value for name, value in values(found).items() if value is not None}
         assert known == {"max_concurrent_reconciles": 2.0}
 
-    def test_says_why(self) -> None:
-        """A missing figure names the expression, or what did not happen."""
+    def test_missing_signal_has_a_reason(self) -> None:
         idle = controller(workers=(2, 2, 2), done=(5, 5, 5), work=(9, 9, 9), success=(5, 5, 5), errors=(0, 0, 0))
         found = reasons(of(*idle).signals(WINDOW, NOBODY))
         assert {name: found[name] for name in ("work_seconds_mean", "error_ratio", "depth_mean", "distinct_keys")} == {
@@ -167,8 +160,7 @@ class TestMissing:
             "distinct_keys": "no operator log with keys in this window",
         }
 
-    def test_a_window_with_one_scrape(self) -> None:
-        """One scrape gives the gauges; what was counted up to it needs a scrape before, which the first one lacks."""
+    def test_window_with_one_scrape_has_gauges_and_needs_a_baseline_for_counts(self) -> None:
         found = values(of(*example()).signals(Window(-5, 5), NOBODY))
         assert (found["depth_peak"], found["active_workers_peak"], found["max_concurrent_reconciles"]) == (
             2.0,
@@ -181,29 +173,24 @@ class TestMissing:
         later = values(of(*example()).signals(Window(5, 15), NOBODY))
         assert (later["reconciles"], later["busy_worker_seconds"], later["blocked_ratio"]) == (6.0, 15.0, None)
 
-    def test_a_window_without_length(self) -> None:
-        """A window of one moment has gauges and no rates."""
+    def test_zero_length_window_has_gauges_but_no_rates(self) -> None:
         found = values(of(*example()).signals(Window(10, 10), NOBODY))
         assert (found["depth_end"], found["depth_trend_per_second"], found["utilisation"]) == (5.0, None, None)
 
 
 class TestBusy:
-    def test_is_never_more_than_the_workers(self) -> None:
-        """A refresh of unfinished work that comes late cannot make workers busier than they are."""
+    def test_busy_time_never_exceeds_the_workers(self) -> None:
         found = of(*controller(workers=(1, 1, 1), work=(0, 0, 0), done=(0, 0, 0), unfinished=(0, 10, 21)))
         assert found.busy_seconds(WINDOW) == 20.0
 
-    def test_is_never_negative(self) -> None:
-        """Unfinished work that went away without ending, as at a restart, is no negative time."""
+    def test_busy_time_is_never_negative(self) -> None:
         assert of(*controller(workers=(1, 1, 1), work=(0, 0, 0), unfinished=(9, 9, 0))).busy_seconds(WINDOW) == 0.0
 
     def test_one_long_reconcile_is_busy_all_the_time(self) -> None:
-        """A reconcile that does not end is seen by the growth of unfinished work."""
         found = of(*controller(workers=(2, 2, 2), work=(5, 5, 5), unfinished=(30, 40, 50)))
         assert found.busy_seconds(WINDOW) == 20.0
 
-    def test_a_process_that_ended_did_what_it_left_unfinished(self) -> None:
-        """Across a change of leader the old process's unfinished work is busy time, once, and never taken off."""
+    def test_unfinished_work_of_old_leader_counts_once(self) -> None:
         found = of(
             *controller(times=(0, 10), workers=(2, 2), work=(100, 110), unfinished=(5, 15), instance="a"),
             *controller(times=(20, 30), workers=(2, 2), work=(0, 4), unfinished=(0, 2), instance="b"),
@@ -211,48 +198,40 @@ class TestBusy:
         assert found.busy_seconds(Window(0, 30)) == 10.0 + 4.0 + (15.0 - 5.0) + (2.0 - 0.0)
         assert found.busy_seconds(Window(15, 30)) == 4.0 + 2.0
 
-    def test_without_the_number_of_workers(self) -> None:
-        """Busy time does not need the number of workers; utilisation does."""
+    def test_unknown_worker_count_gives_busy_time_but_no_utilisation(self) -> None:
         found = of(*controller(adds=(0, 0, 0), work=(0, 10, 30))).signals(WINDOW, NOBODY)
         assert (found.busy_worker_seconds.value, found.utilisation.value) == (30.0, None)
 
 
 class TestWaiting:
-    def test_what_was_handed_out_bounds_it_where_nothing_waits_at_the_end(self) -> None:
-        """Once the queue is empty, the queue durations are all that was waited, whatever the samples missed."""
+    def test_drained_queue_uses_queue_durations_as_waiting_time(self) -> None:
         found = of(*controller(depth=(0, 8, 0), wait=(0, 30, 50)))
         assert found.waiting_key_seconds(WINDOW) == 50.0
 
-    def test_keys_that_waited_before_do_not_count(self) -> None:
-        """Queue durations of keys that waited before the window are bounded by the area."""
+    def test_wait_before_the_window_does_not_count(self) -> None:
         found = of(*controller(depth=(8, 0, 0), wait=(0, 300, 300)))
         assert found.waiting_key_seconds(WINDOW) == 40.0
 
-    def test_while_keys_wait_the_area_is_what_is_known(self) -> None:
-        """A growing queue hands out less than it makes wait."""
+    def test_growing_queue_uses_depth_area_as_waiting_time(self) -> None:
         found = of(*controller(depth=(0, 10, 20), wait=(0, 1, 2)))
         assert found.waiting_key_seconds(WINDOW) == 200.0
 
-    def test_without_queue_durations(self) -> None:
-        """Depth alone gives the area."""
+    def test_waiting_time_falls_back_to_depth_area(self) -> None:
         assert of(*controller(depth=(0, 8, 0))).waiting_key_seconds(WINDOW) == 80.0
 
 
 class TestBacklog:
-    def test_active_workers_sampled_at_other_times(self) -> None:
-        """Backlog is taken at the scrapes of depth, from the last known number of active workers."""
+    def test_backlog_uses_last_known_active_workers(self) -> None:
         found = of(
             *controller(times=(0, 10, 20), depth=(6, 6, 6)),
             *controller(times=(4, 14, 24), active=(1, 2, 6)),
         )
         assert list(found.backlog.values) == [6.0, 5.0, 4.0]
 
-    def test_without_active_workers_all_may_be_active(self) -> None:
-        """Without active workers as many keys as there are workers may be blocked: it stays a lower bound."""
+    def test_backlog_assumes_all_workers_active_when_unknown(self) -> None:
         assert list(of(*controller(workers=(2, 2, 2), depth=(6, 1, 2))).backlog.values) == [4.0, 0.0, 0.0]
 
-    def test_without_any_workers_it_is_missing(self) -> None:
-        """Depth without any number of workers bounds no backlog."""
+    def test_backlog_is_missing_without_worker_counts(self) -> None:
         found = of(*controller(depth=(6, 1, 2))).signals(WINDOW, NOBODY)
         assert (found.backlog_mean.value, found.depth_mean.value) == (None, 2.5)
 
@@ -268,40 +247,33 @@ class TestBlocked:
             ((1, 1, 1), (1, 2, 1), 0.0),
         ],
     )
-    def test_needs_idle_workers_beside_ready_keys_twice(
+    def test_blocked_ratio_needs_idle_workers_at_two_scrapes_in_a_row(
         self, depth: tuple[int, ...], active: tuple[int, ...], ratio: float
     ) -> None:
-        """Only ready keys beside an idle worker at two scrapes in a row are blocked by their own reconcile."""
         assert of(*controller(workers=(2, 2, 2), active=active, depth=depth)).blocked_ratio(WINDOW) == ratio
 
-    def test_without_active_workers_it_is_not_known(self) -> None:
-        """Without active workers no worker is known to be idle."""
+    def test_blocked_ratio_is_unknown_without_active_workers(self) -> None:
         assert of(*controller(workers=(2, 2, 2), depth=(1, 1, 1))).blocked_ratio(WINDOW) is None
 
 
 class TestOldestWait:
-    def test_a_queue_that_hands_out_nothing(self) -> None:
-        """Keys that arrived one each second and were not taken have waited since."""
+    def test_oldest_wait_grows_in_a_stalled_queue(self) -> None:
         found = of(*controller(adds=(0, 10, 20), depth=(0, 10, 20)))
         assert found.oldest_wait(WINDOW) == 19.0
 
-    def test_keys_from_before_the_observation(self) -> None:
-        """Keys that waited at the first scrape waited at least since then."""
+    def test_keys_queued_at_first_scrape_wait_since_then(self) -> None:
         assert of(*controller(adds=(50, 50, 50), depth=(9, 9, 9))).oldest_wait(WINDOW) == 20.0
 
-    def test_an_empty_queue_has_no_age(self) -> None:
-        """Nothing waits: the oldest wait is zero, which is known."""
+    def test_empty_queue_has_zero_oldest_wait(self) -> None:
         assert of(*controller(adds=(0, 5, 9), depth=(0, 0, 0))).oldest_wait(WINDOW) == 0.0
 
     @pytest.mark.parametrize("columns", [{"depth": (1, 1, 1)}, {"adds": (1, 1, 1)}])
-    def test_needs_adds_and_depth(self, columns: dict[str, tuple[int, ...]]) -> None:
-        """Without the one or the other no age is known."""
+    def test_oldest_wait_needs_adds_and_depth(self, columns: dict[str, tuple[int, ...]]) -> None:
         assert of(*controller(given=columns)).oldest_wait(WINDOW) is None
 
 
 class TestReconciles:
-    def test_fall_back_to_the_work_durations(self) -> None:
-        """Where results are not stored, each work duration is a reconcile."""
+    def test_reconcile_count_falls_back_to_work_durations(self) -> None:
         found = of(*controller(adds=(0, 0, 0), done=(5, 6, 9))).signals(WINDOW, NOBODY)
         assert (found.reconciles.value, found.reconciles_per_second.value) == (4.0, 0.2)
 
@@ -310,8 +282,7 @@ class TestProcesses:
     """A leader and another process that has series of its own, scraped at the same and at other times."""
 
     @pytest.mark.parametrize("offset", [0.0, 5.0])
-    def test_workers_of_both_are_capacity_and_of_one_the_setting(self, offset: float) -> None:
-        """Two processes of four workers can do eight reconciles at once, and are set to four."""
+    def test_two_processes_add_capacity_but_not_concurrency(self, offset: float) -> None:
         found = of(
             *controller(workers=(4, 4, 4), instance="a"),
             *controller(times=(offset, offset + 10, offset + 20), workers=(4, 4, 4), instance="b"),
@@ -319,8 +290,7 @@ class TestProcesses:
         window = Window(5, 20)
         assert (found.workers.last(window), found.concurrency(window)) == (8.0, 4.0)
 
-    def test_the_newest_setting_holds(self) -> None:
-        """After a roll-out the new process's number of workers is the setting, and the old one's capacity is gone."""
+    def test_newest_process_sets_the_concurrency(self) -> None:
         found = of(
             *controller(times=(0, 10), workers=(1, 1), instance="a"),
             *controller(times=(23, 33), workers=(4, 4), instance="b"),
@@ -329,27 +299,23 @@ class TestProcesses:
         assert found.concurrency(Window(0, 20)) == 1.0
         assert found.concurrency(Window(11, 20)) is None
 
-    def test_the_smallest_setting_of_one_time(self) -> None:
-        """Of processes that differ at the same time the smaller number is the setting."""
+    def test_smallest_simultaneous_concurrency_wins(self) -> None:
         found = of(*controller(workers=(4, 4, 4), instance="a"), *controller(workers=(2, 2, 2), instance="b"))
         assert found.concurrency(WINDOW) == 2.0
 
     def test_a_standby_without_series_changes_nothing(self) -> None:
-        """A standby has no controller series, so the leader's figures stay as they are."""
         standby = series("process_cpu_seconds_total", {"instance": "b"}, every(10, 1, 2, 3, start=5))
         alone, beside = (of(*example(), *more).signals(WINDOW, NOBODY) for more in ([], [standby]))
         assert alone == beside
 
-    def test_counters_go_on_with_the_new_leader(self) -> None:
-        """After a change of leader the counts of both are added, without the new one's past."""
+    def test_counters_continue_across_a_leader_change(self) -> None:
         found = of(
             *controller(times=(0, 10), adds=(1000, 1010), instance="a"),
             *controller(times=(15, 25), adds=(3, 9), instance="b"),
         )
         assert found.signals(Window(0, 25), NOBODY).adds_per_second.value == 16.0 / 25.0
 
-    def test_the_longest_run_is_that_of_one_reconcile(self) -> None:
-        """Runs of two processes are not added up."""
+    def test_longest_run_is_not_summed_over_processes(self) -> None:
         found = of(
             *controller(adds=(0, 0, 0), longest=(1, 5, 1), instance="a"), *controller(longest=(1, 7, 1), instance="b")
         )
@@ -357,8 +323,7 @@ class TestProcesses:
 
 
 class TestControllers:
-    def test_are_found_by_any_of_their_series(self) -> None:
-        """Controllers are found by workers, adds or depth, in order of name, whichever label names them."""
+    def test_controllers_are_found_by_any_of_their_series(self) -> None:
         samples = store(
             *controller("rayservice", workers=(1, 1, 1)),
             series("workqueue_adds_total", {"name": "rayjob"}, {0: 1}),
@@ -372,18 +337,15 @@ class TestControllers:
             "rayservice",
         ]
 
-    def test_the_advisors_own_are_left_out(self) -> None:
-        """What this project itself runs is not what is diagnosed."""
+    def test_advisor_controllers_are_left_out(self) -> None:
         samples = store(*controller("advisor-raycluster", adds=(1, 2, 3)))
         assert controller_series(samples, Instances(samples)) == ((), 0)
 
-    def test_are_kept_apart(self) -> None:
-        """Series of another controller do not count."""
+    def test_series_of_other_controllers_do_not_count(self) -> None:
         found = of(*controller(adds=(0, 5, 10)), *controller("rayjob", adds=(0, 100, 200)))
         assert found.signals(WINDOW, NOBODY).adds_per_second.value == 0.5
 
-    def test_old_queue_series_belong_to_the_controller_of_their_name(self) -> None:
-        """Work queue series of old releases name the controller as ``name``."""
+    def test_old_queue_series_are_matched_by_name_label(self) -> None:
         found = of(
             *controller(workers=(1, 1, 1)), series("workqueue_depth", {"name": "raycluster"}, every(10, 0, 3, 0))
         )

@@ -26,8 +26,7 @@ def condition(value: str, samples: dict[float, float], **labels: str) -> Series:
 
 
 class TestFromSeries:
-    def test_counts_and_conditions(self) -> None:
-        """Without an object timeline the series give numbers of objects and RayClusters that are not provisioned."""
+    def test_series_give_object_counts_and_unready_clusters(self) -> None:
         found = demand(
             series(INFO, {"owner_kind": "None"}, every(10, 5, 6, 7)),
             series(INFO, {"owner_kind": "RayJob"}, every(10, 1, 1, 2)),
@@ -54,8 +53,7 @@ class TestFromSeries:
             "drain_seconds",
         }
 
-    def test_says_how_it_was_made(self) -> None:
-        """The time of RayClusters that are not provisioned is an estimate of the scrapes."""
+    def test_unready_time_is_an_estimate_with_origin(self) -> None:
         assert demand(condition("false", every(10, 1, 1, 1))).unready_cluster_seconds == Signal(
             unit=Unit.SECONDS,
             value=20.0,
@@ -64,32 +62,27 @@ class TestFromSeries:
             origin=f'integral of {PROVISIONED}{{condition="false"}} [{ORIGIN}]',
         )
 
-    def test_all_provisioned_is_zero(self) -> None:
-        """Where all are provisioned, the series of RayClusters that are not is absent: a zero that is known."""
+    def test_all_provisioned_gives_zero_unready_time(self) -> None:
         found = demand(condition("true", every(10, 3, 3, 3)))
         assert (found.unready_cluster_seconds.value, found.unready_clusters_peak.value) == (0.0, 0.0)
 
-    def test_a_series_that_went_away_counts_no_more(self) -> None:
-        """Once all are provisioned the series of those that are not ends, and so does the time."""
+    def test_ended_series_stops_the_unready_time(self) -> None:
         found = demand(condition("false", {0: 4}), condition("true", every(10, 1, 5, 5)))
         assert found.unready_cluster_seconds.value == 20.0
 
     @pytest.mark.parametrize("window", [Window(30, 40), Window(11, 19)])
-    def test_a_window_without_scrapes(self, window: Window) -> None:
-        """Outside the scrapes nothing is known, which is not zero."""
+    def test_window_without_scrapes_has_no_values(self, window: Window) -> None:
         found = demand(condition("true", every(10, 3, 3, 3)), series(INFO, {}, every(10, 1, 1, 1)), window=window)
         assert [name for name, value in values(found).items() if value is not None] == []
 
-    def test_each_replica_counts_the_same_objects(self) -> None:
-        """A standby exposes the same RayClusters as the leader; they are not twice as many."""
+    def test_replicas_do_not_double_object_counts(self) -> None:
         found = demand(
             *(series(INFO, {"instance": name}, every(10, 5, 5, 5)) for name in ("a", "b")),
             *(condition("false", every(10, 2, 2, 2), instance=name) for name in ("a", "b")),
         )
         assert (found.objects["raycluster"].value, found.unready_clusters_peak.value) == (5.0, 2.0)
 
-    def test_without_any_series(self) -> None:
-        """Nothing to go by: nothing is known and no kind is named."""
+    def test_no_series_give_no_demand_figures(self) -> None:
         found = demand()
         assert found.objects == {}
         assert [name for name, value in values(found).items() if value is not None] == []
@@ -97,7 +90,6 @@ class TestFromSeries:
 
 class TestFromTimeline:
     def test_every_signal_has_the_value_computed_by_hand(self) -> None:
-        """Two RayClusters: one waits for its Pods and one for the operator."""
         found = demand(
             series(INFO, {}, every(10, 1, 2, 3)),
             changes=(
@@ -146,8 +138,7 @@ class TestFromTimeline:
         assert found.clusters_created.origin == "RayClusters created [object timeline]"
         assert found.objects["raycluster"].origin == f"number of {INFO} series [{ORIGIN}]"
 
-    def test_a_quiet_window(self) -> None:
-        """With a timeline, nothing created is zero; the time to ready of nothing is not."""
+    def test_quiet_window_has_zero_creations_and_no_ready_time(self) -> None:
         found = demand(changes=(cluster(0, "EXISTING", state="ready"),))
         assert values(found) == {
             "objects.raycluster": 1.0,
@@ -172,8 +163,7 @@ class TestFromTimeline:
     @pytest.mark.parametrize(
         ("window", "seconds"), [(Window(0, 20), 28.0), (Window(6, 8), 7.0), (Window(10, 11), None)]
     )
-    def test_time_to_drain(self, window: Window, seconds: float | None) -> None:
-        """New and scaled RayClusters count in full, also where they begin or end outside the window."""
+    def test_drain_time_covers_clusters_beyond_the_window(self, window: Window, seconds: float | None) -> None:
         changes = (
             cluster(0, "EXISTING", "old", state="ready", desired=1, ready_workers=1),
             cluster(2, "ADDED", "a"),
@@ -186,22 +176,19 @@ class TestFromTimeline:
         )
         assert demand(changes=changes, window=window).drain_seconds.value == seconds
 
-    def test_the_95th_percentile_of_many(self) -> None:
-        """Of 20 times to ready the 0.95 quantile is the largest."""
+    def test_p95_of_twenty_ready_times_is_the_largest(self) -> None:
         changes = [cluster(0, "ADDED", f"c{number}") for number in range(20)]
         changes += [cluster(number + 1, "MODIFIED", f"c{number}", state="ready") for number in range(20)]
         assert demand(changes=tuple(changes)).ready_seconds_p95.value == 20.0
 
 
 class TestPodRates:
-    def test_the_peak_is_of_one_second(self) -> None:
-        """Pods within one second count together, whatever comes before and after."""
+    def test_pod_peak_is_counted_per_second(self) -> None:
         times = [0.0, 3.0, 3.25, 3.5, 4.0, 4.25, 9.0]
         changes = [pod(time, "ADDED", f"p{number}") for number, time in enumerate(times)]
         assert demand(changes=tuple(changes)).peak_pods_created_per_second.value == 4.0
 
     def test_the_sustained_rate_leaves_out_burst_and_tail(self) -> None:
-        """A burst of 20, then 2 a second: the burst and the last tenth do not count."""
         times = [0.0] * 20 + [0.5 * number for number in range(1, 81)]
         changes = [pod(time, "ADDED", f"p{number}") for number, time in enumerate(times)]
         assert demand(changes=tuple(changes), window=Window(0, 100)).sustained_pods_per_second == Signal(
@@ -222,6 +209,5 @@ class TestPodRates:
         ids=["too few", "too fast", "all in the middle at once"],
     )
     def test_the_sustained_rate_needs_a_long_run(self, times: list[float]) -> None:
-        """Few Pods, or all of them at once, have no sustained rate."""
         changes = [pod(time, "ADDED", f"p{number}") for number, time in enumerate(times)]
         assert demand(changes=tuple(changes)).sustained_pods_per_second.value is None

@@ -24,7 +24,6 @@ def other(time: float, kind: str, name: str) -> ObjectChange:
 
 class TestClusters:
     def test_an_arrival_has_its_time_size_and_ready_time(self) -> None:
-        """Times are seconds from the start of the window; the size is the first in the status."""
         found = traced(
             cluster(12, "ADDED"),
             cluster(15, "MODIFIED", desired=4, ready_workers=0),
@@ -34,8 +33,7 @@ class TestClusters:
         assert found.last_ready_seconds == 22.0
         assert (found.start, found.seconds) == (10, 100)
 
-    def test_what_was_there_before_is_no_arrival(self) -> None:
-        """A cluster seen at the start, or created before the window, exists; it comes first."""
+    def test_existing_cluster_is_not_an_arrival(self) -> None:
         found = traced(
             cluster(0, "EXISTING", "old", state="ready", desired=2, ready_workers=2),
             cluster(5, "ADDED", "early"),
@@ -48,8 +46,8 @@ class TestClusters:
         ]
         assert [one.key for one in found.arrivals] == ["team/new"]
 
-    def test_a_scaling_is_when_the_spec_changed(self) -> None:
-        """The status has the new size only after the operator acted; the generation shows when it was requested."""
+    def test_scaling_is_timed_by_the_generation_change(self) -> None:
+        """The status has the new size only after the operator has acted."""
         found = traced(
             cluster(0, "EXISTING", state="ready", desired=2, ready_workers=2, generation=1, observed=1),
             cluster(20, "MODIFIED", state="ready", desired=2, ready_workers=2, generation=2, observed=1),
@@ -60,27 +58,23 @@ class TestClusters:
         assert (one.workers, one.scaled, one.settled_seconds) == (2, ((10.0, 5),), (31.0,))
         assert found.last_ready_seconds == 31.0
 
-    def test_one_that_is_never_ready_leaves_no_makespan(self) -> None:
-        """As long as one arrival or scaling is incomplete, there is no time at which all were ready."""
+    def test_unready_cluster_leaves_no_makespan(self) -> None:
         ready = (cluster(12, "ADDED"), cluster(20, "MODIFIED", state="ready", desired=1, ready_workers=1))
         assert traced(*ready).last_ready_seconds == 10.0
         assert traced(*ready, cluster(30, "ADDED", "b")).last_ready_seconds is None
         assert traced().last_ready_seconds is None
 
-    def test_a_deleted_cluster_may_come_back(self) -> None:
-        """One name may be two clusters, one after the other."""
+    def test_recreated_cluster_is_a_second_arrival(self) -> None:
         found = traced(cluster(12, "ADDED"), cluster(20, "DELETED"), cluster(30, "ADDED"))
         assert [(one.created_seconds, one.deleted_seconds) for one in found.clusters] == [(2.0, 10.0), (20.0, None)]
 
     def test_jobs_and_services_are_listed(self) -> None:
-        """They create clusters of their own, so their creation is the load."""
         found = traced(other(20, "RayJob", "j"), other(5, "RayJob", "before"), other(30, "RayService", "s"))
         assert (found.jobs, found.services) == (((10.0, "team/j"),), ((20.0, "team/s"),))
 
 
 class TestDemand:
     def test_the_first_demand_is_a_creation_or_a_scaling(self) -> None:
-        """The first creation or scaling in the window; None without any."""
         builder = TraceBuilder()
         builder.add(cluster(0, "EXISTING", desired=1, generation=1))
         assert builder.first_demand(WINDOW) is None
@@ -95,8 +89,7 @@ class TestDemand:
 
 
 class TestPods:
-    def test_how_pods_went_on(self) -> None:
-        """From creation to bound, from bound to ready, the share never ready, and the pace within a cluster."""
+    def test_pod_trace_has_start_times_pending_ratio_and_interval(self) -> None:
         found = traced(
             pod(20, "ADDED", "p1"),
             pod(21, "MODIFIED", "p1"),
@@ -109,19 +102,16 @@ class TestPods:
         assert (found.pending_ratio, found.interval_seconds) == (0.5, 2.0)
         assert found.interval_quantiles == ()
 
-    def test_a_long_pause_is_not_the_pace_of_a_worker(self) -> None:
-        """Pods minutes apart were not made by one reconcile."""
+    def test_long_pause_is_not_a_pod_interval(self) -> None:
         assert traced(pod(20, "ADDED", "p1"), pod(90, "ADDED", "p2")).pods.interval_seconds is None
 
-    def test_quantiles_need_enough_pods(self) -> None:
-        """With enough of them the spread is kept, without its ends."""
+    def test_enough_pods_give_interval_quantiles(self) -> None:
         changes = [pod(20 + index * 0.5, "ADDED", f"p{index}") for index in range(60)]
         found = traced(*changes).pods
         assert len(found.interval_quantiles) == 16
         assert found.interval_quantiles == pytest.approx([0.5] * 16)
 
-    def test_no_pods(self) -> None:
-        """Missing is not zero."""
+    def test_no_pods_give_unknown_times(self) -> None:
         found = traced().pods
         assert (found.bound_seconds_mean, found.running_seconds_mean, found.interval_seconds) == (None, None, None)
         assert found.pending_ratio == 0.0

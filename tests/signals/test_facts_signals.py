@@ -72,8 +72,7 @@ def known(group: Group) -> dict[str, float]:
     return values
 
 
-def test_nothing_told_is_nothing_known() -> None:
-    """Every signal of an empty file is missing, with its reason; nothing is zero, nothing is a default."""
+def test_empty_facts_give_only_missing_signals() -> None:
     made = signals(Facts())
     assert (made.controllers, made.keys, made.namespaces, made.absent_series, made.queue) == ((), (), (), (), "unknown")
     for group in (made.client, made.process, made.demand, made.external, made.log):
@@ -86,15 +85,13 @@ def test_nothing_told_is_nothing_known() -> None:
     assert made.settings.version is None
 
 
-def test_a_controller_without_figures_has_none() -> None:
-    """Not even those that could be derived."""
+def test_controller_without_facts_has_no_signals() -> None:
     made = controller(ControllerFacts())
     assert known(made) == {}
     assert (made.depth_by_priority, made.scaling) == ((), ())
 
 
-def test_each_figure_of_a_controller() -> None:
-    """Stated figures and those that follow from them; amounts are over an hour."""
+def test_controller_facts_become_stated_and_derived_signals() -> None:
     points = (ScalingPoint(workers=4.0, items_per_second=0.3),)
     made = controller(
         ControllerFacts(
@@ -177,10 +174,9 @@ def test_each_figure_of_a_controller() -> None:
         ({"utilisation": 0.5, "reconciles_per_second": 2.0, "reconcile_seconds_mean": 0.5}, 1.0, 0.5),
     ],
 )
-def test_busy_workers_are_derived_where_an_identity_allows_it(
+def test_busy_workers_and_utilisation_are_derived(
     facts: dict[str, float], active: float | None, utilisation: float | None
 ) -> None:
-    """From their share of the workers, else from rate x time; and the share from them."""
     made = controller(msgspec.convert(facts, ControllerFacts))
     assert (made.busy_workers_mean.value, made.utilisation.value) == (active, utilisation)
 
@@ -198,8 +194,7 @@ def test_busy_workers_are_derived_where_an_identity_allows_it(
         ({"depth_max": 9.0}, None, None),
     ],
 )
-def test_the_backlog_is_what_no_worker_has(facts: dict[str, float], mean: float | None, peak: float | None) -> None:
-    """Depth less busy workers, at its largest less all workers; nothing without both."""
+def test_backlog_is_depth_minus_workers(facts: dict[str, float], mean: float | None, peak: float | None) -> None:
     made = controller(msgspec.convert(facts, ControllerFacts))
     assert (made.backlog_mean.value, made.backlog_peak.value) == (mean, peak)
 
@@ -216,14 +211,14 @@ def test_the_backlog_is_what_no_worker_has(facts: dict[str, float], mean: float 
         (None, 1e-9, 0.0),
     ],
 )
-def test_the_longest_wait_is_what_is_certain(mean: float | None, quantile: float | None, longest: float | None) -> None:
-    """The mean, or where the quantile's decade begins: its place inside is interpolated."""
+def test_oldest_wait_is_mean_or_lower_bucket_bound(
+    mean: float | None, quantile: float | None, longest: float | None
+) -> None:
     facts = ControllerFacts(queue_wait_seconds_mean=mean, queue_wait_seconds_p99=quantile)
     assert controller(facts).oldest_wait_seconds_peak.value == longest
 
 
-def test_the_hottest_keys_are_nameless_and_in_order() -> None:
-    """The share of the controller's time becomes one of all time; the one that takes most comes first."""
+def test_hottest_keys_are_unnamed_and_sorted_by_time() -> None:
     made = signals(
         Facts(
             controllers={
@@ -262,14 +257,12 @@ def test_the_hottest_keys_are_nameless_and_in_order() -> None:
 
 
 @pytest.mark.parametrize(("active", "share"), [(None, 0.9), (0.0, 0.0), (2.0, 0.9)])
-def test_the_share_of_a_single_controller(active: float | None, share: float) -> None:
-    """The stated share holds for a single known controller; without busy time it is zero."""
+def test_single_controller_keeps_its_hottest_key_share(active: float | None, share: float) -> None:
     facts = ControllerFacts(hottest_key_share=0.9, active_workers_mean=active)
     assert signals(Facts(controllers={"raycluster": facts})).keys[0].busy_share == share
 
 
-def test_each_figure_of_the_client() -> None:
-    """Stated figures and those that follow; the request's own time is without the limiter's wait."""
+def test_client_facts_become_stated_and_derived_signals() -> None:
     made = client(
         qps=20.0,
         burst=30.0,
@@ -318,8 +311,7 @@ def test_each_figure_of_the_client() -> None:
         ({"limiter_wait_seconds_mean": 0.2}, None),
     ],
 )
-def test_the_servers_time_needs_the_limiters(facts: dict[str, float], net: float | None) -> None:
-    """What is exported contains the wait; with the limiter off there is none, else it has to be known."""
+def test_api_time_needs_the_limiter_wait(facts: dict[str, float], net: float | None) -> None:
     made = client(**facts)
     assert made.api_seconds_mean.value == net
     assert made.write_api_seconds_mean.value == net
@@ -335,29 +327,25 @@ def test_the_servers_time_needs_the_limiters(facts: dict[str, float], net: float
         ({"requests_per_second": 4.0}, None, None),
     ],
 )
-def test_conflicts_and_requests_under_way(
+def test_conflicts_and_requests_in_flight_are_derived(
     facts: dict[str, object], conflicts: float | None, in_flight: float | None
 ) -> None:
-    """From ratio and writes, else from the answers 409; from rate and time."""
     made = client(**facts)
     assert (made.conflicts_per_second.value, made.in_flight.value) == (conflicts, in_flight)
 
 
-def test_a_limiter_that_is_off_makes_nobody_wait() -> None:
-    """Its wait is zero in all, whatever the number of requests."""
+def test_disabled_limiter_has_zero_wait() -> None:
     made = client(qps=-1.0)
     assert (made.limiter_wait_seconds_mean.value, made.limiter_wait_seconds.value) == (0.0, 0.0)
 
 
-def test_throttling_lines_are_figures_of_the_log() -> None:
-    """Whoever counts the lines or reads a wait off one has read the log; over the nominal hour a rate is a count."""
+def test_throttling_facts_become_log_signals() -> None:
     made = signals(Facts(client=ClientFacts(throttle_lines_per_hour=12.0, limiter_wait_seconds_max=17.2)))
     assert known(made.log) == {"throttle_lines": 12.0, "throttle_wait_seconds_peak": 17.2}
     assert made.log.throttle_wait_seconds_peak.quality is Quality.LOWER_BOUND
 
 
-def test_what_was_tried_and_the_retry_bucket() -> None:
-    """As stated; unstated ones stay unknown."""
+def test_concurrency_change_and_retry_bucket_are_kept() -> None:
     change = ConcurrencyChange(from_workers=1.0, to_workers=10.0, helped=False)
     made = controller(ControllerFacts(concurrency_change=change, retry_qps=10.0, retry_burst=100.0))
     assert made.concurrency_change == change
@@ -365,8 +353,7 @@ def test_what_was_tried_and_the_retry_bucket() -> None:
     assert controller(ControllerFacts()).concurrency_change is None
 
 
-def test_each_figure_of_the_process() -> None:
-    """As stated; CPU time over an hour."""
+def test_process_facts_become_signals() -> None:
     facts = ProcessFacts(
         cpu_cores=0.1,
         cpu_limit_cores=0.2,
@@ -398,8 +385,7 @@ def test_each_figure_of_the_process() -> None:
     assert signals(Facts(process=ProcessFacts(leader=False))).process.leader.value == 0.0
 
 
-def test_each_figure_of_demand_and_calls() -> None:
-    """As stated."""
+def test_demand_facts_become_signals() -> None:
     demand = DemandFacts(
         objects={"pod": 3},
         resync_seconds=300.0,
@@ -452,22 +438,19 @@ def test_each_figure_of_demand_and_calls() -> None:
         ),
     ],
 )
-def test_qps_is_told_or_fixed_by_the_release(version: str | None, qps: float | None, expected: Setting) -> None:
-    """A release without the flag has its own value; one with the flag may have any."""
+def test_qps_is_stated_or_fixed_by_the_release(version: str | None, qps: float | None, expected: Setting) -> None:
     made = signals(Facts(operator=OperatorFacts(version=version), client=ClientFacts(qps=qps)))
     assert made.settings.qps == expected
     assert made.settings.version == version
 
 
-def test_burst_goes_the_same_way() -> None:
-    """A release without the flag, and client-go's own for 0."""
+def test_burst_is_stated_or_fixed_by_the_release() -> None:
     fixed = signals(Facts(operator=OperatorFacts(version="1.4.0")))
     assert fixed.settings.burst == Setting(0.0, SettingSource.VERSION_DEFAULT, "default of KubeRay 1.4")
     assert signals(Facts(client=ClientFacts(burst=0.0))).settings.burst.value == 10.0
 
 
-def test_the_setting_is_the_fewest_workers() -> None:
-    """One flag serves all; a controller with fewer was not reached or is fixed."""
+def test_concurrency_is_the_smallest_worker_count() -> None:
     one, other = ControllerFacts(max_concurrent_reconciles=10.0), ControllerFacts(max_concurrent_reconciles=2.0)
     made = signals(Facts(controllers={"raycluster": one, "rayjob": other, "x": ControllerFacts()}))
     assert made.settings.concurrency == Setting(2.0, SettingSource.STATED, "max_concurrent_reconciles")
@@ -477,15 +460,13 @@ def test_the_setting_is_the_fewest_workers() -> None:
     ("name", "call", "share"),
     [("rayjob", 1.5, 0.75), ("spark", 1.5, 0.75), ("spark", 9.0, 1.0), ("raycluster", 1.5, 0.0)],
 )
-def test_told_calls_are_their_part_of_a_reconcile(name: str, call: float, share: float) -> None:
-    """1.5 of 2 s; RayClusters call nobody, of other controllers a person has to know."""
+def test_external_share_is_call_time_over_reconcile_time(name: str, call: float, share: float) -> None:
     facts = ControllerFacts(active_workers_mean=2.0, reconcile_seconds_mean=2.0)
     made = signals(Facts(controllers={name: facts}, external=ExternalFacts(call_seconds_mean=call))).budget.external
     assert (made.value, made.low, made.high) == (share, share, share)
 
 
-def test_without_busy_workers_calls_have_no_share() -> None:
-    """No time, no part of it; without the time of a reconcile no call explains any."""
+def test_external_share_needs_busy_workers_and_reconcile_time() -> None:
     stated = ExternalFacts(call_seconds_mean=1.0)
     idle = signals(Facts(controllers={"rayjob": ControllerFacts()}, external=stated))
     assert idle.budget.external.missing == "no worker was busy in the window"
@@ -493,8 +474,7 @@ def test_without_busy_workers_calls_have_no_share() -> None:
     assert unknown.budget.external.value == 0.0
 
 
-def test_it_is_one_episode_that_nobody_scraped() -> None:
-    """A nominal hour of load."""
+def test_facts_are_one_load_episode_of_an_hour() -> None:
     made = FactsObservation(Facts())
     (episode,) = made.episodes(CutRules())
     assert (episode.kind, episode.window) == (EpisodeKind.LOAD, Window(0.0, HOUR))
@@ -502,7 +482,6 @@ def test_it_is_one_episode_that_nobody_scraped() -> None:
 
 
 def test_a_drained_queue_after_the_fact_is_not_read_as_healthy() -> None:
-    """The queue is empty when somebody looks, and keys had waited half a minute on average."""
     facts = ControllerFacts(
         max_concurrent_reconciles=4.0,
         depth_mean=0.0,
@@ -514,8 +493,7 @@ def test_a_drained_queue_after_the_fact_is_not_read_as_healthy() -> None:
     assert [(one.code.value, one.severity.value) for one in report.findings] == [("insufficient-data", "critical")]
 
 
-def test_a_quantile_made_up_by_decades_is_no_trouble() -> None:
-    """7 s beside a mean of 50 ms is a wrong reading, not a wait."""
+def test_quantile_inflated_by_buckets_is_healthy_and_misread() -> None:
     facts = ControllerFacts(
         max_concurrent_reconciles=4.0,
         depth_mean=0.0,
@@ -597,7 +575,6 @@ def parts(kind: type[msgspec.Struct]) -> st.SearchStrategy[dict[str, object]]:
     )
 )
 def test_any_facts_give_a_report(given_facts: dict[str, object]) -> None:
-    """Whatever is known or not, and however large: findings, advice with a reason for each setting, finite figures."""
     report = make_report(load_facts(msgspec.convert(given_facts, Facts)), Options())
     assert report.findings
     assert all(knob.reason for _, knob in report.advice.knobs())
@@ -607,7 +584,6 @@ def test_any_facts_give_a_report(given_facts: dict[str, object]) -> None:
 @pytest.mark.parametrize(
     ("name", "version"), [(None, "1.4.0"), ("kuberay", "1.4.0"), ("KubeRay-Operator", "1.4.0"), ("spark", None)]
 )
-def test_a_version_is_of_kuberay_alone(name: str | None, version: str | None) -> None:
-    """Another operator's release tells nothing about flags and defaults of KubeRay."""
+def test_version_is_used_only_for_kuberay(name: str | None, version: str | None) -> None:
     made = signals(Facts(operator=OperatorFacts(name=name, version="1.4.0"))).settings
     assert (made.version, made.is_kuberay, made.qps.known) == (version, version is not None, version is not None)

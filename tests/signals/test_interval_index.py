@@ -14,7 +14,6 @@ TIMES = st.floats(-1e10, 1e10) | st.integers(0, 20).map(float)
     st.tuples(TIMES, TIMES),
 )
 def test_no_overlap_is_missed(intervals: list[tuple[float, float]], ends: tuple[float, float]) -> None:
-    """Whatever the lengths, all that touch the window are found, in order."""
     window = Window(min(ends), max(ends))
     found = IntervalIndex(intervals).rows_near(window)
     assert found == sorted(set(found))
@@ -22,7 +21,6 @@ def test_no_overlap_is_missed(intervals: list[tuple[float, float]], ends: tuple[
     assert touching <= set(found)
 
 
-def test_few_others_are_passed() -> None:
-    """The search does not grow with what lies elsewhere, also beside intervals without an end."""
+def test_lookup_returns_few_candidates_among_many_intervals() -> None:
     intervals = [(float(start), start + 3.0) for start in range(100_000)] + [(5.0, math.inf)]
     assert len(IntervalIndex(intervals).rows_near(Window(70_000.0, 70_010.0))) < 30

@@ -47,7 +47,6 @@ def one(history: KeyHistory, name: str = "a") -> KeyPast:
 
 class TestCosts:
     def test_shares_are_of_all_busy_time(self) -> None:
-        """Of keys and rest of every controller; the heaviest comes first."""
         history = made(
             counter("team/a", 10.0, 16.0, 16.0),
             counter("team/b", 1.0, 2.0, 3.0),
@@ -63,8 +62,7 @@ class TestCosts:
         assert history.window == Window(0.0, 30.0)
         assert history.bounds == (0.0, 15.0, 30.0)
 
-    def test_every_counter(self) -> None:
-        """Reconciles, errors and conflicts beside the time, and reconciles a second over time."""
+    def test_key_has_reconciles_errors_conflicts_and_rates(self) -> None:
         history = made(
             counter("team/a", 0.0, 1.0, 2.0),
             counter("team/a", 0.0, 30.0, 45.0, metric=names.KEY_RECONCILES),
@@ -75,37 +73,31 @@ class TestCosts:
         assert (found.reconciles, found.errors, found.conflicts) == (45.0, 2.0, 1.0)
         assert found.rates == (2.0, 1.0)
 
-    def test_a_sidecar_that_began_anew(self) -> None:
-        """Counters that fell count from zero again: keys, and the rest."""
+    def test_counters_continue_across_a_sidecar_restart(self) -> None:
         history = made(counter("team/a", 90.0, 100.0, 3.0, 5.0), counter("other", 40.0, 41.0, 2.0, 2.0))
         assert one(history).busy_seconds == 15.0
         assert history.others[0].busy_seconds == 3.0
 
-    def test_a_key_that_appears(self) -> None:
-        """Its counter begins at nothing one scrape before."""
+    def test_new_key_counts_from_zero(self) -> None:
         history = made(lag(4), counter("team/a", 0.0, 1.0, 1.0, 1.0), counter("team/b", 2.0, 5.0, start=30.0))
         assert one(history, "b").busy_seconds == 5.0
         assert one(history, "b").shares == (None, 1.0, 1.0)
 
-    def test_a_key_that_goes_is_not_counted_twice(self) -> None:
-        """What it had comes to the rest, which leaps; what it had since its last scrape is the rest's."""
+    def test_evicted_key_is_not_counted_twice(self) -> None:
         history = made(lag(4), counter("team/a", 5.0, 9.0), counter("other", 1.0, 2.0, 13.5, 14.0))
         assert one(history).busy_seconds == 4.0
         assert history.others[0].busy_seconds == pytest.approx(4.0)
         assert history.busy_seconds == pytest.approx(8.0)
 
-    def test_a_key_whose_series_was_left_out(self) -> None:
-        """A sidecar at its limit leaves keys out and adds them to nothing: the rest loses no more than it grew by."""
+    def test_dropped_series_does_not_make_the_rest_negative(self) -> None:
         history = made(lag(4), counter("team/a", 5.0, 9.0), counter("other", 1.0, 2.0, 2.0, 6.0))
         assert history.others[0].busy_seconds == pytest.approx(5.0)
 
-    def test_a_key_that_goes_as_the_sidecar_begins_anew(self) -> None:
-        """Then it came to no rest, and all that the rest has is new."""
+    def test_key_gone_at_restart_is_not_subtracted_from_the_rest(self) -> None:
         history = made(lag(4), counter("team/a", 5.0, 9.0), counter("other", 20.0, 21.0, 3.0, 4.0))
         assert history.others[0].busy_seconds == 5.0
 
-    def test_two_sidecars_one_after_the_other(self) -> None:
-        """Under another address counters are taken up as they are; a key's parts are added."""
+    def test_successive_sidecars_add_up(self) -> None:
         history = made(
             counter("team/a", 5.0, 9.0),
             counter("other", 1.0, 1.0),
@@ -115,43 +107,37 @@ class TestCosts:
         assert one(history).busy_seconds == 6.0
         assert history.others[0].busy_seconds == 1.0
 
-    def test_a_time_without_scrapes(self) -> None:
-        """In a gap nothing is drawn, and all is counted."""
+    def test_scrape_gap_is_undrawn_but_counted(self) -> None:
         busy = {0.0: 0.0, 15.0: 1.0, 30.0: 2.0, 3600.0: 9.0, 3615.0: 10.0}
         labels = {"controller": "c", "instance": "a", "object_namespace": "team", "object_name": "a"}
         history = made(series(names.KEY_BUSY, labels, busy))
         assert one(history).busy_seconds == 10.0
         assert one(history).shares == (1.0, 1.0, None, 1.0)
 
-    def test_namespaces(self) -> None:
-        """Sums of keys with series of their own, the heaviest first, with how many keys they are."""
+    def test_namespaces_sum_their_keys_heaviest_first(self) -> None:
         history = made(
             counter("x/a", 0.0, 1.0), counter("y/b", 0.0, 2.0), counter("x/c", 0.0, 3.0), counter("z/idle", 4.0, 4.0)
         )
         found = [(each.namespace, each.keys, each.busy_seconds) for each in history.namespaces]
         assert found == [("x", 2, 4.0), ("y", 1, 2.0)]
 
-    def test_more_keys_than_are_listed(self) -> None:
-        """The lightest are counted, and in all sums."""
+    def test_unlisted_keys_are_counted_and_summed(self) -> None:
         history = made(*(counter(f"n/{number}", 0.0, 1.0 + number) for number in range(5)), most=2)
         assert [each.name for each in history.keys] == ["4", "3"]
         assert history.keys_left_out == 3
         assert history.namespaces[0].busy_seconds == history.busy_seconds == 15.0
 
-    def test_a_key_called_as_the_rest(self) -> None:
-        """Only without a namespace it is the rest."""
+    def test_key_named_other_is_not_the_rest(self) -> None:
         history = made(counter("team/other", 0.0, 1.0), counter("other", 0.0, 2.0))
         assert [(each.namespace, each.name) for each in history.keys] == [("team", "other")]
 
 
 class TestWhatIsKnown:
     @pytest.mark.parametrize("found", [SeriesStore(), store(lag(3)), store(counter("team/a", 1.0))])
-    def test_nothing(self, found: SeriesStore) -> None:
-        """Without samples, without keys, or with one scrape alone there is no history."""
+    def test_no_history_without_keys_or_two_scrapes(self, found: SeriesStore) -> None:
         assert make_key_history(found) is None
 
-    def test_how_far_it_goes(self) -> None:
-        """The bound of other keys, time that no line covers, how far behind the log: as of the last scrape."""
+    def test_error_bounds_come_from_the_last_scrape(self) -> None:
         controller = {"controller": "raycluster", "instance": "a"}
         history = made(
             counter("other", 0.0, 1.0),
@@ -166,20 +152,17 @@ class TestWhatIsKnown:
 
 
 class TestHot:
-    def test_now(self) -> None:
-        """Since the first scrape of the stretch that still goes on; before it is for how long, not since when."""
+    def test_hot_since_is_start_of_the_current_stretch(self) -> None:
         history = made(counter("team/a", *[1.0] * 5, 2.0), hot(0.0, 45.0, 60.0, 75.0))
         found = one(history)
         assert (found.hot_since, found.hot_throughout, found.hot_seconds) == (45.0, False, 45.0)
         assert found.writers == ("annotator",)
 
-    def test_all_the_time(self) -> None:
-        """Then it may have begun before."""
+    def test_key_hot_in_every_scrape_is_hot_throughout(self) -> None:
         history = made(counter("team/a", 1.0, 2.0, 3.0), hot(0.0, 15.0, 30.0))
         assert (one(history).hot_since, one(history).hot_throughout) == (0.0, True)
 
-    def test_no_longer(self) -> None:
-        """For how long it was, and by whom: the last writer first, one that is not known is none."""
+    def test_formerly_hot_key_keeps_duration_and_writers(self) -> None:
         history = made(
             counter("team/a", *[1.0] * 5, 2.0),
             hot(0.0, 15.0, writer="first"),
@@ -189,8 +172,7 @@ class TestHot:
         found = one(history)
         assert (found.hot_since, found.hot_seconds, found.writers) == (None, 60.0, ("second", "first"))
 
-    def test_never(self) -> None:
-        """A series that is there and says no is none."""
+    def test_zero_hot_series_means_never_hot(self) -> None:
         labels = {"controller": "raycluster", "object_namespace": "team", "object_name": "a", "instance": "a"}
         history = made(counter("team/a", 1.0, 2.0), series(names.HOT_KEY, labels, every(STEP, 0.0, 0.0)))
         assert (one(history).hot_since, one(history).hot_seconds, one(history).writers) == (None, 0.0, ())

@@ -18,7 +18,6 @@ def key(name: str, namespace: str = "team") -> Key:
 
 class TestLogSignals:
     def test_every_signal_has_the_value_computed_by_hand(self) -> None:
-        """Throttling, blocked groups, errors and leadership of one window; what lies outside does not count."""
         found = log_signals(
             digest(
                 record(10, Subject.THROTTLED, delay_seconds=1.5, detail="https://h/api/v1/namespaces/team/pods"),
@@ -48,8 +47,8 @@ class TestLogSignals:
         }
         assert (found.throttled_kind, found.commonest_error) == ("pods", "quota exceeded")
 
-    def test_lines_that_are_sampled_away_make_a_lower_bound(self) -> None:
-        """At most one throttling line is written in ten seconds: their number is a lower bound."""
+    def test_throttling_line_count_is_a_lower_bound(self) -> None:
+        """At most one such line is written in ten seconds."""
         found = log_signals(digest(record(10, Subject.THROTTLED, delay_seconds=1.5)), WINDOW)
         assert found.throttle_lines == Signal(
             unit=Unit.COUNT,
@@ -60,21 +59,18 @@ class TestLogSignals:
         )
 
     def test_without_a_log_all_is_missing(self) -> None:
-        """No log: nothing is known, and nothing is zero."""
         found = log_signals(digest(), WINDOW)
         assert set(reasons(found).values()) == {"no operator log in the input"}
         assert [name for name, value in values(found).items() if value is not None] == []
         assert (found.throttled_kind, found.commonest_error) == ("", "")
 
-    def test_a_log_that_begins_later_tells_nothing(self) -> None:
-        """Before the log's first line nothing is known; after its last one a quiet operator just writes nothing."""
+    def test_window_before_the_log_is_unknown(self) -> None:
         late = digest(record(WINDOW.end + 1.0))
         assert set(reasons(log_signals(late, WINDOW)).values()) == {"the operator log begins after this window"}
         early = digest(record(WINDOW.start - 1.0))
         assert log_signals(early, WINDOW).throttle_lines.value == 0.0
 
-    def test_a_quiet_log(self) -> None:
-        """A log without such lines counts none; a wait or a block that is not in it is not known to be short."""
+    def test_quiet_log_gives_zero_counts_and_unknown_peaks(self) -> None:
         found = log_signals(digest(record(10)), WINDOW)
         assert values(found) == {
             "throttle_lines": 0.0,
@@ -102,7 +98,6 @@ class TestLogSignals:
         ],
     )
     def test_the_throttled_kind_is_in_the_address(self, url: str, kind: str) -> None:
-        """The kind of object is the first part of the path that is not a group or a namespace."""
         found = log_signals(digest(record(10, Subject.THROTTLED, delay_seconds=1.5, detail=url)), WINDOW)
         assert found.throttled_kind == kind
 
@@ -115,8 +110,7 @@ class TestKeyLoads:
         key("a", "other"): KeyTotals(reconciles=1, busy_seconds=2.0, errors=1, pods_created=1),
     }
 
-    def test_the_busiest_first_and_no_more_than_asked_for(self) -> None:
-        """Keys in order of busy time, then of reconciles; shares are of all keys, also those not shown."""
+    def test_key_loads_are_sorted_by_busy_time_and_limited(self) -> None:
         assert key_loads(self.TOTALS, 3) == (
             KeyLoad(
                 controller="raycluster",
@@ -153,19 +147,16 @@ class TestKeyLoads:
             ),
         )
 
-    def test_by_namespace(self) -> None:
-        """Namespaces add up their keys, the busiest first."""
+    def test_namespace_loads_sum_their_keys(self) -> None:
         assert namespace_loads(self.TOTALS) == (
             NamespaceLoad(namespace="team", reconciles=4, busy_share=0.8, errors=1, pods_created=7),
             NamespaceLoad(namespace="other", reconciles=1, busy_share=0.2, errors=1, pods_created=1),
         )
 
     def test_without_busy_time_no_key_has_a_share(self) -> None:
-        """Reconciles of a single line each take no time that is known, so shares are nothing."""
         totals = {key("a"): KeyTotals(reconciles=1)}
         assert [one.busy_share for one in key_loads(totals, 5)] == [0.0]
         assert [one.busy_share for one in namespace_loads(totals)] == [0.0]
 
-    def test_without_keys(self) -> None:
-        """No log, no keys and no namespaces."""
+    def test_no_keys_give_no_loads(self) -> None:
         assert (key_loads({}, 5), namespace_loads({})) == ((), ())

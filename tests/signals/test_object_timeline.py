@@ -12,8 +12,7 @@ NAME = ("team", "a")
 
 
 class TestClusters:
-    def test_from_asked_for_to_ready(self) -> None:
-        """A RayCluster differs from its spec from its creation until it is ready with all workers."""
+    def test_cluster_is_unready_until_all_workers_are_ready(self) -> None:
         found = timeline(
             cluster(10, "ADDED"),
             cluster(20, "MODIFIED", desired=4, ready_workers=0),
@@ -24,7 +23,6 @@ class TestClusters:
         assert (found.count_created(WINDOW), found.ready_seconds(WINDOW)) == (1, [30.0])
 
     def test_a_newer_spec_is_not_ready_until_observed(self) -> None:
-        """A status of an older generation does not count for the present spec."""
         found = timeline(
             cluster(0, "ADDED"),
             cluster(5, "MODIFIED", state="ready"),
@@ -34,8 +32,7 @@ class TestClusters:
         )
         assert found.unready_spans(WINDOW) == [(NAME, 0, 5), (NAME, 20, 30)]
 
-    def test_a_suspended_cluster_is_as_asked_for(self) -> None:
-        """Suspended means that nothing should run, so workers that its groups would have are not missed."""
+    def test_suspended_cluster_is_not_unready(self) -> None:
         found = timeline(
             cluster(0, "ADDED"),
             cluster(10, "MODIFIED", state="suspended", desired=4, ready_workers=0),
@@ -43,8 +40,7 @@ class TestClusters:
         )
         assert found.unready_spans(WINDOW) == [(NAME, 0, 10), (NAME, 50, 100)]
 
-    def test_one_that_was_there_before(self) -> None:
-        """A RayCluster that exists when the observation begins was not created in it and takes no time to be ready."""
+    def test_existing_cluster_is_not_counted_as_created(self) -> None:
         found = timeline(
             cluster(0, "EXISTING", "old", state="ready"),
             cluster(0, "EXISTING", "late"),
@@ -55,20 +51,17 @@ class TestClusters:
         assert found.count("RayCluster") == 2
 
     def test_never_ready_lasts_to_the_end_of_the_window(self) -> None:
-        """A RayCluster that does not become ready is not ready for all of the window after its creation."""
         found = timeline(cluster(30, "ADDED"))
         assert found.unready_spans(Window(0, 50)) == [(NAME, 30, 50)]
         assert found.unready_spans(Window(60, 80)) == [(NAME, 60, 80)]
         assert found.unready_spans(Window(0, 30)) == []
 
-    def test_deleting_ends_it(self) -> None:
-        """Nobody waits for a RayCluster that is deleted."""
+    def test_deletion_ends_the_unready_span(self) -> None:
         found = timeline(cluster(10, "ADDED"), cluster(25, "DELETED"))
         assert found.unready_spans(WINDOW) == [(NAME, 10, 25)]
         assert found.count("RayCluster") == 0
 
-    def test_one_that_is_recreated_is_another_one(self) -> None:
-        """Two RayClusters of one name, one after the other, both count: creations, waiting and time to ready."""
+    def test_recreated_cluster_counts_twice(self) -> None:
         found = timeline(
             cluster(0, "ADDED"),
             cluster(10, "MODIFIED", state="ready"),
@@ -80,13 +73,11 @@ class TestClusters:
         assert found.unready_spans(WINDOW) == [(NAME, 0, 10), (NAME, 30, 35)]
         assert found.count("RayCluster") == 1
 
-    def test_seen_for_the_first_time_when_it_goes(self) -> None:
-        """A deletion alone is no waiting and no object."""
+    def test_deletion_alone_counts_nothing(self) -> None:
         found = timeline(cluster(10, "DELETED"))
         assert (found.unready_spans(WINDOW), found.count("RayCluster"), found.changes) == ([], 0, 1)
 
-    def test_ready_counts_in_the_window_in_which_it_became_so(self) -> None:
-        """The time to ready belongs to one window: that of the first ready status."""
+    def test_ready_time_belongs_to_window_of_first_ready_status(self) -> None:
         found = timeline(
             cluster(10, "ADDED"),
             cluster(40, "MODIFIED", state="ready"),
@@ -100,8 +91,7 @@ class TestClusters:
         ]
         assert found.unready_spans(WINDOW) == [(NAME, 10, 40), (NAME, 60, 70)]
 
-    def test_the_peak_is_of_one_moment(self) -> None:
-        """Two that wait one after the other are one at once, also when one begins as the other ends."""
+    def test_unready_peak_counts_simultaneous_clusters(self) -> None:
         changes = [cluster(0, "ADDED", "a"), cluster(10, "MODIFIED", "a", state="ready")]
         after = [cluster(10, "ADDED", "b"), cluster(20, "MODIFIED", "b", state="ready")]
         beside = [cluster(5, "EXISTING", "c"), cluster(8, "MODIFIED", "c", state="ready")]
@@ -111,8 +101,7 @@ class TestClusters:
 
 
 class TestPods:
-    def test_created_by_cluster(self) -> None:
-        """Pods that were created in the window, by RayCluster; those that were there before are not."""
+    def test_created_pods_are_listed_by_cluster(self) -> None:
         found = timeline(
             pod(0, "EXISTING", "old"),
             pod(10, "ADDED", "a1"),
@@ -129,8 +118,7 @@ class TestPods:
         }
         assert found.count("Pod") == 6
 
-    def test_pending_until_ready_or_gone(self) -> None:
-        """A Pod is pending from when it is seen until it is ready or deleted, else to the end of the window."""
+    def test_pod_is_pending_until_ready_or_deleted(self) -> None:
         found = timeline(
             pod(0, "EXISTING", "x"),
             pod(10, "ADDED", "y"),
@@ -141,19 +129,16 @@ class TestPods:
         assert found.pending_pod_seconds(WINDOW) == 20.0 + 30.0 + 10.0
         assert found.pending_pod_seconds(Window(30, 50)) == 10.0
 
-    def test_ready_at_time_zero_is_ready(self) -> None:
-        """A Pod that is ready at the very beginning was never pending."""
+    def test_pod_ready_at_time_zero_was_never_pending(self) -> None:
         assert timeline(pod(0, "EXISTING", "x", ready=True)).pending_pod_seconds(WINDOW) == 0.0
 
-    def test_ready_once_is_not_pending_again(self) -> None:
-        """A Pod that loses its readiness does not wait for a place again."""
+    def test_pod_that_loses_readiness_is_not_pending_again(self) -> None:
         found = timeline(
             pod(0, "ADDED", "x", ready=False), pod(5, "MODIFIED", "x", ready=True), pod(9, "MODIFIED", "x")
         )
         assert found.pending_pod_seconds(WINDOW) == 5.0
 
-    def test_one_that_is_recreated_is_another_one(self) -> None:
-        """A head Pod that comes back under its name is created, and pending, twice."""
+    def test_recreated_pod_counts_twice(self) -> None:
         found = timeline(
             pod(0, "ADDED", "a-head"),
             pod(10, "MODIFIED", "a-head", ready=True),
@@ -166,8 +151,7 @@ class TestPods:
 
 
 class TestWaitingForPods:
-    def test_is_the_part_of_an_unready_stretch_with_a_pending_pod(self) -> None:
-        """While one of its Pods is pending a RayCluster waits for it; overlapping Pods count once."""
+    def test_waiting_for_pods_counts_overlapping_pods_once(self) -> None:
         found = timeline(
             cluster(0, "ADDED"),
             pod(10, "ADDED", "a1"),
@@ -180,8 +164,7 @@ class TestWaitingForPods:
         assert found.waiting_for_pods(WINDOW) == {NAME: 45.0}
         assert found.waiting_for_pods(Window(35, 50)) == {NAME: 10.0}
 
-    def test_pods_of_others_do_not_count(self) -> None:
-        """A RayCluster does not wait for Pods of another one, nor for those that were ready before."""
+    def test_pods_of_other_clusters_do_not_count(self) -> None:
         found = timeline(
             cluster(10, "ADDED"),
             pod(0, "ADDED", "a1"),
@@ -190,8 +173,7 @@ class TestWaitingForPods:
         )
         assert found.waiting_for_pods(WINDOW) == {}
 
-    def test_several_stretches_add_up(self) -> None:
-        """Each unready stretch counts its own part."""
+    def test_several_unready_spans_add_up(self) -> None:
         found = timeline(
             cluster(0, "ADDED"),
             pod(0, "ADDED", "a1"),
@@ -203,8 +185,7 @@ class TestWaitingForPods:
 
 
 class TestOtherKinds:
-    def test_are_counted(self) -> None:
-        """Objects of other kinds are counted as they come and go."""
+    def test_other_kinds_are_counted(self) -> None:
         changes = [
             ObjectChange(t=t, event=event, kind="RayJob", namespace="team", name=name)
             for t, event, name in ((0, "EXISTING", "x"), (1, "ADDED", "y"), (2, "MODIFIED", "y"), (3, "DELETED", "x"))
@@ -221,13 +202,11 @@ class TestOtherKinds:
     @pytest.mark.parametrize(
         ("change", "kinds"), [(cluster(0, "ADDED"), ("RayCluster",)), (pod(0, "ADDED", "p"), ("Pod",))]
     )
-    def test_kinds_that_were_seen(self, change: ObjectChange, kinds: tuple[str, ...]) -> None:
-        """Only kinds that were seen are named."""
+    def test_only_seen_kinds_are_listed(self, change: ObjectChange, kinds: tuple[str, ...]) -> None:
         assert timeline(change).kinds() == kinds
 
 
-def test_a_start_that_ends_after_the_window() -> None:
-    """What a cluster waited for does not depend on where its load episode ends."""
+def test_start_ending_after_the_window_is_complete() -> None:
     found = timeline(
         cluster(1, "ADDED", "a"),
         pod(2, "ADDED", "a1"),
@@ -237,8 +216,7 @@ def test_a_start_that_ends_after_the_window() -> None:
     assert [(one.seconds, one.is_ready, one.phases[StartPhase.POD_PENDING]) for one in found] == [(30.0, True, 28.0)]
 
 
-def test_a_start_that_began_before_the_observation() -> None:
-    """Its creation counts, unless it had been ready before."""
+def test_start_before_the_observation_counts_from_creation() -> None:
     waiting = msgspec.structs.replace(cluster(100, "EXISTING", "a"), created_at=40.0)
     pending = msgspec.structs.replace(pod(100, "EXISTING", "a1"), pod_start=PodStart(created=45.0, scheduled=50.0))
     scaling = msgspec.structs.replace(
@@ -250,7 +228,6 @@ def test_a_start_that_began_before_the_observation() -> None:
 
 
 def test_the_log_divides_the_time_before_the_first_pod() -> None:
-    """Lines about an earlier cluster of the same name do not count."""
     log = LogDigest()
     for time, subject in ((1, Subject.ERROR), (14, Subject.LINE), (15, Subject.ERROR), (60, Subject.ERROR)):
         key = {"controller": "raycluster", "namespace": "team", "name": "a", "reconcile_id": str(time)}
@@ -264,8 +241,8 @@ def test_a_cluster_that_is_still_suspended_waits_for_admission() -> None:
     assert found.phases == {StartPhase.ADMISSION: 90.0}
 
 
-def test_the_pods_that_stay_end_the_admission() -> None:
-    """Also if the state is "suspended" until it is ready, and after a preemption."""
+def test_admission_ends_with_the_pods_that_stay() -> None:
+    """The state may be "suspended" until the cluster is ready, and after a preemption."""
     (found,) = timeline(
         cluster(10, "ADDED"),
         pod(11, "ADDED", "preempted"),

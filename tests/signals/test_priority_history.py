@@ -54,8 +54,7 @@ def only(history: PriorityHistory) -> ControllerPriorities:
 
 
 class TestSidecar:
-    def test_figures(self) -> None:
-        """Depth now and at its peak, mean wait of what was handed out, ages, shares; the highest priority first."""
+    def test_each_priority_has_depth_wait_and_share(self) -> None:
         found = store(
             *shadow(
                 "-100", depth=(9.0, 9.0, 8.0), oldest=(1.0, 5.0, 2.0), served=(0.0, 4.0, 5.0), waited=(0.0, 8.0, 9.0)
@@ -76,15 +75,13 @@ class TestSidecar:
         assert (low.starved_seconds, low.is_starving, high.is_starving) == (0.0, False, False)
         assert low.quality is Quality.ESTIMATED
 
-    def test_peaks_that_no_sample_has(self) -> None:
-        """Largest values since the sample before are what charts and peaks show; now is the sample."""
+    def test_peak_comes_from_peak_series_and_now_from_the_sample(self) -> None:
         found = store(*shadow("0", depth=(1.0, 1.0), served=(0.0, 1.0), waited=(0.0, 1.0)))
         peaks = store(*shadow("0", depth=(1.0, 40.0)))
         (one,) = only(history_of(found, peaks)).priorities
         assert (one.depth_now, one.depth_peak, one.depths) == (1.0, 40.0, (40.0,))
 
-    def test_a_quality_that_changes(self) -> None:
-        """The counter goes on under another label: nothing is counted twice, and the newest label is said."""
+    def test_quality_label_change_does_not_double_count(self) -> None:
         found = store(
             *shadow("0", depth=(1.0, 1.0), served=(100.0, 110.0), waited=(10.0, 11.0)),
             *shadow("0", depth=(1.0, 1.0), served=(115.0, 120.0), waited=(12.0, 13.0), quality="exact", start=30.0),
@@ -93,33 +90,28 @@ class TestSidecar:
         assert (one.served, one.wait_seconds_mean, one.quality) == (20.0, 0.15, Quality.EXACT)
         assert one.depths == (1.0, 1.0, 1.0)
 
-    def test_a_quality_that_nobody_knows(self) -> None:
-        """It is no more than an estimate."""
+    def test_unknown_quality_is_estimated(self) -> None:
         found = store(*shadow("0", depth=(1.0, 1.0), quality="<script>"))
         assert only(history_of(found)).priorities[0].quality is Quality.ESTIMATED
 
-    def test_a_sidecar_that_began_anew(self) -> None:
-        """Counters that fell count from zero again."""
+    def test_counters_continue_across_a_sidecar_restart(self) -> None:
         found = store(*shadow("0", depth=(1.0,) * 3, served=(100.0, 104.0, 3.0), waited=(10.0, 12.0, 1.5)))
         (one,) = only(history_of(found)).priorities
         assert (one.served, one.wait_seconds_mean) == (7.0, 0.5)
 
-    def test_without_watches(self) -> None:
-        """With workers and without a queue, unknown figures are not zero."""
+    def test_queue_figures_are_unknown_without_watches(self) -> None:
         labels = {"controller": "raycluster", "priority": "", "quality": "lower_bound", "instance": "a"}
         (one,) = only(history_of(store(series(names.ACTIVE, labels, every(STEP, 1.0, 2.0))))).priorities
         assert (one.active_now, one.depth_now, one.served, one.wait_seconds_mean) == (2.0, None, None, None)
         assert one.depths == (None,)
 
-    def test_the_shadow_s_error(self) -> None:
-        """As of the last scrape."""
+    def test_depth_error_is_from_the_last_scrape(self) -> None:
         labels = {"controller": "raycluster", "priority": "0", "instance": "a"}
         error = series(names.DEPTH_ERROR, labels, every(STEP, 0.0, -3.0))
         (one,) = only(history_of(store(*shadow("0", depth=(1.0, 1.0)), error))).priorities
         assert one.depth_error == -3.0
 
-    def test_many_priorities(self) -> None:
-        """The highest and the lowest are kept, in order of their numbers; what is no number comes last."""
+    def test_many_priorities_keep_the_highest_and_lowest(self) -> None:
         labels = [str(number) for number in range(-10, 10)] + ["odd"]
         found = store(*(each for label in labels for each in shadow(label, depth=(1.0, 1.0))))
         order = [one.priority for one in only(history_of(found)).priorities]
@@ -137,27 +129,23 @@ class TestStarvation:
             *shadow("-100", depth=(9.0,) * 5, oldest=self.OLD, served=low_served, waited=none),
         )
 
-    def test_keys_wait_while_others_are_handed_out(self) -> None:
-        """From half a minute on it starves, and does so now."""
+    def test_unserved_priority_starves_after_half_a_minute(self) -> None:
         high, low = only(history_of(self.low_and_high((0.0,) * 5, (0.0, 9.0, 18.0, 27.0, 36.0)))).priorities
         assert low.starved_seconds == pytest.approx(45.0)
         assert low.is_starving
         assert (high.starved_seconds, high.is_starving) == (0.0, False)
 
-    def test_keys_that_get_their_turn(self) -> None:
-        """One of ten is a turn, however long the line."""
+    def test_served_priority_does_not_starve(self) -> None:
         low = only(history_of(self.low_and_high((0.0, 1.0, 2.0, 3.0, 4.0), (0.0, 9.0, 18.0, 27.0, 36.0)))).priorities[1]
         assert (low.starved_seconds, low.is_starving) == (0.0, False)
 
-    def test_nothing_else_is_handed_out(self) -> None:
-        """Then workers are stuck, which is another finding."""
+    def test_stalled_queue_is_not_starvation(self) -> None:
         low = only(history_of(self.low_and_high((0.0,) * 5, (7.0,) * 5))).priorities[1]
         assert (low.starved_seconds, low.is_starving) == (0.0, False)
 
 
 class TestOperator:
-    def test_two_priorities(self) -> None:
-        """Depths by priority, waits over all: what the operator does not tell by priority is not known."""
+    def test_operator_metrics_give_depths_but_no_waits_by_priority(self) -> None:
         found = own(
             ("workqueue_depth", "0", (1.0, 2.0, 0.0)),
             ("workqueue_depth", "-100", (5.0, 4.0, 3.0)),
@@ -171,8 +159,7 @@ class TestOperator:
         assert (low.wait_seconds_mean, low.served, low.oldest_now_seconds) == (None, None, None)
         assert (low.quality, low.starved_seconds) == (Quality.EXACT, 0.0)
 
-    def test_the_classic_queue(self) -> None:
-        """It has one priority, so all figures are about that one."""
+    def test_classic_queue_has_one_priority_with_all_figures(self) -> None:
         found = own(
             ("workqueue_depth", "", (0.0, 3.0, 3.0)),
             ("workqueue_adds_total", "", (10.0, 14.0, 14.0)),
@@ -196,8 +183,9 @@ class TestOperator:
         ],
         ids=["stays", "shrinks", "nothing-above", "too-short", "empties"],
     )
-    def test_starvation_by_depths(self, low: tuple[float, ...], high: tuple[float, ...], seconds: float) -> None:
-        """A lower priority that neither empties nor shrinks for half a minute while keys are handed out starves."""
+    def test_starvation_is_inferred_from_depths(
+        self, low: tuple[float, ...], high: tuple[float, ...], seconds: float
+    ) -> None:
         found = own(
             ("workqueue_depth", "0", high),
             ("workqueue_depth", "-100", low),
@@ -207,13 +195,11 @@ class TestOperator:
         assert starving.starved_seconds == pytest.approx(seconds)
         assert starving.is_starving == (seconds > 0)
 
-    def test_the_sidecar_s_own_controllers_are_none(self) -> None:
-        """They are not the operator's."""
+    def test_advisor_controllers_are_left_out(self) -> None:
         found = own(("workqueue_depth", "0", (1.0, 1.0)), controller="advisor-raycluster")
         assert make_priority_history(found) is None
 
 
 @pytest.mark.parametrize("found", [SeriesStore(), own(("workqueue_depth", "0", (1.0,)))])
-def test_nothing_yet(found: SeriesStore) -> None:
-    """With fewer than two scrapes there is no history."""
+def test_no_history_without_two_scrapes(found: SeriesStore) -> None:
     assert make_priority_history(found) is None

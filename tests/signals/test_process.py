@@ -45,7 +45,6 @@ def example() -> list[Series]:
 
 
 def test_every_signal_has_the_value_computed_by_hand() -> None:
-    """Each signal of the process, from the samples of ``example``."""
     limits = (Setting(0.5, SettingSource.METRIC, "cpu"), Setting(512.0, SettingSource.METRIC, "memory"))
     assert values(process(*example()).signals(Window(0, 25), *limits)) == {
         "cpu_seconds": 107.0,  # 1 until the restart, and all 106 of the new process
@@ -65,7 +64,6 @@ def test_every_signal_has_the_value_computed_by_hand() -> None:
 
 
 def test_nothing_is_known_without_series() -> None:
-    """Without series everything but the count of restarts seen is missing, with the reason."""
     found = signals()
     assert {name: value for name, value in values(found).items() if value is not None} == {"restarts": 0.0}
     assert reasons(found)["cpu_limit_cores"] == f"no cpu limit in {LIMITS} or the given settings"
@@ -73,26 +71,22 @@ def test_nothing_is_known_without_series() -> None:
 
 
 class TestCpu:
-    def test_falls_back_to_the_kubelets(self) -> None:
-        """Without the process's own counter the container's is taken, and named."""
+    def test_cpu_falls_back_to_the_container_counter(self) -> None:
         assert signals(series("container_cpu_usage_seconds_total", OPERATOR, every(10, 5, 6, 9))).cpu_seconds == Signal(
             unit=Unit.SECONDS, value=4.0, window=WINDOW, origin=f"delta container_cpu_usage_seconds_total [{ORIGIN}]"
         )
 
     def test_only_the_operators_container_counts(self) -> None:
-        """Other containers of the Pod, its total and its pause container are not the operator."""
         cpu = "container_cpu_usage_seconds_total"
         others = [series(cpu, {"container": name}, every(20, 0, 100)) for name in ("", "POD", "sidecar")]
         assert signals(*others, series(cpu, OPERATOR, every(20, 0, 3))).cpu_seconds.value == 3.0
 
-    def test_of_an_operator_by_another_name(self) -> None:
-        """Where no container has a name that operators have, the named ones are it, without the Pod's total."""
+    def test_unknown_container_name_is_used_without_pod_total(self) -> None:
         cpu = "container_cpu_usage_seconds_total"
         found = [series(cpu, {"container": name}, every(20, 0, 100)) for name in ("", "POD", "mine")]
         assert signals(*found).cpu_seconds.value == 100.0
 
-    def test_of_containers_without_names(self) -> None:
-        """Where no container has a name, what there is counts."""
+    def test_series_without_container_label_are_used(self) -> None:
         assert signals(series("container_cpu_usage_seconds_total", {}, every(20, 0, 7))).cpu_seconds.value == 7.0
 
 
@@ -106,15 +100,15 @@ class TestThrottling:
             ({}, every(20, 0, 50), None),
         ],
     )
-    def test_ratio(self, periods: dict[float, float], throttled: dict[float, float], ratio: float | None) -> None:
-        """Throttled periods of all; none while nothing ran; not known where one of the two counters is missing."""
+    def test_throttled_ratio_needs_both_period_counters(
+        self, periods: dict[float, float], throttled: dict[float, float], ratio: float | None
+    ) -> None:
         found = signals(series(PERIODS, OPERATOR, periods), series(THROTTLED, OPERATOR, throttled))
         assert found.cpu_throttled_ratio.value == ratio
 
 
 class TestMemory:
-    def test_falls_back_to_the_processes(self) -> None:
-        """Without the container's memory the process's is taken."""
+    def test_memory_falls_back_to_resident_memory(self) -> None:
         found = signals(series("process_resident_memory_bytes", {}, every(10, 50, 60, 55)))
         assert (found.memory_bytes.value, found.memory_bytes.origin) == (
             60.0,
@@ -122,7 +116,6 @@ class TestMemory:
         )
 
     def test_each_replica_has_a_limit_of_its_own(self) -> None:
-        """With a standby beside the leader neither memory nor limits are added up."""
         found = []
         for pod, used in (("operator-0", 400.0), ("operator-1", 300.0)):
             labels = {"container": "kuberay-operator", "pod": pod}
@@ -135,28 +128,24 @@ class TestMemory:
 
 
 class TestLimit:
-    def test_of_both_resources(self) -> None:
-        """CPU in cores and memory in bytes, of the operator's container, the last of the window."""
+    def test_limits_are_the_last_of_the_operator_container(self) -> None:
         cpu = series(LIMITS, {**OPERATOR, "resource": "cpu"}, every(10, 0.1, 0.5))
         memory = series(LIMITS, {**OPERATOR, "resource": "memory"}, every(10, 512, 512))
         sidecar = series(LIMITS, {"container": "sidecar", "resource": "cpu"}, every(10, 9, 9))
         one = process(cpu, memory, sidecar)
         assert (one.limit("cpu", WINDOW), one.limit("memory", WINDOW)) == (0.5, 512.0)
 
-    def test_outside_the_samples(self) -> None:
-        """A limit holds on after its last sample; before its first it is not known."""
+    def test_limit_holds_after_last_sample_but_not_before_first(self) -> None:
         one = process(series(LIMITS, {**OPERATOR, "resource": "cpu"}, {50: 0.1, 60: 0.5}))
         assert [one.limit("cpu", window) for window in (Window(70, 80), Window(0, 20))] == [0.5, None]
 
-    def test_a_pod_that_is_gone_does_not_hold_it_down(self) -> None:
-        """After a roll-out with a higher limit the Pods of the window decide."""
+    def test_limit_of_a_replaced_pod_is_ignored(self) -> None:
         old = series(LIMITS, {**OPERATOR, "resource": "cpu"}, every(10, 0.1, 0.1))
         new = series(LIMITS, {**OPERATOR, "pod": "operator-1", "resource": "cpu"}, every(10, 2, 2, start=40))
         assert process(old, new).limit("cpu", Window(30, 60)) == 2.0
 
 
 def test_a_container_alone_is_no_scrape_of_the_operator() -> None:
-    """Series of the kubelet and of kube-state-metrics alone make no scrape, yet their figures are there."""
     found = [
         series(PERIODS, OPERATOR, every(10, 0, 100, 200)),
         series(THROTTLED, OPERATOR, every(10, 0, 50, 100)),
@@ -167,5 +156,4 @@ def test_a_container_alone_is_no_scrape_of_the_operator() -> None:
 
 
 def test_uptime_is_not_known_before_the_start() -> None:
-    """A window that ends before the process started has no uptime."""
     assert signals(series("process_start_time_seconds", {}, {30: 25})).uptime_seconds.value is None

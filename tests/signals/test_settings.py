@@ -31,26 +31,22 @@ class TestArgument:
             ((), None),
         ],
     )
-    def test_forms(self, args: tuple[str, ...], value: str | None) -> None:
-        """Both forms and one or two dashes are read, the last one wins, and what only looks like it is not taken."""
+    def test_argument_is_read_in_all_flag_forms_and_last_wins(self, args: tuple[str, ...], value: str | None) -> None:
         assert get_argument(args, "qps") == value
 
 
 class TestConcurrency:
-    def test_the_metric_wins(self) -> None:
-        """An argument may not have taken effect; what the operator exposes did."""
+    def test_concurrency_metric_wins_over_the_argument(self) -> None:
         assert settings("1.7.0", "--reconcile-concurrency=10", workers=1.0).concurrency == Setting(
             1.0, SettingSource.METRIC, "controller_runtime_max_concurrent_reconciles"
         )
 
-    def test_the_argument_without_a_metric(self) -> None:
-        """Without the series the argument is what is known."""
+    def test_concurrency_falls_back_to_the_argument(self) -> None:
         assert settings(None, "--reconcile-concurrency", "10").concurrency == Setting(
             10.0, ARGUMENT, "--reconcile-concurrency"
         )
 
-    def test_neither(self) -> None:
-        """Without both it is not known."""
+    def test_concurrency_is_unknown_without_metric_or_argument(self) -> None:
         assert settings("1.7.0").concurrency == Setting(None, UNKNOWN, "neither a series nor an argument shows it")
 
 
@@ -95,10 +91,9 @@ class TestClientLimits:
             ),
         ],
     )
-    def test_by_version_and_arguments(
+    def test_qps_and_burst_follow_version_and_arguments(
         self, version: str | None, args: tuple[str, ...], qps: Setting, burst: Setting
     ) -> None:
-        """Arguments win where the release has the flags; 1.4 does not limit at all, 1.3 to 20 and 30."""
         found = settings(version, *args)
         assert (found.qps, found.burst) == (qps, burst)
 
@@ -106,20 +101,17 @@ class TestClientLimits:
         ("version", "args"),
         [("1.7.0", ()), (None, ()), ("0.6", ("--x",)), (None, ("--x",)), (None, ("--qps=fast",))],
     )
-    def test_unknown(self, version: str | None, args: tuple[str, ...]) -> None:
-        """Without arguments or without a known version nothing is assumed; a value that is no number is none."""
+    def test_qps_is_unknown_without_version_or_arguments(self, version: str | None, args: tuple[str, ...]) -> None:
         assert settings(version, *args).qps == Setting(
             None, UNKNOWN, "--qps is in no metric and the arguments are not known"
         )
 
     @pytest.mark.parametrize("value", ["nan", "inf", "-inf"])
-    def test_a_number_that_is_none(self, value: str) -> None:
-        """A value that is not finite is not taken."""
+    def test_non_finite_qps_falls_back_to_the_default(self, value: str) -> None:
         assert settings("1.7.0", f"--qps={value}").qps == Setting(100.0, DEFAULT, "default of KubeRay 1.7")
 
     @pytest.mark.parametrize("args", [("--config=/etc/c.yaml",), ("--config", "/etc/c.yaml", "--qps=50")])
-    def test_a_configuration_file_hides_them(self, args: tuple[str, ...]) -> None:
-        """With a configuration file the flags do not decide, so the limits are not known."""
+    def test_config_file_makes_qps_and_burst_unknown(self, args: tuple[str, ...]) -> None:
         found = settings("1.7.0", *args)
         hidden = Setting(None, UNKNOWN, "the operator reads a configuration file that is not in the input")
         assert (found.qps, found.burst) == (hidden, hidden)
@@ -136,13 +128,11 @@ class TestLimiterOff:
             ("1.3.0", (), False),
         ],
     )
-    def test_is_known_from_a_negative_qps_alone(self, version: str, args: tuple[str, ...], off: bool) -> None:
-        """The limiter is off where QPS is known to be negative; where it is unknown nothing is claimed."""
+    def test_limiter_is_off_only_for_negative_qps(self, version: str, args: tuple[str, ...], off: bool) -> None:
         assert settings(version, *args).limiter_off is off
 
 
-def test_limits_of_the_container() -> None:
-    """CPU and memory limits come from kube-state-metrics, or are not known."""
+def test_limits_come_from_kube_state_metrics() -> None:
     found = resolve_settings(Setup(version="1.7.0"), workers=None, cpu_limit=0.5, memory_limit=None)
     assert found.version == "1.7.0"
     assert found.cpu_limit_cores == Setting(0.5, SettingSource.METRIC, "kube_pod_container_resource_limits")
@@ -151,27 +141,23 @@ def test_limits_of_the_container() -> None:
 
 
 class TestVersionFromWhatIsExposed:
-    def test_a_single_compatible_release_stands_in(self) -> None:
-        """Without a stated version, the one release that exposes all this is taken, and marked as inferred."""
+    def test_single_compatible_release_is_inferred(self) -> None:
         found = resolve_settings(Setup(), exposed=(latest(),), workers=None, cpu_limit=None, memory_limit=None)
         assert (found.version, found.version_inferred) == (latest().series, True)
 
     @pytest.mark.parametrize("tag", ["feeaf72", "our-build", "operator@sha256:0a1b"])
-    def test_a_tag_that_names_no_release(self, tag: str) -> None:
-        """Of a build of one's own, what it exposes tells its defaults."""
+    def test_custom_tag_uses_the_release_inferred_from_metrics(self, tag: str) -> None:
         setup = Setup(version=tag, args=("--enable-metrics=true",))
         found = resolve_settings(setup, exposed=VERSIONS[-2:], workers=None, cpu_limit=None, memory_limit=None)
         assert (found.version, found.version_inferred, found.qps.value) == ("1.7+", True, 100.0)
         found = resolve_settings(setup, exposed=VERSIONS[:3], workers=None, cpu_limit=None, memory_limit=None)
         assert (found.version, found.version_inferred, found.qps.value) == (tag, False, None)
 
-    def test_several_compatible_releases_tell_nothing(self) -> None:
-        """Releases that look alike from outside are not guessed between."""
+    def test_several_compatible_releases_infer_no_version(self) -> None:
         found = resolve_settings(Setup(), exposed=VERSIONS[-3:-1], workers=None, cpu_limit=None, memory_limit=None)
         assert (found.version, found.version_inferred) == (None, False)
 
     def test_a_stated_version_wins(self) -> None:
-        """What the operator was said to be is not overruled."""
         found = resolve_settings(
             Setup(version="1.6.1"), exposed=(latest(),), workers=None, cpu_limit=None, memory_limit=None
         )
@@ -182,7 +168,7 @@ class TestVersionFromWhatIsExposed:
         [("1.7.0", (), -1.0), ("1.7.0", ("--qps=50",), 50.0), ("1.6.1", (), None), (None, (), None)],
     )
     def test_a_silent_limiter_is_off(self, version: str | None, args: tuple[str, ...], qps: float | None) -> None:
-        """Where the limiter's histogram is registered along with the durations, no sample means no limiter."""
+        """The limiter's histogram is registered with the durations, so no sample means no limiter."""
         found = resolve_settings(
             Setup(version=version, args=args), limiter_silent=True, workers=None, cpu_limit=None, memory_limit=None
         )
@@ -201,8 +187,9 @@ class TestOtherOperators:
             ((), None, UNKNOWN, "--qps is in no metric and the arguments are not known"),
         ],
     )
-    def test_a_known_flag(self, args: tuple[str, ...], value: float | None, source: SettingSource, detail: str) -> None:
-        """The arguments go first; the default stands in only where they are known and do not set it."""
+    def test_profile_flag_or_its_default_gives_qps(
+        self, args: tuple[str, ...], value: float | None, source: SettingSource, detail: str
+    ) -> None:
         profile = get_profile("argo-workflows")
         assert profile is not None
         setup = Setup(version="3.6.0", args=args)
@@ -211,8 +198,7 @@ class TestOtherOperators:
         assert found.qps.detail.startswith(detail)
         assert (found.version, found.is_kuberay) == (None, False)
 
-    def test_nothing_is_assumed_of_any_operator(self) -> None:
-        """Without a flag that is known, arguments that look like KubeRay's are not taken for it."""
+    def test_generic_profile_assumes_no_flags(self) -> None:
         setup = Setup(version="1.7.0", args=("--qps=33", "--reconcile-concurrency=4"))
         found = resolve_settings(setup, profile=GENERIC, workers=None, cpu_limit=None, memory_limit=None)
         assert [one.known for one in (found.qps, found.burst, found.concurrency)] == [False] * 3

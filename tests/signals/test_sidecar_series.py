@@ -2,8 +2,7 @@ from advisor.sidecar.metric_families import ALL
 from advisor.signals.series_names import KEY_NAMES, PRIORITY_NAMES, SIDECAR_SELECTION
 
 
-def test_every_name_is_one_of_the_sidecar_s() -> None:
-    """What is kept is exposed, under its very name; of a histogram its sum and count."""
+def test_selected_names_are_exposed_by_the_sidecar() -> None:
     exposed = {
         f"{family.name}{ending}"
         for family in ALL

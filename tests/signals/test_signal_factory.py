@@ -8,7 +8,6 @@ MAKER = SignalFactory(WINDOW, "m.om", "raycluster")
 
 
 def test_a_figure_gets_window_and_origin() -> None:
-    """A known figure says how it was made, of what and from where; quality and bounds stay with it."""
     assert MAKER.make(3.0, Unit.COUNT, "max of depth", quality=Quality.ESTIMATED, low=1.0, high=4.0) == Signal(
         unit=Unit.COUNT,
         value=3.0,
@@ -20,13 +19,11 @@ def test_a_figure_gets_window_and_origin() -> None:
     )
 
 
-def test_without_a_subject() -> None:
-    """Where the expression says it all, nothing is added."""
+def test_origin_omits_an_empty_subject() -> None:
     assert SignalFactory(WINDOW, "m.om").make(3.0, Unit.COUNT, "max of depth").origin == "max of depth [m.om]"
 
 
 def test_an_absent_figure_gets_a_reason() -> None:
-    """An absent figure is missing for the reason given, else for want of samples; never zero."""
     assert MAKER.make(None, Unit.COUNT, "depth") == Signal(
         unit=Unit.COUNT, window=WINDOW, missing="no sample in the window for: depth"
     )
@@ -37,8 +34,7 @@ def test_an_absent_figure_gets_a_reason() -> None:
     ("amount", "window", "value"),
     [(10.0, WINDOW, 0.5), (0.0, WINDOW, 0.0), (None, WINDOW, None), (10.0, Window(5, 5), None)],
 )
-def test_rate(amount: float | None, window: Window, value: float | None) -> None:
-    """A rate is the amount by the window's length; a window without length has none."""
+def test_rate_is_amount_per_window_length(amount: float | None, window: Window, value: float | None) -> None:
     found = SignalFactory(window, "m.om").rate(amount, "adds")
     assert (found.value, found.unit) == (value, Unit.PER_SECOND)
 
@@ -53,8 +49,9 @@ def test_rate(amount: float | None, window: Window, value: float | None) -> None
         (1.0, None, None, "no sample in the window for: errors"),
     ],
 )
-def test_ratio(part: float | None, whole: float | None, value: float | None, missing: str | None) -> None:
-    """A share of nothing is not known, and says so."""
+def test_ratio_with_zero_whole_is_missing(
+    part: float | None, whole: float | None, value: float | None, missing: str | None
+) -> None:
     found = MAKER.ratio(part, whole, "errors")
     assert (found.value, found.missing, found.unit) == (value, missing, Unit.RATIO)
 
@@ -68,8 +65,9 @@ def test_ratio(part: float | None, whole: float | None, value: float | None, mis
         (6.0, None, None, "no sample in the window for: time"),
     ],
 )
-def test_mean(total: float | None, count: float | None, value: float | None, missing: str | None) -> None:
-    """A mean over nothing is not known, and says so."""
+def test_mean_with_zero_count_is_missing(
+    total: float | None, count: float | None, value: float | None, missing: str | None
+) -> None:
     found = MAKER.mean(total, count, "time")
     assert (found.value, found.missing, found.unit) == (value, missing, Unit.SECONDS)
     assert MAKER.mean(total, 0.0, "time", reason="off").missing == "off"

@@ -7,7 +7,7 @@ from advisor.signals.start_phases import ClusterTimes, attribute_start
 HEAD = PodStart(created=10, scheduled=12, sandbox=13, started=43, ready=50, is_head=True)
 
 
-def test_each_phase_of_a_head_alone() -> None:
+def test_head_only_start_has_every_phase() -> None:
     cluster = ClusterTimes(created=0, admitted=4, reconciled=9, end=52)
     assert attribute_start(cluster, [HEAD]) == {
         StartPhase.ADMISSION: 4,
@@ -22,7 +22,7 @@ def test_each_phase_of_a_head_alone() -> None:
 
 
 def test_a_worker_that_waits_for_its_head_counts_as_the_head() -> None:
-    """Its init container ends when the head is ready: what the head did meanwhile is the cause."""
+    """Its init container ends when the head is ready."""
     worker = PodStart(created=11, scheduled=12, sandbox=13, init_started=14, initialized=51, started=52, ready=54)
     found = attribute_start(ClusterTimes(created=0, end=54), [HEAD, worker])
     assert found[StartPhase.IMAGE_PULL] == 1 + 29 + 1
@@ -30,14 +30,12 @@ def test_a_worker_that_waits_for_its_head_counts_as_the_head() -> None:
     assert found[StartPhase.INIT_CONTAINERS] == 1
 
 
-def test_phases_that_cannot_be_told_apart_are_one() -> None:
-    """An older recording has only when a Pod ran."""
+def test_indistinguishable_phases_are_pod_pending() -> None:
     found = attribute_start(ClusterTimes(created=0, end=50), [PodStart(created=10, started=43, ready=50)])
     assert found[StartPhase.POD_PENDING] == 33
 
 
-def test_a_pod_that_no_node_takes() -> None:
-    """What is not over counts until the observation ends."""
+def test_unscheduled_pod_counts_until_the_end() -> None:
     found = attribute_start(ClusterTimes(created=0, end=60), [HEAD, PodStart(created=11)])
     assert found == {StartPhase.OPERATOR_QUEUE: 10, StartPhase.POD_CREATION: 1, StartPhase.SCHEDULING: 49}
 
@@ -57,10 +55,9 @@ PODS = st.builds(
 
 
 @given(st.floats(0, 50), st.floats(50, 100), TIMES, TIMES, st.lists(PODS, max_size=4))
-def test_the_phases_add_up(
+def test_phases_add_up_to_the_start_time(
     created: float, ready: float, admitted: float | None, reconciled: float | None, pods: list[PodStart]
 ) -> None:
-    """Whatever is known, and in whatever order the clocks of nodes say."""
     cluster = ClusterTimes(created=created, end=ready, admitted=admitted, reconciled=reconciled)
     found = attribute_start(cluster, pods)
     assert min(found.values(), default=0) >= 0

@@ -67,7 +67,6 @@ def shares(found: TimeBudget) -> dict[str, tuple[float | None, float | None, flo
 
 class TestShares:
     def test_parts_that_add_up_are_exact(self) -> None:
-        """Where the bounds add up to the busy time, each part is its bound."""
         assert shares(budget(100.0, api=60.0, limiter=30.0, cpu=10.0)) == {
             "api_server": (0.6, 0.6, 0.6),
             "client_limiter": (0.3, 0.3, 0.3),
@@ -75,8 +74,7 @@ class TestShares:
             "external": (0.0, 0.0, 0.0),
         }
 
-    def test_more_than_the_busy_time_is_scaled_within_its_bounds(self) -> None:
-        """Where others than workers use the client too, parts are scaled, and each keeps what the rest leave over."""
+    def test_excess_time_is_scaled_within_bounds(self) -> None:
         assert shares(budget(100.0, api=160.0, limiter=50.0, cpu=50.0)) == {
             "api_server": (0.5, 0.0, 1.0),
             "client_limiter": (0.25, 0.0, 0.5),
@@ -85,7 +83,6 @@ class TestShares:
         }
 
     def test_external_calls_get_what_nothing_else_explains(self) -> None:
-        """Time that neither API server, limiter nor CPU can have taken was spent in calls to others."""
         assert shares(budget(20.0, 80.0, api=15.0, limiter=0.0, cpu=5.0)) == {
             "api_server": (0.15, 0.15, 0.15),
             "client_limiter": (0.0, 0.0, 0.0),
@@ -94,7 +91,6 @@ class TestShares:
         }
 
     def test_external_calls_have_at_most_the_time_of_those_that_make_them(self) -> None:
-        """Where the rest explains all, external calls may still have had the time of those that make them."""
         assert shares(budget(20.0, 80.0, api=95.0, limiter=0.0, cpu=5.0)) == {
             "api_server": (0.95, 0.15, 0.95),
             "client_limiter": (0.0, 0.0, 0.0),
@@ -103,7 +99,6 @@ class TestShares:
         }
 
     def test_what_nothing_explains_stays_unexplained(self) -> None:
-        """Without external calls the parts may fall short; none is blown up beyond what it can have been."""
         found = budget(100.0, api=10.0, limiter=0.0, cpu=5.0)
         assert shares(found) == {
             "api_server": (0.1, 0.1, 0.1),
@@ -115,21 +110,17 @@ class TestShares:
         assert found.rest.quality is Quality.LOWER_BOUND
 
     def test_nothing_is_left_where_the_bounds_cover_all(self) -> None:
-        """As long as the upper bounds cover the busy time, nothing is called unexplained."""
         assert budget(100.0, api=160.0, limiter=50.0, cpu=50.0).rest.value == 0.0
 
     def test_throttled_time_holds_up_the_busy_workers(self) -> None:
-        """A CPU quota that stops the process for 40 of 100 s stops one busy worker in two for 20."""
         found = budget(50.0, api=30.0, limiter=0.0, cpu=0.0, throttled=40.0)
         assert shares(found)["cpu"] == (0.4, 0.4, 0.4)
 
     def test_throttled_time_of_many_threads_is_at_most_the_window(self) -> None:
-        """Throttled seconds are of all threads; nobody is held up for longer than the window."""
         found = budget(50.0, api=0.0, limiter=0.0, cpu=0.0, throttled=4000.0)
         assert shares(found)["cpu"] == (1.0, 1.0, 1.0)
 
-    def test_says_how_it_was_made(self) -> None:
-        """A share is an estimate over the busy time of all controllers."""
+    def test_shares_carry_origin_and_quality(self) -> None:
         found = budget(60.0, 40.0, api=30.0, limiter=0.0, cpu=70.0)
         assert found.busy_worker_seconds == Signal(
             unit=Unit.WORKER_SECONDS, value=100.0, window=WINDOW, origin="busy worker seconds of all controllers"
@@ -146,25 +137,21 @@ class TestShares:
 
 
 class TestMissing:
-    def test_parts_that_are_not_measured(self) -> None:
-        """A part without a figure is missing, and the others keep the bounds that are left."""
+    def test_unmeasured_part_is_missing(self) -> None:
         found = budget(100.0, api=None, limiter=20.0, cpu=10.0)
         assert shares(found)["client_limiter"] == (0.2 * (100.0 / 130.0), 0.0, 0.2)
         assert (found.api_server.missing, found.external.value) == ("not measurable here: not exposed", 0.0)
 
-    def test_external_cannot_be_told_from_what_is_not_measured(self) -> None:
-        """Where API time is not exposed, time of controllers that call others may be either."""
+    def test_external_share_is_missing_without_api_time(self) -> None:
         found = budget(20.0, 80.0, api=None, limiter=None, cpu=5.0)
         assert found.external.missing == "not separable from api_server and client_limiter, not exposed here"
         assert shares(found)["cpu"] == (0.05 * (100.0 / 205.0), 0.0, 0.05)
 
-    def test_cpu_that_is_not_measured(self) -> None:
-        """Without CPU its share is missing."""
+    def test_unmeasured_cpu_share_is_missing(self) -> None:
         assert budget(100.0, api=90.0, limiter=0.0, cpu=None).cpu.missing == "not measurable here: not exposed"
 
     @pytest.mark.parametrize("inside", [0.0, None])
     def test_without_busy_time_there_is_no_budget(self, inside: float | None) -> None:
-        """Nobody was busy: nothing to share out, and no zero shares."""
         found = budget(inside, api=1.0, limiter=1.0, cpu=1.0)
         assert set(values(found).values()) == {None}
         assert found.external.missing == "no worker was busy in the window"
@@ -175,10 +162,9 @@ AMOUNT = st.floats(0.0, 1000.0)
 
 class TestProperties:
     @given(AMOUNT, AMOUNT, AMOUNT, AMOUNT, AMOUNT, AMOUNT)
-    def test_bounds_hold(
+    def test_shares_lie_within_bounds_and_sum_to_at_most_one(
         self, inside: float, outside: float, api: float, limiter: float, cpu: float, throttled: float
     ) -> None:
-        """Whatever was measured: shares lie in their bounds, lower bounds fit into one, and so do the shares."""
         if inside + outside < 1e-3:
             inside = 1.0
         found = shares(budget(inside, outside, api=api, limiter=limiter, cpu=cpu, throttled=throttled))
@@ -194,7 +180,6 @@ class TestProperties:
     def test_shares_add_up_where_the_bounds_cover_all(
         self, inside: float, outside: float, api: float, limiter: float, cpu: float
     ) -> None:
-        """Where the parts can have taken all busy time, the shares add up to one."""
         total = inside + outside
         if total < 1e-3 or min(api, total) + min(limiter, total) + min(cpu, total) + outside < total:
             api = total = total + 1.0
@@ -206,13 +191,11 @@ class TestProperties:
     def test_without_external_callers_external_is_zero(
         self, inside: float, api: float, limiter: float, cpu: float
     ) -> None:
-        """Controllers that call nothing else spend no time in such calls."""
         assert shares(budget(inside, api=api, limiter=limiter, cpu=cpu))["external"] == (0.0, 0.0, 0.0)
 
 
 class TestInferredWrites:
-    def test_is_what_a_write_costs_a_worker_at_least(self) -> None:
-        """Busy time of controllers without external calls, less CPU, over all writes."""
+    def test_inferred_write_time_is_busy_minus_cpu_per_write(self) -> None:
         controllers = (busy("raycluster", 60.0), busy("rayjob", 900.0))
         assert inferred_write_seconds(controllers, client(None, None, 2.0), process(10.0), WINDOW, CALLERS) == Signal(
             unit=Unit.SECONDS,
@@ -222,8 +205,7 @@ class TestInferredWrites:
             origin="(busy worker seconds of controllers without external calls - CPU seconds) / write requests",
         )
 
-    def test_is_never_negative(self) -> None:
-        """CPU of others than workers does not make a write cost less than nothing."""
+    def test_inferred_write_time_is_never_negative(self) -> None:
         found = inferred_write_seconds(
             (busy("raycluster", 1.0),), client(None, None, 2.0), process(10.0), WINDOW, CALLERS
         )
@@ -232,15 +214,13 @@ class TestInferredWrites:
     @pytest.mark.parametrize(
         ("name", "amount", "writes"), [("raycluster", 60.0, 0.0), ("raycluster", 60.0, None), ("rayjob", 60.0, 2.0)]
     )
-    def test_needs_writes_and_a_busy_controller_without_external_calls(
+    def test_inferred_write_time_needs_writes_and_internal_controller(
         self, name: str, amount: float, writes: float | None
     ) -> None:
-        """Without a write, or with nothing but controllers that call others, it is not known."""
         found = inferred_write_seconds((busy(name, amount),), client(None, None, writes), process(1.0), WINDOW, CALLERS)
         assert found.missing == "no write and busy worker of a controller without external calls"
 
-    def test_is_a_signal_of_the_client(self) -> None:
-        """The client's signals carry it, from the samples of all."""
+    def test_inferred_write_time_is_a_client_signal(self) -> None:
         found = observations(
             [
                 *controller(work=(0, 5, 10), workers=(1, 1, 1)),

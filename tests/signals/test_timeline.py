@@ -23,7 +23,6 @@ def values(timeline: Timeline, quantity: str, name: str = "raycluster") -> tuple
 
 
 def test_each_pause_between_scrapes_is_an_interval() -> None:
-    """Counters give means over the interval, gauges the largest sample since the interval before."""
     timeline = timeline_of(
         *controller(
             workers=[2, 2, 4],
@@ -44,15 +43,13 @@ def test_each_pause_between_scrapes_is_an_interval() -> None:
     assert {one.unit for one in timeline.series if "seconds" in one.quantity} == {"seconds"}
 
 
-def test_what_is_not_known_is_none_and_not_zero() -> None:
-    """Where no key was handed out there is no wait; a quantity that is known nowhere has no series."""
+def test_unknown_values_are_none_not_zero() -> None:
     timeline = timeline_of(*controller(workers=[1, 1, 1], wait=[0, 6, 6], gets=[0, 3, 3]))
     assert values(timeline, "queue_wait_seconds_mean") == (2.0, None)
     assert timeline.find("depth_peak", "raycluster") is None
 
 
 def test_long_inputs_are_thinned_out_and_keep_their_peaks() -> None:
-    """1,000 scrapes become at most 240 intervals of equal length, and a single high sample is still there."""
     depths = [0.0] * 1000
     depths[777] = 50.0
     timeline = timeline_of(*controller(times=[2.0 * index for index in range(1000)], depth=depths))
@@ -73,20 +70,17 @@ def test_long_inputs_are_thinned_out_and_keep_their_peaks() -> None:
 def test_a_pause_in_scraping_leaves_a_gap(
     times: list[float], bounds: tuple[float, ...], known: tuple[bool, ...]
 ) -> None:
-    """Nothing is assumed where nothing was scraped for several times the usual pause."""
     timeline = timeline_of(*controller(times=times, depth=[1.0] * len(times)))
     assert timeline.bounds == bounds
     assert tuple(value is not None for value in values(timeline, "depth_peak")) == known
 
 
 def test_each_sample_counts_once_and_none_is_lost() -> None:
-    """A sample belongs to the interval that it ends; the first one, and the first after a gap, to the next."""
     timeline = timeline_of(*controller(times=[0, 10, 20, 100, 110, 120], depth=[9, 2, 3, 8, 4, 5]))
     assert values(timeline, "depth_peak") == (9.0, 3.0, None, 8.0, 5.0)
 
 
 def test_a_pause_ends_a_thinned_out_interval() -> None:
-    """The samples before a pause and those after it are not put into one interval."""
     times = [*(2.0 * index for index in range(500)), *(2000.0 + 2.0 * index for index in range(500))]
     timeline = timeline_of(*controller(times=times, depth=[1.0] * len(times)))
     assert {998.0, 2000.0} <= set(timeline.bounds)
@@ -97,7 +91,6 @@ def test_a_pause_ends_a_thinned_out_interval() -> None:
 
 
 def test_request_times_are_split_into_server_and_limiter() -> None:
-    """With both histograms the client's own wait is taken out of the request time."""
     timeline = timeline_of(
         *histogram(
             "rest_client_request_duration_seconds",
@@ -127,7 +120,6 @@ def test_request_times_are_split_into_server_and_limiter() -> None:
 def test_without_limiter_samples_the_parts_are_known_only_if_it_is_off(
     args: tuple[str, ...], quantities: list[str]
 ) -> None:
-    """A limiter that is off waits for nothing; what is not exposed is not made up."""
     times = histogram(
         "rest_client_request_duration_seconds", {"verb": "GET"}, total=every(10, 0, 5), count=every(10, 0, 10)
     )
@@ -137,19 +129,16 @@ def test_without_limiter_samples_the_parts_are_known_only_if_it_is_off(
 
 
 def test_the_timeline_of_the_leader_has_its_own_scrape_times() -> None:
-    """A standby that is scraped at other times makes no empty intervals."""
     standby = series("process_start_time_seconds", {"instance": "b"}, every(10, 1, 1, 1, start=5.0))
     timeline = timeline_of(*controller(depth=[1, 2, 3], instance="a"), standby)
     assert timeline.bounds == (0.0, 10.0, 20.0)
 
 
 def test_no_timeline_without_two_scrapes() -> None:
-    """One scrape shows nothing over time."""
     assert observations(controller(times=[0.0], depth=[1.0])).timeline() is None
 
 
-def test_values_are_those_of_the_curves() -> None:
-    """Over the intervals, busy time adds up to that of the whole window."""
+def test_interval_busy_times_add_up_to_the_whole() -> None:
     found = controller(times=[0.0, 7.0, 20.0], workers=[2, 2, 2], work=[0, 3, 9], unfinished=[1, 2, 0], depth=[0, 0, 0])
     observed = observations(found)
     timeline = observed.timeline()

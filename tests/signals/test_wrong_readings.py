@@ -1,4 +1,4 @@
-"""The readings of these series that are wrong, one test each: what is naively read, and what is said instead."""
+"""Common misreadings of the operator's metrics, one test each."""
 
 from typing import Final
 
@@ -25,11 +25,8 @@ def raycluster(*found: Series, window: Window = WINDOW) -> ControllerSignals:
     return one
 
 
-def test_reading_01_retries_are_no_errors() -> None:
-    """Wrong: retries_total is high, so there are errors.
-
-    Instead: Each RequeueAfter counts as a retry: errors are counted apart.
-    """
+def test_reading_01_retries_are_not_errors() -> None:
+    """Each RequeueAfter counts as a retry."""
     found = raycluster(
         *controller(
             retries=(0, 400, 800), requeue_after=(0, 400, 800), success=(0, 0, 0), errors=(0, 0, 0), workers=(1,)
@@ -39,11 +36,7 @@ def test_reading_01_retries_are_no_errors() -> None:
     assert (found.error_ratio.value, found.errors_per_second.value) == (0.0, 0.0)
 
 
-def test_reading_02_a_long_queue_wait_is_not_always_a_want_of_workers() -> None:
-    """Wrong: queue_duration is high, so add workers.
-
-    Instead: Where keys wait beside idle workers they wait for themselves.
-    """
+def test_reading_02_long_wait_beside_idle_workers_is_not_backlog() -> None:
     waits = {"gets": (0, 1, 2), "wait": (0, 9, 18), "workers": (4, 4, 4)}
     hot = raycluster(*controller(given=waits, depth=(1, 1, 1), active=(1, 1, 1)))
     full = raycluster(*controller(given=waits, depth=(9, 9, 9), active=(4, 4, 4)))
@@ -52,11 +45,8 @@ def test_reading_02_a_long_queue_wait_is_not_always_a_want_of_workers() -> None:
     assert (full.blocked_ratio.value, full.backlog_peak.value) == (0.0, 5.0)
 
 
-def test_reading_03_an_empty_queue_is_not_health() -> None:
-    """Wrong: depth is 0, so all is well.
-
-    Instead: Keys in backoff are in no gauge: errors and delayed adds tell of them.
-    """
+def test_reading_03_empty_queue_can_hide_failing_keys() -> None:
+    """Keys in backoff appear in no gauge."""
     found = raycluster(
         *controller(depth=(0, 0, 0), error=(0, 50, 100), errors=(0, 50, 100), retries=(0, 50, 100), workers=(1, 1, 1))
     )
@@ -65,10 +55,7 @@ def test_reading_03_an_empty_queue_is_not_health() -> None:
 
 
 def test_reading_04_depth_is_the_sum_over_priorities() -> None:
-    """Wrong: depth by priority shows resync load.
-
-    Instead: After the label's cap only the sum is right, and it is what is used.
-    """
+    """Beyond the label's cardinality limit only the sum is right."""
     stuck = [
         series("workqueue_depth", {"controller": "raycluster", "priority": str(number)}, every(10, 1, 1, 1))
         for number in range(25)
@@ -80,10 +67,6 @@ def test_reading_04_depth_is_the_sum_over_priorities() -> None:
 
 
 def test_reading_04_an_empty_priority_is_the_classic_queue() -> None:
-    """Wrong: an empty priority is a priority.
-
-    Instead: It is the classic queue, which has none; sums compare across releases.
-    """
     classic = signals(*controller(classic=(0, 90, 3), workers=(1, 1, 1)))
     numbered = signals(*controller(depth=(0, 40, 3), initial=(0, 50, 0), workers=(1, 1, 1)))
     assert (classic.queue, numbered.queue) == ("classic", "priority")
@@ -91,10 +74,6 @@ def test_reading_04_an_empty_priority_is_the_classic_queue() -> None:
 
 
 def test_reading_05_a_controller_without_depth_is_no_broken_scrape() -> None:
-    """Wrong: no depth for this controller, the scrape is broken.
-
-    Instead: It had no ready key yet: missing there, absent nowhere.
-    """
     found = signals(*controller("raycluster", depth=(0, 1, 0)), *controller("rayjob", workers=(1, 1, 1)))
     rayjob = found.controller("rayjob")
     assert rayjob is not None
@@ -108,10 +87,6 @@ def test_reading_05_a_controller_without_depth_is_no_broken_scrape() -> None:
 
 
 def test_reading_06_short_waits_can_be_throttling() -> None:
-    """Wrong: no throttling line and no slow wait, so not throttled.
-
-    Instead: Waits above 5 ms show it, however short they are.
-    """
     count, quick = every(10, 0, 100, 200), every(10, 0, 0, 10)
     bounds = {"0.005": quick, "0.025": count, "+Inf": count}
     found = observations(
@@ -124,10 +99,6 @@ def test_reading_06_short_waits_can_be_throttling() -> None:
 
 
 def test_reading_07_request_duration_is_not_the_api_servers() -> None:
-    """Wrong: request_duration is the API server's latency.
-
-    Instead: The client's own wait is in it and is taken out.
-    """
     count = every(10, 0, 50, 100)
     found = signals(
         *histogram(DURATION, {"verb": "PUT"}, total=every(10, 0, 25, 50), count=count),
@@ -137,10 +108,7 @@ def test_reading_07_request_duration_is_not_the_api_servers() -> None:
 
 
 def test_reading_08_a_rate_above_qps_is_no_broken_limiter() -> None:
-    """Wrong: 300 requests a second at QPS 100, the limiter is broken.
-
-    Instead: Each kind has a bucket: nothing waits, so it is well.
-    """
+    """Each kind has its own token bucket."""
     count = every(10, 0, 3000, 6000)
     found = signals(
         requests("200", "PUT", count),
@@ -152,10 +120,6 @@ def test_reading_08_a_rate_above_qps_is_no_broken_limiter() -> None:
 
 
 def test_reading_09_decade_buckets_give_no_quantile() -> None:
-    """Wrong: the quantile of queue_duration is 7 s.
-
-    Instead: Its buckets are decades: the mean of sum and count is what is said.
-    """
     decades = buckets(
         "workqueue_queue_duration_seconds", {"controller": "raycluster"}, {"1": every(10, 0, 0), "10": every(10, 0, 5)}
     )
@@ -166,10 +130,6 @@ def test_reading_09_decade_buckets_give_no_quantile() -> None:
 
 
 def test_reading_10_an_absent_series_is_not_zero() -> None:
-    """Wrong: the metric is absent, hence 0.
-
-    Instead: A standby has no controller, and its figures are missing with a reason.
-    """
     standby = signals(
         series("leader_election_master_status", {}, every(10, 0, 0, 0)),
         series("process_cpu_seconds_total", {}, every(10, 1, 1, 1)),
@@ -183,10 +143,6 @@ def test_reading_10_an_absent_series_is_not_zero() -> None:
 
 
 def test_reading_11_counters_that_drop_are_a_new_process() -> None:
-    """Wrong: counters dropped.
-
-    Instead: A restart or another leader begins anew: what both counted is added, nothing is negative.
-    """
     restarted = raycluster(*controller(adds=(1000, 1010, 4), success=(900, 909, 3)))
     assert (restarted.adds_per_second.value, restarted.reconciles.value) == (0.7, 12.0)
     changed = signals(
@@ -201,10 +157,6 @@ def test_reading_11_counters_that_drop_are_a_new_process() -> None:
 
 
 def test_reading_12_a_higher_error_rate_is_not_a_higher_error_ratio() -> None:
-    """Wrong: the error rate doubled after the upgrade.
-
-    Instead: Retries come faster; the share of reconciles that fail tells.
-    """
     before = raycluster(
         *controller(error=(0, 50, 100), success=(0, 50, 100), errors=(0, 50, 100)), *controller(workers=(1,))
     )
@@ -216,10 +168,7 @@ def test_reading_12_a_higher_error_rate_is_not_a_higher_error_ratio() -> None:
 
 
 def test_reading_13_fewer_reconciles_are_not_less_done() -> None:
-    """Wrong: the reconcile rate fell, so it is slower.
-
-    Instead: Timers merge with events: adds fall alike and nothing waits.
-    """
+    """Timers merge with events, so adds fall too and nothing waits."""
     idle = {"depth": (0, 0, 0), "workers": (1, 1, 1), "wait": (0, 1, 2)}
     before = raycluster(*controller(given=idle, adds=(0, 100, 200), success=(0, 100, 200), gets=(0, 100, 200)))
     after = raycluster(*controller(given=idle, adds=(0, 60, 120), success=(0, 60, 120), gets=(0, 60, 120)))
@@ -230,10 +179,6 @@ def test_reading_13_fewer_reconciles_are_not_less_done() -> None:
 
 
 def test_reading_14_the_peak_after_a_start_is_the_number_of_objects() -> None:
-    """Wrong: depth peaks, so the operator is overloaded.
-
-    Instead: Right after a start all keys enter at once: an episode apart.
-    """
     times = [5.0 * number for number in range(7)]
     found = observations(
         [
