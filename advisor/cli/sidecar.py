@@ -32,7 +32,7 @@ _option = functools.partial(click.option, show_default=True)
     type=click.FloatRange(0.0, 1024.0, min_open=True),
     default=0.1,
     metavar="CORES",
-    help="The operator's CPU limit; scrapes take at most 2 % of it, and are rarer where they would take more.",
+    help="The operator's CPU limit; scrapes take at most 10 % of it, and are rarer where they would take more.",
 )
 @_option("--log-file", type=_FILE, metavar="PATH", help="Follow the operator's log file.")
 @_option("--log-stdin", is_flag=True, help="Read the operator's log from standard input.")

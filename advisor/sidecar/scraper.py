@@ -4,6 +4,7 @@ For each scrape the operator lists its objects, which uses its CPU time.
 """
 
 import logging
+import math
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -33,8 +34,8 @@ class PacingRules:
     """Limit of the interval for expensive scrapes."""
     cpu_limit_cores: float = 0.1
     """The operator's CPU limit; KubeRay's chart sets 100m."""
-    cpu_share: float = 0.02
-    """Share of that limit that all scrapes may use; too small to affect the operator."""
+    cpu_share: float = 0.1
+    """Share of that limit that all scrapes may use; at the defaults, 50 ms for each scrape."""
 
     def __post_init__(self) -> None:
         """Reject invalid values."""
@@ -55,14 +56,17 @@ class PacingRules:
 class ScrapePacing:
     """Sets the scrape interval so that the operator's CPU time stays below its share.
 
-    Cheap scrapes save CPU time for later, up to the share of one longest interval. So a single slow response changes
-    nothing, while many lead to longer intervals until the saved time is positive again.
+    The work for a scrape grows with the size of the response. The response time also includes waits for the network
+    and for the CPU quota, which are longest in a burst, when scrapes matter most. So the cost is the size times the
+    lowest cost per byte so far. Cheap scrapes save CPU time for later, up to the share of one longest interval.
     """
 
     def __init__(self, rules: PacingRules) -> None:
         self._rules = rules
         self._cores = rules.cpu_share * rules.cpu_limit_cores
         self._saved = 0.0
+        self._cpu_seconds_per_byte = math.inf
+        self._size_bytes = 0
         self._interval = rules.default_seconds
 
     @property
@@ -70,13 +74,20 @@ class ScrapePacing:
         """Seconds from the start of the last scrape to that of the next."""
         return self._interval
 
+    def measure(self, seconds: float, size_bytes: int) -> None:
+        """Learn the cost of scrapes from the duration and size of a successful one."""
+        self._size_bytes = max(1, size_bytes)
+        cost = self._rules.cpu_seconds(seconds) / self._size_bytes
+        self._cpu_seconds_per_byte = min(self._cpu_seconds_per_byte, cost)
+
     def record_cost(self, seconds: float) -> float:
         """Record the duration of a scrape, and return the interval until the next.
 
         Failed scrapes count too, as the operator may have worked for them.
         """
         rules = self._rules
-        self._saved -= rules.cpu_seconds(max(0.0, seconds))
+        by_size = self._cpu_seconds_per_byte * self._size_bytes if self._size_bytes else math.inf
+        self._saved -= min(by_size, rules.cpu_seconds(max(0.0, seconds)))
         wanted = max(rules.default_seconds, seconds, -self._saved / self._cores)
         self._interval = min(rules.longest_seconds, wanted)
         # Any remaining debt is dropped, and savings are limited.
@@ -96,6 +107,7 @@ _SMALL_ANSWER_BYTES = 1 << 18
 _START = "process_start_time_seconds"
 _CPU = "process_cpu_seconds_total"
 _START_TOLERANCE_SECONDS = 1.0
+_FIRST_NARROW_SCRAPES = 2
 _WIDE_CORES = 0.01
 """CPU share for reading series that exist for each object; ten thousand of them take a third of a CPU second."""
 
@@ -105,14 +117,13 @@ class _ScrapeResult:
     """Result of one scrape: an exposition or an error.
 
     Attributes:
-        own_seconds: CPU time of this process within the response time.
-        cpu_seconds: total CPU time of this process for the scrape.
+        cpu_seconds: CPU time of this process for the scrape.
     """
 
     exposition: Exposition | None
     error: str
     seconds: float
-    own_seconds: float
+    size_bytes: int
     cpu_seconds: float
 
 
@@ -122,13 +133,13 @@ class _BufferedAnswer:
     def __init__(self, parser: ExpositionParser) -> None:
         self._parser = parser
         self._pieces: list[bytes] = []
-        self._size = 0
+        self.size_bytes = 0
 
     def receive(self, piece: bytes) -> None:
         """Add a piece; those of a large response are parsed immediately."""
         self._pieces.append(piece)
-        self._size += len(piece)
-        if self._size > _SMALL_ANSWER_BYTES:
+        self.size_bytes += len(piece)
+        if self.size_bytes > _SMALL_ANSWER_BYTES:
             self.pass_on()
 
     def pass_on(self) -> None:
@@ -176,6 +187,7 @@ class Scraper:
         clock: Clock | None = None,
     ) -> None:
         self._endpoint = endpoint
+        self.url = endpoint.url
         self._wide = selection
         self._narrow = Selection(selection.names, {})
         self._pacing = ScrapePacing(rules or PacingRules())
@@ -184,8 +196,6 @@ class Scraper:
         self._clock = clock or Clock()
         self._restarts = RestartWatch()
         self._due = self._wide_due = float("-inf")
-        self._narrow_seconds: float | None = None
-        self._has_begun = False
         self.ok = 0
         self.failed = 0
         self.seconds = 0.0
@@ -209,16 +219,17 @@ class Scraper:
             Exception: the first error of a listener, after all were called.
         """
         began, stamp = self._clock.monotonic(), round(self._clock.wall(), 3)
-        # A narrow scrape comes first: it measures the operator's minimum cost.
-        is_wide = self._narrow_seconds is not None and began >= self._wide_due
+        # Narrow scrapes come first: they measure the operator's cost with the least work of this process.
+        is_wide = self.ok >= _FIRST_NARROW_SCRAPES and began >= self._wide_due
         got = self._scrape(self._wide if is_wide else self._narrow)
-        if self._has_begun:
-            self._pacing.record_cost(self._estimate_cpu_seconds(got, is_wide=is_wide))
+        if got.exposition is not None:
+            self._pacing.measure(got.seconds, got.size_bytes)
         # The first scrape is slow because this process is starting, so its cost does not count.
-        self._has_begun = True
+        if self.ok or self.failed:
+            self._pacing.record_cost(got.seconds)
         self._due = began + self.interval_seconds
         if bool(got.error) != bool(self.error):
-            _LOG.warning("scraping %s: %s", self._endpoint.url, got.error or "succeeds again")
+            _LOG.warning("scraping %s: %s", self.url, got.error or "succeeds again")
         self.seconds += got.seconds
         self.error = got.error
         if got.exposition is None:
@@ -239,7 +250,7 @@ class Scraper:
             kind = fetch(self._endpoint, Access(), _TIMEOUT_SECONDS, waiting.receive)
         except (ScrapeFailedError, UnusableExpositionError) as failure:
             error = str(failure)
-        seconds, own_seconds = self._clock.monotonic() - began, time.thread_time() - cpu_began
+        seconds = self._clock.monotonic() - began
         if not error:
             try:
                 waiting.pass_on()
@@ -248,20 +259,7 @@ class Scraper:
                 error = str(failure)
         if exposition is not None and kind == OPENMETRICS and not exposition.ended:
             exposition, error = None, "the response is truncated: it does not end with # EOF"
-        return _ScrapeResult(exposition, error, seconds, own_seconds, time.thread_time() - cpu_began)
-
-    def _estimate_cpu_seconds(self, got: _ScrapeResult, *, is_wide: bool) -> float:
-        """Estimate the operator's part of the response time.
-
-        The operator does the same work for a wide and a narrow scrape. So this process's CPU time for a wide one is
-        subtracted, but the result is at least the time of the fastest recent scrape.
-        """
-        if not is_wide:
-            self._narrow_seconds = got.seconds
-        elif got.exposition is not None and self._narrow_seconds is not None:
-            self._narrow_seconds = min(self._narrow_seconds, got.seconds)
-            return max(got.seconds - got.own_seconds, self._narrow_seconds)
-        return got.seconds
+        return _ScrapeResult(exposition, error, seconds, waiting.size_bytes, time.thread_time() - cpu_began)
 
     def _notify(self, stamp: float, exposition: Exposition) -> None:
         """Call all listeners, even if one of them fails."""

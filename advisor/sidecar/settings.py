@@ -60,7 +60,7 @@ class Settings:
     scrape_interval_seconds: float = 5.0
     """Interval of cheap scrapes."""
     operator_cpu_limit_cores: float = 0.1
-    """The operator's CPU limit, of which scrapes use at most 2 %; KubeRay's chart sets 100m."""
+    """The operator's CPU limit, of which scrapes use at most 10 %; KubeRay's chart sets 100m."""
     log_file: Path | None = None
     """The operator's log file, on a shared volume."""
     log_stdin: bool = False

@@ -4,7 +4,7 @@ from hypothesis import strategies as st
 
 from advisor.sidecar.scraper import PacingRules, ScrapePacing
 
-RULES = PacingRules()
+RULES = PacingRules(cpu_share=0.02)
 
 
 class TestRules:
@@ -78,3 +78,29 @@ class TestPacing:
         if all(one < 60.0 for one in intervals):
             used = sum(map(rules.cpu_seconds, times))
             assert used <= rules.cpu_share * limit * sum(intervals) * (1 + 1e-9) + 1e-9
+
+
+def scrape(pacing, seconds, size_bytes):
+    pacing.measure(seconds, size_bytes)
+    return pacing.record_cost(seconds)
+
+
+def test_burst_on_throttled_operator_keeps_default_interval():
+    pacing = ScrapePacing(PacingRules())
+    # On a real node an idle operator with 100m responds in about 24 ms, and a busy one in up to 2 s.
+    idle = [scrape(pacing, 0.024, 60_000) for _ in range(3)]
+    burst = [scrape(pacing, 2.0, 75_000) for _ in range(60)]
+    assert set(idle + burst) == {5.0}
+
+
+def test_growing_response_lengthens_interval():
+    pacing = ScrapePacing(PacingRules(cpu_limit_cores=1.0))
+    assert scrape(pacing, 0.02, 50_000) == 5.0
+    intervals = [scrape(pacing, 3.0, 5_000_000) for _ in range(3)]
+    assert intervals[-1] == pytest.approx(20.0)
+
+
+def test_timeout_costs_as_much_as_last_response():
+    pacing = ScrapePacing(PacingRules())
+    scrape(pacing, 0.024, 60_000)
+    assert pacing.record_cost(10.0) == 10.0

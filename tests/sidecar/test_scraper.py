@@ -7,7 +7,7 @@ from itertools import pairwise
 import pytest
 
 from advisor.model.source_data import Selection
-from advisor.sidecar.scraper import PacingRules, RestartWatch, Scraper, _ScrapeResult
+from advisor.sidecar.scraper import PacingRules, RestartWatch, Scraper
 from advisor.signals.series_names import SELECTION
 from advisor.sources.endpoint import Endpoint
 from advisor.sources.exposition_parser import Exposition
@@ -30,11 +30,6 @@ def process(start: float, cpu: float, depth: float = 1.0) -> bytes:
     """What an operator answers, as far as a restart goes."""
     text = f"process_start_time_seconds {start}\nprocess_cpu_seconds_total {cpu}\nworkqueue_depth {depth}\n"
     return text.encode()
-
-
-def exposition() -> Exposition:
-    """An answer without what is wanted."""
-    return Exposition([], {}, 0, ended=True)
 
 
 class Listening:
@@ -133,7 +128,7 @@ class TestScraper:
 
         listening = Listening(2)
         with serving(slow) as server:
-            scraper = Scraper(server.endpoint, SELECTION, on_scrape=[listening.take])
+            scraper = Scraper(server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), on_scrape=[listening.take])
             scraper.once()
             assert scraper.interval_seconds == 5.0
             scraper.once()
@@ -166,35 +161,17 @@ class TestScraper:
         }
         assert counts == {9000.0}
 
-    @pytest.mark.parametrize(
-        ("own_seconds", "charged"),
-        [
-            pytest.param(0.25, 0.05, id="what this process worked is taken off"),
-            pytest.param(0.299, 0.02, id="but no less than a narrow scrape counts"),
-            pytest.param(0.0, 0.3, id="an operator that is slow counts as slow"),
-        ],
-    )
-    def test_what_reading_them_takes_is_not_the_operators(
-        self, monkeypatch: pytest.MonkeyPatch, own_seconds: float, charged: float
-    ) -> None:
-        """Of a wide scrape of 0.3 s, after a narrow one of 20 ms: the interval is that of what is left."""
-        narrow = _ScrapeResult(exposition(), "", 0.02, 0.0, 0.0)
-        got = [narrow, narrow, _ScrapeResult(exposition(), "", 0.3, own_seconds, 1.0)]
-        rules = PacingRules(cpu_limit_cores=0.5, default_seconds=1.0)
-        scraper = Scraper(Endpoint.parse("http://a"), SELECTION, rules=rules, clock=FastClock())
-        monkeypatch.setattr(scraper, "_scrape", lambda _: got.pop(0))
-        for _ in range(3):
-            scraper.once()
-        assert scraper.interval_seconds == pytest.approx(rules.cpu_seconds(charged) / 0.01)
+    def test_slow_response_after_fast_one_keeps_interval(self):
+        def slow_later(handler):
+            handler.server.released.wait(0.3 if len(handler.server.requests) > 3 else 0.0)
+            send(handler, process(1.0, 1.0))
 
-    def test_a_narrow_scrape_that_was_slow_by_chance(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """A wide one that took less shows that it was, so that scrapes do not stay rare for it."""
-        times = [0.01, 2.0, 0.02, 0.02]
-        scraper = Scraper(Endpoint.parse("http://a"), SELECTION, clock=FastClock())
-        monkeypatch.setattr(scraper, "_scrape", lambda _: _ScrapeResult(exposition(), "", times.pop(0), 0.01, 0.0))
-        for _ in range(4):
-            scraper.once()
-        assert scraper.interval_seconds == pytest.approx(10.0)
+        with serving(slow_later) as server:
+            rules = PacingRules(cpu_limit_cores=1.0, default_seconds=1.0)
+            scraper = Scraper(server.endpoint, SELECTION, rules=rules)
+            for _ in range(5):
+                scraper.once()
+        assert scraper.interval_seconds == 1.0
 
     def test_few_objects_are_read_each_time(self) -> None:
         """They cost next to nothing."""
@@ -256,7 +233,7 @@ class TestFailures:
         """It may be working for each scrape; what it took until the time-out counts."""
         monkeypatch.setattr("advisor.sidecar.scraper._TIMEOUT_SECONDS", 0.3)
         with serving(hang) as server:
-            scraper = Scraper(server.endpoint, SELECTION)
+            scraper = Scraper(server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02))
             scraper.once()
             scraper.once()
         assert scraper.error == "no whole answer within 0.3 s"
