@@ -30,9 +30,10 @@ from advisor.sources.text_stream import LineLimit, LineReader, plain_text
 _METRICS = ("metrics.om.gz", "metrics.om")
 _VERBOSE_LOG = ("operator.stdout.log.gz", "operator.stdout.log")
 _LOG = ("operator.log.gz", "operator.log")
+_SIDECAR_LOG = ("log.jsonl.gz", "log.jsonl")
 _OBJECTS = ("objects.jsonl.gz", "objects.jsonl")
 _SETUP = ("setup.json",)
-_KNOWN = frozenset((*_METRICS, *_VERBOSE_LOG, *_LOG, *_OBJECTS, *_SETUP, "expected.json"))
+_KNOWN = frozenset((*_METRICS, *_VERBOSE_LOG, *_LOG, *_SIDECAR_LOG, *_OBJECTS, *_SETUP, "expected.json"))
 _CHANGES_LIMIT = LineLimit(
     3_000_000, "keep the time that users complain about: zcat FILE | jq -c 'select(.t > START and .t < END)'"
 )
@@ -55,9 +56,39 @@ class _Parser(Protocol[_Record_co]):
         """Yield records of the readable lines, and count the others."""
 
 
+class _RecordParser:
+    """Parses log records as a sidecar serves them, one JSON object a line."""
+
+    reason = "not JSON of the expected form"
+
+    def __init__(self) -> None:
+        self._decoder = msgspec.json.Decoder(LogRecord)
+        self.lines = 0
+        self.unreadable = 0
+
+    def records(self, lines: Iterable[bytes]) -> Iterator[LogRecord]:
+        """Yield records of the readable lines, and count the others."""
+        for line in filter(bytes.strip, lines):
+            self.lines += 1
+            try:
+                record = self._decoder.decode(line)
+            except (ValueError, RecursionError):
+                self.unreadable += 1
+            else:
+                yield record
+
+
+def _can_parse(path: Path, parser: _Parser[LogRecord]) -> bool:
+    """Whether one of the file's first lines is readable."""
+    try:
+        return any(True for _ in parser.records(islice(LineReader(path), _RECOGNISED_LINES)))
+    except InputNotFoundError:
+        return False
+
+
 def _is_log(path: Path) -> bool:
-    """Whether the file begins with lines of an operator's log."""
-    return any(True for _ in LogParser().records(islice(LineReader(path), _RECOGNISED_LINES)))
+    """Whether the file begins with lines of an operator's log, or with a sidecar's records of it."""
+    return _can_parse(path, LogParser()) or _can_parse(path, _RecordParser())
 
 
 def _is_changes(path: Path) -> bool:
@@ -128,11 +159,18 @@ class RecordingSource:
 
     def log(self) -> Iterator[LogRecord]:
         """Read the log, the oldest line first."""
-        known = self._find(_VERBOSE_LOG) or self._find(_LOG)
-        path, parser = self._log or self._choose("operator's log", known, _is_log), LogParser()
-        if path is not None:
-            reader = LineReader(path, limit=LOG_LIMIT)
-            yield from self._records(path, reader, oldest_first(reader), parser)
+        known = self._find((*_VERBOSE_LOG, *_LOG, *_SIDECAR_LOG))
+        path = self._log or self._choose("operator's log", known, _is_log)
+        if path is None:
+            return
+        reader = LineReader(path, limit=LOG_LIMIT)
+        parser: _Parser[LogRecord]
+        # Only a file can be read twice, and a log may be a pipe.
+        if path.is_file() and _can_parse(path, _RecordParser()):
+            parser, lines = _RecordParser(), reader.whole_lines()
+        else:
+            parser, lines = LogParser(), oldest_first(reader)
+        yield from self._records(path, reader, lines, parser)
         self.log_lines = parser.lines
 
     def changes(self) -> Iterator[ObjectChange]:

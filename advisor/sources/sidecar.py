@@ -1,7 +1,6 @@
 """Source that reads the last minutes from a sidecar over HTTP.
 
-The sidecar serves the files of a recording, which are downloaded to a temporary folder and read like one. Only the log
-differs: a sidecar stores records, not lines.
+The sidecar serves the files of a recording, which are downloaded to a temporary folder and read like one.
 """
 
 from collections.abc import Iterable, Iterator
@@ -11,14 +10,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final, Self
 
-import msgspec
-
 from advisor.errors import InputNotFoundError
 from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
 from advisor.sources.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
 from advisor.sources.http_url import HttpUrl
 from advisor.sources.recording import RecordingSource
-from advisor.sources.text_stream import LineReader
 
 RECORDING: Final = "/v1/recording/"
 """Path of the folder with the next four files."""
@@ -103,21 +99,9 @@ class SidecarSource:
 
     def log(self) -> Iterator[LogRecord]:
         """Yield the log records that the sidecar still has."""
-        path = None if self._folder is None else self._folder / LOG
-        if path is None or not path.is_file():
-            return
-        decoder = msgspec.json.Decoder(LogRecord)
-        unreadable = 0
-        for line in LineReader(path):
-            self.log_lines += 1
-            try:
-                record = decoder.decode(line)
-            except (msgspec.DecodeError, RecursionError):
-                unreadable += 1
-                continue
-            yield record
-        if unreadable:
-            self._note(LOG, f"{unreadable} of {self.log_lines} lines skipped: not JSON of the expected form")
+        if self._recording is not None:
+            yield from self._recording.log()
+            self.log_lines = self._recording.log_lines
 
     def changes(self) -> Iterable[ObjectChange]:
         """Return the object changes that the sidecar still has."""

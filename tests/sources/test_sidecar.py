@@ -191,3 +191,19 @@ class TestProblems:
 def test_no_series_gives_only_the_eof_marker() -> None:
     empty: list[Series] = []
     assert list(series_lines(empty)) == ["# EOF"]
+
+
+@pytest.mark.parametrize("name", ["log.jsonl", "log.jsonl.gz", "log (1).txt"])
+def test_saved_sidecar_log_is_read_as_part_of_recording(tmp_path, name):
+    log = files()["log.jsonl"]
+    (tmp_path / "metrics.om").write_bytes(TINY)
+    (tmp_path / name).write_bytes(gzip.compress(log) if name.endswith(".gz") else b"\n" + log)
+    source = RecordingSource(tmp_path)
+    assert list(source.log()) == list(RecordingSource(EXAMPLE).log())
+    assert source.log_lines == log.count(b"\n")
+
+
+def test_operator_log_named_like_sidecar_log_is_read(tmp_path):
+    (tmp_path / "metrics.om").write_bytes(TINY)
+    (tmp_path / "log.jsonl.gz").write_bytes((EXAMPLE / "operator.log.gz").read_bytes())
+    assert list(RecordingSource(tmp_path).log()) == list(RecordingSource(EXAMPLE).log())
