@@ -4,6 +4,7 @@
 ``/metrics``                      metrics as Prometheus text or OpenMetrics
 ``/healthz``                      200 while the process works and its log file is not missing for long
 ``/readyz``                       200 unless its log file is missing
+``/v1/check``                     200 if it can read the operator's metrics, log and objects
 ``/v1/recording/metrics.om``      history of scrapes as OpenMetrics with timestamps
 ``/v1/recording/log.jsonl``       records of the operator's log as JSON lines
 ``/v1/recording/objects.jsonl``   changes of objects as JSON lines
@@ -12,7 +13,7 @@
 """
 
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Final
@@ -60,6 +61,8 @@ class ServedData:
     is_ready: Callable[[], bool]
     problem: Callable[[], str] = str
     """Why it is not alive or not ready; "" where that is not known."""
+    list_unreadable: Callable[[], Sequence[str]] = _no_items
+    """A sentence for each input that cannot be read."""
 
 
 class Server:
@@ -84,6 +87,7 @@ class Server:
                 "/metrics": self._metrics,
                 "/healthz": _state(data.is_alive, data.problem),
                 "/readyz": _state(data.is_ready, data.problem),
+                "/v1/check": _state(lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())),
                 RECORDING + METRICS: self._make_recording_answer(
                     lambda: _text(series_lines(held.series())), OPENMETRICS_TYPE
                 ),

@@ -7,24 +7,24 @@ from pathlib import Path
 
 from prometheus_client.registry import CollectorRegistry
 
-from advisor.kubernetes.client import ClientSettings, KubeClient, check_client, connect
-from advisor.kubernetes.pod_log import OPERATOR_SELECTORS, LogSource, PodLog, get_pod, make_pod_finder
+from advisor.kubernetes.client import check_client, connect
+from advisor.kubernetes.kinds import KINDS
 from advisor.sidecar.collected_data import CollectedData
 from advisor.sidecar.embedded_operator import EmbeddedSettings, ObjectWatcher
-from advisor.sidecar.file_follower import FileFollower, Stop, StreamFollower, stdin_chunks
+from advisor.sidecar.file_follower import FileFollower, StreamFollower, stdin_chunks
 from advisor.sidecar.log_reader import LogReader
 from advisor.sidecar.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.observer import ObserverSettings
+from advisor.sidecar.operator_log import OperatorLog, make_client_settings
 from advisor.sidecar.process import Component, CpuBudget, Lifecycle, SelfView
 from advisor.sidecar.scraper import Scraper
 from advisor.sidecar.server import ServedData, Server
-from advisor.sidecar.settings import LogPod, Settings
+from advisor.sidecar.settings import Settings
 from advisor.signals.series_names import SELECTION
 from advisor.sources.endpoint import Endpoint
 
 _LOG_PATIENCE_SECONDS = 60.0
 """For so long the operator may take to start before a missing log file counts as unhealthy."""
-_OWN_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
 def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
@@ -36,7 +36,7 @@ def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
         InputError: it needs an API server, and the configuration is missing or invalid.
     """
     if settings.watch or settings.log_pod is not None:
-        check_client(_client_settings(settings))
+        check_client(make_client_settings(settings))
     return Sidecar(settings, life).components
 
 
@@ -45,7 +45,9 @@ class Sidecar:
 
     def __init__(self, settings: Settings, life: Lifecycle) -> None:
         self._life = life
-        open_log = _log(settings)
+        self._settings = settings
+        self._pod_log = None if settings.log_pod is None else OperatorLog(settings, settings.log_pod)
+        open_log = _log(settings, self._pod_log)
         self._data = CollectedData(
             ObserverSettings(has_log=open_log is not None, has_watches=settings.watch, keys=settings.keys),
             self._synced_kinds,
@@ -80,7 +82,17 @@ class Sidecar:
             is_alive=lambda: self._life.is_alive and self._log_missing_seconds() <= _LOG_PATIENCE_SECONDS,
             is_ready=lambda: self._log_missing_seconds() == 0.0,
             problem=lambda: self._explain_missing_log(settings.log_file),
+            list_unreadable=lambda: list(self._explain_unreadable_inputs()),
         )
+
+    def _explain_unreadable_inputs(self) -> Iterator[str]:
+        if self._scraper.error or not self._scraper.ok:
+            yield f"cannot scrape the operator at {self._scraper.url}: {self._scraper.error or 'no response yet'}"
+        log_problem = self._explain_missing_log(self._settings.log_file)
+        if problem := log_problem if self._pod_log is None else self._pod_log.problem:
+            yield f"cannot read the operator's log: {problem}"
+        if self._object_watcher is not None and (kinds := sorted(KINDS.keys() - self._synced_kinds())):
+            yield f"cannot list {', '.join(kinds)}: check the CRDs and RBAC rules; the sidecar's log has the error"
 
     def _log_missing_seconds(self) -> float:
         """Return for how long the log cannot be read, at least a little; 0 while it can."""
@@ -128,57 +140,20 @@ class Sidecar:
         return () if self._object_watcher is None else self._object_watcher.synced_kinds()
 
 
-def _client_settings(settings: Settings) -> ClientSettings:
-    return ClientSettings(kubeconfig=settings.kubeconfig, qps=settings.qps, burst=settings.burst)
-
-
 def _make_object_watcher(settings: Settings, data: CollectedData) -> ObjectWatcher:
     embedded = EmbeddedSettings(workers=settings.reconcile_concurrency, namespaces=settings.namespaces)
     return ObjectWatcher(
-        lambda: connect(_client_settings(settings), threading.Event()), embedded, data.add_change, data.key_state
+        lambda: connect(make_client_settings(settings), threading.Event()), embedded, data.add_change, data.key_state
     )
 
 
-def _log(settings: Settings) -> Callable[[], FileFollower | StreamFollower] | None:
+def _log(settings: Settings, pod_log: OperatorLog | None) -> Callable[[], FileFollower | StreamFollower] | None:
     """Return a function that opens the log, None without a log."""
-    path, pod = settings.log_file, settings.log_pod
+    path = settings.log_file
     if path is not None:
         return lambda: FileFollower(path, from_start=settings.from_start)
     if settings.log_stdin:
         return lambda: StreamFollower(stdin_chunks)
-    if pod is not None:
-        return lambda: StreamFollower(lambda stop: _pod_chunks(settings, pod, stop))
+    if pod_log is not None:
+        return lambda: StreamFollower(pod_log.chunks)
     return None
-
-
-def _pod_chunks(settings: Settings, pod: LogPod, stop: Stop) -> Iterator[bytes]:
-    """Yield the log of the operator's Pod until the event is set."""
-    cancellation = threading.Event()
-    client = connect(_client_settings(settings), cancellation)
-    # Closing the client ends a stream that waits for the server.
-    threading.Thread(target=_close_at, args=(stop, client, cancellation), name="log end", daemon=True).start()
-    since_seconds = None if settings.from_start else 0
-    log = PodLog(client, _finder(client, pod), cancellation.wait, since_seconds=since_seconds)
-    yield from log.chunks()
-
-
-def _close_at(stop: Stop, client: KubeClient, cancellation: threading.Event) -> None:
-    stop.wait()
-    cancellation.set()
-    client.close()
-
-
-def _finder(client: KubeClient, pod: LogPod) -> Callable[[], LogSource | None]:
-    namespace = pod.namespace or _own_namespace()
-    if pod.name:
-        return lambda: get_pod(client, namespace, pod.name)
-    selectors = (pod.selector,) if pod.selector else OPERATOR_SELECTORS
-    return make_pod_finder(client, namespace, selectors=selectors)
-
-
-def _own_namespace() -> str:
-    """Return the namespace of this Pod, or "default" outside of a Pod."""
-    try:
-        return _OWN_NAMESPACE.read_text(encoding="utf-8").strip()
-    except OSError:
-        return "default"

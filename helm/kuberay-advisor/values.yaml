@@ -49,7 +49,7 @@ operator:
   metricsUrl: ""
   # Namespaces in which it watches Ray objects (watchNamespace of KubeRay's chart); empty for all.
   watchNamespaces: []
-  # Its CPU limit in cores; the watcher's scrapes take at most 2 % of it.
+  # Its CPU limit in cores; the watcher's scrapes take at most 10 % of it.
   cpuLimit: 0.1
   # Its release, such as 1.7.0, if neither metrics nor log show it.
   version: ""
@@ -477,7 +477,7 @@ sidecar:
     labels: {}
   # Rights of the operator's service account to list and watch what the sidecar watches.
   rbac:
-    # Whether they are given. KubeRay's own chart gives the operator all of them; other installations may not.
+    # Whether to grant them. KubeRay's own chart does not let the operator read Events, so reasons and image pulls are missing without this.
     create: false
 
 # RBAC of the watcher: read verbs only, and no Secrets.
@@ -694,7 +694,7 @@ networkPolicy:
     # Additional egress rules of the watcher.
     watcherExtra: []
 
-# The Pod of `helm test`.
+# The Pod of `helm test`, which fails unless the watcher or sidecar can read the operator's metrics, log and objects.
 tests:
   # Whether to create it.
   enabled: true

@@ -1,6 +1,8 @@
 """The product takes what the chart gives it: arguments, configuration, names."""
 
 import re
+import subprocess
+import sys
 import tomllib
 from pathlib import Path
 from typing import Any, Final
@@ -13,7 +15,10 @@ from advisor.cli.sidecar import _settings
 from advisor.sidecar.settings import Settings
 from advisor.web.configuration.settings import Config, load_config
 from tests.chart.helm import SETS, Helm, Manifest, named
-from tests.support import run
+from tests.sidecar.test_process import free_port
+from tests.sidecar.test_sidecar_service import operator, sidecar
+from tests.sidecar.test_sidecar_service import value as get_sample
+from tests.support import run, until
 
 _POD_IPS: Final = "10.1.2.3,fd00::7"
 
@@ -222,8 +227,29 @@ def test_the_pod_of_helm_test_asks_what_is_there(helm: Helm) -> None:
     assert command[:2] == ["python", "-c"]
     assert command[3:] == [
         "http://advisor-kuberay-advisor.ray.svc:8095/healthz",
-        "http://advisor-kuberay-advisor-watcher.ray.svc:8090/healthz",
+        "http://advisor-kuberay-advisor-watcher.ray.svc:8090/v1/check",
     ]
     assert pod["metadata"]["annotations"]["helm.sh/hook"] == "test"
     # No Service leads to it.
     assert pod["metadata"]["labels"]["app.kubernetes.io/component"] == "test"
+
+
+def run_helm_test(helm, address):
+    program = named(helm.manifests("default"), "Pod")["spec"]["containers"][0]["command"][2]
+    command = [sys.executable, "-c", program, f"{address}/v1/check"]
+    return subprocess.run(command, env={"WAIT_SECONDS": "0"}, capture_output=True, text=True, check=False)
+
+
+def test_helm_test_fails_without_operator(helm):
+    missing = f"http://127.0.0.1:{free_port()}/metrics"
+    with sidecar("--operator-metrics", missing, "--no-watch") as (address, _):
+        until(lambda: get_sample(address, "kuberay_advisor_sidecar_scrapes_total", outcome="failed"))
+        done = run_helm_test(helm, address)
+    assert done.returncode == 1
+    assert f"{missing}: Connection refused" in done.stderr
+
+
+def test_helm_test_passes_with_operator(helm):
+    with operator() as metrics, sidecar("--operator-metrics", metrics, "--no-watch") as (address, _):
+        until(lambda: get_sample(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
+        assert run_helm_test(helm, address).returncode == 0

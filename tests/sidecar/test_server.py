@@ -137,7 +137,7 @@ class TestHealth:
         with serving(State()) as server:
             answer = ask(server.port, "/")
             paths = answer.text.split()[2:]
-            assert [ask(server.port, path).status for path in paths] == [200, 200, 200, 503, 200, 200, 200, 200]
+            assert [ask(server.port, path).status for path in paths] == [200, 200, 200, 503, 200, 200, 200, 200, 200]
         assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
 
 

@@ -228,3 +228,19 @@ class TestBesideAnOperator:
                 assert process.poll() is None
                 process.send_signal(signal.SIGTERM)
                 assert process.wait(3.0) == 0
+
+
+def test_check_names_unreadable_inputs_until_operator_appears(tmp_path):
+    api = ApiServer()
+    api.refuse = lambda asked: 404 if asked.path.endswith("/rayjobs") else None
+    with operator() as metrics, served(api) as server:
+        kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", server)
+        options = ("--operator-metrics", metrics, "--log-pod", "team-a/app=operator", "--kubeconfig", str(kubeconfig))
+        with sidecar(*options) as (address, _):
+            until(lambda: value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
+            port = int(address.rpartition(":")[2])
+            until(lambda: all(text in get(port, "/v1/check")[1] for text in ("no running Pod", "list RayJob:")))
+            assert (get(port, "/v1/check")[0], get(port, "/readyz")[0]) == (503, 200)
+            api.refuse = lambda _: None
+            api.put(raw("Pod", "operator-0", labels={"app": "operator"}) | {"status": {"phase": "Running"}})
+            until(lambda: get(port, "/v1/check")[0] == 200)

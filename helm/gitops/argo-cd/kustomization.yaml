@@ -1,4 +1,5 @@
 # KubeRay's operator with the sidecar, for Argo CD: the path of an Application, with this folder's component beside it.
+# The Application needs the sync option ServerSideApply=true for KubeRay's CRDs; see application.yaml.
 #
 # Argo CD lets kustomize read charts with `kustomize.buildOptions: --enable-helm` in its ConfigMap argocd-cm:
 # https://argo-cd.readthedocs.io/en/stable/user-guide/kustomize/#kustomizing-helm-charts

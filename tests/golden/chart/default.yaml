@@ -499,12 +499,24 @@ spec:
         - python
         - -c
         - |
-          import sys, urllib.request
-          for url in sys.argv[1:]:
-              with urllib.request.urlopen(url, timeout=10) as answer:
-                  print(url, answer.status, answer.read(100).decode().strip())
+          import os, sys, time, urllib.error, urllib.request
+          def check(url):
+              try:
+                  urllib.request.urlopen(url, timeout=10).close()
+              except urllib.error.HTTPError as error:
+                  return f"{url}: {error.code}\n{error.read(4000).decode(errors='replace')}"
+              except OSError as error:
+                  return f"{url}: {error}"
+          # The first scrape and the first lists take a moment after an installation.
+          deadline = time.monotonic() + float(os.environ.get("WAIT_SECONDS", "60"))
+          while (problems := list(filter(None, map(check, sys.argv[1:])))) and time.monotonic() < deadline:
+              time.sleep(2)
+          if problems:
+              sys.exit("\n".join([*problems, "If KubeRay runs elsewhere, set operator.namespace, operator.name and operator.selectorLabels."]))
+          print("ok:", *sys.argv[1:])
         - http://advisor-kuberay-advisor.ray.svc:8095/healthz
-        - http://advisor-kuberay-advisor-watcher.ray.svc:8090/healthz
+        - http://advisor-kuberay-advisor-watcher.ray.svc:8090/v1/check
+      terminationMessagePolicy: FallbackToLogsOnError
       securityContext:
         allowPrivilegeEscalation: false
         capabilities:
