@@ -59,7 +59,7 @@ def test_each_test_with_an_id_is_on_the_page() -> None:
         assert rows, place
         if match[1]:
             assert f"{match[1].upper()}-{match[2]}" in rows, place
-    shared = [one for one, checks in ROWS.items() if "::test_ct_51_to_54_result`" in checks]
+    shared = [one for one, checks in ROWS.items() if "::test_ct_51_to_54_reconcile_counts_under_one_result`" in checks]
     assert shared == ["CT-51", "CT-52", "CT-53", "CT-54"]
     both = [one for one, checks in ROWS.items() if "::test_ct_32_wu_16_each_source_starts_once`" in checks]
     assert both == ["CT-32", "WU-16"]

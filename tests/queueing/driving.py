@@ -1,4 +1,4 @@
-"""A priority queue together with a clock, as tests drive it, and what has to hold in it after every operation."""
+"""A priority queue with a clock, and the invariants checked after each operation."""
 
 from collections.abc import Hashable
 from typing import Final

@@ -1,7 +1,6 @@
-"""The rules of controller-runtime's priority queue in their plainest form: one list of records, searched each time.
+"""A reference model of controller-runtime's priority queue, as one list of records.
 
-What happens at one time has this order: what the operation gives back, delays that end, the operation's own adds,
-hand-offs.
+Within one operation the order is: release the key, expire delays, apply adds, hand out keys.
 """
 
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""A controller loop in virtual time, on a queue that notes what is asked of it."""
+"""A controller loop in virtual time, on a queue that records its calls."""
 
 from collections import deque
 from collections.abc import Hashable

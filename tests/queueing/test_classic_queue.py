@@ -38,11 +38,8 @@ def all_ready(queue: ClassicQueue, now_ns: int) -> list[str | None]:
     return found
 
 
-class TestTableOf18:
-    """Where the classic queue differs from the priority queue."""
-
+class TestDifferencesFromPriorityQueue:
     def test_classic_1_8_pending_delay_and_immediate_add_run_twice(self) -> None:
-        """An immediate add runs now, and the delay that was pending still ends in a second run."""
         queue = ClassicQueue()
         queue.add(0, after(10), "k")
         queue.add(SECOND, IMMEDIATE, "k")
@@ -53,7 +50,6 @@ class TestTableOf18:
         assert (queue.metrics.adds, queue.metrics.retries) == (2, 1)
 
     def test_classic_1_8_immediate_add_still_queued_when_the_delay_ends_runs_once(self) -> None:
-        """Where nobody took the key in between, the end of the delay finds it queued and adds nothing."""
         queue = ClassicQueue()
         queue.add(0, after(10), "k")
         queue.add(SECOND, IMMEDIATE, "k")
@@ -63,8 +59,7 @@ class TestTableOf18:
         assert queue.metrics.queue_duration.sum_ns == 9 * SECOND
 
     @pytest.mark.parametrize(("first", "second"), [(10, 20), (20, 10), (10, 10)])
-    def test_classic_1_8_of_two_delays_the_earlier_ready_time_stays(self, first: float, second: float) -> None:
-        """Two delays of a key are one run, at the earlier time; both count as retries."""
+    def test_classic_1_8_earlier_of_two_delays_wins(self, first: float, second: float) -> None:
         queue = ClassicQueue()
         queue.add(0, after(first), "k")
         queue.add(0, after(second), "k")
@@ -75,7 +70,6 @@ class TestTableOf18:
         assert (queue.metrics.adds, queue.metrics.retries) == (1, 2)
 
     def test_classic_1_8_event_driven_run_does_not_restart_the_period(self) -> None:
-        """A periodic requeue that is pending comes at its old time; the later one of the event's run is dropped."""
         queue = ClassicQueue()
         queue.add(0, after(300), "k")
         queue.add(100 * SECOND, IMMEDIATE, "k")
@@ -86,8 +80,7 @@ class TestTableOf18:
         queue.tick(300 * SECOND)
         assert queue.next_deadline_ns() is None
 
-    def test_classic_1_8_delayed_add_of_a_key_in_work_and_added_again_runs_at_done_and_later(self) -> None:
-        """The immediate add runs as soon as the key is given back, and the delay brings one more run."""
+    def test_classic_1_8_locked_key_added_and_delayed_runs_at_done_and_later(self) -> None:
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "k")
         queue.get(0, "worker")
@@ -100,7 +93,6 @@ class TestTableOf18:
         assert queue.metrics.adds == 3
 
     def test_classic_1_8_rate_limited_adds_go_through_the_overall_bucket(self) -> None:
-        """Of 102 keys that fail at once a hundred wait 5 ms, the next 100 and 200 ms."""
         queue = ClassicQueue()
         queue.add(0, RATE_LIMITED, *(f"k{n}" for n in range(102)))
         queue.tick(5 * MILLISECOND)
@@ -111,20 +103,17 @@ class TestTableOf18:
 
     @pytest.mark.parametrize("delay_ns", [0, -SECOND])
     def test_classic_1_8_zero_delay_add_after_counts_as_retry(self, delay_ns: int) -> None:
-        """The queue's own call counts a retry even where it adds at once."""
         queue = ClassicQueue()
         queue.add_after(0, delay_ns, "k")
         assert (len(queue), queue.metrics.adds, queue.metrics.retries) == (1, 1, 1)
 
     def test_classic_1_8_zero_delay_through_the_adapter_is_a_plain_add(self) -> None:
-        """controller-runtime's adapter turns it into an add, which is no retry."""
         queue = ClassicQueue()
         queue.add(0, AddOptions(after_ns=0), "k")
         queue.add(0, AddOptions(after_ns=-5), "k")
         assert (len(queue), queue.metrics.adds, queue.metrics.retries) == (1, 1, 0)
 
-    def test_classic_1_8_depth_has_the_empty_label(self) -> None:
-        """All depth is under one label, the empty one."""
+    def test_classic_1_8_depth_has_empty_priority_label(self) -> None:
         queue = ClassicQueue()
         assert queue.metrics.depth == {}
         queue.add(0, AddOptions(priority=-100), "a")
@@ -134,7 +123,6 @@ class TestTableOf18:
         assert queue.metrics.depth == {"": 0}
 
     def test_classic_1_8_locked_key_added_again_goes_to_the_end_at_done(self) -> None:
-        """A key added while in work counts at once, is not in the length, and is queued behind all others at done."""
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "k")
         queue.get(0, "worker")
@@ -148,15 +136,13 @@ class TestTableOf18:
         # k: 0 s and 3 s, the other: 2 s.
         assert queue.metrics.queue_duration.sum_ns == 5 * SECOND
 
-    def test_classic_1_8_ready_time_is_fixed_at_the_call(self) -> None:
-        """The limiter is asked and the delay begins when the key is added, whatever else the queue does."""
+    def test_classic_1_8_rate_limiter_is_called_at_add_time(self) -> None:
         queue = ClassicQueue(ExponentialLimiter())
         queue.add(0, RATE_LIMITED, "a", "b", "a")
         assert (queue.num_requeues("a"), queue.num_requeues("b")) == (2, 1)
         assert (queue.delayed, queue.next_deadline_ns()) == (2, 5 * MILLISECOND)
 
-    def test_classic_1_8_shutdown_drains_what_is_queued(self) -> None:
-        """Queued keys are handed out after shutdown, then waiters hear that it is over."""
+    def test_classic_1_8_shutdown_drains_queued_keys(self) -> None:
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "a", "b")
         queue.shut_down(SECOND)
@@ -165,14 +151,12 @@ class TestTableOf18:
         assert list(queue.handoffs) == [Handoff(0, "a", 0), Handoff(1, "b", 0), Handoff(2, None, 0)]
         assert queue.metrics.queue_duration.sum_ns == 4 * SECOND
 
-    def test_classic_1_8_rate_limited_beats_after(self) -> None:
-        """With both set the limiter's delay holds, be it the longer one."""
+    def test_classic_1_8_rate_limit_overrides_explicit_delay(self) -> None:
         queue = ClassicQueue(ExponentialLimiter(5 * SECOND))
         queue.add(0, AddOptions(after_ns=SECOND, rate_limited=True), "k")
         assert queue.next_deadline_ns() == 5 * SECOND
 
     def test_classic_1_8_priority_is_ignored(self) -> None:
-        """Keys go out in order of arrival, at priority 0."""
         queue = ClassicQueue()
         queue.add(0, AddOptions(priority=-100), "a")
         queue.add(0, AddOptions(priority=100), "b")
@@ -182,8 +166,7 @@ class TestTableOf18:
 
 
 class TestQueue:
-    def test_first_in_first_out(self) -> None:
-        """Keys and waiters are matched in order of arrival."""
+    def test_keys_and_waiters_match_in_arrival_order(self) -> None:
         queue = ClassicQueue()
         queue.get(0, "first")
         queue.get(0, "second")
@@ -193,7 +176,6 @@ class TestQueue:
         assert (len(queue), queue.waiters) == (1, 0)
 
     def test_queued_key_added_again_keeps_its_place(self) -> None:
-        """An add of a key that is queued changes nothing, not even the time since which it waits."""
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "a", "b")
         queue.add(SECOND, IMMEDIATE, "a")
@@ -202,7 +184,6 @@ class TestQueue:
         assert queue.metrics.queue_duration.sum_ns == 4 * SECOND
 
     def test_keys_of_one_call_are_added_one_by_one(self) -> None:
-        """A waiter takes the first of two equal keys, so that the second finds it in work; without one they merge."""
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "a", "a")
         assert (len(queue), queue.metrics.adds) == (1, 1)
@@ -212,8 +193,7 @@ class TestQueue:
         assert keys(queue) == ["a", "k"]
         assert (queue.metrics.adds, queue.blocked) == (3, 1)
 
-    def test_a_key_is_with_one_worker_at_a_time(self) -> None:
-        """A worker that waits does not get a key that is in work, until it is given back."""
+    def test_locked_key_is_not_handed_out_until_done(self) -> None:
         queue = ClassicQueue()
         queue.get(0, "first")
         queue.get(0, "second")
@@ -226,8 +206,7 @@ class TestQueue:
         assert queue.metrics.queue_duration.sum_ns == 2 * SECOND
         assert queue.metrics.work_duration.sum_ns == 3 * SECOND
 
-    def test_done_of_a_key_not_in_work_does_nothing(self) -> None:
-        """Neither an unknown nor a queued key is changed by it."""
+    def test_done_of_unlocked_key_does_nothing(self) -> None:
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "k")
         queue.done(0, "k")
@@ -235,8 +214,7 @@ class TestQueue:
         assert all_ready(queue, 0) == ["k"]
         assert queue.metrics.work_duration.count == 1
 
-    def test_a_key_is_ready_exactly_at_its_time(self) -> None:
-        """A nanosecond before it is not."""
+    def test_delayed_key_is_ready_exactly_at_its_deadline(self) -> None:
         queue = ClassicQueue()
         queue.add(0, after(1), "k")
         queue.tick(SECOND - 1)
@@ -255,8 +233,7 @@ class TestQueue:
             lambda queue: queue.tick(2 * SECOND),
         ],
     )
-    def test_any_operation_first_lets_expire_what_is_due(self, operation: Callable[[ClassicQueue], None]) -> None:
-        """A late tick loses nothing: what is due goes to who waits before anything else happens."""
+    def test_every_operation_expires_due_delays_first(self, operation: Callable[[ClassicQueue], None]) -> None:
         queue = ClassicQueue()
         queue.get(0, "first")
         queue.add(0, after(1), "due")
@@ -264,8 +241,7 @@ class TestQueue:
         assert queue.handoffs[0] == Handoff("first", "due", 0)
         assert queue.metrics.queue_duration.sum_ns == 0
 
-    def test_a_key_that_fails_waits_longer_each_time_until_forgotten(self) -> None:
-        """Requeues double the delay; forget resets it."""
+    def test_backoff_doubles_until_forget(self) -> None:
         queue = ClassicQueue(ExponentialLimiter())
         now_ns = 0
         for expected in (5, 10, 20):
@@ -280,9 +256,7 @@ class TestQueue:
         assert queue.num_requeues("k") == 0
         assert queue.metrics.retries == 3
 
-    def test_a_limiter_without_delay_adds_at_once(self) -> None:
-        """A rate-limited add that need not wait is queued now, and counts as a retry all the same."""
-
+    def test_zero_backoff_adds_immediately_and_counts_as_retry(self) -> None:
         class Never:
             def when_ns(self, now_ns: int, key: str) -> int:
                 return 0
@@ -296,8 +270,7 @@ class TestQueue:
         queue.add(0, RATE_LIMITED, "k")
         assert (len(queue), queue.metrics.retries, queue.next_deadline_ns()) == (1, 1, None)
 
-    def test_unfinished_work_is_as_of_the_last_refresh(self) -> None:
-        """Gauges of unfinished work stand still between refreshes and after shutdown."""
+    def test_unfinished_work_changes_only_on_refresh_before_shutdown(self) -> None:
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "a", "b")
         queue.get(0, "first")
@@ -311,8 +284,7 @@ class TestQueue:
 
 
 class TestShutdown:
-    def test_adds_are_ignored(self) -> None:
-        """Nothing is added, delayed or counted any more, but the limiter still notes a failure."""
+    def test_adds_are_ignored_but_limiter_counts_failure(self) -> None:
         queue = ClassicQueue()
         queue.shut_down(0)
         queue.add(0, IMMEDIATE, "a")
@@ -323,8 +295,7 @@ class TestShutdown:
         assert queue.num_requeues("c") == 1
         assert queue.is_shut_down
 
-    def test_waiters_are_answered_even_while_keys_are_in_work(self) -> None:
-        """Who waits at an empty queue hears of the end at once."""
+    def test_waiters_get_no_key_even_while_keys_are_locked(self) -> None:
         queue = ClassicQueue()
         for waiter in "abc":
             queue.get(0, waiter)
@@ -332,8 +303,7 @@ class TestShutdown:
         queue.shut_down(SECOND)
         assert list(queue.handoffs) == [Handoff("a", "k", 0), Handoff("b", None, 0), Handoff("c", None, 0)]
 
-    def test_keys_held_aside_are_still_handed_out(self) -> None:
-        """A key added again before shutdown is queued when it is given back, for whoever asks then."""
+    def test_blocked_key_is_still_handed_out_after_done(self) -> None:
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "k")
         queue.get(0, "first")
@@ -344,8 +314,7 @@ class TestShutdown:
         queue.get(SECOND, "first")
         assert list(queue.handoffs) == [Handoff("first", "k", 0), Handoff("second", None, 0), Handoff("first", "k", 0)]
 
-    def test_delays_are_dropped(self) -> None:
-        """What waits for its time never comes; what is due at that moment does."""
+    def test_future_delays_are_dropped(self) -> None:
         queue = ClassicQueue()
         queue.add(0, after(1), "due")
         queue.add(0, after(2), "late")
@@ -354,8 +323,7 @@ class TestShutdown:
         queue.tick(3 * SECOND)
         assert all_ready(queue, 3 * SECOND) == ["due"]
 
-    def test_is_safe_to_repeat(self) -> None:
-        """A second shutdown changes nothing."""
+    def test_second_shutdown_does_nothing(self) -> None:
         queue = ClassicQueue()
         queue.get(0, "worker")
         queue.shut_down(0)
@@ -365,8 +333,7 @@ class TestShutdown:
 
 class TestDelays:
     @given(st.lists(st.tuples(st.integers(0, 20), st.integers(1, 30)), max_size=200))
-    def test_keys_come_in_order_of_their_earliest_time(self, adds: list[tuple[int, int]]) -> None:
-        """Each key comes once, at the earliest of its times, and none before an earlier one."""
+    def test_keys_expire_once_in_order_of_earliest_deadline(self, adds: list[tuple[int, int]]) -> None:
         queue = ClassicQueue()
         earliest: dict[str, int] = {}
         for number, due_ns in adds:
@@ -381,15 +348,14 @@ class TestDelays:
         assert sorted(found.values()) == list(found.values())
         assert queue.delayed == 0
 
-    def test_ties_come_in_the_order_of_gos_heap(self) -> None:
-        """Five keys due at once come out as container/heap yields them, not in order of arrival."""
+    def test_ties_expire_in_go_heap_order(self) -> None:
+        """The order is that of Go's container/heap, not that of arrival."""
         queue = ClassicQueue()
         queue.add(0, after(1), "a", "b", "c", "d", "e")
         queue.tick(SECOND)
         assert all_ready(queue, SECOND) == ["a", "e", "d", "c", "b"]
 
-    def test_keys_moved_earlier_leave_nothing_behind(self) -> None:
-        """However often a key's delay is shortened, the queue holds it once."""
+    def test_shortened_delay_leaves_no_stale_entry(self) -> None:
         queue = ClassicQueue()
         for step in range(10_000):
             queue.add(0, AddOptions(after_ns=SECOND - step), f"k{step % 3}")

@@ -1,7 +1,4 @@
-"""Traces of client-go's real queue, played on this one: what it hands out, its length, delays and metrics.
-
-The format is described in tests/data/conformance/README.md.
-"""
+"""Traces of client-go's queue replayed on ours (format: tests/conformance/go/README.md)."""
 
 import gzip
 import json
@@ -119,14 +116,12 @@ def differences(trace: dict[str, Any]) -> Iterator[str]:
         yield f"{trace['profile']} {trace['seed']}, metrics {trace['metrics']}: {player.metrics()}"
 
 
-def test_behaves_as_the_real_queue_in_every_trace(data: Path) -> None:
-    """After each operation the same keys are out, the length and the limiter's delays are the same; so are metrics."""
+def test_queue_matches_every_recorded_trace(data: Path) -> None:
     found = [line for trace in traces(data) for line in differences(trace)]
     assert not found, f"{len(found)} traces differ, the first: {found[0]}"
 
 
 def test_traces_cover_every_operation(data: Path) -> None:
-    """Each kind of operation is in there often enough to mean something."""
     counts = Counter(op["op"] for trace in traces(data) for op in trace["ops"])
     assert set(counts) == {"add", "add_after", "done", "forget", "get", "num_requeues", "shut_down", "sleep"}
     assert min(counts.values()) >= 100

@@ -15,18 +15,14 @@ from tests.queueing.rigs import ERROR, MILLISECOND, REQUEUE, SECOND, TERMINAL, Q
 
 
 class TestWorkLoop:
-    """What becomes of a reconcile."""
-
-    def test_ct_35_success(self, rig: Rig) -> None:
-        """The reconciler gets the key that was queued; afterwards nothing is pending and no failure counted."""
+    def test_ct_35_success_forgets_key_and_queues_nothing(self, rig: Rig) -> None:
         rig.add("k")
         work = rig.begin()
         assert (work.key, work.worker) == ("k", 0)
         assert rig.end(work, SUCCESS) == ["forget", "done", "get"]
         assert (len(rig.queue), rig.queue.num_requeues("k"), rig.queue.next_deadline_ns()) == (0, 0, None)
 
-    def test_ct_36_error_then_success(self, rig: Rig) -> None:
-        """After one failure there is one rate-limited add and a second run, and then nothing is left."""
+    def test_ct_36_error_is_retried_until_success(self, rig: Rig) -> None:
         rig.add("k")
         assert rig.run(ERROR) == [rate_limited(), "done", "get"]
         assert rig.queue.num_requeues("k") == 1
@@ -34,15 +30,13 @@ class TestWorkLoop:
         assert rig.run(SUCCESS) == ["forget", "done", "get"]
         assert (len(rig.queue), rig.queue.num_requeues("k"), rig.queue.next_deadline_ns()) == (0, 0, None)
 
-    def test_ct_37_terminal_error(self, rig: Rig) -> None:
-        """A terminal error adds nothing."""
+    def test_ct_37_terminal_error_is_not_retried(self, rig: Rig) -> None:
         rig.add("k")
         assert rig.run(TERMINAL) == ["done", "get"]
         assert (len(rig.queue), rig.queue.next_deadline_ns()) == (0, None)
         assert (rig.loop.metrics.errors, rig.loop.metrics.terminal_errors) == (1, 1)
 
-    def test_ct_38_forget_only_on_success(self, rig: Rig) -> None:
-        """Two failures make two rate-limited adds with a growing delay; only the success forgets them."""
+    def test_ct_38_only_success_resets_backoff(self, rig: Rig) -> None:
         rig.add("k")
         assert rig.run(ERROR) == [rate_limited(), "done", "get"]
         assert rig.wait() == 5 * MILLISECOND
@@ -52,8 +46,7 @@ class TestWorkLoop:
         assert rig.run(SUCCESS) == ["forget", "done", "get"]
         assert rig.queue.num_requeues("k") == 0
 
-    def test_ct_39_requeue(self, rig: Rig) -> None:
-        """A wish to run again makes one rate-limited add; failures are forgotten by the first run without it."""
+    def test_ct_39_requeue_is_rate_limited(self, rig: Rig) -> None:
         rig.add("k")
         assert rig.run(REQUEUE) == [rate_limited(), "done", "get"]
         assert rig.queue.num_requeues("k") == 1
@@ -62,20 +55,17 @@ class TestWorkLoop:
         assert rig.queue.num_requeues("k") == 0
 
     def test_ct_40_requeue_keeps_priority(self, urgent: Rig) -> None:
-        """A requeue keeps the priority of the run."""
         assert urgent.run(REQUEUE) == [rate_limited(10), "done", "get"]
         urgent.wait()
         assert urgent.begin().priority == 10
 
-    def test_ct_41_requeue_with_priority(self, urgent: Rig) -> None:
-        """A priority in the result beats that of the run."""
+    def test_ct_41_result_priority_overrides_on_requeue(self, urgent: Rig) -> None:
         assert urgent.run(Outcome(requeue=True, priority=99)) == [rate_limited(99), "done", "get"]
         urgent.wait()
         assert urgent.begin().priority == 99
 
     @pytest.mark.parametrize("flag", [True, False])
-    def test_ct_42_duration_beats_flag(self, rig: Rig, flag: bool) -> None:
-        """With a duration the add is delayed, not rate limited, and failures are forgotten before it."""
+    def test_ct_42_requeue_after_overrides_requeue_flag(self, rig: Rig, flag: bool) -> None:
         rig.add("k")
         outcome = Outcome(requeue=flag, requeue_after_ns=100 * MILLISECOND)
         assert rig.run(outcome) == ["forget", after(100 * MILLISECOND), "done", "get"]
@@ -83,21 +73,18 @@ class TestWorkLoop:
         assert rig.wait() == 100 * MILLISECOND
         assert rig.begin().key == "k"
 
-    def test_ct_43_duration_keeps_priority(self, urgent: Rig) -> None:
-        """A requeue after a duration keeps the priority of the run."""
+    def test_ct_43_requeue_after_keeps_priority(self, urgent: Rig) -> None:
         assert urgent.run(Outcome(requeue_after_ns=100 * MILLISECOND))[1] == after(100 * MILLISECOND, 10)
         assert urgent.wait() == 100 * MILLISECOND
         assert urgent.begin().priority == 10
 
-    def test_ct_44_duration_with_priority(self, urgent: Rig) -> None:
-        """A priority in the result beats that of the run, also with a duration."""
+    def test_ct_44_result_priority_overrides_on_requeue_after(self, urgent: Rig) -> None:
         outcome = Outcome(requeue_after_ns=100 * MILLISECOND, priority=99)
         assert urgent.run(outcome)[1] == after(100 * MILLISECOND, 99)
         urgent.wait()
         assert urgent.begin().priority == 99
 
-    def test_ct_45_error_beats_duration(self, rig: Rig) -> None:
-        """A duration beside an error is ignored; a later one without error counts."""
+    def test_ct_45_error_overrides_requeue_after(self, rig: Rig) -> None:
         rig.add("k")
         outcome = Outcome(failure=Failure.RETRIABLE, requeue_after_ns=SECOND, requeue=True)
         assert rig.run(outcome) == [rate_limited(), "done", "get"]
@@ -106,13 +93,11 @@ class TestWorkLoop:
         assert rig.wait() == SECOND
 
     def test_ct_46_error_keeps_priority(self, urgent: Rig) -> None:
-        """The retry of an error keeps the priority of the run."""
         assert urgent.run(ERROR)[0] == rate_limited(10)
         urgent.wait()
         assert urgent.begin().priority == 10
 
-    def test_ct_47_error_with_priority(self, urgent: Rig) -> None:
-        """A priority beside an error beats that of the run."""
+    def test_ct_47_result_priority_overrides_on_error(self, urgent: Rig) -> None:
         assert urgent.run(Outcome(failure=Failure.RETRIABLE, priority=99))[0] == rate_limited(99)
         urgent.wait()
         assert urgent.begin().priority == 99
@@ -126,22 +111,19 @@ class TestWorkLoop:
             pytest.param(Outcome(requeue_after_ns=1), "requeue_after", id="ct_54"),
         ],
     )
-    def test_ct_51_to_54_result(self, rig: Rig, outcome: Outcome, result: str) -> None:
-        """Each reconcile counts under exactly one result."""
+    def test_ct_51_to_54_reconcile_counts_under_one_result(self, rig: Rig, outcome: Outcome, result: str) -> None:
         assert rig.counted == {}
         rig.add("k")
         rig.run(outcome)
         assert rig.counted == {result: 1}
 
-    def test_ct_55_errors(self, rig: Rig) -> None:
-        """An error counts as one, and as neither terminal nor panic."""
+    def test_ct_55_error_increments_only_error_counter(self, rig: Rig) -> None:
         rig.add("k")
         rig.run(ERROR)
         metrics = rig.loop.metrics
         assert (metrics.errors, metrics.terminal_errors, metrics.panics, metrics.timeouts) == (1, 0, 0, 0)
 
-    def test_ct_56_reconcile_time(self, rig: Rig) -> None:
-        """Every reconcile puts its duration into the histogram, bounds included in their bucket."""
+    def test_ct_56_duration_is_observed_in_inclusive_bucket(self, rig: Rig) -> None:
         rig.add("k")
         rig.end(rig.begin(), SUCCESS, took_ns=250 * MILLISECOND)
         time = rig.loop.metrics.reconcile_time
@@ -150,11 +132,8 @@ class TestWorkLoop:
         assert len(RECONCILE_BOUNDS_NS) == 40
 
 
-class TestOwnRules:
-    """True in the code, asserted by no upstream test."""
-
-    def test_xt_11_terminal_error_forgets_nothing(self, rig: Rig) -> None:
-        """After a terminal error the next ordinary one goes on with the old exponent."""
+class TestRulesWithoutUpstreamTest:
+    def test_xt_11_terminal_error_keeps_backoff(self, rig: Rig) -> None:
         rig.add("k")
         rig.run(ERROR)
         assert rig.wait() == 5 * MILLISECOND
@@ -164,15 +143,13 @@ class TestOwnRules:
         rig.run(ERROR)
         assert rig.wait() == 10 * MILLISECOND
 
-    def test_xt_12_panic(self, rig: Rig) -> None:
-        """A recovered panic counts as a panic and as an error, and is retried with backoff."""
+    def test_xt_12_recovered_panic_counts_as_error_and_is_retried(self, rig: Rig) -> None:
         rig.add("k")
         assert rig.run(Outcome(failure=Failure.PANIC)) == [rate_limited(), "done", "get"]
         metrics = rig.loop.metrics
         assert (metrics.panics, metrics.errors, metrics.terminal_errors, rig.counted) == (1, 1, 0, {"error": 1})
 
-    def test_xt_12_panic_that_is_not_recovered(self, rig: Rig) -> None:
-        """It counts as a panic alone, is not retried, and its worker takes no other key."""
+    def test_xt_12_unrecovered_panic_ends_worker_without_retry(self, rig: Rig) -> None:
         rig.add("a")
         work = rig.begin()
         rig.add("b")
@@ -184,16 +161,14 @@ class TestOwnRules:
         assert (rig.loop.in_work, rig.begin_all(), len(rig.queue)) == ({}, [], 1)
 
     @pytest.mark.parametrize("outcome", [SUCCESS, ERROR, REQUEUE, Outcome(requeue_after_ns=1)])
-    def test_xt_13_timeout(self, rig: Rig, outcome: Outcome) -> None:
-        """A reconcile that ended after its deadline counts as timed out, whatever it returned."""
+    def test_xt_13_late_reconcile_counts_as_timeout_with_any_result(self, rig: Rig, outcome: Outcome) -> None:
         rig.add("k")
         late = Outcome(outcome.failure, outcome.requeue_after_ns, outcome.requeue, timed_out=True)
         rig.run(late)
         assert rig.loop.metrics.timeouts == 1
         assert rig.counted == {outcome.result.value: 1}
 
-    def test_xt_14_negative_duration(self, rig: Rig) -> None:
-        """A duration below zero is none: without a flag it is a success, and failures are forgotten."""
+    def test_xt_14_negative_requeue_after_is_success(self, rig: Rig) -> None:
         rig.add("k")
         rig.run(ERROR)
         rig.wait()
@@ -201,13 +176,11 @@ class TestOwnRules:
         assert rig.counted == {"error": 1, "success": 1}
         assert rig.queue.num_requeues("k") == 0
 
-    def test_xt_14_negative_duration_with_flag(self, rig: Rig) -> None:
-        """With a flag it is a rate-limited requeue."""
+    def test_xt_14_negative_requeue_after_with_flag_is_rate_limited(self, rig: Rig) -> None:
         rig.add("k")
         assert rig.run(Outcome(requeue_after_ns=-1, requeue=True)) == [rate_limited(), "done", "get"]
 
-    def test_event_in_a_failing_run_cancels_its_backoff(self, rig: Rig) -> None:
-        """A key added while it is in work runs again at once; only the classic queue keeps the retry beside it."""
+    def test_event_during_failing_reconcile_skips_backoff(self, rig: Rig) -> None:
         rig.add("k")
         work = rig.begin()
         rig.add("k")
@@ -227,8 +200,9 @@ OUTCOMES = st.sampled_from(
     workers=st.integers(1, 4),
     steps=st.lists(st.tuples(st.sampled_from("aeet"), st.integers(0, 4), OUTCOMES), max_size=60),
 )
-def test_loop_invariants(kind: type[Queue], workers: int, steps: list[tuple[str, int, Outcome]]) -> None:
-    """Whatever happens, no key is with two workers, none is lost, and the counters agree with each other."""
+def test_random_steps_keep_locks_and_counters_consistent(
+    kind: type[Queue], workers: int, steps: list[tuple[str, int, Outcome]]
+) -> None:
     rig = Rig(Recorder(kind()), workers=workers)
     rig.start()
     for what, number, outcome in steps:

@@ -1,4 +1,4 @@
-"""Not here: CF-08 and CF-09 need threads, which are with the driver in tests/runtime."""
+"""Controller options and their defaults; CF-08 and CF-09 need threads and are in tests/runtime."""
 
 import pytest
 
@@ -26,8 +26,7 @@ def resolved(manager: ManagerDefaults = NOBODY, /, **options: object) -> Resolve
     return resolve(ControllerOptions("x", **options), manager)
 
 
-def test_cf_01_a_name_is_needed() -> None:
-    """A controller without a name is refused."""
+def test_cf_01_empty_name_is_rejected() -> None:
     with pytest.raises(StartupError, match="a controller needs a name"):
         resolve(ControllerOptions(""), NOBODY)
 
@@ -35,8 +34,8 @@ def test_cf_01_a_name_is_needed() -> None:
 @pytest.mark.parametrize(
     ("manager", "own"), [pytest.param(NOBODY, None, id="cf_03"), pytest.param(ManagerDefaults(), False, id="cf_04")]
 )
-def test_cf_03_04_the_same_name_twice_is_refused(manager: ManagerDefaults, own: bool | None) -> None:
-    """Names label metrics, so a second controller of a name is refused, also where validation is asked for."""
+def test_cf_03_04_duplicate_name_is_rejected(manager: ManagerDefaults, own: bool | None) -> None:
+    """Names are metric labels."""
     with pytest.raises(StartupError, match="a controller named x exists already"):
         resolve(ControllerOptions("x", skip_name_validation=own), manager, taken_names=["x"])
 
@@ -48,24 +47,20 @@ def test_cf_03_04_the_same_name_twice_is_refused(manager: ManagerDefaults, own: 
         pytest.param(NOBODY, True, id="cf_06"),
     ],
 )
-def test_cf_05_06_names_need_not_differ_if_nobody_validates(manager: ManagerDefaults, own: bool | None) -> None:
-    """Validation can be skipped on the manager or on the controller."""
+def test_cf_05_06_duplicate_name_is_accepted_without_validation(manager: ManagerDefaults, own: bool | None) -> None:
     assert resolve(ControllerOptions("x", skip_name_validation=own), manager, taken_names=["x"]).name == "x"
 
 
-def test_cf_06_the_controller_can_ask_for_validation_again() -> None:
-    """What the controller says of validation beats the manager."""
+def test_cf_06_controller_validation_overrides_manager() -> None:
     with pytest.raises(StartupError):
         resolve(ControllerOptions("x", skip_name_validation=False), ManagerDefaults(skip_name_validation=True), ["x"])
 
 
-def test_cf_07_different_names_are_fine() -> None:
-    """A name that nobody has is taken."""
+def test_cf_07_unused_name_is_accepted() -> None:
     assert resolve(ControllerOptions("x"), NOBODY, taken_names=["y", "z"]).name == "x"
 
 
-def test_cf_10_defaults() -> None:
-    """Whatever nobody says has controller-runtime's default."""
+def test_cf_10_unset_options_have_upstream_defaults() -> None:
     assert resolved() == ResolvedOptions(
         name="x",
         max_concurrent_reconciles=1,
@@ -80,8 +75,7 @@ def test_cf_10_defaults() -> None:
 
 
 @pytest.mark.parametrize("use_priority_queue", [True, False])
-def test_cf_11_a_given_limiter_is_kept(use_priority_queue: bool) -> None:
-    """A limiter that is given replaces the queue's default one."""
+def test_cf_11_custom_limiter_replaces_default(use_priority_queue: bool) -> None:
     queue = make_queue(resolved(use_priority_queue=use_priority_queue), ExponentialLimiter(base_ns=3 * SECOND))
     queue.add(0, AddOptions(rate_limited=True), "k")
     assert queue.next_deadline_ns() == 3 * SECOND
@@ -99,8 +93,9 @@ def test_cf_11_a_given_limiter_is_kept(use_priority_queue: bool) -> None:
         pytest.param("reconciliation_timeout_ns", 5 * SECOND, 7 * SECOND, 0, id="cf_24"),
     ],
 )
-def test_cf_12_to_24_inheritance(name: str, managers: object, own: object, default: object) -> None:
-    """An option comes from the controller, else from the manager, else from controller-runtime."""
+def test_cf_12_to_24_controller_overrides_manager_overrides_default(
+    name: str, managers: object, own: object, default: object
+) -> None:
     manager = ManagerDefaults(**{name: managers})
     assert getattr(resolved(), name) == default
     assert getattr(resolved(manager), name) == managers
@@ -110,24 +105,22 @@ def test_cf_12_to_24_inheritance(name: str, managers: object, own: object, defau
 
 @pytest.mark.parametrize("name", ["max_concurrent_reconciles", "cache_sync_timeout_ns", "reconciliation_timeout_ns"])
 @pytest.mark.parametrize("unset", [None, 0, -1])
-def test_cf_18_to_24_a_number_that_is_not_above_zero_is_unset(name: str, unset: int | None) -> None:
-    """Zero is what Go has where nobody set a number: it takes the manager's, and the manager's the default."""
+def test_cf_18_to_24_non_positive_number_is_unset(name: str, unset: int | None) -> None:
+    """Zero is Go's value for an unset number."""
     manager = ManagerDefaults(**{name: 3})
     assert getattr(resolved(manager, **{name: unset}), name) == 3
     nothing = ManagerDefaults(**{name: unset})
     assert getattr(resolved(nothing, **{name: unset}), name) == getattr(resolved(), name)
 
 
-def test_cf_18_19_concurrency_by_kind() -> None:
-    """Between the controller's own number and the manager's stands that of the kind."""
+def test_cf_18_19_concurrency_by_kind_overrides_only_manager() -> None:
     manager = ManagerDefaults(max_concurrent_reconciles=2, concurrency_by_kind={"RayCluster.ray.io": 8})
     assert resolved(manager, kind="RayCluster.ray.io").max_concurrent_reconciles == 8
     assert resolved(manager, kind="RayJob.ray.io").max_concurrent_reconciles == 2
     assert resolved(manager, kind="RayCluster.ray.io", max_concurrent_reconciles=3).max_concurrent_reconciles == 3
 
 
-def test_cf_21_default_queue() -> None:
-    """By default there is the priority queue with the exponential delay of each key and nothing overall."""
+def test_cf_21_default_is_priority_queue_without_overall_bucket() -> None:
     queue = make_queue(resolved())
     assert isinstance(queue, PriorityQueue)
     for number in range(1000):
@@ -136,8 +129,7 @@ def test_cf_21_default_queue() -> None:
     assert len(queue) == 1000
 
 
-def test_cf_22_classic_queue() -> None:
-    """With the option off there is the classic queue, whose limiter also holds all keys to ten a second."""
+def test_cf_22_classic_queue_has_overall_bucket() -> None:
     queue = make_queue(resolved(use_priority_queue=False))
     assert isinstance(queue, ClassicQueue)
     for number in range(1000):

@@ -12,11 +12,10 @@ from tests.queueing.rigs import ERROR, SECOND, Queue, Recorder, Rig
 
 
 class TestWorkers:
-    """What upstream declares and leaves empty."""
+    """Cases that upstream declares but leaves empty."""
 
     @pytest.mark.parametrize("kind", [PriorityQueue, ClassicQueue])
-    def test_ct_48_workers_return_when_the_queue_is_shut_down(self, kind: type[Queue]) -> None:
-        """Idle workers go home at once, those in a reconcile after it."""
+    def test_ct_48_workers_exit_at_shutdown_after_their_reconcile(self, kind: type[Queue]) -> None:
         rig = Rig(Recorder(kind()), workers=3)
         rig.start()
         rig.add("k")
@@ -29,8 +28,7 @@ class TestWorkers:
         assert sorted(map(str, rig.home)) == ["0", "1", "2"]
         assert (rig.loop.in_work, rig.loop.metrics.active_workers, rig.queue.next_deadline_ns()) == ({}, 0, None)
 
-    def test_ct_48_priority_queue_drains_nothing(self) -> None:
-        """What is ready when the priority queue is shut down is not run."""
+    def test_ct_48_priority_queue_is_not_drained_at_shutdown(self) -> None:
         rig = Rig(Recorder(PriorityQueue()))
         rig.start()
         rig.add("a", "b")
@@ -41,8 +39,7 @@ class TestWorkers:
         assert rig.home == [0]
         assert len(rig.queue) == 1
 
-    def test_ct_48_classic_queue_drains(self) -> None:
-        """What the classic queue holds when it is shut down is run before the workers go home."""
+    def test_ct_48_classic_queue_is_drained_at_shutdown(self) -> None:
         rig = Rig(Recorder(ClassicQueue()))
         rig.start()
         rig.add("a", "b", "c")
@@ -55,7 +52,6 @@ class TestWorkers:
         assert ran == ["a", "b", "c"]
 
     def test_ct_49_workers_wait_for_the_initial_list(self, rig: Rig) -> None:
-        """Keys of the initial list are queued and not run before every source has synced."""
         fresh = Rig(Recorder(type(rig.queue.inner)()))
         sources = Sources("raycluster")
         started: list[str] = []
@@ -76,8 +72,7 @@ class TestWorkers:
 
     @pytest.mark.parametrize("kind", [PriorityQueue, ClassicQueue])
     @pytest.mark.parametrize("workers", [1, 2, 5])
-    def test_ct_50_one_worker_for_each_configured(self, kind: type[Queue], workers: int) -> None:
-        """As many keys are in work at a time as there are workers, and not one more."""
+    def test_ct_50_concurrency_limits_active_workers(self, kind: type[Queue], workers: int) -> None:
         rig = Rig(Recorder(kind()), workers=workers)
         rig.start()
         rig.add(*(f"k{number}" for number in range(10)))
@@ -89,19 +84,16 @@ class TestWorkers:
         rig.end(begun[0], SUCCESS)
         assert rig.begin().key == f"k{workers}"
 
-    def test_workers_start_once(self, rig: Rig) -> None:
-        """Lining up a second time would have each worker twice."""
+    def test_starting_workers_twice_is_rejected(self, rig: Rig) -> None:
         with pytest.raises(StartupError, match="raycluster: workers started more than once"):
             rig.start()
 
-    def test_a_loop_needs_a_worker(self) -> None:
-        """No workers is an error in the set-up."""
+    def test_zero_workers_are_rejected(self) -> None:
         with pytest.raises(ValueError, match="raycluster: max_concurrent_reconciles is 0, must be at least 1"):
             ControllerLoop("raycluster", PriorityQueue(), 0)
 
     @pytest.mark.parametrize("kind", [PriorityQueue, ClassicQueue])
-    def test_replicas_add_no_throughput(self, kind: type[Queue]) -> None:
-        """Of two replicas that see the same keys only the leader runs them; its end lets the other take over."""
+    def test_only_leader_reconciles_until_standby_takes_over(self, kind: type[Queue]) -> None:
         lease = Lease()
         replicas = {name: (Elector(name), Rig(Recorder(kind()), workers=2)) for name in ("one", "two")}
         ran: dict[str, list[str]] = {"one": [], "two": []}

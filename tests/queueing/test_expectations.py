@@ -21,44 +21,38 @@ POD: Final = "ns/p"
 
 
 class TestCreate:
-    def test_is_met_by_sight(self) -> None:
-        """A created Pod is waited for until the cache shows it."""
+    def test_create_is_met_once_pod_is_in_cache(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(0, CLUSTER, GROUP, POD)
         assert not expectations.is_satisfied(SECOND, CLUSTER, GROUP, ())
         assert expectations.is_satisfied(SECOND, CLUSTER, GROUP, {POD})
 
-    def test_is_not_waited_for_again(self) -> None:
-        """A Pod that was seen and then vanishes holds nothing up: its expectation was dropped when it was met."""
+    def test_met_create_stays_met_when_pod_vanishes(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(0, CLUSTER, GROUP, POD)
         assert expectations.is_satisfied(SECOND, CLUSTER, GROUP, {POD})
         assert expectations.is_satisfied(2 * SECOND, CLUSTER, GROUP, ())
 
     @pytest.mark.parametrize(("waited_ns", "satisfied"), [(CREATE_TIMEOUT_NS, False), (CREATE_TIMEOUT_NS + 1, True)])
-    def test_times_out(self, waited_ns: int, *, satisfied: bool) -> None:
-        """A created Pod that never shows up is given up when more than 30 s have passed."""
+    def test_create_expires_after_timeout(self, waited_ns: int, *, satisfied: bool) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(7, CLUSTER, GROUP, POD)
         assert expectations.is_satisfied(7 + waited_ns, CLUSTER, GROUP, ()) is satisfied
 
 
 class TestDelete:
-    def test_is_met_when_gone(self) -> None:
-        """A deleted Pod is waited for as long as the cache shows it."""
+    def test_delete_is_met_once_pod_leaves_cache(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_delete(0, CLUSTER, GROUP, POD)
         assert not expectations.is_satisfied(SECOND, CLUSTER, GROUP, {POD})
         assert expectations.is_satisfied(SECOND, CLUSTER, GROUP, ())
 
-    def test_never_times_out(self) -> None:
-        """A Pod that stays in Terminating holds its group up for as long as it does."""
+    def test_delete_never_expires(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_delete(0, CLUSTER, GROUP, POD)
         assert not expectations.is_satisfied(24 * 3600 * SECOND, CLUSTER, GROUP, {POD})
 
-    def test_replaces_the_create(self) -> None:
-        """Of one Pod only the latest is expected: created and then deleted, it has to be gone."""
+    def test_delete_replaces_create_of_same_pod(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(0, CLUSTER, GROUP, POD)
         expectations.expect_delete(SECOND, CLUSTER, GROUP, POD)
@@ -67,8 +61,7 @@ class TestDelete:
 
 
 class TestGroups:
-    def test_hold_up_only_themselves(self) -> None:
-        """Other groups, the head and other clusters of the same group name go on."""
+    def test_unmet_expectation_blocks_only_its_group(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(0, CLUSTER, GROUP, POD)
         assert not expectations.is_satisfied(0, CLUSTER, GROUP, ())
@@ -76,8 +69,7 @@ class TestGroups:
         assert expectations.is_satisfied(0, CLUSTER, "others", ())
         assert expectations.is_satisfied(0, "ns/d", GROUP, ())
 
-    def test_need_all_their_pods(self) -> None:
-        """A group is satisfied when each of its Pods is."""
+    def test_group_is_satisfied_only_when_all_pods_are(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(0, CLUSTER, GROUP, "ns/p")
         expectations.expect_create(0, CLUSTER, GROUP, "ns/q")
@@ -88,8 +80,7 @@ class TestGroups:
 
 
 class TestForgetting:
-    def test_a_cluster_that_is_gone(self) -> None:
-        """What was expected of a cluster goes with it, of all its groups, and of no other cluster."""
+    def test_forget_cluster_drops_only_its_expectations(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(0, CLUSTER, HEAD_GROUP, "ns/h")
         expectations.expect_create(0, CLUSTER, GROUP, POD)
@@ -102,8 +93,7 @@ class TestForgetting:
 
 
 class TestUnmet:
-    def test_says_what_is_waited_for_and_how_long(self) -> None:
-        """Each Pod that is not met is named with its age; those that are met now are left out and not dropped."""
+    def test_unmet_lists_pods_with_age_and_drops_nothing(self) -> None:
         expectations = ScaleExpectations()
         expectations.expect_create(0, CLUSTER, HEAD_GROUP, "ns/h")
         expectations.expect_create(2 * SECOND, CLUSTER, GROUP, "ns/p")
@@ -119,10 +109,9 @@ class TestUnmet:
         st.frozensets(st.sampled_from("abcd")),
         st.integers(50, 100),
     )
-    def test_agrees_with_the_check(
+    def test_group_is_satisfied_exactly_if_nothing_is_unmet(
         self, recorded: list[tuple[ScaleAction, str, int]], seen: frozenset[str], now: int
     ) -> None:
-        """A group is satisfied exactly if it has no unmet expectation."""
         expectations = ScaleExpectations()
         for action, pod, at in recorded:
             expect = expectations.expect_create if action is ScaleAction.CREATE else expectations.expect_delete
@@ -132,8 +121,7 @@ class TestUnmet:
         assert list(expectations.unmet(now * SECOND, seen)) == unmet
 
 
-def test_an_informer_cache_is_a_view() -> None:
-    """A create is met when the lagging cache has it, not when the API server does."""
+def test_create_is_met_by_informer_cache_not_api_server() -> None:
     store = ObjectStore()
     cache: InformerCache[KubeObject] = InformerCache()
     cache.receive_list(0, ())

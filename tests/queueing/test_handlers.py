@@ -131,36 +131,30 @@ def lowered(given: AddOptions) -> AddOptions:
 class TestPriorities:
     @each_handler
     def test_hd_01_create_of_the_initial_list_is_lowered(self, handler: EventHandler, given: AddOptions) -> None:
-        """A create of the initial list goes in at -100; an explicit priority, a delay and a rate limit are kept."""
         assert added(handler, create(is_initial_list=True)) == lowered(given)
 
     @each_handler
     def test_hd_02_other_creates_have_no_priority(self, handler: EventHandler, given: AddOptions) -> None:
-        """A create that is not part of the initial list goes in as the handler adds it."""
         assert added(handler, create()) == given
 
     @each_handler
     def test_hd_03_update_with_equal_versions_is_lowered(self, handler: EventHandler, given: AddOptions) -> None:
-        """An update with equal resource versions goes in at -100; an explicit priority is kept."""
         assert added(handler, update(POD)) == lowered(given)
 
     @each_handler
     def test_hd_04_update_with_different_versions_has_no_priority(
         self, handler: EventHandler, given: AddOptions
     ) -> None:
-        """An update with different resource versions goes in as the handler adds it."""
         assert added(handler, update(NEWER)) == given
 
     @each_handler
-    def test_hd_05_create_without_priorities_just_adds(self, handler: EventHandler, given: AddOptions) -> None:
-        """A queue without priorities is never given one by a create, the initial list included."""
+    def test_hd_05_create_sets_no_priority_on_classic_queue(self, handler: EventHandler, given: AddOptions) -> None:
         plain = dataclasses.replace(given, priority=None)
         for is_initial_list in (False, True):
             assert added(handler, create(is_initial_list=is_initial_list), has_priorities=False) == plain
 
     @each_handler
-    def test_hd_06_update_without_priorities_just_adds(self, handler: EventHandler, given: AddOptions) -> None:
-        """A queue without priorities is never given one by an update, equal versions included."""
+    def test_hd_06_update_sets_no_priority_on_classic_queue(self, handler: EventHandler, given: AddOptions) -> None:
         plain = dataclasses.replace(given, priority=None)
         for new in (POD, NEWER):
             assert added(handler, update(new), has_priorities=False) == plain
@@ -177,20 +171,16 @@ class TestPriorities:
         ids=["object", "owner", "map function", "wrapper"],
     )
     def test_deletes_and_generic_events_are_never_lowered(self, handler: EventHandler, change: AnyChange) -> None:
-        """Only creates and updates can tell nothing new."""
         assert added(handler, change) == IMMEDIATE
 
     def test_a_custom_handler_without_the_wrapper_is_never_lowered(self) -> None:
-        """A hand-written handler lowers only what it lowers itself."""
         assert added(Adds(), create(is_initial_list=True)) == IMMEDIATE
 
-    def test_an_explicit_zero_is_kept(self) -> None:
-        """Priority 0 on purpose is not the same as none."""
+    def test_explicit_priority_zero_is_kept(self) -> None:
         zero = AddOptions(priority=0)
         assert added(with_low_priority_when_unchanged(Adds(zero)), create(is_initial_list=True)) == zero
 
-    def test_the_wrapper_shows_that_the_queue_has_priorities(self) -> None:
-        """Handlers inside each other agree on the kind of queue."""
+    def test_nested_wrappers_keep_explicit_priority(self) -> None:
         inner = with_low_priority_when_unchanged(Adds(EXPLICIT))
         assert added(with_low_priority_when_unchanged(inner), update(POD)) == EXPLICIT
 
@@ -198,7 +188,6 @@ class TestPriorities:
 class TestObjects:
     @pytest.mark.parametrize("change", [create(), update(NEWER), delete(), generic()], ids=lambda one: one.type)
     def test_each_change_adds_the_object_once(self, change: AnyChange) -> None:
-        """Create, update, delete and generic events add the key of their object."""
         assert added(ObjectHandler(), change) == IMMEDIATE
 
     @pytest.mark.parametrize("kind", ChangeType)
@@ -208,13 +197,11 @@ class TestObjects:
         ids=["object", "owner", "map function"],
     )
     def test_an_event_without_an_object_adds_nothing(self, handler: EventHandler, kind: ChangeType) -> None:
-        """What has no object has no key."""
         queue = Recorder()
         handler.handle(NOW, Change(kind, None, None), queue)
         assert queue.added == []
 
-    def test_an_update_that_lost_one_object_is_not_lowered(self) -> None:
-        """Versions are only compared where there are two."""
+    def test_update_with_one_object_is_not_lowered(self) -> None:
         assert added(ObjectHandler(), Change(ChangeType.UPDATE, POD, None)) == IMMEDIATE
         assert added(ObjectHandler(), Change(ChangeType.UPDATE, None, POD)) == IMMEDIATE
 
@@ -235,33 +222,27 @@ def keys_of(handler: EventHandler, change: AnyChange) -> list[str]:
 class TestOwners:
     MANY: Final = with_owners(("RayJob", "j", False), ("RayCluster", "a", False), ("RayCluster", "b", True))
 
-    def test_controller_only(self) -> None:
-        """Only the controlling owner counts, and only if it is of the kind."""
+    def test_only_controlling_owner_of_the_kind_is_added(self) -> None:
         assert keys_of(OwnerHandler("RayCluster"), create(self.MANY)) == ["ns/b"]
         assert keys_of(OwnerHandler("RayJob"), create(self.MANY)) == []
 
-    def test_of_two_controllers_the_first_counts(self) -> None:
-        """An API server allows one controller; should there be two, the first is taken."""
+    def test_first_of_two_controlling_owners_is_added(self) -> None:
         one = with_owners(("RayCluster", "a", True), ("RayCluster", "b", True))
         assert keys_of(OwnerHandler("RayCluster"), create(one)) == ["ns/a"]
 
-    def test_every_owner(self) -> None:
-        """All owners of the kind count."""
+    def test_all_owners_of_the_kind_are_added_without_controller_only(self) -> None:
         assert keys_of(OwnerHandler("RayCluster", controller_only=False), create(self.MANY)) == ["ns/a", "ns/b"]
 
     @pytest.mark.parametrize("controller_only", [True, False])
-    def test_no_owner(self, *, controller_only: bool) -> None:
-        """An object without owners adds nothing."""
+    def test_object_without_owners_adds_nothing(self, *, controller_only: bool) -> None:
         assert keys_of(OwnerHandler("RayCluster", controller_only=controller_only), create(with_owners())) == []
 
     def test_an_update_adds_old_and_new_owners_once(self) -> None:
-        """An object that changes hands wakes both owners, and one that does not wakes its owner once."""
         old, new = with_owners(("RayCluster", "a", True)), with_owners(("RayCluster", "b", True))
         assert keys_of(OwnerHandler("RayCluster"), update(new, old)) == ["ns/a", "ns/b"]
         assert keys_of(OwnerHandler("RayCluster"), update(new, new)) == ["ns/b"]
 
     def test_deletes_and_generic_events_add_the_owner(self) -> None:
-        """A deleted Pod wakes its cluster."""
         assert keys_of(OwnerHandler("RayCluster"), delete(self.MANY)) == ["ns/b"]
         assert keys_of(OwnerHandler("RayCluster"), generic(self.MANY)) == ["ns/b"]
 
@@ -273,20 +254,17 @@ class TestMapFunctions:
         yield from ("ns/fixed", "ns/fixed", f"ns/{one.resource_version}")
 
     def test_each_key_is_added_once(self) -> None:
-        """Keys of one object, or of both objects of an update, are not repeated."""
         assert keys_of(MapHandler(self.keys), create()) == ["ns/fixed", "ns/3"]
         assert keys_of(MapHandler(self.keys), update(NEWER)) == ["ns/fixed", "ns/3", "ns/4"]
 
     def test_deletes_and_generic_events_are_mapped(self) -> None:
-        """The function is asked about every object."""
         assert keys_of(MapHandler(self.keys), delete()) == ["ns/fixed", "ns/3"]
         assert keys_of(MapHandler(self.keys), generic(NEWER)) == ["ns/fixed", "ns/4"]
 
 
 class TestFunctionSets:
     @pytest.mark.parametrize("change", [create(), update(NEWER), delete(), generic()], ids=lambda one: one.type)
-    def test_calls_the_function_of_the_type_and_no_other(self, change: AnyChange) -> None:
-        """Each type of change has a function of its own; without it nothing happens."""
+    def test_only_function_for_the_change_type_is_called(self, change: AnyChange) -> None:
         mine = FunctionHandler(**{change.type.value: Adds().handle})
         others = FunctionHandler(**{kind.value: Adds().handle for kind in ChangeType if kind is not change.type})
         assert keys_of(mine, change) == [KEY]
@@ -310,18 +288,15 @@ class TestPredicates:
         ],
         ids=["generation", "labels", "annotations"],
     )
-    def test_each_lets_through_its_own_change(self, predicate: Predicate, passed: str) -> None:
-        """Of updates a predicate passes those that change what it looks at, of all others everything."""
+    def test_predicate_filters_only_updates_by_its_field(self, predicate: Predicate, passed: str) -> None:
         assert [name for name, new in CHANGED.items() if predicate(update(new))] == [passed]
         assert all(predicate(change) for change in (create(), create(is_initial_list=True), delete(), generic()))
 
-    def test_an_update_that_lost_one_object_is_held_back(self) -> None:
-        """What cannot be compared has not changed."""
+    def test_update_with_one_object_is_filtered_out(self) -> None:
         assert not has_generation_changed(Change(ChangeType.UPDATE, POD, None))
         assert not has_generation_changed(Change(ChangeType.UPDATE, None, POD))
 
-    def test_any_and_all(self) -> None:
-        """Predicates combine as their names say."""
+    def test_any_of_and_all_of_combine_predicates(self) -> None:
         both = dataclasses.replace(RELABELLED, generation=1)
         some, every = (
             any_of(has_generation_changed, has_labels_changed),
@@ -332,15 +307,13 @@ class TestPredicates:
 
     @pytest.mark.parametrize("kind", ["RayCluster", "RayService"])
     def test_rayclusters_and_rayservices_ignore_status_and_resync(self, kind: str) -> None:
-        """Their own status writes and resyncs do not wake them; spec, labels and annotations do."""
         watch = Watch(ObjectHandler(), KUBERAY_PREDICATES[kind])
         woken = [name for name, new in CHANGED.items() if keys_of(watch, update(new)) == [KEY]]
         assert woken == ["generation", "labels", "annotations"]
         assert keys_of(watch, update(POD)) == []
         assert keys_of(watch, create(is_initial_list=True)) == keys_of(watch, delete()) == [KEY]
 
-    def test_rayjobs_see_everything(self) -> None:
-        """A RayJob is woken by its own status writes, and by resyncs at -100."""
+    def test_rayjobs_are_queued_on_status_change_and_resync(self) -> None:
         watch = Watch(ObjectHandler(), KUBERAY_PREDICATES["RayJob"])
         assert added(watch, update(NEWER)) == IMMEDIATE
         assert added(watch, update(POD)) == LOW

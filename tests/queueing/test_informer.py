@@ -40,7 +40,6 @@ def synced(*objects: KubeObject, resync_period_ns: int | None = None) -> Informe
 
 class TestLists:
     def test_creates_of_the_first_list_are_marked(self) -> None:
-        """Objects of the first list are creates of the initial list, those of later events are not."""
         cache: InformerCache[KubeObject] = InformerCache()
         assert not cache.has_synced
         assert cache.receive_list(0, [pod("a"), pod("b")]) == [
@@ -50,13 +49,11 @@ class TestLists:
         assert cache.receive(0, appeared(pod("c", 2))) == [Change(ChangeType.CREATE, None, pod("c", 2))]
         assert cache.objects() == (pod("a"), pod("b"), pod("c", 2))
 
-    def test_a_list_of_nothing_is_synced(self) -> None:
-        """An empty list makes a cache that has synced."""
+    def test_empty_list_syncs_the_cache(self) -> None:
         cache = synced()
         assert (cache.has_synced, len(cache)) == (True, 0)
 
-    def test_a_later_list_makes_up_for_lost_events(self) -> None:
-        """A later list brings creates without the mark, updates also at equal versions, then deletes."""
+    def test_relist_emits_missed_changes(self) -> None:
         cache = synced(pod("gone"), pod("same"), pod("changed"), pod("recreated"))
         listed = [pod("same"), pod("changed", 2), pod("recreated", 3, uid="uid-2"), pod("new", 4)]
         assert cache.receive_list(SECOND, listed) == [
@@ -68,8 +65,7 @@ class TestLists:
         ]
 
 
-def test_changes_compare_with_the_cache() -> None:
-    """An added object that is known is an update, a changed one that is not known a create, and so on."""
+def test_change_type_follows_from_cache_content() -> None:
     cache = synced(pod("a"))
     assert cache.receive(0, appeared(pod("a", 2))) == [Change(ChangeType.UPDATE, pod("a"), pod("a", 2))]
     assert cache.receive(0, changed(pod("b", 2), pod("b", 3))) == [Change(ChangeType.CREATE, None, pod("b", 3))]
@@ -79,8 +75,7 @@ def test_changes_compare_with_the_cache() -> None:
 
 
 class TestNamespaces:
-    def test_others_are_not_seen(self) -> None:
-        """Lists and events of namespaces that are not watched are left out."""
+    def test_unwatched_namespaces_are_ignored(self) -> None:
         cache: InformerCache[KubeObject] = InformerCache(namespaces=["x", "y"])
         assert len(cache.receive_list(0, [pod("a", namespace="x"), pod("a", namespace="z")])) == 1
         cache.receive(0, appeared(pod("b", 2, namespace="y")))
@@ -88,8 +83,7 @@ class TestNamespaces:
         assert [one.key for one in cache.objects()] == ["x/a", "y/b"]
         assert [one.key for one in cache.objects("y")] == ["y/b"]
 
-    def test_none_watches_all(self) -> None:
-        """Without a set all namespaces are watched; an empty set watches none."""
+    def test_default_watches_all_namespaces_and_empty_list_none(self) -> None:
         everything = [pod("a", namespace="x"), pod("a", namespace="z")]
         assert len(synced(*everything)) == 2
         nothing: InformerCache[KubeObject] = InformerCache(namespaces=[])
@@ -97,8 +91,7 @@ class TestNamespaces:
 
 
 class TestResync:
-    def test_repeats_every_object(self) -> None:
-        """After each period the next event is preceded by an update of every object to itself."""
+    def test_resync_updates_every_object_once_per_period(self) -> None:
         cache = synced(pod("a"), pod("b"), resync_period_ns=10 * SECOND)
         update = Change(ChangeType.UPDATE, pod("a"), pod("a", 2))
         assert cache.receive(10 * SECOND - 1, changed(pod("a"), pod("a", 2))) == [update]
@@ -110,16 +103,14 @@ class TestResync:
         assert cache.receive(20 * SECOND - 1, vanished(pod("b", 3))) == []
         assert len(cache.receive(20 * SECOND, vanished(pod("b", 3)))) == 1
 
-    def test_starts_with_the_list(self) -> None:
-        """The period runs from the last list."""
+    def test_resync_period_restarts_at_each_list(self) -> None:
         cache = synced(pod("a"), resync_period_ns=10 * SECOND)
         cache.receive_list(8 * SECOND, [pod("a")])
         assert cache.receive(17 * SECOND, vanished(pod("b"))) == []
         assert len(cache.receive(18 * SECOND, vanished(pod("b")))) == 1
 
     @pytest.mark.parametrize(("fraction", "hours"), [(0.0, 9), (0.5, 10), (1.0, 11)])
-    def test_the_period_is_ten_hours_give_or_take_one(self, fraction: float, hours: int) -> None:
-        """The jitter is 10 % to either side."""
+    def test_resync_period_is_ten_hours_with_ten_percent_jitter(self, fraction: float, hours: int) -> None:
         assert jittered_resync_ns(fraction) == hours * 3600 * SECOND
         assert jittered_resync_ns(fraction, 10) == hours
         assert RESYNC_PERIOD_NS == 10 * 3600 * SECOND

@@ -36,8 +36,7 @@ def owned(store: ObjectStore, name: str, *owners: KubeObject) -> Answer:
 
 
 class TestCreate:
-    def test_sets_what_the_server_sets(self) -> None:
-        """A new object gets uid, version, first generation and time, and loses what a client says of these."""
+    def test_server_owned_fields_are_overwritten(self) -> None:
         store = ObjectStore()
         draft = KubeObject(
             "RayCluster",
@@ -57,8 +56,7 @@ class TestCreate:
         assert answer.event == WatchEvent(EventType.ADDED, None, created)
         assert store.get("RayCluster", "ns/a") is created
 
-    def test_a_taken_name_is_refused(self) -> None:
-        """A second object of the same kind and key is refused and changes nothing."""
+    def test_duplicate_name_is_rejected(self) -> None:
         store = ObjectStore()
         first = cluster(store)
         answer = store.create(0, KubeObject("RayCluster", "ns", "a", spec=2))
@@ -67,7 +65,6 @@ class TestCreate:
         assert (store.get("RayCluster", "ns/a"), store.version) == (first, 1)
 
     def test_kinds_and_namespaces_do_not_share_names(self) -> None:
-        """The same name in another kind or namespace is another object; all draw from one counter."""
         store = ObjectStore()
         found = [
             made(store.create(0, KubeObject(kind, namespace, "a")))
@@ -79,15 +76,13 @@ class TestCreate:
         assert store.objects("RayCluster", {"y"}) == (found[1],)
         assert store.objects("Pod") == ()
 
-    def test_a_recreated_object_has_another_uid(self) -> None:
-        """The same name after a delete is another object."""
+    def test_recreated_object_has_new_uid(self) -> None:
         store = ObjectStore()
         first = cluster(store)
         store.delete(0, "RayCluster", "ns/a")
         assert cluster(store).uid != first.uid
 
-    def test_later_changes_of_the_callers_labels_do_not_reach_the_store(self) -> None:
-        """The store keeps its own labels."""
+    def test_labels_are_copied(self) -> None:
         store = ObjectStore()
         labels = {"a": "1"}
         created = made(store.create(0, KubeObject("Pod", "ns", "p", labels=labels)))
@@ -96,22 +91,19 @@ class TestCreate:
 
 
 class TestGeneration:
-    def test_grows_with_the_spec(self) -> None:
-        """A change of the spec is a new generation."""
+    def test_spec_change_increments_generation(self) -> None:
         store = ObjectStore()
         changed = made(store.update(dataclasses.replace(cluster(store), spec=2)))
         assert (changed.spec, changed.generation, changed.resource_version) == (2, 2, 2)
 
     @pytest.mark.parametrize("field", ["labels", "annotations"])
-    def test_does_not_grow_with_metadata(self, field: str) -> None:
-        """A change of labels or annotations is a new version only."""
+    def test_metadata_change_keeps_generation(self, field: str) -> None:
         store = ObjectStore()
         changed = made(store.patch("RayCluster", cluster(store).key, lambda one: relabelled(one, field)))
         assert getattr(changed, field) == {"a": "b"}
         assert (changed.generation, changed.resource_version) == (1, 2)
 
-    def test_grows_when_deletion_is_asked_for(self) -> None:
-        """The deletion timestamp is a new generation, so that who watches generations learns of it."""
+    def test_deletion_timestamp_increments_generation(self) -> None:
         store = ObjectStore()
         one = cluster(store, finalizers=("f",))
         assert made(store.delete(0, "RayCluster", one.key)).generation == 2
@@ -125,8 +117,7 @@ def relabelled(one: KubeObject, field: str) -> KubeObject:
 
 
 class TestWrites:
-    def test_an_old_version_is_a_conflict(self) -> None:
-        """A write from an old version is refused, even if it would change nothing."""
+    def test_stale_version_is_a_conflict(self) -> None:
         store = ObjectStore()
         old = cluster(store)
         store.update(dataclasses.replace(old, spec=2))
@@ -137,7 +128,6 @@ class TestWrites:
         assert (store.get("RayCluster", old.key), store.version) == (current, 2)
 
     def test_an_update_of_a_recreated_object_is_a_conflict(self) -> None:
-        """What was read before the object was recreated cannot be written to its successor."""
         store = ObjectStore()
         old = cluster(store)
         store.delete(0, "RayCluster", old.key)
@@ -153,8 +143,7 @@ class TestWrites:
         ],
         ids=["update", "patch", "delete"],
     )
-    def test_what_is_gone_is_not_found(self, write: Callable[[ObjectStore, KubeObject], Answer]) -> None:
-        """Every write but a create needs the object."""
+    def test_write_to_deleted_object_is_not_found(self, write: Callable[[ObjectStore, KubeObject], Answer]) -> None:
         store = ObjectStore()
         gone = cluster(store)
         store.delete(0, "RayCluster", gone.key)
@@ -172,14 +161,12 @@ class TestWrites:
     def test_a_write_without_a_change_keeps_the_version(
         self, write: Callable[[ObjectStore, KubeObject], Answer]
     ) -> None:
-        """What changes nothing is accepted, with the same version and no event."""
         store = ObjectStore()
         one = cluster(store)
         assert write(store, one) == Answer(ApiOutcome.OK, one)
         assert store.version == 1
 
-    def test_a_patch_needs_no_version(self) -> None:
-        """A patch applies to the newest object, whatever its caller has read."""
+    def test_patch_applies_to_latest_version(self) -> None:
         store = ObjectStore()
         store.update(dataclasses.replace(cluster(store), spec=2))
         old = store.get("RayCluster", "ns/a")
@@ -187,8 +174,7 @@ class TestWrites:
         assert (made(answer).spec, made(answer).labels) == (2, {"a": "b"})
         assert answer.event == WatchEvent(EventType.MODIFIED, old, answer.object)
 
-    def test_a_patch_cannot_write_what_the_server_owns(self) -> None:
-        """Name, uid, times and generation are out of a patch's reach."""
+    def test_patch_cannot_change_server_owned_fields(self) -> None:
         store = ObjectStore()
         one = cluster(store)
         wanted = dataclasses.replace(
@@ -196,8 +182,7 @@ class TestWrites:
         )
         assert made(store.patch("RayCluster", one.key, lambda _: wanted)) == one
 
-    def test_objects_are_values(self) -> None:
-        """What was read before a write does not change with it, and can be a key."""
+    def test_objects_are_immutable_and_hashable(self) -> None:
         store = ObjectStore()
         before = cluster(store)
         after = made(store.update(dataclasses.replace(before, spec=["not", "hashable"])))
@@ -206,8 +191,7 @@ class TestWrites:
 
 
 class TestDelete:
-    def test_without_finalizers_it_is_gone_at_once(self) -> None:
-        """The event has the last state, at the version of the delete."""
+    def test_object_without_finalizers_is_deleted_immediately(self) -> None:
         store = ObjectStore()
         one = cluster(store)
         answer = store.delete(0, "RayCluster", one.key)
@@ -215,8 +199,7 @@ class TestDelete:
         assert answer == Answer(ApiOutcome.OK, gone, WatchEvent(EventType.DELETED, gone, None))
         assert store.get("RayCluster", one.key) is None
 
-    def test_finalizers_keep_it(self) -> None:
-        """With finalizers it gets a deletion timestamp, once, and is gone when the last of them is taken off."""
+    def test_finalizers_delay_deletion_until_all_are_removed(self) -> None:
         store = ObjectStore()
         one = cluster(store, finalizers=("f", "g"))
         marked = made(answer := store.delete(3 * SECOND, "RayCluster", one.key))
@@ -230,14 +213,12 @@ class TestDelete:
         assert (gone.finalizers, gone.spec, gone.resource_version) == ((), 2, 4)
         assert store.get("RayCluster", one.key) is None
 
-    def test_no_finalizer_can_be_added_after_it(self) -> None:
-        """An object that is being deleted takes no further finalizers."""
+    def test_finalizer_cannot_be_added_during_deletion(self) -> None:
         store = ObjectStore()
         one = made(store.delete(0, "RayCluster", cluster(store, finalizers=("f",)).key))
         assert store.update(dataclasses.replace(one, finalizers=("f", "g"))) == Answer(ApiOutcome.INVALID)
 
-    def test_taking_off_finalizers_does_not_delete(self) -> None:
-        """An object that nobody deleted lives on without finalizers."""
+    def test_removing_finalizers_does_not_delete(self) -> None:
         store = ObjectStore()
         one = cluster(store, finalizers=("f",))
         assert made(store.update(dataclasses.replace(one, finalizers=()))).deleted_ns is None
@@ -252,16 +233,16 @@ class TestDelete:
             (None, 2, ApiOutcome.CONFLICT),
         ],
     )
-    def test_preconditions(self, uid: str | None, resource_version: int | None, outcome: ApiOutcome) -> None:
-        """A delete of one uid or version is a conflict for any other."""
+    def test_failed_precondition_is_a_conflict(
+        self, uid: str | None, resource_version: int | None, outcome: ApiOutcome
+    ) -> None:
         store = ObjectStore()
         one = cluster(store)
         assert store.delete(0, "RayCluster", one.key, uid=uid, resource_version=resource_version).outcome is outcome
 
 
 class TestOwners:
-    def test_deleting_the_owner_reports_what_it_owned(self) -> None:
-        """The owned objects stay, and are named to whoever collects garbage."""
+    def test_deleting_owner_reports_its_orphans(self) -> None:
         store = ObjectStore()
         owner = cluster(store)
         pods = [made(owned(store, name, owner)) for name in ("p", "q")]
@@ -275,7 +256,6 @@ class TestOwners:
         assert store.owned_by(owner.uid) == ()
 
     def test_an_owner_with_finalizers_orphans_nothing_yet(self) -> None:
-        """Only when the owner is gone, what it owned is to be collected."""
         store = ObjectStore()
         owner = cluster(store, finalizers=("f",))
         pod = made(owned(store, "p", owner))
@@ -283,16 +263,14 @@ class TestOwners:
         assert answer.orphans == ()
         assert store.update(dataclasses.replace(marked, finalizers=())).orphans == (pod,)
 
-    def test_one_living_owner_is_enough(self) -> None:
-        """An object of two owners is left when both are gone."""
+    def test_object_is_orphaned_only_when_all_owners_are_gone(self) -> None:
         store = ObjectStore()
         first, second = cluster(store), cluster(store, "b")
         pod = made(owned(store, "p", first, second))
         assert store.delete(0, "RayCluster", first.key).orphans == ()
         assert store.delete(0, "RayCluster", second.key).orphans == (pod,)
 
-    def test_an_object_of_a_gone_owner_is_an_orphan_from_the_start(self) -> None:
-        """A Pod that was created for a cluster that is gone already, or was recreated, is to be collected."""
+    def test_object_created_for_deleted_owner_is_an_orphan(self) -> None:
         store = ObjectStore()
         owner = cluster(store)
         store.delete(0, "RayCluster", owner.key)
@@ -300,8 +278,7 @@ class TestOwners:
         answer = owned(store, "p", owner)
         assert answer.orphans == (made(answer),)
 
-    def test_owners_can_change(self) -> None:
-        """An object that was adopted belongs to its new owner only."""
+    def test_adopted_object_belongs_only_to_new_owner(self) -> None:
         store = ObjectStore()
         first, second = cluster(store), cluster(store, "b")
         pod = made(owned(store, "p", first))

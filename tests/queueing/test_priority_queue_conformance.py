@@ -1,7 +1,7 @@
-"""What the tests of controller-runtime's priority queue assert, by the numbers in conformance.toml.
+"""What the tests of controller-runtime's priority queue assert, by the ids in conformance.toml.
 
-What those tests do with threads is here a random order of single operations. PQ-INV, which they check in wrapped trees,
-is `check_structure`, run after each operation of a `Driver`.
+Random orders of single operations replace upstream's threads. PQ-INV is `check_structure`, which `Driver` runs after
+each operation.
 """
 
 import random
@@ -16,16 +16,14 @@ from tests.queueing.driving import MILLISECOND, SECOND, Driver, check_structure
 
 
 class TestAddAndGet:
-    def test_pq_01_one_key(self) -> None:
-        """A key that is added is got; then nothing is ready, one add and no retry are counted."""
+    def test_pq_01_added_key_is_handed_out(self) -> None:
         queue = Driver()
         queue.add("a")
         assert queue.get() == ("a", 0)
         assert queue.depth == {0: 0}
         assert queue.counted == (1, 0)
 
-    def test_pq_02_first_in_first_out(self) -> None:
-        """Of two keys the first that was added is got first."""
+    def test_pq_02_keys_are_handed_out_in_arrival_order(self) -> None:
         queue = Driver()
         queue.add("a")
         queue.add("b")
@@ -33,8 +31,7 @@ class TestAddAndGet:
         assert queue.depth == {0: 0}
         assert queue.counted == (2, 0)
 
-    def test_pq_03_key_in_work_is_passed_over(self) -> None:
-        """A key in work that is added again is counted as ready, but the next one is got."""
+    def test_pq_03_locked_key_is_skipped(self) -> None:
         queue = Driver()
         queue.add("a")
         queue.get()
@@ -44,8 +41,7 @@ class TestAddAndGet:
         assert queue.depth == {0: 1}
         assert queue.counted == (3, 0)
 
-    def test_pq_04_key_given_back_keeps_its_place(self) -> None:
-        """Once given back, a key that was added again is got before those added after it."""
+    def test_pq_04_unlocked_key_keeps_its_place(self) -> None:
         queue = Driver()
         queue.add("a")
         queue.get()
@@ -58,8 +54,7 @@ class TestAddAndGet:
         assert queue.depth == {0: 1}
         assert queue.counted == (4, 0)
 
-    def test_pq_05_same_key_twice_is_one(self) -> None:
-        """A pending key that is added again is still one key, and one add is counted."""
+    def test_pq_05_duplicate_add_is_merged(self) -> None:
         queue = Driver()
         queue.add("a")
         queue.add("a")
@@ -68,8 +63,7 @@ class TestAddAndGet:
         assert queue.depth == {0: 1}
         assert queue.counted == (1, 0)
 
-    def test_pq_06_key_in_work_has_to_come_back_first(self) -> None:
-        """A key added while in work has length 1, cannot be got before it is given back, and comes at priority 0."""
+    def test_pq_06_locked_key_is_handed_out_after_done(self) -> None:
         queue = Driver()
         queue.add("a", priority=7)
         assert queue.get() == ("a", 7)
@@ -82,7 +76,6 @@ class TestAddAndGet:
 
     @pytest.mark.parametrize("delay", [60.0, 3600.0])
     def test_pq_10_delay_of_a_ready_key_is_dropped(self, delay: float) -> None:
-        """A ready key that is added with a delay is still got at once."""
         queue = Driver()
         queue.add("a")
         queue.add("a", after=delay)
@@ -90,8 +83,7 @@ class TestAddAndGet:
         assert queue.queue.next_deadline_ns() is None
         assert queue.counted == (1, 1)
 
-    def test_pq_11_waiting_keys_are_not_counted(self) -> None:
-        """Length and depth count the keys that are ready, and no series exists for those that wait."""
+    def test_pq_11_delayed_keys_are_not_in_length_or_depth(self) -> None:
         queue = Driver()
         queue.add("a", "b", after=60, priority=3)
         queue.add("c", "d")
@@ -100,8 +92,7 @@ class TestAddAndGet:
 
 
 class TestPriority:
-    def test_pq_07_higher_priority_raises(self) -> None:
-        """A key at 1 that is added at 2 is got at 2; depth moves along, adds do not."""
+    def test_pq_07_add_at_higher_priority_raises_key(self) -> None:
         queue = Driver()
         queue.add("a", priority=1)
         assert queue.depth == {1: 1}
@@ -112,7 +103,6 @@ class TestPriority:
         assert queue.counted == (1, 0)
 
     def test_pq_08_lower_priority_changes_nothing(self) -> None:
-        """A key at 2 that is added at 1 is got at 2, and no series of 1 appears."""
         queue = Driver()
         queue.add("a", priority=2)
         queue.add("a", priority=1)
@@ -122,7 +112,6 @@ class TestPriority:
         assert queue.counted == (1, 0)
 
     def test_pq_09_raised_key_overtakes(self) -> None:
-        """The last of three keys is got first once it has been added at a higher priority."""
         queue = Driver()
         queue.add("a", "b", "c")
         queue.add("c", priority=1)
@@ -132,7 +121,6 @@ class TestPriority:
         assert queue.counted == (3, 0)
 
     def test_pq_16_raised_key_is_last_of_its_new_priority(self) -> None:
-        """A key raised to 1 comes behind one that was at 1 before, though it was added earlier."""
         queue = Driver()
         queue.add("a")
         queue.add("b", priority=1)
@@ -140,8 +128,7 @@ class TestPriority:
         assert queue.drain() == [("b", 1), ("a", 1)]
 
     @pytest.mark.parametrize(("name", "delay", "retries"), [("a", -1.0, 0), ("b", 0.0, 0), ("c", 1.0, 5000)])
-    def test_pq_18_five_priorities_with_a_thousand_keys_each(self, name: str, delay: float, retries: int) -> None:
-        """Keys come strictly by priority and in order of arrival within it; only a delay above zero is a retry."""
+    def test_pq_18_keys_are_ordered_by_priority_then_arrival(self, name: str, delay: float, retries: int) -> None:
         queue = Driver(is_checking=False)
         priorities = (-10, -5, 0, 5, 10)
         for number in range(1000):
@@ -156,8 +143,7 @@ class TestPriority:
 
 
 class TestDelays:
-    def test_pq_14_plain_add_of_a_waiting_key(self) -> None:
-        """A waiting key has neither length nor depth; a plain add makes it ready, and its hand-off counts no more."""
+    def test_pq_14_plain_add_makes_delayed_key_ready(self) -> None:
         queue = Driver()
         queue.add("a", after=3600)
         assert len(queue.queue) == 0
@@ -169,8 +155,7 @@ class TestDelays:
         assert queue.depth == {0: 0}
         assert queue.counted == (1, 1)
 
-    def test_pq_15_plain_add_of_a_waiting_key_at_a_higher_priority(self) -> None:
-        """A key that waits at 0 and is added plainly at 1 is ready at 1; no series of 0 appears."""
+    def test_pq_15_plain_add_raises_priority_of_delayed_key(self) -> None:
         queue = Driver()
         queue.add("a", after=3600)
         queue.add("a", priority=1)
@@ -179,7 +164,6 @@ class TestDelays:
         assert queue.depth == {1: 0}
 
     def test_pq_19_waiter_is_served_when_the_delay_ends(self) -> None:
-        """The timer runs for exactly the delay; nothing comes before, and the key comes when it ends."""
         queue = Driver()
         assert queue.get() is None
         assert queue.add("a", after=1) == []
@@ -189,8 +173,7 @@ class TestDelays:
         assert queue.depth == {0: 0}
         assert queue.counted == (1, 1)
 
-    def test_pq_20_end_of_a_delay_at_a_higher_priority(self) -> None:
-        """A key at 0 whose delay has ended goes before one at -100 that was ready all the time."""
+    def test_pq_20_expired_key_overtakes_lower_priority(self) -> None:
         queue = Driver()
         queue.add("low", priority=-100)
         queue.add("high", after=1)
@@ -200,7 +183,6 @@ class TestDelays:
         assert queue.counted == (2, 1)
 
     def test_pq_22_plain_add_serves_the_waiter_of_a_delayed_key(self) -> None:
-        """A waiter gets a key that had a minute to wait as soon as it is added plainly."""
         queue = Driver()
         assert queue.get() is None
         assert queue.add("a", after=60) == []
@@ -209,7 +191,6 @@ class TestDelays:
         assert queue.counted == (1, 1)
 
     def test_pq_23_earlier_delay_comes_first(self) -> None:
-        """Where the clock jumps over two delays, keys come in their order, and only these two were ever timed."""
         queue = Driver()
         queue.add("a", after=1)
         queue.add("b", after=0.2)
@@ -219,8 +200,7 @@ class TestDelays:
         assert set(queue.armed_ns) <= {200 * MILLISECOND, SECOND}
         assert queue.counted == (2, 2)
 
-    def test_pq_25_lengths_of_ready_and_delayed_keys(self) -> None:
-        """Two ready and two delayed keys are 2, then 4, then 0; and the same again on the same queue."""
+    def test_pq_25_length_counts_keys_once_their_delay_expires(self) -> None:
         queue = Driver()
         for _ in range(2):
             queue.add("a", "b")
@@ -231,8 +211,7 @@ class TestDelays:
             assert len(queue.drain()) == 4
             assert (len(queue.queue), queue.depth) == (0, {0: 0})
 
-    def test_pq_26_plain_add_after_the_delay_has_ended(self) -> None:
-        """A key whose delay has ended is counted once, also when it is then added plainly."""
+    def test_pq_26_plain_add_of_expired_key_is_merged(self) -> None:
         queue = Driver()
         queue.add("a", after=1)
         queue.pass_time(1)
@@ -244,7 +223,6 @@ class TestDelays:
         assert queue.counted == (1, 1)
 
     def test_pq_27_each_key_of_one_call_has_its_own_backoff(self) -> None:
-        """One call with a key that never failed and one that failed seven times: 5 ms and 640 ms."""
         limiter = ExponentialLimiter()
         for _ in range(7):
             limiter.when_ns(0, "b")
@@ -260,8 +238,7 @@ class TestDelays:
 
 
 class TestWaitersAndShutdown:
-    def test_pq_12_get_after_shutdown(self) -> None:
-        """After shutdown every get is answered without a key, though one is ready, and adds are ignored."""
+    def test_pq_12_get_after_shutdown_returns_no_key(self) -> None:
         queue = Driver()
         queue.add("a")
         queue.shut_down()
@@ -271,13 +248,11 @@ class TestWaitersAndShutdown:
         assert queue.counted == (1, 0)
 
     def test_pq_21_waiter_is_served_by_an_add(self) -> None:
-        """A waiter is served by a plain add alone."""
         queue = Driver()
         assert queue.get() is None
         assert queue.add("a") == [("a", 0)]
 
-    def test_pq_24_waiter_is_answered_at_shutdown(self) -> None:
-        """A waiter is answered without a key when the queue is shut down."""
+    def test_pq_24_waiter_gets_no_key_at_shutdown(self) -> None:
         queue = Driver()
         assert queue.get() is None
         assert queue.shut_down() == [(None, 0)]
@@ -285,8 +260,7 @@ class TestWaitersAndShutdown:
 
 class TestRandomOrders:
     @pytest.mark.parametrize("seed", range(20))
-    def test_pq_13_everything_is_handed_out(self, seed: int) -> None:
-        """A thousand keys with small delays or priorities and a hundred workers with ten each: all of them come."""
+    def test_pq_13_every_key_is_handed_out_once(self, seed: int) -> None:
         chance = random.Random(seed)
         queue = Driver(is_checking=False)
         turns = [("add", number) for number in range(1000)] + [("get", number % 100) for number in range(1000)]
@@ -310,10 +284,7 @@ class TestRandomOrders:
         check_structure(queue.queue)
 
     @pytest.mark.parametrize("seed", range(3))
-    def test_pq_17_priority_lock_and_depth_hold(self, seed: int) -> None:
-        """Ten thousand random adds and a hundred workers: each key comes at the highest priority since its last get,
-        never to two workers, and no depth is ever below zero.
-        """
+    def test_pq_17_priority_lock_and_depth_invariants_hold(self, seed: int) -> None:
         chance = random.Random(seed)
         queue = Driver(is_checking=False)
         highest: dict[str, int] = {}
@@ -347,7 +318,6 @@ class TestRandomOrders:
 
     @pytest.mark.parametrize("seed", range(50))
     def test_pq_28_all_loops_end_at_shutdown(self, seed: int) -> None:
-        """Twenty loops that add at random priorities, get and give back are all told of the shutdown, once each."""
         chance = random.Random(seed)
         queue = PriorityQueue()
         idle = list(range(20))

@@ -10,8 +10,7 @@ from tests.queueing.driving import SECOND, Driver, FixedLimiter
 
 
 class TestShutdown:
-    def test_every_waiter_is_told_in_order(self) -> None:
-        """Waiters are answered without a key, in order of arrival, and a second shutdown tells nobody again."""
+    def test_waiters_are_released_once_in_arrival_order(self) -> None:
         queue = PriorityQueue()
         for waiter in "abc":
             queue.get(0, waiter)
@@ -20,8 +19,7 @@ class TestShutdown:
         assert list(queue.handoffs) == [Handoff(waiter, None, 0) for waiter in "abc"]
         assert queue.is_shut_down
 
-    def test_a_key_in_work_can_be_given_back(self) -> None:
-        """Giving back a key after shutdown hands out nothing, though the key is ready again."""
+    def test_done_after_shutdown_hands_out_nothing(self) -> None:
         queue = Driver()
         queue.add("a")
         queue.get()
@@ -31,8 +29,7 @@ class TestShutdown:
         assert (len(queue.queue), queue.queue.blocked, queue.depth) == (1, 0, {0: 1})
         assert queue.get() == (None, 0)
 
-    def test_adds_are_ignored_without_asking_the_limiter(self) -> None:
-        """A rate-limited add has no effect."""
+    def test_adds_are_ignored_without_calling_the_limiter(self) -> None:
         limiter = FixedLimiter(1)
         queue = Driver(limiter)
         queue.shut_down()
@@ -43,9 +40,8 @@ class TestShutdown:
         assert queue.queue.pending() == ()
 
 
-class TestWhatIsCountedBeyond:
-    def test_deduplicated_adds(self) -> None:
-        """Each add of a key that was ready counts, in work or not; those of waiting keys do not."""
+class TestExtraMetrics:
+    def test_add_of_ready_key_counts_as_deduplicated(self) -> None:
         queue = Driver()
         queue.add("a", "a")
         queue.add("a", priority=4)
@@ -55,8 +51,7 @@ class TestWhatIsCountedBeyond:
         queue.add("a")
         assert queue.queue.metrics.deduplicated_adds == 3
 
-    def test_discarded_delays(self) -> None:
-        """Each delay of a key that was ready already counts; it counts as a retry too, as in the real queue."""
+    def test_delay_of_ready_key_counts_as_discarded_and_as_retry(self) -> None:
         queue = Driver()
         queue.add("a")
         queue.add("a", after=1)
@@ -66,8 +61,7 @@ class TestWhatIsCountedBeyond:
         assert queue.queue.metrics.discarded_delays == 2
         assert queue.counted == (1, 3)
 
-    def test_counts_by_priority(self) -> None:
-        """Adds count where a key became ready, hand-offs and waiting time where it went out."""
+    def test_adds_count_at_ready_priority_and_gets_at_handoff_priority(self) -> None:
         queue = Driver()
         queue.add("a", "b")
         queue.pass_time(2)
@@ -78,8 +72,7 @@ class TestWhatIsCountedBeyond:
         assert (found[9].adds, found[9].gets, found[9].queue_ns) == (0, 1, 2 * SECOND)
         assert (queue.queue.metrics.adds, queue.queue.metrics.gets) == (2, 2)
 
-    def test_reason_of_a_delay(self) -> None:
-        """A delay is a backoff if rate limited, else a requeue if its key is in work, else a delayed add."""
+    def test_delay_reason_is_backoff_requeue_or_delayed_add(self) -> None:
         queue = Driver()
         queue.add("requeue")
         queue.get()
@@ -93,8 +86,7 @@ class TestWhatIsCountedBeyond:
             "delayed": DelayReason.DELAYED_ADD,
         }
 
-    def test_reason_is_that_of_the_delay_that_holds(self) -> None:
-        """A shorter delay brings its own reason, a longer one leaves the old."""
+    def test_delay_reason_follows_the_shorter_delay(self) -> None:
         queue = Driver()
         queue.add("k", after=1)
         queue.add("k", rate_limited=True)
@@ -103,7 +95,6 @@ class TestWhatIsCountedBeyond:
         assert queue.queue.pending()[0].reason is DelayReason.BACKOFF
 
     def test_bucket_bounds_are_inclusive(self) -> None:
-        """A duration at a bound is in that bucket, one above the last in the last; sum and mean are exact."""
         histogram = DurationHistogram()
         assert histogram.mean_seconds() is None
         for nanoseconds in (0, 10, 11, 1000 * SECOND, 1000 * SECOND + 1):

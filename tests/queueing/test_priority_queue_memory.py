@@ -1,4 +1,4 @@
-"""Records that move leave entries behind in the orders; these are bounded by what is pending."""
+"""Stale entries of moved keys stay bounded by the number of pending keys."""
 
 import gc
 import tracemalloc
@@ -33,8 +33,7 @@ def run_one(queue: PriorityQueue, now_ns: int) -> str:
 
 
 class TestBounded:
-    def test_raises_out_of_a_lane_that_is_never_served(self) -> None:
-        """A key at -100 that is never got does not collect those that were raised away from beside it."""
+    def test_raises_from_starved_priority_stay_bounded(self) -> None:
         queue = PriorityQueue()
         queue.add(0, LOW, "starved")
         for _ in range(MOVES):
@@ -44,8 +43,7 @@ class TestBounded:
         check_bound(queue)
         assert [record.key for record in queue.pending()] == ["starved"]
 
-    def test_raises_out_of_an_old_place(self) -> None:
-        """Nor where the raised key had kept a place from before."""
+    def test_raises_from_a_kept_place_stay_bounded(self) -> None:
         queue = PriorityQueue()
         queue.add(0, LOW, "starved")
         for _ in range(MOVES // 2):
@@ -56,16 +54,14 @@ class TestBounded:
             assert {run_one(queue, 0), run_one(queue, 0)} == {"k", "newer"}
         check_bound(queue)
 
-    def test_one_key_raised_ever_higher(self) -> None:
-        """A key that takes 100 000 priorities in turn stands at one."""
+    def test_repeatedly_raised_key_uses_one_lane(self) -> None:
         queue = PriorityQueue()
         for priority in range(MOVES):
             queue.add(0, AddOptions(priority=priority), "k")
         check_bound(queue)
         assert len(queue._ready._lanes) == 1
 
-    def test_delays_that_are_cut_short(self) -> None:
-        """A periodic requeue that an event always overtakes leaves nothing behind, though another key waits on."""
+    def test_cancelled_delays_stay_bounded(self) -> None:
         queue = PriorityQueue()
         queue.add(0, AddOptions(after_ns=2 * HOUR), "waits on")
         for _ in range(MOVES):
@@ -74,24 +70,21 @@ class TestBounded:
             assert run_one(queue, 0) == "k"
         check_bound(queue)
 
-    def test_delays_that_get_ever_shorter(self) -> None:
-        """A waiting key that moves 100 000 times stands once."""
+    def test_shortened_delays_stay_bounded(self) -> None:
         queue = PriorityQueue()
         queue.add(0, AddOptions(after_ns=1), "first")
         for number in range(MOVES):
             queue.add(0, AddOptions(after_ns=HOUR - number), "k")
         check_bound(queue)
 
-    def test_waiting_key_raised_ever_higher(self) -> None:
-        """Nor does a waiting key that is raised 100 000 times leave more than a little behind."""
+    def test_raises_of_delayed_key_stay_bounded(self) -> None:
         queue = PriorityQueue()
         queue.add(0, AddOptions(after_ns=1), "first")
         for priority in range(MOVES):
             queue.add(0, AddOptions(after_ns=HOUR, priority=priority), "k")
         check_bound(queue)
 
-    def test_lane_whose_head_stays_after_many_have_left(self) -> None:
-        """Where most of a lane has been served or raised away, what stays does not hold the rest in memory."""
+    def test_mostly_drained_lane_is_compacted(self) -> None:
         queue = PriorityQueue()
         queue.add(0, LOW, *(f"k{number}" for number in range(10_000)))
         queue.add(0, IMMEDIATE, *(f"k{number}" for number in range(5_000, 10_000)))
@@ -100,8 +93,7 @@ class TestBounded:
         check_bound(queue)
         check_structure(queue)
 
-    def test_short_delays_while_old_long_ones_are_left_over(self) -> None:
-        """Entries of long delays that were cut short go, also where only short delays come and end."""
+    def test_stale_long_delays_are_removed_while_short_ones_expire(self) -> None:
         queue = PriorityQueue()
         keys = [f"k{number}" for number in range(10_000)]
         queue.add(0, AddOptions(after_ns=HOUR), *keys)
@@ -115,7 +107,6 @@ class TestBounded:
 
 
 def test_memory_does_not_grow() -> None:
-    """30 000 rounds of adds, raises, delays and runs of few keys take no memory that stays."""
     queue = PriorityQueue()
     queue.add(0, LOW, "starved")
 

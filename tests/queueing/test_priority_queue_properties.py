@@ -1,4 +1,4 @@
-"""The priority queue against one that looks through a list each time, and what always holds, on random operations."""
+"""The priority queue against a reference model, on random operations."""
 
 from collections import Counter
 from itertools import pairwise
@@ -211,13 +211,10 @@ def counts(driver: Driver) -> tuple[object, ...]:
 
 
 class TestSimultaneous:
-    """Where several things happen at one time, or a tick comes late, the same keys are handed out."""
-
     @given(adds=ADDS, then=options(st.sampled_from(FEW_PRIORITIES)), keys=KEYS)
-    def test_a_tick_before_an_operation_changes_nothing_where_nobody_waits(
+    def test_tick_before_add_changes_nothing_without_waiters(
         self, adds: Adds, then: AddOptions, keys: list[str]
     ) -> None:
-        """An operation lets end what is due, so whether there was a tick at the same time is all one."""
         drivers = [filled(adds) for _ in range(2)]
         for driver in drivers:
             driver.now_ns = driver.queue.next_deadline_ns() or driver.now_ns
@@ -229,8 +226,7 @@ class TestSimultaneous:
         assert drivers[0].queue.next_deadline_ns() == drivers[1].queue.next_deadline_ns()
 
     @given(adds=ADDS)
-    def test_one_late_tick_does_what_ticks_in_time_do(self, adds: Adds) -> None:
-        """Delays end in their order whether each has its tick or all have one, and the same keys follow each other."""
+    def test_late_tick_gives_same_order_as_timely_ticks(self, adds: Adds) -> None:
         in_time, late = filled(adds), filled(adds)
         in_time.pass_time(1)
         late.jump(1)
@@ -238,8 +234,7 @@ class TestSimultaneous:
         assert in_time.drain() == late.drain()
 
     @given(adds=ADDS)
-    def test_a_late_tick_hands_out_the_same_set(self, adds: Adds) -> None:
-        """With a waiter for each key, one late tick hands out what ticks in time do, though not in the same order."""
+    def test_late_tick_gives_waiters_the_same_keys(self, adds: Adds) -> None:
         in_time, late = filled(adds), filled(adds)
         for driver in (in_time, late):
             for waiter in range(10):
@@ -251,7 +246,6 @@ class TestSimultaneous:
     def test_order_of_tick_and_add_does_not_matter(
         self, delayed: list[str], added: list[str], priorities: list[int]
     ) -> None:
-        """Whether at one time delays end first or other keys are added first, waiters enough for all get the same."""
         found = []
         for is_tick_first in (True, False):
             driver = Driver()

@@ -1,7 +1,4 @@
-"""Sequences that the real priority queue has been through, played on ours.
-
-In both files the queue is controller-runtime's own, of v0.24.1, run in virtual time.
-"""
+"""Traces of controller-runtime v0.24.1's priority queue replayed on ours."""
 
 from collections import Counter
 from pathlib import Path
@@ -17,15 +14,13 @@ def difference(trace: Trace, *, ordered: bool = True) -> str | None:
     return first_difference(PriorityQueue(), trace, ordered=ordered)
 
 
-def test_traces_of_all_profiles_are_equal(data: Path) -> None:
-    """Hand-offs in order, length and requeue counts after each operation, and metrics at the end, are the real ones."""
+def test_queue_matches_every_recorded_trace(data: Path) -> None:
     traces = list(read_traces(data / FILE))
     assert len(traces) >= 1500
     assert [text for trace in traces if (text := difference(trace)) is not None] == []
 
 
-def test_traces_cover_what_the_queue_can_do(data: Path) -> None:
-    """Every operation, option and answer occurs often enough to mean something."""
+def test_traces_cover_every_operation_and_option(data: Path) -> None:
     seen: Counter[str] = Counter()
     for trace in read_traces(data / FILE):
         seen.update(label for label in trace["metrics"] if label.startswith("depth{e"))
@@ -42,15 +37,13 @@ def test_traces_cover_what_the_queue_can_do(data: Path) -> None:
     assert seen["depth{exceeded_cardinality_limit}"] >= 5
 
 
-def test_traces_beside_the_repository_are_equal(shared: Path) -> None:
-    """The same for older traces, whose hand-offs after one operation are sorted."""
+def test_queue_matches_traces_with_sorted_handoffs(shared: Path) -> None:
     traces = list(read_traces(shared / FILE))
     assert len(traces) >= 400
     assert [text for trace in traces if (text := difference(trace, ordered=False)) is not None] == []
 
 
-def test_a_trace_that_differs_is_told(data: Path) -> None:
-    """The comparison sees another length, another hand-off, another count of requeues and another metric."""
+def test_altered_trace_is_reported_as_different(data: Path) -> None:
     for name, change in (("len", 99), ("out", ["k0@77"]), ("requeues", 99)):
         trace = next(each for each in read_traces(data / FILE) if any(name in op for op in each["ops"]))
         next(op for op in trace["ops"] if name in op)[name] = change

@@ -1,4 +1,4 @@
-"""A queue of somebody else: what goes out is seen, everything else is as in the real one."""
+"""The shadow queue, which is told which keys the operator's workers took."""
 
 import pytest
 
@@ -20,8 +20,7 @@ def queue() -> ShadowQueue:
 
 
 class TestTake:
-    def test_any_ready_key_can_go_out(self, queue: ShadowQueue) -> None:
-        """Which one the operator's workers got is not for the shadow to say: here the last of the lowest priority."""
+    def test_any_ready_key_can_be_taken(self, queue: ShadowQueue) -> None:
         queue.add(0, IMMEDIATE, "first", "second")
         queue.add(1 * SECOND, LOW, "low")
         assert queue.take(3 * SECOND, "low") == TakenKey(-100, 1 * SECOND)
@@ -32,14 +31,12 @@ class TestTake:
         assert not queue.handoffs
         check_structure(queue)
 
-    def test_a_key_that_was_never_added(self, queue: ShadowQueue) -> None:
-        """None says that an add was missed; nothing is counted, and the key is not in work."""
+    def test_unknown_key_is_not_taken_or_counted(self, queue: ShadowQueue) -> None:
         assert queue.take(0, "other") is None
         assert queue.metrics.gets == 0
         assert queue.started_ns == {}
 
-    def test_a_key_whose_delay_has_not_ended(self, queue: ShadowQueue) -> None:
-        """It is ready from now on, at its own priority, without a wait, and its delay is over."""
+    def test_delayed_key_is_taken_without_wait(self, queue: ShadowQueue) -> None:
         queue.add(0, AddOptions(after_ns=5 * SECOND, priority=-100), "a")
         assert queue.take(2 * SECOND, "a") == TakenKey(-100, 2 * SECOND)
         assert queue.metrics.by_priority[-100].adds == 1
@@ -47,19 +44,18 @@ class TestTake:
         assert queue.next_deadline_ns() is None
         check_structure(queue)
 
-    def test_a_delay_that_ended_unnoticed(self, queue: ShadowQueue) -> None:
-        """As nobody looked when its time came, the key is ready only from when somebody does."""
+    def test_delay_that_expired_without_tick_gives_no_wait(self, queue: ShadowQueue) -> None:
         queue.add(0, LATER, "a")
         assert queue.take(7 * SECOND, "a") == TakenKey(0, 7 * SECOND)
 
-    def test_a_time_before_the_key_was_ready(self, queue: ShadowQueue) -> None:
-        """Times of two sources differ a little: a wait is never negative."""
+    def test_wait_is_never_negative(self, queue: ShadowQueue) -> None:
+        """The clocks of two sources differ slightly."""
         queue.add(10 * MILLISECOND, IMMEDIATE, "a")
         assert queue.take(8 * MILLISECOND, "a") == TakenKey(0, 10 * MILLISECOND)
         assert queue.metrics.by_priority[0].queue_ns == 0
 
-    def test_a_key_that_is_in_work_here_still(self, queue: ShadowQueue) -> None:
-        """That its run has ended was not seen: it goes out all the same, and is in work since now."""
+    def test_locked_key_can_be_taken_again(self, queue: ShadowQueue) -> None:
+        """The end of its previous reconcile may have been missed."""
         queue.add(0, IMMEDIATE, "a")
         queue.take(0, "a")
         queue.add(1 * SECOND, IMMEDIATE, "a")
@@ -70,32 +66,29 @@ class TestTake:
         check_structure(queue)
 
 
-class TestLooks:
-    def test_a_waiting_key(self, queue: ShadowQueue) -> None:
-        """It has an end of its delay and a priority, and is not ready."""
+class TestLookups:
+    def test_delayed_key_has_deadline_and_is_not_ready(self, queue: ShadowQueue) -> None:
         queue.add(0, AddOptions(after_ns=5 * SECOND, priority=3), "a")
         assert queue.waits_until_ns("a") == 5 * SECOND
         assert queue.pending_priority("a") == 3
         assert queue.ready_priority("a") is None
         assert list(queue.ready()) == []
 
-    def test_a_ready_key(self, queue: ShadowQueue) -> None:
-        """It has a priority and no delay."""
+    def test_ready_key_has_priority_and_no_deadline(self, queue: ShadowQueue) -> None:
         queue.add(0, LOW, "a")
         assert queue.waits_until_ns("a") is None
         assert (queue.pending_priority("a"), queue.ready_priority("a")) == (-100, -100)
         assert [record.key for record in queue.ready()] == ["a"]
 
-    def test_a_key_that_is_ready_and_in_work(self, queue: ShadowQueue) -> None:
-        """It counts as ready, as in the operator's gauge."""
+    def test_blocked_key_counts_as_ready(self, queue: ShadowQueue) -> None:
+        """The operator's depth gauge counts it too."""
         queue.add(0, IMMEDIATE, "a")
         queue.take(0, "a")
         queue.add(0, IMMEDIATE, "a")
         assert [(record.key, record.place) for record in queue.ready()] == [("a", PLACE_BLOCKED)]
         assert queue.ready_priority("a") == 0
 
-    def test_a_key_that_is_not_there(self, queue: ShadowQueue) -> None:
-        """It has nothing, also while it is in work."""
+    def test_taken_key_has_no_priority_or_deadline(self, queue: ShadowQueue) -> None:
         queue.add(0, IMMEDIATE, "a")
         queue.take(0, "a")
         assert queue.waits_until_ns("a") is None
@@ -104,8 +97,7 @@ class TestLooks:
 
 
 class TestDrop:
-    def test_ready_keys(self, queue: ShadowQueue) -> None:
-        """They leave the depth without having been handed out, the blocked one too."""
+    def test_dropped_keys_leave_depth_without_handoff(self, queue: ShadowQueue) -> None:
         queue.add(0, IMMEDIATE, "a", "b")
         queue.take(0, "a")
         queue.add(0, LOW, "a")
@@ -117,8 +109,7 @@ class TestDrop:
         queue.done(0, "a")
         check_structure(queue)
 
-    def test_a_waiting_key(self, queue: ShadowQueue) -> None:
-        """It never becomes ready, and no depth changes."""
+    def test_dropped_delayed_key_never_becomes_ready(self, queue: ShadowQueue) -> None:
         queue.add(0, LATER, "a", "b")
         (record, _) = queue.pending()
         queue.drop(record)
@@ -127,8 +118,7 @@ class TestDrop:
         assert queue.metrics.depth == {0: 1}
         check_structure(queue)
 
-    def test_it_can_come_again(self, queue: ShadowQueue) -> None:
-        """A dropped key is added as one that was never there."""
+    def test_dropped_key_can_be_added_again(self, queue: ShadowQueue) -> None:
         queue.add(0, IMMEDIATE, "a")
         queue.drop(next(queue.ready()))
         queue.add(1 * SECOND, IMMEDIATE, "a")
@@ -136,8 +126,7 @@ class TestDrop:
 
 
 class TestRestart:
-    def test_nothing_is_left_but_the_counters(self, queue: ShadowQueue) -> None:
-        """Depths are zero, nothing waits, nothing is in work; adds and hand-offs go on from where they were."""
+    def test_restart_clears_keys_and_keeps_counters(self, queue: ShadowQueue) -> None:
         queue.add(0, IMMEDIATE, "ready", "worked", "blocked")
         queue.add(0, LATER, "waiting")
         queue.take(0, "worked")
@@ -153,7 +142,6 @@ class TestRestart:
         check_structure(queue)
 
     def test_failures_are_forgotten(self, queue: ShadowQueue) -> None:
-        """The new process has a limiter of its own."""
         queue.add(0, AddOptions(rate_limited=True), "a")
         assert queue.num_requeues("a") == 1
         queue.restart(FixedLimiter(3 * SECOND))
@@ -161,8 +149,7 @@ class TestRestart:
         queue.add(0, AddOptions(rate_limited=True), "a")
         assert queue.waits_until_ns("a") == 3 * SECOND
 
-    def test_beyond_the_cap_of_priorities(self, queue: ShadowQueue) -> None:
-        """The series of all other priorities is emptied as well."""
+    def test_restart_clears_placeholder_series(self, queue: ShadowQueue) -> None:
         for priority in range(30):
             queue.add(0, AddOptions(priority=priority), f"k{priority}")
         assert queue.metrics.depth[EXCEEDED_CARDINALITY_LIMIT] > 0

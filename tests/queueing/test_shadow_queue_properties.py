@@ -1,4 +1,4 @@
-"""The shadow of a queue against the queue itself, on random operations of which the shadow is told."""
+"""The shadow queue against the queue that it mirrors, on random operations."""
 
 from typing import Final
 

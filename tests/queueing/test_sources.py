@@ -1,4 +1,4 @@
-"""How a controller's sources start, as far as it is behaviour and no matter of Go's threads."""
+"""Start and cache sync of a controller's sources."""
 
 import pytest
 
@@ -33,8 +33,7 @@ def started(sources: Sources) -> Started:
     return made
 
 
-def test_ct_13_a_cache_that_never_syncs(sources: Sources, started: Started) -> None:
-    """The start fails when the time is over, and says whose cache it was."""
+def test_ct_13_sync_timeout_names_the_source(sources: Sources, started: Started) -> None:
     sources.start(SECOND)
     sources.synced("RayCluster")
     sources.started("Pod")
@@ -46,23 +45,20 @@ def test_ct_13_a_cache_that_never_syncs(sources: Sources, started: Started) -> N
 
 
 @pytest.mark.parametrize("id_", ["ct_14", "ct_16", "ct_31"])
-def test_ct_14_16_31_a_start_that_blocks(sources: Sources, started: Started, id_: str) -> None:
-    """A source whose own start call does not return in time fails the start, which says that it must not block."""
+def test_ct_14_16_31_blocking_start_times_out(sources: Sources, started: Started, id_: str) -> None:
     sources.start(0)
     with pytest.raises(StartupError, match=r"^raycluster: source RayCluster: timed out: its start must not block$"):
         sources.tick(10 * SECOND)
 
 
-def test_ct_15_a_wait_that_is_cancelled(sources: Sources, started: Started) -> None:
-    """If the process ends during the wait, that is no error."""
+def test_ct_15_cancelled_wait_is_no_error(sources: Sources, started: Started) -> None:
     sources.start(0)
     sources.cancel()
     sources.tick(100 * SECOND)
     assert (sources.is_synced, sources.next_deadline_ns()) == (False, None)
 
 
-def test_ct_17_29_sources_that_sync_in_time(sources: Sources, started: Started) -> None:
-    """Once every source has synced nothing is waited for, however long it takes from there."""
+def test_ct_17_29_synced_sources_never_time_out(sources: Sources, started: Started) -> None:
     sources.start(0)
     for name in ("RayCluster", "Pod"):
         assert not sources.is_synced
@@ -72,8 +68,7 @@ def test_ct_17_29_sources_that_sync_in_time(sources: Sources, started: Started) 
     sources.tick(1000 * SECOND)
 
 
-def test_ct_18_the_initial_list_goes_first(sources: Sources) -> None:
-    """No reconcile runs until all 20 objects have passed a handler that is slow."""
+def test_ct_18_no_reconcile_before_initial_list_is_queued(sources: Sources) -> None:
     queue = PriorityQueue()
     loop = ControllerLoop("raycluster", queue)
     sources.watch("RayCluster", lambda: None)
@@ -89,8 +84,7 @@ def test_ct_18_the_initial_list_goes_first(sources: Sources) -> None:
     assert (len(queue), len(queue.handoffs)) == (19, 1)
 
 
-def test_ct_23_started_more_than_once(sources: Sources, started: Started) -> None:
-    """A second and a third start fail, and start nothing again."""
+def test_ct_23_second_start_is_rejected(sources: Sources, started: Started) -> None:
     sources.start(0)
     for _ in range(2):
         with pytest.raises(StartupError, match=r"^raycluster: started more than once$"):
@@ -98,17 +92,14 @@ def test_ct_23_started_more_than_once(sources: Sources, started: Started) -> Non
     assert started == ["RayCluster", "Pod"]
 
 
-def test_ct_25_no_sources(sources: Sources) -> None:
-    """Without sources there is nothing to wait for, but the start has to be asked for."""
+def test_ct_25_empty_sources_are_synced_after_start(sources: Sources) -> None:
     assert not sources.is_synced
     sources.start(0)
     assert (sources.is_synced, sources.next_deadline_ns()) == (True, None)
 
 
 @pytest.mark.parametrize("id_", ["ct_22", "ct_27"])
-def test_ct_22_27_an_error_in_a_start(sources: Sources, started: Started, id_: str) -> None:
-    """Just that error comes out of the start, and nothing is waited for any more."""
-
+def test_ct_22_27_start_error_propagates_and_ends_wait(sources: Sources, started: Started, id_: str) -> None:
     def fail() -> None:
         raise OSError("no such kind")
 
@@ -119,8 +110,7 @@ def test_ct_22_27_an_error_in_a_start(sources: Sources, started: Started, id_: s
     sources.tick(100 * SECOND)
 
 
-def test_ct_28_an_error_in_a_sync(sources: Sources, started: Started) -> None:
-    """An error while a source syncs names the controller and the source, and ends the wait for all others."""
+def test_ct_28_sync_error_names_the_source_and_ends_wait(sources: Sources, started: Started) -> None:
     sources.start(0)
     with pytest.raises(StartupError, match=r"^raycluster: source Pod: connection refused$"):
         sources.failed("Pod", "connection refused")
@@ -129,7 +119,6 @@ def test_ct_28_an_error_in_a_sync(sources: Sources, started: Started) -> None:
 
 @pytest.mark.parametrize("id_", ["ct_32", "wu_16"])
 def test_ct_32_wu_16_each_source_starts_once(sources: Sources, started: Started, id_: str) -> None:
-    """Whoever asks, and however often: each source is started once, and nobody gets an error."""
     for _ in range(5):
         sources.warm_up(0)
     sources.start(5 * SECOND)
@@ -139,8 +128,7 @@ def test_ct_32_wu_16_each_source_starts_once(sources: Sources, started: Started,
 
 
 @pytest.mark.parametrize("id_", ["ct_34", "wu_17"])
-def test_ct_34_wu_17_later_watches_start_at_once(sources: Sources, started: Started, id_: str) -> None:
-    """After the start nothing is held back; a source added then starts at once and holds nobody up."""
+def test_ct_34_wu_17_later_watches_start_immediately(sources: Sources, started: Started, id_: str) -> None:
     assert sources.held == 2
     sources.warm_up(0)
     assert sources.held == 0
@@ -157,8 +145,7 @@ def test_ct_34_wu_17_later_watches_start_at_once(sources: Sources, started: Star
 
 
 @pytest.mark.parametrize("when", ["before", "at the start", "after"])
-def test_names_differ(sources: Sources, started: Started, when: str) -> None:
-    """A second source of a name is refused, whenever it comes."""
+def test_duplicate_source_name_is_rejected(sources: Sources, started: Started, when: str) -> None:
     name = "Pod"
     if when != "before":
         sources.start(0)
@@ -169,8 +156,7 @@ def test_names_differ(sources: Sources, started: Started, when: str) -> None:
         started.by(name, sources)
 
 
-def test_a_source_that_has_synced_does_not_fall_back(sources: Sources, started: Started) -> None:
-    """A start call that returns after its source has synced changes nothing."""
+def test_late_start_return_keeps_source_synced(sources: Sources, started: Started) -> None:
     sources.start(0)
     sources.synced("RayCluster")
     sources.started("RayCluster")
@@ -178,8 +164,7 @@ def test_a_source_that_has_synced_does_not_fall_back(sources: Sources, started: 
     assert sources.is_synced
 
 
-def test_default_timeout() -> None:
-    """Each source has two minutes unless the options say otherwise."""
+def test_default_timeout_is_cache_sync_timeout() -> None:
     sources = Sources("raycluster")
     sources.watch("Pod", lambda: None)
     sources.start(0)

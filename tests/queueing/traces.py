@@ -1,7 +1,4 @@
-"""Plays recorded operations of a real work queue on one of ours and tells the first difference.
-
-The format of the files is described in tests/conformance/go/README.md.
-"""
+"""Replay traces of a real work queue (format: tests/conformance/go/README.md) and report the first difference."""
 
 import gzip
 import json

@@ -62,7 +62,6 @@ def test_ct_19_21_26_keys_of_any_thread_are_reconciled() -> None:
 
 
 def test_ct_18_49_workers_wait_for_every_initial_list() -> None:
-    """Meanwhile equal keys become one, and a higher priority goes first."""
     script = Script()
     with running(Driver("x", script, sources=("RayCluster", "Pod"))) as driver:
         driver.add("old", "old", options=AddOptions(priority=-100))
@@ -85,8 +84,7 @@ def test_ct_03_04_errors_are_logged_and_retried_unless_terminal(caplog: pytest.L
 
 
 @pytest.mark.parametrize("seconds", [0.0, 0.01])
-def test_ct_01_a_key_comes_back_when_it_asks_to(seconds: float) -> None:
-    """Also while the timer sleeps for a later one."""
+def test_ct_01_requeue_after_runs_before_a_later_timer(seconds: float) -> None:
     script = Script(3600.0, seconds)
     with running(Driver("x", script)) as driver:
         driver.add("late", "soon")
@@ -94,7 +92,7 @@ def test_ct_01_a_key_comes_back_when_it_asks_to(seconds: float) -> None:
     assert driver.snapshot().reconciles[Result.REQUEUE_AFTER] == 2
 
 
-def test_workers_run_side_by_side_but_not_on_one_key() -> None:
+def test_workers_run_in_parallel_but_not_on_one_key() -> None:
     released = threading.Event()
     script = Script(released)
     with running(Driver("x", script, workers=2)) as driver:
@@ -107,7 +105,7 @@ def test_workers_run_side_by_side_but_not_on_one_key() -> None:
         assert script.take() == ["a"]
 
 
-def test_a_stop_lets_a_reconcile_end_and_hands_out_no_more() -> None:
+def test_stop_finishes_running_reconcile_and_starts_no_more() -> None:
     released = threading.Event()
     script = Script(released)
     with running(Driver("x", script)) as driver:

@@ -133,13 +133,11 @@ def values(text: str) -> dict[str, float]:
     return {key: float(value) for key, _, value in lines}
 
 
-def test_the_whole_answer(golden: Golden) -> None:
-    """A scrape gets exactly these families, in this order, with controller-runtime's names, help and bounds."""
+def test_busy_controller_matches_golden_exposition(golden: Golden) -> None:
     golden.check("runtime/metrics.txt", exposed(busy(), classic()))
 
 
-def test_a_controller_that_has_done_nothing(golden: Golden) -> None:
-    """All series of a controller exist from the start, except depth of the priority queue, which follows the keys."""
+def test_idle_controller_matches_golden_exposition(golden: Golden) -> None:
     idle = [Controller("advisor-raycluster", PriorityQueue()), Controller("advisor-rayjob", ClassicQueue())]
     golden.check("runtime/idle.txt", exposed(*idle))
 
@@ -156,8 +154,7 @@ def series_shapes(lines: Iterable[str]) -> dict[str, set[tuple[str, ...]]]:
     return shapes
 
 
-def test_series_are_those_of_a_real_operator(shared: Path) -> None:
-    """Names, labels and bounds, as written, are those that KubeRay 1.7.0 was recorded with."""
+def test_series_match_recorded_kuberay_1_7(shared: Path) -> None:
     with gzip.open(shared / "recordings" / "throttled-client" / "metrics.om.gz", "rt", encoding="utf-8") as file:
         recorded = series_shapes(file)
     for name in [name for name in recorded if "webhook" in name]:
@@ -165,8 +162,7 @@ def test_series_are_those_of_a_real_operator(shared: Path) -> None:
     assert series_shapes(exposed(busy()).splitlines()) == recorded
 
 
-def test_identities_hold() -> None:
-    """What controller-runtime's metrics agree on among each other, ours do too."""
+def test_depth_and_error_counters_are_consistent() -> None:
     found = values(exposed(busy()))
     queue, own = 'controller="advisor-raycluster",name="advisor-raycluster"', 'controller="advisor-raycluster"'
     depth = sum(value for key, value in found.items() if key.startswith("workqueue_depth"))
@@ -176,8 +172,7 @@ def test_identities_hold() -> None:
     assert found[f'controller_runtime_reconcile_total{{{own},result="error"}}'] == errors == 3
 
 
-def test_bounds_are_written_as_go_does() -> None:
-    """Whole numbers have no fraction, and the two decades that are not round in Go are not round here."""
+def test_bucket_bounds_are_formatted_as_in_go() -> None:
     text = exposed(busy())
     bounds = re.findall(r'workqueue_work_duration_seconds_bucket\{.*le="([^"]*)"', text)
     assert bounds == [
@@ -193,9 +188,7 @@ def test_bounds_are_written_as_go_does() -> None:
     )
 
 
-def test_a_scrape_sees_one_time_only() -> None:
-    """While reconciles run, every scrape is consistent in itself."""
-
+def test_scrape_during_reconciles_is_consistent() -> None:
     with running(Driver("x", lambda _: 1e-6, workers=2)) as driver:
         driver.add(*(f"k{number}" for number in range(10)))
         for _ in range(20):
@@ -209,8 +202,7 @@ def test_a_scrape_sees_one_time_only() -> None:
             threading.Event().wait(0.002)
 
 
-def test_samples_fit_their_family() -> None:
-    """A histogram takes no single value, and nothing else takes a histogram."""
+def test_sample_of_wrong_type_is_rejected() -> None:
     families = Families(ALL)
     with pytest.raises(TypeError, match="workqueue_queue_duration_seconds is a histogram"):
         families.add(QUEUE_DURATION, ("x", "x"), 1.0)
