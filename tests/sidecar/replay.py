@@ -1,4 +1,4 @@
-"""A recording played to the sidecar's core in order of time: metrics, log and object changes as they came."""
+"""Replays a recording's metrics, log and object changes to the sidecar's core, in time order."""
 
 import heapq
 from collections import defaultdict

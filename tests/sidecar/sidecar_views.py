@@ -1,4 +1,4 @@
-"""Views of a sidecar, as tests and benchmarks show them."""
+"""Example sidecar views for tests and benchmarks."""
 
 from advisor.kubernetes.client import RequestCounts
 from advisor.model.signal import Quality

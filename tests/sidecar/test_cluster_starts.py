@@ -30,8 +30,7 @@ class Cluster:
         return {phase: one.sum_ns / 1e9 for phase, one in self.world.state.view(0.0).start_seconds.items()}
 
 
-def test_a_start_from_the_queue_to_ready() -> None:
-    """It is looked at again while it lasts, and counted once."""
+def test_start_is_tracked_by_phase_and_counted_once() -> None:
     cluster = Cluster()
     assert cluster.examine(102.0) is not None
     assert cluster.waiting() == {StartPhase.OPERATOR_QUEUE: 1}
@@ -52,7 +51,7 @@ def test_a_start_from_the_queue_to_ready() -> None:
     }
 
 
-def test_time_in_a_quota_is_admission() -> None:
+def test_suspended_time_is_admission() -> None:
     """Kueue creates a RayCluster suspended."""
     cluster = Cluster()
     cluster.examine(100.0, replace(CLUSTER, state="suspended"))
@@ -63,8 +62,7 @@ def test_time_in_a_quota_is_admission() -> None:
     assert cluster.seconds()[StartPhase.ADMISSION] == 50.0
 
 
-def test_one_that_was_ready_before_is_no_start() -> None:
-    """Nor is its next scale-up."""
+def test_already_ready_cluster_and_its_scale_up_are_no_start() -> None:
     cluster = Cluster(since=1000.0)
     cluster.examine(1000.0, READY)
     cluster.examine(1001.0, replace(READY, desired_workers=4))
@@ -72,7 +70,7 @@ def test_one_that_was_ready_before_is_no_start() -> None:
     assert (cluster.waiting(), cluster.seconds()) == ({}, {})
 
 
-def test_a_deleted_one_is_forgotten_and_its_name_is_free() -> None:
+def test_deleted_cluster_is_forgotten_and_can_start_again() -> None:
     cluster = Cluster()
     cluster.examine(101.0)
     assert cluster.examine(102.0, None) is None
@@ -82,7 +80,7 @@ def test_a_deleted_one_is_forgotten_and_its_name_is_free() -> None:
     assert cluster.waiting() == {StartPhase.OPERATOR_QUEUE: 1}
 
 
-def test_pods_that_a_resource_quota_refuses_are_not_the_operator_s_part() -> None:
+def test_pods_refused_by_quota_count_as_admission() -> None:
     cluster = Cluster()
     cluster.examine(100.0)
     cluster.world.add_reconcile(102.0, failed=True)
@@ -95,14 +93,14 @@ def test_pods_that_a_resource_quota_refuses_are_not_the_operator_s_part() -> Non
     assert cluster.seconds() == {"operator_queue": 2.0, "pod_creation": 1.0, "admission": 77.0, "pod_pending": 10.0}
 
 
-def test_a_cluster_without_its_workers_waits_for_their_creation() -> None:
+def test_cluster_without_workers_waits_for_pod_creation() -> None:
     cluster = Cluster()
     cluster.pods = [PodStart(created=101.0, ready=102.0, is_head=True)]
     cluster.examine(130.0, replace(CLUSTER, desired_workers=1))
     assert cluster.waiting() == {StartPhase.POD_CREATION: 1}
 
 
-def test_a_worker_that_waits_for_the_head_is_in_the_head_s_phase() -> None:
+def test_worker_waiting_for_head_is_in_the_phase_of_the_head() -> None:
     cluster = Cluster()
     worker = PodStart(created=101.0, scheduled=102.0, sandbox=103.0, init_started=105.0)
     cluster.pods = [worker, PodStart(created=101.0, scheduled=102.0, is_head=True)]

@@ -1,4 +1,4 @@
-"""The embedded operator against a server on loopback: which keys it looks at, and at which priority."""
+"""The embedded operator against a loopback API server: reconciled keys and their priorities."""
 
 import contextlib
 import threading
@@ -84,8 +84,7 @@ def by_priority(operator: EmbeddedOperator, label: str) -> dict[str, int]:
     return {priority: one.adds for priority, one in driver.snapshot().by_priority.items() if one.adds}
 
 
-def test_what_is_there_at_the_start_comes_at_low_priority_once_for_each_key(api: ApiServer, tmp_path: Path) -> None:
-    """Pods wake the cluster that is waiting already; a cluster of a job wakes the job."""
+def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path: Path) -> None:
     looked = Looked()
     with operating(api, tmp_path, looked) as operator:
         until(lambda: len(looked.keys()) == 2)
@@ -109,7 +108,6 @@ def test_what_is_there_at_the_start_comes_at_low_priority_once_for_each_key(api:
 
 
 def test_changes_come_at_priority_zero(api: ApiServer, tmp_path: Path) -> None:
-    """A Pod's change wakes its cluster; a status write of the cluster wakes it and its job; a delete finds nothing."""
     looked = Looked()
     with operating(api, tmp_path, looked) as operator:
         until(lambda: len(looked.keys()) == 2 and operator.has_synced)
@@ -127,16 +125,14 @@ def test_changes_come_at_priority_zero(api: ApiServer, tmp_path: Path) -> None:
         assert ("raycluster", "team-a/one", None) in looked.calls
 
 
-def test_a_key_may_ask_to_be_looked_at_again_and_is_retried_when_looking_fails(api: ApiServer, tmp_path: Path) -> None:
-    """After the seconds that it names, or with the queue's back-off."""
+def test_key_is_requeued_on_request_and_retried_on_failure(api: ApiServer, tmp_path: Path) -> None:
     looked = Looked()
     looked.again, looked.fails = 0.01, 1
     with operating(api, tmp_path, looked):
         until(lambda: len(looked.calls) == 4)
 
 
-def test_listeners_are_told_each_change_with_its_time(api: ApiServer, tmp_path: Path) -> None:
-    """Before the start or later: what is there already comes first, as part of the initial list."""
+def test_early_and_late_listeners_get_every_change(api: ApiServer, tmp_path: Path) -> None:
     early: list[tuple[float, Change[ObservedObject]]] = []
     late: list[Change[ObservedObject]] = []
     with served(api) as address, connected(address, tmp_path) as (client, _):
@@ -156,8 +152,7 @@ def test_listeners_are_told_each_change_with_its_time(api: ApiServer, tmp_path: 
     assert abs(now - time.time()) < 60.0
 
 
-def test_a_listener_that_fails_costs_nobody_else_anything(api: ApiServer, tmp_path: Path) -> None:
-    """The others get every change, and the watch goes on."""
+def test_failing_listener_does_not_affect_others(api: ApiServer, tmp_path: Path) -> None:
     received: list[Change[ObservedObject]] = []
 
     def fail(now: float, change: Change[ObservedObject]) -> None:
@@ -172,8 +167,7 @@ def test_a_listener_that_fails_costs_nobody_else_anything(api: ApiServer, tmp_pa
         operator.stop(5.0)
 
 
-def test_a_kind_that_is_not_served_holds_up_only_who_needs_it(api: ApiServer, tmp_path: Path) -> None:
-    """A cluster without the RayService kind, or a role without Jobs: the others work, and the reason is told."""
+def test_unserved_kind_blocks_only_its_controllers(api: ApiServer, tmp_path: Path) -> None:
     api.refuse = lambda asked: 404 if "rayservices" in asked.path else None
     looked = Looked()
     with operating(api, tmp_path, looked) as operator:
@@ -182,8 +176,7 @@ def test_a_kind_that_is_not_served_holds_up_only_who_needs_it(api: ApiServer, tm
         assert not operator.has_synced
 
 
-def test_a_server_that_is_not_there_yet_is_waited_for(api: ApiServer, tmp_path: Path) -> None:
-    """The embedded operator starts without it, and a stop meanwhile takes no time."""
+def test_unreachable_server_is_retried_and_stop_is_quick(api: ApiServer, tmp_path: Path) -> None:
     looked = Looked()
     with connected("http://127.0.0.1:9", tmp_path) as (client, _):
         operator = EmbeddedOperator(client, looked)
@@ -194,10 +187,9 @@ def test_a_server_that_is_not_there_yet_is_waited_for(api: ApiServer, tmp_path: 
 
 
 @pytest.mark.parametrize(("namespaces", "paths"), [(("team-b",), "/namespaces/team-b/"), (("team-a", "team-b"), "")])
-def test_only_the_namespaces_of_the_operator_are_looked_at(
+def test_only_configured_namespaces_are_reconciled(
     api: ApiServer, tmp_path: Path, namespaces: tuple[str, ...], paths: str
 ) -> None:
-    """One is asked for by its path; several are picked out of all."""
     api.put(raw("RayCluster", "b", namespace="team-b"))
     api.put(raw("RayCluster", "c", namespace="team-c"))
     looked = Looked()
@@ -208,8 +200,7 @@ def test_only_the_namespaces_of_the_operator_are_looked_at(
     assert all(paths in one.path for one in api.asked)
 
 
-def test_the_log_and_the_clock_bring_reconciles_too(api: ApiServer, tmp_path: Path) -> None:
-    """KubeRay's reconcile ends a lag, and a terminating Pod becomes stuck, without a change of an object."""
+def test_log_and_timers_trigger_reconciles(api: ApiServer, tmp_path: Path) -> None:
     state, settings = KeyState(), EmbeddedSettings(workers=3)
     with served(api) as address, connected(address, tmp_path) as (client, _):
         watcher, stop = ObjectWatcher(lambda: client, settings, lambda *_: None, state), threading.Event()
@@ -227,10 +218,10 @@ def test_the_log_and_the_clock_bring_reconciles_too(api: ApiServer, tmp_path: Pa
 
 
 @pytest.mark.parametrize(("status", "sandbox"), [(None, 102.0), (403, None)])
-def test_events_say_when_a_pull_began(
+def test_pulling_event_gives_the_sandbox_time(
     api: ApiServer, tmp_path: Path, status: int | None, sandbox: float | None
 ) -> None:
-    """Without them, a sandbox that is reported after its container has started says nothing."""
+    """Without it, a sandbox reported after its container has started says nothing."""
     put_pulled_pod(api, 100.0)
     api.refuse = lambda asked: status if asked.path.endswith("/events") else None
     with operating(api, tmp_path, Looked()) as operator:
@@ -238,8 +229,7 @@ def test_events_say_when_a_pull_began(
     assert {one.query["fieldSelector"] for one in api.asked if one.path.endswith("/events")} == {"reason=Pulling"}
 
 
-def test_its_controllers_are_exposed_under_names_of_their_own(api: ApiServer, tmp_path: Path) -> None:
-    """So that nobody takes them for KubeRay's."""
+def test_controllers_have_the_advisor_prefix(api: ApiServer, tmp_path: Path) -> None:
     with operating(api, tmp_path, Looked()) as operator:
         names = {driver.snapshot().name for driver in operator.drivers.values()}
     assert names == {"advisor-raycluster", "advisor-rayjob", "advisor-rayservice"}
@@ -266,8 +256,7 @@ def pod(version: int) -> ObservedObject:
     return ObservedObject(kind="Pod", namespace="team-a", name="p", resource_version=version)
 
 
-def test_a_resync_tells_unchanged_objects_again() -> None:
-    """With the first word of the server after it is due."""
+def test_resync_redelivers_unchanged_objects() -> None:
     now_ns = [0]
     one = informer(1000, now_ns)
     received: list[Change[ObservedObject]] = []
@@ -279,8 +268,7 @@ def test_a_resync_tells_unchanged_objects_again() -> None:
     assert versions == [(pod(1), pod(1)), (pod(1), pod(2))]
 
 
-def test_a_listener_may_look_things_up_while_others_wait_for_it() -> None:
-    """Neither it nor a thread that holds what it waits for is blocked."""
+def test_blocked_listener_does_not_block_lookups() -> None:
     one = informer()
     held = threading.Lock()
     seen: list[ObservedObject | None] = []
@@ -311,8 +299,7 @@ def test_the_end_of_the_initial_list_is_reported_once() -> None:
     assert one.join(0.0)
 
 
-def test_failures_are_logged_once_each(caplog: pytest.LogCaptureFixture) -> None:
-    """A server that is away for an hour fills no log."""
+def test_repeated_failure_is_logged_once(caplog: pytest.LogCaptureFixture) -> None:
     one = informer()
     with caplog.at_level("INFO", "advisor.sidecar"):
         for text in ("away", "away", "refused", "away"):

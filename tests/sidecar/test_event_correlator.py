@@ -1,4 +1,4 @@
-"""Log, objects and metrics joined: which controller's shadow gets what."""
+"""Routing of log lines, object changes and scrapes to each controller's shadow queue."""
 
 from dataclasses import dataclass, field
 
@@ -91,68 +91,58 @@ def world() -> World:
 
 
 class TestChanges:
-    def test_a_change_wakes_those_who_watch_it(self, world: World) -> None:
-        """A new RayCluster of a RayJob: its own controller and its owner's, and no other."""
+    def test_change_enqueues_own_and_owner_controller(self, world: World) -> None:
         world.has(1.0, owned("RayCluster", "c", owner="job", owner_kind="RayJob"))
         assert world.depths() == {"raycluster": {"0": 1}, "rayjob": {"0": 1}}
 
-    def test_an_owned_object_wakes_its_owner(self, world: World) -> None:
-        """Its creation, its change and its end."""
+    def test_owned_object_enqueues_its_owner(self, world: World) -> None:
         world.has(1.0, owned())
         newer = owned()
         world.correlator.change(2.0, Change(ChangeType.DELETE, newer, None))
         assert world.depths() == {"raycluster": {"0": 1}}
         assert world.correlator.controller(CLUSTERS)._queue.metrics.deduplicated_adds == 1
 
-    def test_a_status_write_does_not(self, world: World) -> None:
-        """The predicates of the real controllers hold."""
+    def test_status_write_does_not_enqueue(self, world: World) -> None:
         world.correlator.change(1.0, Change(ChangeType.UPDATE, cluster(version=1), cluster(version=2)))
         assert world.depths() == {}
         world.correlator.change(1.0, Change(ChangeType.UPDATE, cluster(version=2), cluster(version=3, generation=2)))
         assert world.depths() == {"raycluster": {"0": 1}}
 
-    def test_a_list_that_was_made_anew_here(self, world: World) -> None:
-        """The operator has its own watch: an update with equal versions is none of its events."""
+    def test_relist_with_equal_version_does_not_enqueue(self, world: World) -> None:
         world.correlator.change(1.0, Change(ChangeType.UPDATE, owned(), owned()))
         assert world.depths() == {}
 
-    def test_the_initial_list_of_an_operator_that_runs_for_long(self, world: World) -> None:
-        """It says what there is, not that anything has just been made ready."""
+    def test_initial_list_of_running_operator_does_not_enqueue(self, world: World) -> None:
         world.has(1.0, cluster("a"), owned(), is_initial_list=True)
         assert world.depths() == {}
 
-    def test_a_kind_that_nobody_watches(self, world: World) -> None:
-        """It wakes none."""
+    def test_unwatched_kind_does_not_enqueue(self, world: World) -> None:
         world.has(1.0, owned("Secret"))
         world.correlator.change(1.0, Change(ChangeType.GENERIC, None, None))
         assert world.correlator.controllers == {}
 
 
 class TestStart:
-    def test_what_is_known_already_enters(self, world: World) -> None:
-        """All objects of the kinds that the controller watches, at the low priority and as of the start."""
+    def test_known_objects_enter_at_low_priority_on_start(self, world: World) -> None:
         world.has(1.0, cluster("a"), cluster("b"), owned(owner="c"), is_initial_list=True)
         world.starts(5.0)
         assert world.depths() == {"raycluster": {"-100": 3}}
         world.log(7.0, Subject.START)
         assert world.correlator.controller(CLUSTERS).views(7.0)["-100"].wait.sum_ns == 2_000_000_000
 
-    def test_what_is_listed_later_enters_too(self, world: World) -> None:
-        """It was there when the controller started."""
+    def test_objects_listed_after_start_enter_too(self, world: World) -> None:
         world.starts(5.0)
         world.has(5.5, cluster("a"), is_initial_list=True)
         assert world.depths() == {"raycluster": {"-100": 1}}
 
-    def test_what_is_gone_by_then_does_not(self, world: World) -> None:
-        """A deleted object is forgotten."""
+    def test_objects_deleted_before_start_do_not_enter(self, world: World) -> None:
         world.has(1.0, cluster("a"), cluster("b"), is_initial_list=True)
         world.correlator.change(2.0, Change(ChangeType.DELETE, cluster("a"), None))
         world.correlator.change(2.0, Change(ChangeType.DELETE, cluster("never seen"), None))
         world.starts(5.0)
         assert [one.key for one in world.correlator.controller(CLUSTERS)._queue.ready()] == ["ns/b"]
 
-    def test_one_start_has_many_sources(self, world: World) -> None:
-        """Each kind's source writes a line; ten seconds later it is another start."""
+    def test_source_lines_close_in_time_are_one_start(self, world: World) -> None:
         world.has(1.0, cluster("a"), is_initial_list=True)
         world.starts(5.0)
         world.log(5.1, Subject.START)
@@ -162,14 +152,12 @@ class TestStart:
         assert world.active() == 0
         assert world.depths() == {"raycluster": {"-100": 1}}
 
-    def test_a_start_is_that_of_one_controller(self, world: World) -> None:
-        """The others go on with what they have."""
+    def test_start_affects_only_its_controller(self, world: World) -> None:
         world.has(1.0, cluster("a"))
         world.starts(5.0, "rayjob")
         assert world.depths() == {"raycluster": {"0": 1}}
 
-    def test_a_controller_whose_objects_nobody_watches(self, world: World) -> None:
-        """Its reconciles are followed all the same; its keys count as ready since its start."""
+    def test_unwatched_controller_has_reconciles_but_no_known_queue(self, world: World) -> None:
         world.starts(5.0, "networkpolicy")
         world.log(6.0, Subject.START, name="networkpolicy")
         assert world.active("networkpolicy") == 1
@@ -177,8 +165,7 @@ class TestStart:
 
 
 class TestRestarted:
-    def test_what_the_process_had_is_no_more(self, world: World) -> None:
-        """Neither ready nor in work, until the new one's controllers start."""
+    def test_restart_clears_ready_and_active_keys(self, world: World) -> None:
         world.has(1.0, cluster("a"), cluster("b"))
         world.log(2.0, Subject.START)
         world.correlator.add_restart(10.0)
@@ -188,8 +175,7 @@ class TestRestarted:
         world.starts(12.0)
         assert world.depths() == {"raycluster": {"-100": 2}}
 
-    def test_it_is_known_late(self, world: World) -> None:
-        """Controllers that started since then go on: they are the new process's."""
+    def test_restart_seen_late_keeps_the_new_process_state(self, world: World) -> None:
         world.has(1.0, cluster("a"), cluster("b"))
         world.starts(12.0)
         world.log(13.0, Subject.START)
@@ -197,8 +183,7 @@ class TestRestarted:
         assert world.active() == 1
         assert world.depths() == {"raycluster": {"-100": 1}}
 
-    def test_a_start_right_after_another(self, world: World) -> None:
-        """A new process's start is never taken for one more source of the old one's."""
+    def test_start_right_after_restart_is_a_new_start(self, world: World) -> None:
         world.starts(5.0)
         world.log(6.0, Subject.START)
         world.correlator.add_restart(7.0)
@@ -209,8 +194,7 @@ class TestRestarted:
 
 
 class TestLog:
-    def test_a_reconcile_that_ends_is_told(self, world: World) -> None:
-        """With the label of its priority."""
+    def test_ended_reconcile_is_reported_with_its_priority(self, world: World) -> None:
         world.has(1.0, cluster("a"))
         world.log(2.0, Subject.START)
         assert world.ended == []
@@ -218,19 +202,16 @@ class TestLog:
         ((event, priority),) = world.ended
         assert (event.began.key, event.began.time, event.time, priority) == ("ns/a", 2.0, 3.0, "0")
 
-    def test_each_controller_has_its_keys(self, world: World) -> None:
-        """A RayJob and a RayCluster may have the same name."""
+    def test_same_name_in_two_controllers_is_two_keys(self, world: World) -> None:
         world.log(2.0, Subject.START)
         world.log(2.0, Subject.START, name="rayjob", identity="2")
         assert (world.active(), world.active("rayjob")) == (1, 1)
 
-    def test_lines_of_no_key(self, world: World) -> None:
-        """They are of no reconcile."""
+    def test_lines_without_key_are_ignored(self, world: World) -> None:
         world.log(2.0, Subject.LEADER_ACQUIRED, key="", name="")
         assert world.correlator.controllers == {}
 
-    def test_silence_ends_some(self, world: World) -> None:
-        """As time passes; delays end as well."""
+    def test_silence_after_last_line_ends_a_reconcile(self, world: World) -> None:
         world.has(1.0, cluster("a"))
         world.log(2.0, Subject.LAST_LINE)
         world.correlator.tick(2.5)
@@ -240,29 +221,25 @@ class TestLog:
 
 
 class TestScraped:
-    def test_busy_workers(self, world: World) -> None:
-        """Fewer than are known to be at work: one of them has ended."""
+    def test_scrape_with_fewer_busy_workers_ends_a_reconcile(self, world: World) -> None:
         world.log(2.0)
         world.scrape(3.0, {"0": 0.0}, active_workers=0.0)
         assert len(world.ended) == 1
 
-    def test_the_number_of_workers(self, world: World) -> None:
-        """No more than these are at work at a time."""
+    def test_worker_count_limits_active_reconciles(self, world: World) -> None:
         world.scrape(1.0, {"0": 0.0}, max_workers=1.0)
         world.log(2.0)
         world.log(3.0, key="b", identity="2")
         assert [event.began.key for event, _ in world.ended] == ["ns/a"]
 
     @pytest.mark.parametrize("workers", [0.0, -1.0, 0.4])
-    def test_a_number_that_cannot_be(self, world: World, workers: float) -> None:
-        """It bounds nothing."""
+    def test_invalid_worker_count_is_ignored(self, world: World, workers: float) -> None:
         world.scrape(1.0, {"0": 0.0}, max_workers=workers)
         world.log(2.0)
         world.log(2.0, key="b", identity="2")
         assert world.active() == 2
 
-    def test_before_its_workers_start_nothing_is_compared(self, world: World) -> None:
-        """A queue that nobody empties yet has no gauge of workers."""
+    def test_depth_is_not_compared_before_workers_start(self, world: World) -> None:
         world.has(1.0, cluster("a"))
         world.correlator.add_scrape(10.0, {CLUSTERS: Gauges(depths={"0": 0.0})})
         assert world.depths() == {"raycluster": {"0": 1}}
@@ -274,8 +251,7 @@ class TestScraped:
 
 class TestLists:
     @pytest.mark.parametrize("missing", KINDS)
-    def test_a_queue_is_known_once_all_that_feeds_it_is_listed(self, missing: str) -> None:
-        """Until then it is not compared with the operator's own."""
+    def test_queue_is_known_once_all_its_kinds_are_listed(self, missing: str) -> None:
         world = made(awaited=("RayCluster", "Pod", "Service", "Job"))
         for kind in KINDS:
             if kind != missing:
@@ -288,8 +264,7 @@ class TestLists:
         world.scrape(2.0, {"0": 30.0})
         assert world.correlator.controller(CLUSTERS).depth_errors == {"0": -30.0}
 
-    def test_each_controller_waits_for_its_own(self) -> None:
-        """Jobs are no matter of RayClusters and RayServices."""
+    def test_controller_waits_only_for_its_own_kinds(self) -> None:
         correlator = made(awaited=("Job",)).correlator
         assert {name: correlator.knows_queue(name) for name in RULES} == {
             "raycluster": True,
@@ -297,22 +272,19 @@ class TestLists:
             "rayservice": True,
         }
 
-    def test_without_awaiting_any_all_is_known(self, world: World) -> None:
-        """Whoever lists before he begins need not say so."""
+    def test_queue_without_awaited_kinds_is_known_after_first_list(self, world: World) -> None:
         assert world.correlator.knows_queue(CLUSTERS)
         world.correlator.mark_listed("RayCluster")
         assert world.correlator.knows_queue(CLUSTERS)
 
 
 class TestKindOfQueue:
-    def test_the_gauge_tells_a_classic_queue(self, world: World) -> None:
-        """Its depth has no label of a priority; all shadows are of that kind from then on."""
+    def test_depth_without_priority_label_selects_classic_queue(self, world: World) -> None:
         world.scrape(1.0, {"": 0.0})
         world.has(2.0, cluster("a"), owned("Job", "j", owner="a", owner_kind="RayJob"))
         assert world.depths() == {"raycluster": {"": 1}, "rayjob": {"": 1}}
 
-    def test_what_is_still_the_case_is_kept(self, world: World) -> None:
-        """The initial list that is being drained, who has had his turn, and who is at work."""
+    def test_switch_to_classic_queue_keeps_pending_and_active_keys(self, world: World) -> None:
         world.has(1.0, *(cluster(name) for name in "abcd"), is_initial_list=True)
         world.starts(2.0)
         world.log(3.0, Subject.START, key="a")
@@ -325,14 +297,12 @@ class TestKindOfQueue:
         assert [(event.began.key, priority) for event, priority in world.ended] == [("ns/a", "-100"), ("ns/b", "")]
         assert world.correlator.controller(CLUSTERS).depth_errors == {"": 0.0}
 
-    def test_what_is_drained_begins_empty(self, world: World) -> None:
-        """Nothing tells what an operator that runs for long has in its queue."""
+    def test_switch_to_classic_queue_after_draining_starts_empty(self, world: World) -> None:
         world.has(1.0, cluster("a"), is_initial_list=True)
         world.scrape(5.5, {"": 2.0})
         assert world.depths() == {}
 
-    def test_an_operator_that_was_upgraded(self, world: World) -> None:
-        """It has priorities again; a scrape without any depth says nothing."""
+    def test_upgraded_operator_switches_back_to_priorities(self, world: World) -> None:
         world.scrape(1.0, {"": 0.0})
         world.scrape(2.0, {})
         world.has(3.0, cluster("a"))
@@ -342,7 +312,6 @@ class TestKindOfQueue:
         assert world.depths() == {"raycluster": {"0": 1}}
 
 
-def test_the_content_of_a_queue(world: World) -> None:
-    """It goes to the shadow of its controller."""
+def test_queue_dump_goes_to_its_controller(world: World) -> None:
     world.correlator.content(QueueContent(5.0, "rayjob", (QueueItem("ns/a", -100, None),)))
     assert world.depths() == {"rayjob": {"-100": 1}}

@@ -30,16 +30,14 @@ def open_files() -> int:
 
 
 class TestWhereItBegins:
-    def test_at_the_end_of_a_file_that_is_there(self, log: RotatingLog) -> None:
-        """What was written before is left out, and what comes is read."""
+    def test_existing_file_is_followed_from_its_end(self, log: RotatingLog) -> None:
         log.write(b"old\n")
         follower = following(log)
         assert follower.poll() == []
         log.write(b"new\n")
         assert follower.poll() == [b"new"]
 
-    def test_a_line_of_which_the_beginning_was_missed_is_left_out(self, log: RotatingLog) -> None:
-        """Beginning within a line, the rest of that line is no line."""
+    def test_partial_first_line_is_skipped(self, log: RotatingLog) -> None:
         log.write(b"be")
         follower = following(log)
         assert follower.poll() == []
@@ -47,16 +45,14 @@ class TestWhereItBegins:
         assert follower.poll() == [b"whole"]
         assert follower.dropped_long_lines == 0
 
-    def test_at_the_start_where_asked_to(self, log: RotatingLog) -> None:
-        """All lines of the file are read; what was renamed before is not."""
+    def test_from_start_reads_current_file_but_no_backups(self, log: RotatingLog) -> None:
         log.write(b"oldest\n")
         log.rotate()
         log.write(b"old\n")
         follower = following(log, from_start=True)
         assert follower.poll() == [b"old"]
 
-    def test_at_the_start_of_a_file_that_comes_later(self, log: RotatingLog) -> None:
-        """Until it comes the follower says what it waits for."""
+    def test_file_created_later_is_read_from_its_start(self, log: RotatingLog) -> None:
         follower = following(log)
         assert follower.poll() == []
         assert follower.problem is not None
@@ -65,8 +61,7 @@ class TestWhereItBegins:
         assert follower.poll() == [b"first"]
         assert follower.problem is None
 
-    def test_files_that_came_and_were_renamed_before_a_look_are_read(self, log: RotatingLog) -> None:
-        """Everything that is younger than the follower is read, in its order."""
+    def test_files_rotated_before_first_poll_are_read(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         for number in range(3):
@@ -77,8 +72,7 @@ class TestWhereItBegins:
 
 
 class TestLines:
-    def test_a_begun_line_is_kept_until_its_end(self, log: RotatingLog) -> None:
-        """Half a line is no line."""
+    def test_partial_line_is_held_until_complete(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"ha")
@@ -88,7 +82,6 @@ class TestLines:
         assert follower.lines == 1
 
     def test_a_line_that_is_too_long_is_dropped_and_counted(self, log: RotatingLog) -> None:
-        """Whether it comes at once or in pieces; its neighbours are read."""
         follower = FileFollower(log.path, from_start=False, longest_line_bytes=10)
         follower.poll()
         log.write(b"a\n" + b"x" * 11 + b"\n" + b"y" * 10 + b"\n")
@@ -102,8 +95,7 @@ class TestLines:
         assert follower.dropped_long_lines == 2
         assert follower.lines == 3
 
-    def test_one_call_gives_out_about_as_much_as_it_may(self, log: RotatingLog) -> None:
-        """So that the caller can keep to its budget; the rest is told as behind."""
+    def test_poll_is_limited_and_reports_the_backlog(self, log: RotatingLog) -> None:
         log.write(b"".join(b"%09d\n" % number for number in range(1000)))
         follower = following(log, from_start=True, most_bytes=1000)
         assert len(follower.poll()) == 100
@@ -117,8 +109,7 @@ class TestLines:
 
 
 class TestRotation:
-    def test_the_renamed_file_is_read_to_its_end_first(self, log: RotatingLog) -> None:
-        """Lines come in the order in which they were written, each once."""
+    def test_rotated_file_is_finished_before_the_new_one(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"1\n")
@@ -129,8 +120,7 @@ class TestRotation:
         assert follower.poll() == [b"2", b"3"]
         assert follower.rotations == 1
 
-    def test_several_rotations_between_two_looks(self, log: RotatingLog) -> None:
-        """The files in between were never seen under their first name and are read whole."""
+    def test_several_rotations_between_polls_lose_no_line(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"0\n")
@@ -143,8 +133,7 @@ class TestRotation:
         assert follower_lines == [b"1", b"2", b"3", b"4", b"5"]
         assert follower.rotations == 4
 
-    def test_a_small_budget_over_several_rotations(self, log: RotatingLog) -> None:
-        """Files that are rotated on while others are still read are neither skipped nor read twice."""
+    def test_small_budget_over_rotations_loses_no_line(self, log: RotatingLog) -> None:
         follower = following(log, most_bytes=4)
         follower.poll()
         got: list[bytes] = []
@@ -157,8 +146,7 @@ class TestRotation:
             got += lines
         assert got == [b"%d" % number for number in range(40)]
 
-    def test_between_the_renaming_and_the_new_file(self, log: RotatingLog) -> None:
-        """The path is empty for a moment; nothing is lost."""
+    def test_missing_file_during_rotation_loses_no_line(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"1\n")
@@ -172,8 +160,7 @@ class TestRotation:
         log.write(b"3\n")
         assert follower.poll() == [b"3"]
 
-    def test_what_has_no_end_when_its_file_is_over_is_given_out(self, log: RotatingLog) -> None:
-        """Nobody will finish it, and it may be a whole line."""
+    def test_unterminated_line_of_rotated_file_is_returned(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"1\nlast")
@@ -181,8 +168,7 @@ class TestRotation:
         log.write(b"2\n")
         assert follower.poll() == [b"1", b"last", b"2"]
 
-    def test_files_compressed_before_they_are_read(self, log: RotatingLog) -> None:
-        """They are unpacked; the one that was open is recognised though it has another inode."""
+    def test_compressed_backups_are_read(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"0\n")
@@ -196,7 +182,6 @@ class TestRotation:
         assert follower.rotations == 3
 
     def test_a_compressed_file_is_read_in_parts(self, log: RotatingLog) -> None:
-        """A file that unpacks to far more than a call may give out is read over many calls."""
         follower = following(log, most_bytes=10_000)
         follower.poll()
         for number in range(20_000):
@@ -211,8 +196,7 @@ class TestRotation:
             got += lines
         assert got == [*(b"%09d" % number for number in range(20_000)), b"end"]
 
-    def test_a_damaged_compressed_file_is_read_as_far_as_it_goes(self, log: RotatingLog) -> None:
-        """What follows is read all the same."""
+    def test_damaged_backup_does_not_stop_reading(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"1\n")
@@ -223,8 +207,7 @@ class TestRotation:
         log.write(b"2\n")
         assert follower.poll()[-1:] == [b"2"]
 
-    def test_a_file_deleted_for_its_age_does_not_stop_it(self, log: RotatingLog) -> None:
-        """What is gone is gone; the open file and all later ones are read."""
+    def test_deleted_backup_does_not_stop_reading(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         log.write(b"1\n")
@@ -238,8 +221,7 @@ class TestRotation:
             backup.unlink()
         assert follower.poll() == [b"2", b"4"]
 
-    def test_files_come_and_go_for_ever(self, log: RotatingLog) -> None:
-        """Names of files that are gone are forgotten, and no file is read twice."""
+    def test_known_file_names_stay_bounded_over_many_rotations(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         got: list[bytes] = []
@@ -253,8 +235,7 @@ class TestRotation:
         assert got == [b"%d" % number for number in range(1200)]
         assert len(follower._known) <= 1001
 
-    def test_names_of_other_logs_are_left_alone(self, log: RotatingLog) -> None:
-        """Only what this log was renamed to belongs to it."""
+    def test_backups_of_other_logs_are_ignored(self, log: RotatingLog) -> None:
         follower = following(log)
         follower.poll()
         other = "other-2026-08-21T09-14-00.009.log", "operator-2026-08-21T09-14-00.009.txt", "operator-x.log"
@@ -276,8 +257,7 @@ class TestTruncation:
         assert follower.poll() == [b"3"]
         assert follower.truncations == 1
 
-    def test_a_file_that_has_grown_beyond_its_old_length(self, log: RotatingLog) -> None:
-        """Its length alone does not tell, its first bytes do."""
+    def test_truncation_is_detected_after_regrowth(self, log: RotatingLog) -> None:
         log.path.write_bytes(b"1\n")
         follower = following(log, from_start=True)
         follower.poll()
@@ -286,8 +266,8 @@ class TestTruncation:
         assert follower.truncations == 1
 
     @pytest.mark.parametrize("looks_between", [True, False])
-    def test_a_writer_that_goes_on_behind_a_hole(self, log: RotatingLog, looks_between: bool) -> None:
-        """Lumberjack does not append: the hole of zeros before its next line is no line."""
+    def test_hole_of_zeros_after_truncation_is_no_line(self, log: RotatingLog, looks_between: bool) -> None:
+        """Lumberjack does not open its file for appending."""
         log.write(b"a line of some length\n" * 10_000)
         follower = following(log, from_start=True, most_bytes=1 << 24)
         assert len(follower.poll()) == 10_000
@@ -298,8 +278,7 @@ class TestTruncation:
         assert follower.poll() == [b"next"]
         assert follower.truncations >= 1
 
-    def test_a_begun_line_is_forgotten(self, log: RotatingLog) -> None:
-        """Its end went with the rest."""
+    def test_truncation_discards_the_partial_line(self, log: RotatingLog) -> None:
         log.path.write_bytes(b"1\nbeg")
         follower = following(log, from_start=True)
         follower.poll()
@@ -309,7 +288,6 @@ class TestTruncation:
 
 class TestDeletion:
     def test_a_deleted_file_is_read_on_until_another_comes(self, log: RotatingLog) -> None:
-        """The writer may still have it open; then the new one is read from its start."""
         follower = following(log)
         follower.poll()
         log.write(b"1\n")
@@ -324,8 +302,7 @@ class TestDeletion:
         assert follower.poll() == [b"3"]
         assert follower.problem is None
 
-    def test_a_folder_that_comes_later(self, tmp_path: Path) -> None:
-        """The volume may be mounted after the start."""
+    def test_folder_created_later_is_followed(self, tmp_path: Path) -> None:
         log = RotatingLog(tmp_path / "logs" / "operator.log")
         follower = following(log)
         assert follower.poll() == []
@@ -334,8 +311,7 @@ class TestDeletion:
         assert follower.poll() == [b"1"]
         log.close()
 
-    def test_something_else_than_a_file(self, tmp_path: Path) -> None:
-        """A folder or a pipe at the path is a problem to be told, and does not hold up the caller."""
+    def test_non_regular_file_is_reported_without_blocking(self, tmp_path: Path) -> None:
         path = tmp_path / "operator.log"
         os.mkfifo(path)
         follower = FileFollower(path, from_start=False)
@@ -369,7 +345,7 @@ def open_folder() -> Iterator[Path]:
 
 
 def test_an_unreadable_file_names_the_user_to_run_as(open_folder: Path) -> None:
-    """Mode 0600 is what lumberjack gives; when it becomes readable, it is read."""
+    """Lumberjack creates its files with mode 0600."""
     path = open_folder / "operator.log"
     path.write_bytes(b"1\n")
     path.chmod(0o600 if os.geteuid() == 0 else 0)
@@ -390,8 +366,7 @@ def test_an_unreadable_file_names_the_user_to_run_as(open_folder: Path) -> None:
         assert process.stdout.readline() == "[b'1'] None\n"
 
 
-def test_few_files_are_open_at_any_time(log: RotatingLog) -> None:
-    """One while it reads, whatever came and went."""
+def test_at_most_one_file_stays_open(log: RotatingLog) -> None:
     before = open_files()
     follower = following(log, most_bytes=5)
     for number in range(50):

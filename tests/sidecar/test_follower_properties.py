@@ -1,4 +1,4 @@
-"""Whatever the order of writing, rotating, truncating and looking: each line once, in its order."""
+"""Property test: each line is read once and in order, through any writes, rotations and truncations."""
 
 import tempfile
 from pathlib import Path

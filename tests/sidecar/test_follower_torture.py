@@ -27,7 +27,6 @@ LINE_BYTES = 400
     ],
 )
 def test_each_line_is_read_once(tmp_path: Path, most_bytes: int, pause_seconds: float, options: list[str]) -> None:
-    """All lines in their order, through all rotations, whether the follower is quick or slow."""
     path = tmp_path / "operator.log"
     follower = FileFollower(path, from_start=False, most_bytes=most_bytes)
     follower.poll()

@@ -48,34 +48,29 @@ def logs(draw: st.DrawFn) -> list[LogRecord]:
 
 
 class TestCondensed:
-    def test_plain_lines_between_others_go(self) -> None:
-        """Of the plain lines of a reconcile the first and the last stay, and whatever is more than a plain line."""
+    def test_condensing_keeps_first_last_and_significant_lines(self) -> None:
         first, created, last = line(1), line(3, Subject.POD_CREATED), line(6)
         other = line(4, name="two", identity="b")
         assert condense_records([first, line(2), created, other, line(5), last]) == [first, created, other, last]
 
-    def test_lines_of_no_reconcile_stay(self) -> None:
-        """Without an id nothing tells what belongs together."""
+    def test_lines_without_reconcile_id_are_kept(self) -> None:
         lines = [line(1, identity=""), line(2, identity=""), line(3, identity="")]
         assert condense_records(lines) == lines
 
     @given(logs())
-    def test_an_analysis_sees_the_same(self, records: list[LogRecord]) -> None:
-        """Reconciles, busy time, errors and Pods by key are those of the whole log."""
+    def test_condensed_log_gives_the_same_totals(self, records: list[LogRecord]) -> None:
         assert totals(condense_records(records)) == totals(records)
 
 
 class TestRecordRing:
     @given(logs(), st.integers(1, 7))
-    def test_gives_the_same_figures_as_the_whole_log(self, records: list[LogRecord], pieces: int) -> None:
-        """However the log comes in pieces, what is kept makes the same reconciles, spans, errors and Pods."""
+    def test_ring_gives_the_same_totals_for_any_batching(self, records: list[LogRecord], pieces: int) -> None:
         ring = RecordRing()
         for at in range(0, len(records), pieces):
             ring.add(condense_records(records[at : at + pieces]))
         assert totals(ring.records()) == totals(records)
 
-    def test_is_bounded_and_keeps_what_came_last(self) -> None:
-        """Beyond its bound the oldest records are forgotten, and the plain lines of keys silent longest."""
+    def test_ring_is_bounded_and_keeps_the_newest(self) -> None:
         ring = RecordRing(most=10)
         for number in range(100):
             ring.add([line(number, name=f"n{number}", identity=str(number)), line(number + 0.5, identity=str(number))])
@@ -84,22 +79,19 @@ class TestRecordRing:
         assert {record.time for record in kept} >= {99.0, 98.0}
         assert min(record.time for record in kept) >= 80.0
 
-    def test_holds_less_where_memory_is_short(self) -> None:
-        """A share of its bound takes effect at once."""
+    def test_resize_shrinks_the_ring_immediately(self) -> None:
         ring = RecordRing(most=10)
         ring.add([line(number, Subject.POD_CREATED) for number in range(10)])
         ring.resize(0.2)
         assert [record.time for record in ring.records()] == [8.0, 9.0]
 
-    def test_lines_of_the_operator_itself_are_kept(self) -> None:
-        """What starts, leads or stops the operator has no key; other lines without one tell nothing."""
+    def test_leader_lines_are_kept_and_other_keyless_lines_dropped(self) -> None:
         ring = RecordRing()
         lost = LogRecord(time=1.0, subject=Subject.LEADER_LOST)
         ring.add([lost, LogRecord(time=2.0, subject=Subject.LINE)])
         assert ring.records() == [lost]
 
-    def test_a_real_log(self) -> None:
-        """Of a recorded log the ring keeps a small part, and an analysis of it sees the same of every key."""
+    def test_real_log_shrinks_to_a_third_with_same_totals(self) -> None:
         records = list(RecordingSource(EXAMPLE).log())
         ring = RecordRing()
         ring.add(condense_records(records))

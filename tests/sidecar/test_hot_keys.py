@@ -38,8 +38,7 @@ def written(keys: HotKeys, at: float, *writers: Writer, kind: str = "RayCluster"
 
 
 class TestComesOften:
-    def test_a_key_that_is_written_to_all_the_time(self) -> None:
-        """Forty short reconciles a second are more than any timer or chain of its own writes."""
+    def test_constantly_reconciled_key_is_hot(self) -> None:
         keys = HotKeys()
         named = {}
         for number in range(40 * 15):
@@ -49,29 +48,25 @@ class TestComesOften:
         assert named[14] == ["a/hot"]
         assert named[3] == []
 
-    def test_a_cluster_that_starts(self) -> None:
-        """It comes often, and for a few seconds only."""
+    def test_starting_cluster_is_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(60):
             ran(keys, "a/new", number / 15, 0.03)
         assert [look(keys, float(second)) for second in range(4, 60)] == [[]] * 56
 
-    def test_the_only_key_of_a_quiet_operator(self) -> None:
-        """All of next to nothing is next to nothing, and a poll in two seconds is usual."""
+    def test_only_key_of_quiet_operator_is_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(60):
             ran(keys, "a/service", 2.0 * number, 0.02)
         assert look(keys, 120.0) == []
 
-    def test_slower_but_costly(self) -> None:
-        """Two a second of a tenth of a second each are no poll, and a fifth of a worker."""
+    def test_moderate_rate_with_costly_reconciles_is_hot(self) -> None:
         keys = HotKeys()
         for number in range(60):
             ran(keys, "a/hot", number / 2, 0.1)
         assert look(keys, 30.0) == ["a/hot"]
 
-    def test_many_keys_that_come_often(self) -> None:
-        """Where each has its part, none is hot."""
+    def test_many_equally_frequent_keys_are_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(6000):
             ran(keys, f"a/rc-{number % 24}", number / 120, 0.007)
@@ -80,24 +75,20 @@ class TestComesOften:
 
 class TestTakesLong:
     def test_a_long_reconcile_counts_while_it_runs(self) -> None:
-        """Its end may be far, and its own next events wait for it."""
         keys = HotKeys()
         assert look(keys, 3.0, [in_work("a/large", 0.0, 3.0)]) == []
         assert look(keys, 8.0, [in_work("a/large", 0.0, 8.0)]) == ["a/large"]
 
-    def test_it_counts_as_far_as_it_is_known_to_run(self) -> None:
-        """At info level a reconcile may have ended after its last line."""
+    def test_silent_reconcile_counts_only_to_its_last_line(self) -> None:
         keys = HotKeys()
         assert look(keys, 30.0, [in_work("a/silent", 0.0, 0.1)]) == []
 
-    def test_one_of_several_long_ones(self) -> None:
-        """When all take long, no one key does."""
+    def test_one_of_several_long_reconciles_is_not_hot(self) -> None:
         keys = HotKeys()
         running = [in_work(f"a/rc-{number}", 0.0, 20.0) for number in range(4)]
         assert look(keys, 20.0, running) == []
 
-    def test_the_first_of_many_that_wait(self) -> None:
-        """With one worker the first long reconcile has all the time so far; the others may take as long."""
+    def test_first_long_reconcile_is_not_hot_while_others_wait(self) -> None:
         keys = HotKeys()
         running = [in_work("a/first", 0.0, 12.0)]
         assert look(keys, 12.0, running, {"raycluster": 9}) == []
@@ -105,16 +96,14 @@ class TestTakesLong:
         assert look(keys, 12.0, running, None) == []
         assert look(keys, 12.0, running, {"raycluster": 0}) == ["a/first"]
 
-    def test_more_than_all_others_while_they_wait(self) -> None:
-        """A key that comes again and again between others, each time for longer than they take together."""
+    def test_recurring_dominant_key_is_hot_while_others_wait(self) -> None:
         keys = HotKeys()
         for turn in range(8):
             ran(keys, "a/hot", 5.0 * turn, 4.0)
             ran(keys, f"a/rc-{turn}", 5.0 * turn + 4.0, 1.0)
         assert look(keys, 40.0, waiting={"raycluster": 5}) == ["a/hot"]
 
-    def test_the_last_of_a_busy_minute(self) -> None:
-        """A tail that runs alone for a while did not make the minute busy."""
+    def test_last_key_of_busy_minute_is_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(40):
             ran(keys, f"a/rc-{number}", float(number), 1.0)
@@ -123,8 +112,7 @@ class TestTakesLong:
 
 
 class TestHysteresis:
-    def test_a_pause_does_not_make_it_cold(self) -> None:
-        """A writer that rests for ten seconds is the same hot key."""
+    def test_short_pause_keeps_a_key_hot(self) -> None:
         keys = HotKeys()
         seen = []
         for second in range(120):
@@ -138,8 +126,7 @@ class TestHysteresis:
         assert changes == 2
         assert seen[-1] == []
 
-    def test_it_is_hot_since_it_was_first_named(self) -> None:
-        """The time does not move while it stays."""
+    def test_hot_since_time_is_stable(self) -> None:
         keys = HotKeys()
         since = set()
         for number in range(40 * 40):
@@ -151,8 +138,7 @@ class TestHysteresis:
 
 
 class TestWhatIsTold:
-    def test_share_is_of_its_controller(self) -> None:
-        """Workers of one controller do nothing for another's keys."""
+    def test_busy_share_is_per_controller(self) -> None:
         keys = HotKeys()
         for number in range(200):
             ran(keys, "a/hot", number / 10, 0.09)
@@ -168,8 +154,7 @@ def hot_and_written(keys: HotKeys) -> None:
 
 
 class TestWriters:
-    def test_the_manager_whose_time_moves_most(self) -> None:
-        """The operator writes its status once, another client an annotation each second."""
+    def test_writer_is_the_manager_that_updates_most(self) -> None:
         keys = HotKeys()
         hot_and_written(keys)
         status = Writer("manager", START)
@@ -178,8 +163,8 @@ class TestWriters:
         found = only(keys, 20.0)
         assert found.writer == "annotator"
 
-    def test_updates_within_a_second(self) -> None:
-        """The times have a grain of a second: an update that moves none is by those that wrote last."""
+    def test_updates_within_a_second_go_to_the_last_writers(self) -> None:
+        """The times in managedFields have a resolution of one second."""
         keys = HotKeys()
         hot_and_written(keys)
         for number in range(400):
@@ -194,14 +179,12 @@ class TestWriters:
         assert found.writer == "annotator"
 
     def test_without_managers_the_writer_is_unknown(self) -> None:
-        """Managed fields may be left out."""
         keys = HotKeys()
         hot_and_written(keys)
         written(keys, 1.0)
         assert only(keys, 20.0).writer == ""
 
-    def test_other_objects_do_not_count(self) -> None:
-        """Neither those of another name nor Pods of the same."""
+    def test_other_objects_do_not_set_the_writer(self) -> None:
         keys = HotKeys()
         hot_and_written(keys)
         written(keys, 1.0, Writer("x", START), name="hotter")
@@ -209,8 +192,7 @@ class TestWriters:
         found = only(keys, 20.0)
         assert found.writer == ""
 
-    def test_very_many_objects(self) -> None:
-        """What is remembered of each is bounded, and the heaviest writer is still found."""
+    def test_writer_is_found_among_many_objects_in_bounded_memory(self) -> None:
         keys = HotKeys()
         hot_and_written(keys)
         for number in range(5000):

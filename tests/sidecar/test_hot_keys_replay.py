@@ -1,4 +1,4 @@
-"""Recordings of a real operator, played in order of time: the hot key is named soon, and none where there is none."""
+"""Hot key detection on replayed recordings of a real operator."""
 
 import heapq
 import json
@@ -124,7 +124,6 @@ def is_hot(expected: dict[str, Any]) -> bool:
 
 @pytest.mark.timeout(400)
 def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
-    """Within 15 s of the load's start, and never another one."""
     found = 0
     for folder, expected in recordings(shared):
         if expected.get("primary") != "hot-key":
@@ -145,8 +144,7 @@ def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
 
 
 @pytest.mark.timeout(400)
-def test_none_is_named_elsewhere(shared: Path) -> None:
-    """However busy the operator is: where many keys share the work, no one is hot."""
+def test_no_key_is_hot_in_other_recordings(shared: Path) -> None:
     wrong = {
         f"{folder.name}: {one.controller} {one.key}"
         for folder, expected in recordings(shared)
@@ -158,8 +156,7 @@ def test_none_is_named_elsewhere(shared: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["hot-key-annotation-writer", "hot-key-big-scale-up"])
-def test_what_is_told_of_a_hot_key(shared: Path, name: str) -> None:
-    """Its share; who wrote to it is not recorded."""
+def test_recorded_hot_key_has_high_share_and_no_writer(shared: Path, name: str) -> None:
     hot = [one for _, found in verdicts(shared / "recordings" / name) for one in found]
     assert all(one.busy_share > 0.4 and one.writer == "" for one in hot)
     assert max(one.busy_share for one in hot) > 0.9

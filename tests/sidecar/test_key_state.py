@@ -93,37 +93,32 @@ def world() -> World:
 
 
 class TestStuckTerminating:
-    def test_a_pod_that_does_not_go(self, world: World) -> None:
-        """It blocks its cluster once its grace period and as much again are over, until it is gone."""
+    def test_stuck_terminating_pod_blocks_its_cluster(self, world: World) -> None:
         world.has(100.0, pod("w1", deleting_since=100.0), pod("w2", deleting_since=105.0))
         assert world.blocked(159.0) == []
         assert world.blocked(160.0) == [BlockReason.STUCK_TERMINATING]
         world.lacks(180.0, pod("w1"), pod("w2"))
         assert world.blocked(180.0) == []
 
-    def test_it_was_stuck_before(self) -> None:
-        """What the first list shows counts from its deletion, whichever kind is listed first."""
+    def test_pod_stuck_before_the_watch_counts_from_its_deletion(self) -> None:
         world = World().has(1000.0, pod("w1", deleting_since=400.0))
         assert world.blocked(1000.0) == []
         world.has(1000.5, cluster())
         assert world.blocked(1001.0) == [BlockReason.STUCK_TERMINATING]
 
-    def test_a_cluster_that_is_being_deleted_wants_no_pods(self, world: World) -> None:
-        """Pods of a cluster that goes, or is gone, block nothing."""
+    def test_deleted_cluster_is_not_blocked(self, world: World) -> None:
         world.has(100.0, pod("w1", deleting_since=100.0), cluster(deleting_since=100.0, generation=2))
         assert world.blocked(300.0) == []
         world.lacks(301.0, cluster())
         assert world.blocked(400.0) == []
 
-    def test_pods_of_other_owners(self, world: World) -> None:
-        """A Job's Pod blocks nothing, whatever its labels."""
+    def test_pods_of_other_owners_do_not_block(self, world: World) -> None:
         world.has(100.0, pod("submit", owners=(OwnerReference("Job", "j", "uid"),), deleting_since=100.0))
         assert world.blocked(300.0) == []
 
 
 class TestCreateNotSeen:
-    def test_a_created_pod_that_does_not_appear(self, world: World) -> None:
-        """After 30 s its cluster is blocked, until the Pod appears."""
+    def test_unseen_created_pod_blocks_after_30_seconds(self, world: World) -> None:
         for _ in range(3):
             world.logs(100.0, Subject.POD_CREATED)
         world.has(100.1, pod("n1", created=100.0), pod("n2", created=100.0))
@@ -133,41 +128,36 @@ class TestCreateNotSeen:
         assert world.blocked(200.0) == []
 
     @pytest.mark.parametrize("read_late_seconds", [0.0, 1.0, 60.0])
-    def test_the_order_of_line_and_event_does_not_matter(self, world: World, read_late_seconds: float) -> None:
-        """The Pod may be seen before its line is read, also where reading is behind."""
+    def test_pod_seen_before_its_log_line_does_not_block(self, world: World, read_late_seconds: float) -> None:
         world.has(100.02, pod("n1", created=100.0), pod("n2", created=100.0))
         world.view(100.0 + read_late_seconds)
         world.logs(100.0, Subject.POD_CREATED)
         world.logs(100.01, Subject.POD_CREATED)
         assert world.blocked(300.0) == []
 
-    def test_an_earlier_pod_is_not_a_later_ones(self, world: World) -> None:
-        """A Pod without a line does not stand for one that is created much later and lost."""
+    def test_earlier_pod_does_not_match_a_later_create(self, world: World) -> None:
         world.has(50.0, pod("n1", created=50.0))
         world.logs(100.0, Subject.POD_CREATED)
         assert world.blocked(131.0) == [BlockReason.CREATE_NOT_SEEN]
 
-    def test_pods_that_were_there_before(self, world: World) -> None:
-        """Pods that a list shows long after their creation are nobody's new ones."""
+    def test_old_listed_pod_does_not_match_a_create(self, world: World) -> None:
         world.has(100.0, pod("n1", created=10.0))
         world.logs(100.0, Subject.POD_CREATED)
         assert world.blocked(131.0) == [BlockReason.CREATE_NOT_SEEN]
 
-    def test_lines_from_before_the_watch(self) -> None:
-        """Lines that are older than the watch tell of Pods that the first list has."""
+    def test_creates_before_the_watch_do_not_block(self) -> None:
         world = World()
         world.logs(90.0, Subject.POD_CREATED)
         world.has(100.0, cluster(), pod("n1", created=89.0))
         world.logs(95.0, Subject.POD_CREATED)
         assert world.blocked(200.0) == []
 
-    def test_a_pod_that_is_gone_before_its_line_is_read(self, world: World) -> None:
+    def test_pod_deleted_before_its_log_line_does_not_block(self, world: World) -> None:
         world.has(100.0, pod("n1", created=100.0)).lacks(101.0, pod("n1"))
         world.logs(100.0, Subject.POD_CREATED)
         assert world.blocked(131.0) == world.blocked(400.0) == []
 
-    def test_an_operator_that_goes_on_waits_for_nothing(self, world: World) -> None:
-        """The Pod may have come and gone between two reconciles of the sidecar."""
+    def test_later_reconcile_clears_an_unseen_create(self, world: World) -> None:
         world.logs(100.0, Subject.POD_CREATED)
         world.logs(101.0, Subject.EXPECTATION, "g0")
         world.add_reconcile(101.0)
@@ -175,23 +165,21 @@ class TestCreateNotSeen:
         world.add_reconcile(140.0)
         assert world.blocked(141.0) == []
 
-    def test_an_interrupted_watch(self, world: World) -> None:
-        """What the watch may have missed is not waited for."""
+    def test_interrupted_watch_clears_unseen_creates(self, world: World) -> None:
         world.logs(100.0, Subject.POD_CREATED)
         assert world.blocked(131.0) == [BlockReason.CREATE_NOT_SEEN]
         world.state.forget_creates()
         assert world.blocked(132.0) == []
 
-    def test_it_is_forgotten(self, world: World) -> None:
-        """After two resyncs KubeRay has long tried again."""
+    def test_unseen_create_expires(self, world: World) -> None:
+        """After two resyncs KubeRay has tried again."""
         world.logs(100.0, Subject.POD_CREATED)
         assert world.blocked(759.0) == [BlockReason.CREATE_NOT_SEEN]
         assert world.blocked(761.0) == []
 
 
 class TestNotSatisfied:
-    def test_a_group_that_stays_skipped(self, world: World) -> None:
-        """A group that the log says is skipped for 30 s blocks its key, until a reconcile does not skip it."""
+    def test_skipped_group_blocks_until_a_reconcile_handles_it(self, world: World) -> None:
         world.logs(100.0, Subject.EXPECTATION, "g0")
         world.add_reconcile(99.5)
         assert world.blocked(130.0) == []
@@ -202,8 +190,7 @@ class TestNotSatisfied:
         world.add_reconcile(160.0)
         assert world.blocked(161.0) == []
 
-    def test_a_pod_of_the_group_comes_or_goes(self, world: World) -> None:
-        """Then what was waited for has happened, for the head's group as well, which the log names in its own way."""
+    def test_pod_change_in_the_group_clears_the_block(self, world: World) -> None:
         world.logs(100.0, Subject.EXPECTATION, "g0")
         world.logs(100.0, Subject.EXPECTATION, "head")
         world.lacks(110.0, pod("w1", "g0"))
@@ -211,20 +198,18 @@ class TestNotSatisfied:
         world.has(132.0, pod("h", "headgroup"))
         assert world.blocked(133.0) == []
 
-    def test_a_line_that_is_read_after_the_pod_came(self, world: World) -> None:
+    def test_skip_line_read_after_the_pod_does_not_block(self, world: World) -> None:
         world.has(100.1, pod("n1")).logs(100.0, Subject.EXPECTATION, "g0")
         assert world.blocked(140.0) == []
 
-    def test_a_failed_reconcile_proves_nothing(self, world: World) -> None:
-        """It may have ended before it came to the group; so may one of another key or controller."""
+    def test_failed_reconcile_does_not_clear_the_block(self, world: World) -> None:
         world.logs(100.0, Subject.EXPECTATION, "g0")
         world.add_reconcile(110.0, failed=True)
         world.add_reconcile(110.0, key="team-a/two")
         world.add_reconcile(110.0, controller="rayjob")
         assert world.blocked(131.0) == [BlockReason.NOT_SATISFIED]
 
-    def test_each_group_counts_for_itself(self, world: World) -> None:
-        """A group that goes on does not hide another that does not; the key counts once."""
+    def test_progress_in_one_group_does_not_hide_another(self, world: World) -> None:
         for second in range(100, 140, 5):
             world.logs(float(second), Subject.EXPECTATION, "g0")
             world.logs(float(second), Subject.EXPECTATION, "g1")
@@ -232,8 +217,7 @@ class TestNotSatisfied:
             world.has(second + 1.0, pod(f"n{second}", "g1"))
         assert world.blocked(140.0) == [BlockReason.NOT_SATISFIED]
 
-    def test_the_cause_comes_first(self, world: World) -> None:
-        """A key is counted once, by its cause where that is known."""
+    def test_blocked_key_counts_once_by_its_root_cause(self, world: World) -> None:
         world.logs(90.0, Subject.EXPECTATION, "g0")
         world.has(90.0, pod("w1", deleting_since=90.0))
         world.logs(100.0, Subject.POD_CREATED)
@@ -242,13 +226,11 @@ class TestNotSatisfied:
         assert view.blocked_keys == NOTHING_BLOCKED | {BlockReason.STUCK_TERMINATING: 1}
         assert world.blocked(200.0) == [BlockReason.STUCK_TERMINATING]
 
-    def test_it_is_forgotten(self, world: World) -> None:
-        """Without news for two resyncs, the log is not what it was."""
+    def test_skipped_group_expires(self, world: World) -> None:
         world.logs(100.0, Subject.EXPECTATION, "g0")
         assert world.blocked(761.0) == []
 
-    def test_a_cluster_that_is_gone(self, world: World) -> None:
-        """Nothing of it stays."""
+    def test_deleted_cluster_loses_its_state(self, world: World) -> None:
         world.logs(100.0, Subject.EXPECTATION, "g0")
         world.logs(100.0, Subject.POD_CREATED)
         world.lacks(110.0, cluster()).has(111.0, cluster())
@@ -256,16 +238,13 @@ class TestNotSatisfied:
 
 
 class TestKnownReasons:
-    def test_nothing(self) -> None:
-        """Where nothing has been seen, nothing is told, not even zero."""
+    def test_empty_state_gives_an_empty_view(self) -> None:
         assert KeyState().view(0.0) == KeyStateView()
 
-    def test_watches_alone(self, world: World) -> None:
-        """They tell of Pods that do not go."""
+    def test_watches_alone_report_only_stuck_terminating(self, world: World) -> None:
         assert world.view(0.0).blocked_keys == {BlockReason.STUCK_TERMINATING: 0}
 
-    def test_log_alone(self) -> None:
-        """It tells of groups that are skipped; of created Pods it cannot tell whether they appeared."""
+    def test_log_alone_reports_only_skipped_groups(self) -> None:
         world = World()
         world.add_reconcile(99.0)
         world.logs(100.0, Subject.EXPECTATION, "g0")
@@ -274,15 +253,13 @@ class TestKnownReasons:
         assert view.blocked_keys == {BlockReason.NOT_SATISFIED: 1}
         assert view.lag_seconds == {}
 
-    def test_both(self, world: World) -> None:
-        """Together they tell all."""
+    def test_watches_and_log_report_all_reasons(self, world: World) -> None:
         world.add_reconcile(99.0)
         assert world.view(100.0).blocked_keys == NOTHING_BLOCKED
 
 
 class TestGenerationLag:
-    def test_a_spec_that_is_not_handled(self, world: World) -> None:
-        """It counts after 5 s, until the status has caught up."""
+    def test_unobserved_generation_lags_after_5_seconds(self, world: World) -> None:
         world.has(100.0, cluster(generation=2))
         assert world.lag(104.0) == 0.0
         assert world.lag(107.0) == 7.0
@@ -291,22 +268,20 @@ class TestGenerationLag:
         world.has(112.0, cluster(generation=3, observed_generation=3))
         assert world.lag(120.0) == 0.0
 
-    def test_a_status_that_never_catches_up(self, world: World) -> None:
-        """A reconcile that began after the change ends the lag: KubeRay writes no status where nothing else changes."""
+    def test_reconcile_after_the_change_ends_the_lag(self, world: World) -> None:
+        """KubeRay writes no status when nothing else changes."""
         world.has(100.0, cluster(generation=2))
         world.add_reconcile(98.0)
         assert world.lag(106.0) > 0.0
         world.add_reconcile(106.0)
         assert world.lag(110.0) == 0.0
 
-    def test_a_reconcile_between_two_changes_handles_the_first(self, world: World) -> None:
-        """The log is read later than the objects."""
+    def test_reconcile_between_two_changes_clears_only_the_first(self, world: World) -> None:
         world.has(100.0, cluster(generation=2)).has(102.0, cluster(generation=3))
         world.add_reconcile(100.1)
         assert world.lag(110.0) == 8.0
 
-    def test_a_new_cluster_that_nobody_looks_at(self) -> None:
-        """It lags since its creation."""
+    def test_unreconciled_new_cluster_lags_since_creation(self) -> None:
         world = World().has(500.0, cluster(created=100.0, state=None, observed_generation=None))
         assert world.lag(500.0) == 399.0
 
@@ -317,8 +292,8 @@ class TestGenerationLag:
         world.has(100.0, cluster("two", generation=2)).lacks(120.0, cluster("two"))
         assert world.lag(200.0) == 0.0
 
-    def test_jobs(self) -> None:
-        """Their status names no generation: any change of it, or a reconcile, ends the lag; ended ones have none."""
+    def test_rayjob_lag_ends_with_status_change_or_reconcile(self) -> None:
+        """A RayJob's status has no observed generation."""
         job = ObservedObject(kind="RayJob", namespace="team-a", name="one", generation=1, created=100.0)
         world = World().has(100.5, job)
         assert world.lag(107.5, "rayjob") == 7.0
@@ -336,21 +311,19 @@ class TestGenerationLag:
         assert world.lag(200.0, "rayjob") == 0.0
 
     def test_a_clock_that_is_set_back(self, world: World) -> None:
-        """No age is negative."""
         world.has(100.0, cluster(generation=2))
         assert world.lag(50.0) == 0.0
 
 
 class TestBounds:
     def test_keys_are_bounded(self) -> None:
-        """What finds no room is counted; a deleted key makes room."""
         world = World(KeyState(max_keys_per_controller=3))
         world.has(0.0, *(cluster(f"c{number}") for number in range(5)))
         world.logs(1.0, Subject.POD_CREATED)
         world.lacks(2.0, cluster("c0")).has(2.0, cluster(generation=2))
         assert (world.view(10.0).untracked, world.lag(10.0)) == (3, 8.0)
 
-    def test_keys_of_the_log_alone_are_forgotten(self) -> None:
+    def test_keys_known_only_from_the_log_expire(self) -> None:
         world = World(KeyState(max_keys_per_controller=1))
         world.logs(0.0, Subject.EXPECTATION, "g0")
         assert world.blocked(700.0) == []
@@ -362,7 +335,6 @@ class TestBounds:
         assert world.state.reconcile(300.0, "raycluster", KEY, world.operator) is None
 
     def test_other_kinds_are_ignored(self) -> None:
-        """Services and the like tell nothing."""
         world = World().has(0.0, ObservedObject(kind="Service", namespace="team-a", name="s"))
         world.operator.add_change(0.0, Change(ChangeType.GENERIC, None, None))
         assert world.view(0.0) == KeyStateView()
@@ -389,12 +361,8 @@ def replayed(folder: Path, *, step_seconds: float = 1.0) -> list[tuple[float, Ke
     return views
 
 
-def test_a_real_operator_that_waits_for_pods(shared: Path) -> None:
-    """The five clusters whose Pods do not go are told 30 s after the log first said so, until the Pods go.
-
-    The recording has no deletion timestamps, so that the Pods are stuck Terminating is not known: the log's lines are
-    what tells.
-    """
+def test_recorded_blocked_clusters_are_reported_after_30_seconds(shared: Path) -> None:
+    """The recording has no deletion timestamps, so only the log shows that they are blocked."""
     views = replayed(shared / "recordings" / "expectation-blocked")
     begin, load = views[0][0], 1795982450.939
     blocked = {time: sum(view.blocked_keys.values()) for time, view in views}
@@ -408,8 +376,7 @@ def test_a_real_operator_that_waits_for_pods(shared: Path) -> None:
     assert not any(any(view.lag_seconds.values()) for _, view in views)
 
 
-def test_no_real_operator_is_blocked_without_cause(shared: Path) -> None:
-    """Where every Pod comes and goes, no key is ever blocked, however long the queue and however many the errors."""
+def test_other_recordings_have_no_blocked_key(shared: Path) -> None:
     folders = [
         folder
         for folder in shared_recordings(shared).values()

@@ -50,7 +50,6 @@ def subjects(batches: Sequence[LogBatch]) -> list[Subject]:
 
 class TestReading:
     def test_a_file_is_read_as_it_grows(self, tmp_path: Path) -> None:
-        """Records come from what is there and from what is appended; each line is counted by what became of it."""
         path, received = tmp_path / "operator.log", list[LogBatch]()
         path.write_bytes(line(1, "Reconciling Ingress") + b"no JSON\n")
         run = Run(LogReader(lambda: FileFollower(path, from_start=True), [received.append], CpuBudget(4.0)))
@@ -65,22 +64,19 @@ class TestReading:
         assert [content.items[0].priority for batch in received for content in batch.contents] == [-100]
         assert run.reader.problem == ""
 
-    def test_a_file_that_is_not_there(self, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-        """It is waited for, and reported once."""
+    def test_missing_file_is_reported_once(self, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
         run = Run(LogReader(lambda: FileFollower(tmp_path / "no.log", from_start=True), [], CpuBudget()))
         until(lambda: "does not exist yet" in run.reader.problem)
         run.end()
         assert sum("does not exist yet" in line for line in caplog.messages) == 1
 
-    def test_a_log_in_an_unknown_format(self) -> None:
-        """The problem shows a line of it."""
+    def test_unknown_log_format_shows_a_line(self) -> None:
         run = Run(LogReader(lambda: StreamFollower(lambda _: iter([b"one two\n"] * 3)), [], CpuBudget(4.0)))
         run.thread.join(5.0)
         assert "one two" in run.reader.problem
         assert run.reader.lines == {"parsed": 0, "unreadable": 3, "dropped": 0}
 
-    def test_a_stream_that_ends(self) -> None:
-        """At its end the reader is done, and does not begin again."""
+    def test_reader_ends_with_its_stream(self) -> None:
         received = list[LogBatch]()
         pieces = [line(1, "Reconciling Ingress"), line(2, "updateRayClusterStatus")]
         run = Run(LogReader(lambda: StreamFollower(lambda _: iter(pieces)), [received.append], CpuBudget(4.0)))
@@ -88,8 +84,7 @@ class TestReading:
         assert not run.thread.is_alive()
         assert subjects(received) == [Subject.LINE, Subject.LAST_LINE]
 
-    def test_a_sink_that_fails_ends_the_run_and_the_next_one_reads_on(self, tmp_path: Path) -> None:
-        """What fails is raised for whoever runs the part again; the follower is closed, and counts go on."""
+    def test_sink_failure_is_raised_and_next_run_continues(self, tmp_path: Path) -> None:
         path = tmp_path / "operator.log"
         path.write_bytes(line(1, "Reconciling Ingress"))
 
@@ -102,8 +97,7 @@ class TestReading:
                 reader.run(threading.Event())
         assert reader.lines["parsed"] == 2
 
-    def test_beyond_the_budget_it_pauses(self, tmp_path: Path) -> None:
-        """A reader that has used its CPU waits between pieces, and tells for how long."""
+    def test_reader_pauses_beyond_its_cpu_budget(self, tmp_path: Path) -> None:
         path = tmp_path / "operator.log"
         path.write_bytes(line(1, "Reconciling Ingress") * 20_000)
         budget = CpuBudget(0.001, burst_seconds=0.001, longest_pause_seconds=0.2)

@@ -84,13 +84,11 @@ def on_classic_queue() -> SidecarView:
         ("just-started", SidecarView(own=SelfView(cpu_seconds=0.25, resident_bytes=1 << 20))),
     ],
 )
-def test_the_whole_answer(golden: Golden, name: str, view: SidecarView) -> None:
-    """A scrape gets exactly these families, in this order."""
+def test_exposition_matches_golden(golden: Golden, name: str, view: SidecarView) -> None:
     golden.check(f"sidecar/{name}.txt", text_of(view))
 
 
-def test_what_is_not_known_is_absent() -> None:
-    """Without watches nothing is said of what only they tell, not even zero."""
+def test_unknown_figures_are_absent_not_zero() -> None:
     absent = {
         "kuberay_advisor_workqueue_depth",
         "kuberay_advisor_workqueue_adds_total",
@@ -104,8 +102,7 @@ def test_what_is_not_known_is_absent() -> None:
     assert names_of(full()) >= absent
 
 
-def test_a_priority_that_never_had_a_key_is_absent() -> None:
-    """Only that its depth is as the operator says can be told of it."""
+def test_unused_priority_has_only_its_depth_error() -> None:
     untouched = PriorityView(
         depth=0,
         adds=0,
@@ -128,7 +125,6 @@ def test_a_priority_that_never_had_a_key_is_absent() -> None:
 
 
 def test_no_ready_key_is_age_zero() -> None:
-    """Where the queue is known and nothing is ready, the oldest age is 0, not absent."""
     drained = replace(priority(), depth=0, oldest_ready_seconds=None)
     shadow = ShadowView(
         controller="rayjob",
@@ -140,8 +136,7 @@ def test_no_ready_key_is_age_zero() -> None:
     assert ages == [0]
 
 
-def test_the_worst_case_is_within_the_limit() -> None:
-    """Three controllers with two priorities, three of its own and twenty keys: everything is told in 500 series."""
+def test_worst_case_fits_in_500_series() -> None:
     found = series_of(worst_case())
     assert len(found) <= 500
     assert found["kuberay_advisor_sidecar_series_dropped"] == 0
@@ -149,8 +144,7 @@ def test_the_worst_case_is_within_the_limit() -> None:
     assert len(busy) == 20 + len(KUBERAY)
 
 
-def test_light_keys_go_first() -> None:
-    """Over the limit, the lightest keys lose their series, and how many series that are is told."""
+def test_lightest_keys_are_dropped_first() -> None:
     view = worst_case()
     found = series_of(view, 450)
     whole = series_of(view)
@@ -170,8 +164,7 @@ def test_light_keys_go_first() -> None:
     assert all(found[key] == whole[key] for key in others)
 
 
-def test_buckets_go_next() -> None:
-    """Where dropping keys does not do, histograms keep count and sum only, and keys get the room that this makes."""
+def test_buckets_are_dropped_after_keys() -> None:
     view = worst_case((*KUBERAY, "raycronjob", "networkpolicy", "raycluster-mtls"))
     found = series_of(view)
     assert len(found) <= 500
@@ -185,8 +178,7 @@ def test_buckets_go_next() -> None:
 
 
 @pytest.mark.parametrize("limit", [30, 60, 120, 240, 300, 400, 499])
-def test_the_limit_is_hard(limit: int) -> None:
-    """However low, the limit holds, and what tells of it stays."""
+def test_series_limit_always_holds(limit: int) -> None:
     view = worst_case()
     found = series_of(view, limit)
     assert len(found) <= limit
@@ -195,8 +187,7 @@ def test_the_limit_is_hard(limit: int) -> None:
     assert "kuberay_advisor_sidecar_log_lag_seconds" in found
 
 
-def test_own_controllers_have_few_buckets_of_the_real_ones() -> None:
-    """Buckets of the embedded controllers are some of controller-runtime's bounds, and count and sum are unchanged."""
+def test_own_controllers_have_fewer_buckets_with_same_sums() -> None:
     found = series_of(full())
     own = 'controller="advisor-raycluster"'
     time = "controller_runtime_reconcile_time_seconds"
@@ -206,8 +197,7 @@ def test_own_controllers_have_few_buckets_of_the_real_ones() -> None:
     assert len([key for key in found if key.startswith(f"{time}_bucket")]) == 2
 
 
-def test_slow_runs_are_above_the_bounds() -> None:
-    """An observation above the last bound that is shown counts in the last bucket."""
+def test_slow_reconcile_counts_in_the_last_bucket() -> None:
     view = full()
     slow = replace(view.controllers[0].reconcile_time, buckets=(1, *(0 for _ in range(38)), 4, 2))
     found = series_of(replace(view, controllers=(replace(view.controllers[0], reconcile_time=slow),)))
@@ -216,12 +206,10 @@ def test_slow_runs_are_above_the_bounds() -> None:
 
 
 def test_keys_of_the_embedded_operator_have_no_series() -> None:
-    """Series by key are of KubeRay's keys only."""
     assert not [key for key in series_of(full()) if "object_name" in key and "advisor-" in key]
 
 
-def test_hot_keys_are_few() -> None:
-    """At most ten hot keys are told, those with the largest share."""
+def test_at_most_ten_hot_keys_are_exposed() -> None:
     hot = [
         HotKey(
             controller="raycluster",
@@ -239,8 +227,7 @@ def test_hot_keys_are_few() -> None:
     assert not any('object_name="k19"' in key for key in names)
 
 
-def test_readers_get_every_series() -> None:
-    """The product's own parser and the client library's read all series and types, odd names included."""
+def test_both_parsers_read_every_series() -> None:
     text = text_of(full())
     parser = ExpositionParser(None, "here:1")
     parser.feed(text.encode())
@@ -252,16 +239,14 @@ def test_readers_get_every_series() -> None:
     assert len(samples) == len(ours.samples)
 
 
-def test_openmetrics_is_the_same() -> None:
-    """A scraper that asks for OpenMetrics gets it."""
+def test_openmetrics_output_ends_with_eof() -> None:
     registry = CollectorRegistry()
     registry.register(SidecarCollector(full))
     text = generate_openmetrics(registry).decode()
     assert text.endswith("# EOF\n")
 
 
-def test_one_view_a_scrape() -> None:
-    """Each scrape takes one view, and registering takes none."""
+def test_each_scrape_takes_one_view() -> None:
     taken = []
 
     def take() -> SidecarView:
@@ -276,7 +261,6 @@ def test_one_view_a_scrape() -> None:
 
 
 def test_each_family_is_described_once() -> None:
-    """Names differ, sections are in one piece, and a second collector in the registry is refused."""
     assert len({family.name for family in ALL}) == len(ALL)
     assert [section for section in Section for one in EXPOSED if one.section is section] == [
         one.section for one in EXPOSED
@@ -287,15 +271,13 @@ def test_each_family_is_described_once() -> None:
         registry.register(SidecarCollector(full))
 
 
-def test_every_family_can_be_seen() -> None:
-    """No family is documented and never exposed."""
+def test_every_documented_family_is_exposed() -> None:
     view = full()
     exposed_names = {name.removesuffix("_bucket") for name in names_of(view)}
     assert {family.name for family in ALL} <= exposed_names
 
 
-def test_all_others_are_one_object() -> None:
-    """What keys without series had is one object of each controller."""
+def test_remaining_keys_are_exposed_as_other() -> None:
     view = SidecarView(
         keys=KeysView(totals=(), rest=(key_total("raycluster", "", 4),), error_seconds={"raycluster": 0.25})
     )

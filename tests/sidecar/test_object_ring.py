@@ -17,8 +17,7 @@ POD = ObservedObject(
 )
 
 
-def test_changes_are_those_of_a_recording() -> None:
-    """A Pod and a RayCluster become lines as a recording has them; what a kind does not have is absent."""
+def test_changes_convert_to_recording_format() -> None:
     assert as_object_change(1.23456, Change(ChangeType.CREATE, None, POD, is_initial_list=True)) == ObjectChange(
         t=1.235,
         event="EXISTING",
@@ -44,8 +43,7 @@ def test_changes_are_those_of_a_recording() -> None:
     )
 
 
-def test_events() -> None:
-    """Each kind of change has its event; a change of nothing is none."""
+def test_change_type_maps_to_event() -> None:
     found = [
         as_object_change(0.0, change)
         for change in (
@@ -57,8 +55,7 @@ def test_events() -> None:
     assert [None if one is None else one.event for one in found] == ["ADDED", "DELETED", None]
 
 
-def test_the_ring_keeps_the_last_of_what_matters() -> None:
-    """Services and Jobs tell an advisor nothing; beyond the bound the oldest changes are forgotten."""
+def test_ring_keeps_the_newest_relevant_changes() -> None:
     ring = ObjectRing(most=3)
     service = ObservedObject(kind="Service", namespace="ns", name="head-svc")
     for number in range(5):

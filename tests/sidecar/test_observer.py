@@ -71,8 +71,7 @@ def seen(one: Observer, after: float) -> ObservedOperator:
 
 
 class TestOrder:
-    def test_what_is_late_is_put_in_its_place(self) -> None:
-        """The event that made a key ready comes after the log line of its reconcile, and still explains it."""
+    def test_late_event_is_ordered_before_its_reconcile(self) -> None:
         one = observer()
         one.add_log_batch(LogBatch([record(1.0)]))
         one.add_change(NOW + 0.4, created())
@@ -80,15 +79,13 @@ class TestOrder:
         assert (view.active_workers, view.depth) == (1, 0)
         assert view.wait.sum_ns == pytest.approx(0.6e9, abs=1e6)
 
-    def test_nothing_is_joined_before_it_can_be(self) -> None:
-        """What has just come waits for what may be older."""
+    def test_fresh_input_is_held_back_for_reordering(self) -> None:
         one = observer()
         one.add_log_batch(LogBatch([record(1.0)]))
         assert seen(one, 1.1).shadows == ()
         assert len(seen(one, 3.0).shadows) == 1
 
-    def test_a_log_that_is_behind_is_waited_for(self) -> None:
-        """Scrapes are not compared with a shadow that lacks the lines of that time."""
+    def test_scrape_waits_for_a_lagging_log(self) -> None:
         one = observer()
         one.add_change(NOW + 1.0, created())
         one.add_log_batch(LogBatch([record(0.5, name="other")], is_behind=True))
@@ -100,8 +97,7 @@ class TestOrder:
 
 
 class TestWhatIsKnown:
-    def test_without_watches_queues_are_not(self) -> None:
-        """Reconciles and keys are told, under no priority; depth and waits are absent, not zero."""
+    def test_queue_figures_are_absent_without_watches(self) -> None:
         one = observer(has_watches=False)
         one.add_log_batch(LogBatch([record(0.0), record(2.0, Subject.END, delay_seconds=300.0)]))
         found = seen(one, 10.0)
@@ -114,7 +110,6 @@ class TestWhatIsKnown:
         assert [(total.key, total.reconciles) for total in found.keys.totals] == [("ns/one", 1)]
 
     def test_priorities_are_summed_without_watches(self) -> None:
-        """What went out at different priorities is one there."""
         one = observer(has_watches=False)
         source = record(0.0, Subject.SOURCE_STARTED, name="", identity="")
         one.add_log_batch(LogBatch([source, record(1.0), record(2.0, Subject.END, delay_seconds=1.0)]))
@@ -125,8 +120,7 @@ class TestWhatIsKnown:
         assert sum(view.results.values()) == 2
         assert sum(view.time.buckets) == 2
 
-    def test_before_the_first_list_queues_are_not(self) -> None:
-        """Until every kind that matters is listed, what the queue holds is not known, but its reconciles are."""
+    def test_queue_figures_are_absent_before_the_first_list(self) -> None:
         synced: set[str] = set()
         one = observer(synced=synced)
         one.add_log_batch(LogBatch([record(0.0), record(0.5, Subject.END)]))
@@ -135,15 +129,13 @@ class TestWhatIsKnown:
         one.advance(NOW + 6.0)
         assert seen(one, 9.0).shadows[0].by_priority["0"].depth == 0
 
-    def test_without_a_log_only_objects_are(self) -> None:
-        """Nothing is said of reconciles, keys and queues."""
+    def test_no_log_gives_no_shadows_or_keys(self) -> None:
         one = observer(has_log=False)
         one.add_change(NOW, created())
         found = seen(one, 5.0)
         assert (found.shadows, found.keys, found.hot_keys) == ((), None, ())
 
-    def test_quality(self) -> None:
-        """Times are lower bounds at info level and exact with verbose markers; so is a queue whose content is told."""
+    def test_verbose_log_makes_times_and_queue_exact(self) -> None:
         one = observer()
         one.add_log_batch(LogBatch([record(0.0), record(0.1, Subject.END)]))
         plain = seen(one, 5.0).shadows[0]
@@ -159,16 +151,14 @@ class TestWhatIsKnown:
         assert verbose.by_priority["-100"].depth == 1
         assert seen(one, 100.0).shadows[0].queue_quality is Quality.ESTIMATED
 
-    def test_time_that_no_line_shows(self) -> None:
-        """What the operator's own counter has beyond the log's spans is told."""
+    def test_reconcile_time_outside_log_spans_is_unattributed(self) -> None:
         one = observer()
         one.add_scrape(NOW, scrape(seconds=100.0))
         one.add_log_batch(LogBatch([record(1.0), record(1.25, Subject.END)]))
         one.add_scrape(NOW + 5.0, scrape(seconds=101.0))
         assert seen(one, 10.0).shadows[0].unattributed_seconds == pytest.approx(0.75, abs=1e-3)
 
-    def test_a_controller_that_no_rule_knows(self) -> None:
-        """Its reconciles are told; what makes its keys ready is not known."""
+    def test_unknown_controller_has_reconciles_but_no_depth(self) -> None:
         one = observer()
         one.add_log_batch(
             LogBatch([record(0.0, controller="networkpolicy"), record(0.1, Subject.END, controller="networkpolicy")])
@@ -178,8 +168,7 @@ class TestWhatIsKnown:
 
 
 class TestRestart:
-    def test_the_shadow_starts_over(self) -> None:
-        """After a restart all objects that exist enter at -100, and what was in work is not any more."""
+    def test_restart_resets_the_shadow_to_the_initial_list(self) -> None:
         one = observer()
         for number in range(3):
             one.add_change(NOW, Change(ChangeType.CREATE, None, cluster(f"c{number}"), is_initial_list=True))
@@ -195,8 +184,7 @@ class TestRestart:
 
 class TestClock:
     @pytest.mark.parametrize("jump", [-3600.0, 3600.0])
-    def test_a_clock_that_is_set(self, jump: float) -> None:
-        """Nothing waits for the old time to come again, no age spans the jump, and counters go on."""
+    def test_clock_jump_distorts_no_wait_and_keeps_counters(self, jump: float) -> None:
         one = observer()
         one.add_change(NOW, created())
         one.add_log_batch(LogBatch([record(0.5), record(0.8, Subject.END, delay_seconds=300.0)]))
@@ -213,8 +201,7 @@ class TestClock:
 
 class TestKeyState:
     @pytest.mark.parametrize(("is_listed_again", "blocked"), [(False, 1), (True, 0)])
-    def test_created_pods_that_nobody_sees(self, is_listed_again: bool, blocked: int) -> None:
-        """A Pod of the log is missing after half a minute, unless the watch was interrupted meanwhile."""
+    def test_unseen_created_pod_blocks_unless_watch_was_interrupted(self, is_listed_again: bool, blocked: int) -> None:
         state = KeyState()
         one, embedded = Observer(key_state=state), ReplayOperator(state)
         embedded.add_change(NOW, created())
@@ -225,8 +212,7 @@ class TestKeyState:
         embedded.advance(NOW + 40.0)
         assert seen(one, 40.0).key_state.blocked_keys["create_not_seen"] == blocked
 
-    def test_a_group_that_is_skipped(self) -> None:
-        """Lines that tell of an unmet expectation for half a minute make a blocked key."""
+    def test_skipped_group_makes_a_blocked_key(self) -> None:
         one = observer()
         one.add_change(NOW, created())
         for second in range(0, 60, 5):
@@ -240,8 +226,7 @@ class TestKeyState:
 
 
 class TestHotKeys:
-    def test_a_key_that_another_client_writes_to(self) -> None:
-        """It comes again and again, holds the worker, and the writer is named."""
+    def test_constantly_updated_key_is_hot(self) -> None:
         one = observer()
         one.add_change(NOW, created())
         for number in range(1, 300):
@@ -254,8 +239,7 @@ class TestHotKeys:
         assert (hot.controller, hot.key) == ("raycluster", "ns/one")
         assert hot.busy_share == pytest.approx(1.0)
 
-    def test_one_long_reconcile_while_others_wait(self) -> None:
-        """A reconcile that does not end holds the only worker; it is not hot by itself when others merely wait once."""
+    def test_single_long_reconcile_is_not_hot_at_first(self) -> None:
         one = observer()
         one.add_change(NOW, created())
         one.add_log_batch(LogBatch([record(0.5)]))
@@ -271,8 +255,7 @@ def pieces(folder: Path) -> Iterator[tuple[float, int, object]]:
 
 
 class TestRecording:
-    def test_the_example_shows_what_its_operator_counted(self) -> None:
-        """Played in pieces of a quarter of a second, the example's reconciles are as many as its operator counted."""
+    def test_replayed_example_matches_the_operator_reconcile_count(self) -> None:
         one, batch, until = observer(), list[LogRecord](), 0.0
         last = 0.0
         for time, _, item in pieces(EXAMPLE):
@@ -297,8 +280,7 @@ class TestRecording:
         assert sum(total.reconciles for total in everything) == sum(results)
 
 
-def test_an_owned_pod_wakes_its_cluster() -> None:
-    """An event of a Pod makes the RayCluster's key ready, by the operator's own rule."""
+def test_owned_pod_enqueues_its_cluster() -> None:
     one = observer()
     owner = OwnerReference("RayCluster", "one", "uid")
     pod = ObservedObject(kind="Pod", namespace="ns", name="p", resource_version=1, owners=(owner,))
@@ -313,8 +295,7 @@ def test_an_owned_pod_wakes_its_cluster() -> None:
 @pytest.mark.parametrize(
     ("name", "key"), [("hot-key-annotation-writer", "team-b/rc-001"), ("hot-key-big-scale-up", "team-a/rc-000")]
 )
-def test_hot_keys_of_recordings(shared: Path, name: str, key: str) -> None:
-    """Played as it came, the hot key is named within 15 s of the load's begin, alone, and nothing was before."""
+def test_recorded_hot_key_is_named_within_15_seconds(shared: Path, name: str, key: str) -> None:
     folder = shared / "recordings" / name
     begin = json.loads((folder / "expected.json").read_text())["measured"]["load_start"]
     one, batch = observer(), list[LogRecord]()

@@ -1,4 +1,4 @@
-"""What one scrape says of each controller."""
+"""Parsing each controller's gauges from one scrape."""
 
 import pytest
 
@@ -12,8 +12,7 @@ def sample(series: str, value: float, /, **labels: str) -> Sample:
 
 
 class TestGaugesOf:
-    def test_all_that_is_read(self) -> None:
-        """Each name goes into its field, and depths by priority."""
+    def test_each_metric_fills_its_field(self) -> None:
         found = parse_gauges(
             [
                 sample("workqueue_depth", 3.0, name="raycluster", controller="raycluster", priority="0"),
@@ -33,19 +32,16 @@ class TestGaugesOf:
             )
         }
 
-    def test_a_queue_without_priorities(self) -> None:
-        """Its depth has no label of one; the classic queue names its controller by `name` alone."""
+    def test_classic_queue_depth_has_empty_priority(self) -> None:
         assert parse_gauges([sample("workqueue_depth", 3.0, name="rayjob")]) == {"rayjob": Gauges(depths={"": 3.0})}
 
-    def test_what_is_not_told_is_not_zero(self) -> None:
-        """A controller that has but one of them has None for the others."""
+    def test_absent_gauge_is_none_not_zero(self) -> None:
         found = parse_gauges([sample("controller_runtime_active_workers", 0.0, controller="rayjob")])["rayjob"]
         assert found == Gauges(active_workers=0.0)
         assert found.max_workers is None
         assert found.depths == {}
 
-    def test_each_controller_has_its_own(self) -> None:
-        """Nothing of one goes to the other."""
+    def test_gauges_are_kept_per_controller(self) -> None:
         found = parse_gauges(
             [
                 sample("workqueue_depth", 1.0, controller="raycluster", priority="0"),
@@ -54,17 +50,14 @@ class TestGaugesOf:
         )
         assert found == {"raycluster": Gauges(depths={"0": 1.0}), "rayjob": Gauges(active_workers=2.0)}
 
-    def test_what_tells_of_nothing_is_left_out(self) -> None:
-        """Other series, and those of no controller."""
+    def test_unrelated_series_are_ignored(self) -> None:
         assert parse_gauges([sample("up", 1.0, controller="raycluster"), sample("workqueue_depth", 1.0)]) == {}
 
     @pytest.mark.parametrize("value", [float("nan"), float("inf"), float("-inf")])
-    def test_what_is_no_number_is_left_out(self, value: float) -> None:
-        """Nothing can be reckoned with it."""
+    def test_non_finite_values_are_ignored(self, value: float) -> None:
         samples = [sample(name, value, controller="raycluster") for name in sorted(GAUGE_NAMES)]
         assert parse_gauges(samples) == {}
 
-    def test_names(self) -> None:
-        """Every name that is read is told to whoever reads the exposition, and is one that is read."""
+    def test_every_listed_gauge_name_is_parsed(self) -> None:
         for name in GAUGE_NAMES:
             assert parse_gauges([sample(name, 1.0, controller="raycluster")])["raycluster"] != Gauges()

@@ -84,8 +84,7 @@ def ended(process: "subprocess.Popen[str]", number: signal.Signals = signal.SIGT
 
 class TestLifeOfTheProcess:
     @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-    def test_it_ends_when_told(self, number: signal.Signals) -> None:
-        """With exit code 0, by either signal."""
+    def test_signal_ends_the_process_with_0(self, number: signal.Signals) -> None:
         with (
             serving(answer(b"workqueue_depth 1\n")) as target,
             sidecar("--operator-metrics", target.url) as (process, _),
@@ -93,16 +92,14 @@ class TestLifeOfTheProcess:
             code, said = ended(process, number)
         assert (code, said) == (0, "")
 
-    def test_it_ends_while_a_scrape_hangs(self) -> None:
-        """Nobody waits for the operator."""
+    def test_process_ends_while_a_scrape_hangs(self) -> None:
         with serving(hang) as target, sidecar("--operator-metrics", target.url) as (process, _):
             until(lambda: target.requests)
             code, said = ended(process)
         assert code == 0
         assert "scraper did not end in time; the process ends without it" in said
 
-    def test_an_operator_that_is_not_there(self) -> None:
-        """The sidecar is ready without it, and says once what is wrong."""
+    def test_unreachable_operator_is_logged_once_and_sidecar_is_ready(self) -> None:
         port = free_port()
         with sidecar("--operator-metrics", f"http://127.0.0.1:{port}/metrics", "--scrape-interval", "100ms") as (
             process,
@@ -116,8 +113,7 @@ class TestLifeOfTheProcess:
         expected = rf"\S+Z WARNING \S+ scraping http://127\.0\.0\.1:{port}/metrics: Connection refused\n"
         assert re.fullmatch(expected, said)
 
-    def test_a_log_file_that_is_not_there(self, tmp_path: Path) -> None:
-        """It is not ready until the operator writes one, and says which file it waits for."""
+    def test_missing_log_file_makes_it_unready(self, tmp_path: Path) -> None:
         log = tmp_path / "operator.log"
         with (
             serving(answer(b"workqueue_depth 1\n")) as target,
@@ -131,8 +127,7 @@ class TestLifeOfTheProcess:
             _, said = ended(process)
         assert str(log) in said
 
-    def test_a_log_file_that_stays_away(self, tmp_path: Path) -> None:
-        """It is unhealthy only after the time that an operator may take to start."""
+    def test_missing_log_file_is_unhealthy_after_the_grace_time(self, tmp_path: Path) -> None:
         clock = HandClock()
         life = Lifecycle(GIB, clock)
         settings = Settings(log_file=tmp_path / "operator.log", watch=False, host="127.0.0.1", port=0)
@@ -151,8 +146,7 @@ class TestLifeOfTheProcess:
             life.stop.set()
             assert all(supervisor.join(5.0) for supervisor in supervisors)
 
-    def test_an_address_that_is_taken(self) -> None:
-        """Is an error with the exit code of outputs, not a part that fails for ever."""
+    def test_address_in_use_exits_with_3(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as taken:
             command = [*PROGRAM, "--no-watch", "--listen", f"127.0.0.1:{taken.getsockname()[1]}"]
             done = subprocess.run(command, capture_output=True, text=True, timeout=30.0, check=False)
@@ -160,8 +154,7 @@ class TestLifeOfTheProcess:
         assert "Address already in use" in done.stderr
         assert "hint: choose another address with --listen ADDRESS" in done.stderr
 
-    def test_threads_that_never_end(self) -> None:
-        """A thread that is no daemon would hold up the end of a program for ever; not of this one."""
+    def test_non_daemon_thread_does_not_block_exit(self) -> None:
         program = (
             "import sys, threading, time\n"
             "import advisor.sidecar.sidecar_service as assembly\n"
@@ -207,10 +200,9 @@ def wait(stop: threading.Event) -> None:
 
 
 class TestRun:
-    def test_a_part_that_dies_takes_no_other_with_it(
+    def test_failing_part_is_restarted_without_affecting_others(
         self, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
     ) -> None:
-        """It is logged, started again with a pause, and counted."""
         monkeypatch.setattr("advisor.sidecar.process._FIRST_PAUSE_SECONDS", 0.05)
         good, bad = Part("good", wait), Part("bad", fail)
         asked: SimpleQueue[None] = SimpleQueue()
@@ -234,18 +226,16 @@ class TestRun:
         assert "bad failed and restarts in 0.05 s: out of order" in caplog.messages
         assert "bad failed and restarts in 0.2 s: out of order" in caplog.messages
 
-    def test_a_part_that_ends_by_itself_is_left_alone(self) -> None:
-        """There is nothing more to do, as at the end of standard input."""
+    def test_finished_part_is_not_restarted(self) -> None:
         part = Part("stdin", lambda _: None)
         supervisor = Supervisor(part, threading.Event())
         supervisor.start()
         assert supervisor.join(5.0)
         assert (part.runs, supervisor.failures) == (1, 0)
 
-    def test_pauses_begin_anew_after_a_good_minute(
+    def test_restart_pause_doubles_and_resets_after_a_good_minute(
         self, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
     ) -> None:
-        """Until then each is twice the one before."""
         monkeypatch.setattr("advisor.sidecar.process._FIRST_PAUSE_SECONDS", 0.01)
         stop = threading.Event()
         times = iter([0.0, 0.0, 0.0, 59.0, 0.0, 60.0, 0.0, 0.0])
@@ -261,8 +251,7 @@ class TestRun:
         pauses = [text.split(" restarts in ")[1].split(" s:")[0] for text in caplog.messages]
         assert pauses == ["0.01", "0.02", "0.01", "0.02"]
 
-    def test_a_pause_after_a_failure_is_ended(self) -> None:
-        """Nobody waits for it at the end."""
+    def test_stop_ends_the_restart_pause(self) -> None:
         stop = threading.Event()
         supervisor = Supervisor(Part("bad", fail), stop)
         supervisor.start()
@@ -272,16 +261,14 @@ class TestRun:
 
 
 class TestClockWatch:
-    def test_a_clock_that_is_set(self) -> None:
-        """By how much it was set, and 0 while it goes; steering it is no jump."""
+    def test_clock_watch_measures_jumps_but_not_drift(self) -> None:
         watch = ClockWatch()
         looks = [(1000.0, 5.0), (1001.0, 6.0), (1002.4, 7.0), (4603.0, 8.0), (4604.0, 9.0), (905.0, 10.0)]
         assert [round(watch.look(*look), 3) for look in looks] == [0.0, 0.0, 0.0, 3599.6, 0.0, -3700.0]
 
 
 class TestLife:
-    def test_a_clock_jump_is_told_and_counted(self, caplog: pytest.LogCaptureFixture) -> None:
-        """To whoever keeps times."""
+    def test_clock_jump_is_reported_and_counted(self, caplog: pytest.LogCaptureFixture) -> None:
         clock = FastClock(jumps={1: -3600.0})
         life = Lifecycle(64 * GIB, clock)
         received: list[float] = []
@@ -293,8 +280,7 @@ class TestLife:
         assert life.self_view().clock_jumps == 1
         assert caplog.messages == ["the clock was set by -3600.0 s"]
 
-    def test_a_listener_that_fails(self, caplog: pytest.LogCaptureFixture) -> None:
-        """Others are told all the same; it is counted, and said ever more rarely."""
+    def test_failing_listener_is_counted_and_logged_with_backoff(self, caplog: pytest.LogCaptureFixture) -> None:
         clock = FastClock()
         life = Lifecycle(64 * GIB, clock)
         received: list[float] = []
@@ -309,8 +295,7 @@ class TestLife:
         assert life.self_view().component_failures == {"main": 100}
         assert len(caplog.messages) == 7
 
-    def test_memory_at_its_limit(self, caplog: pytest.LogCaptureFixture) -> None:
-        """Rings are told what they may hold; a process is always larger than a megabyte."""
+    def test_memory_limit_halves_the_ring_share(self, caplog: pytest.LogCaptureFixture) -> None:
         life = Lifecycle(1 << 20, FastClock())
         received: list[float] = []
         life.on_share.append(received.append)
@@ -320,8 +305,7 @@ class TestLife:
         assert life.self_view().memory_share == 0.5
         assert caplog.messages == ["memory: histories are limited to 0.5 of their usual size"]
 
-    def test_it_is_alive_while_it_ticks(self) -> None:
-        """For half a minute after the last tick, whatever the parts do."""
+    def test_process_is_alive_while_it_ticks(self) -> None:
         clock = FastClock()
         life = Lifecycle(64 * GIB, clock)
         found = []
@@ -333,14 +317,12 @@ class TestLife:
 
 
 class TestOwnFigures:
-    def test_cpu_and_memory(self) -> None:
-        """Of this very process."""
+    def test_cpu_and_memory_of_the_process_are_measured(self) -> None:
         before = cpu_seconds()
         sum(range(100_000))
         assert cpu_seconds() > before
         assert 1 << 20 < resident_bytes() < 16 * GIB
 
-    def test_a_system_that_does_not_tell(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """The largest so far is taken then."""
+    def test_memory_is_measured_without_proc(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.sidecar.process._STATM", Path("/no/such/file"))
         assert resident_bytes() > 1 << 20

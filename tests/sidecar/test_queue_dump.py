@@ -1,4 +1,4 @@
-"""What a queue holds, as the verbose log writes it."""
+"""Parsing the queue dumps of the verbose log."""
 
 import json
 from datetime import UTC, datetime
@@ -18,27 +18,24 @@ LINE = (
 )
 
 
-def test_ready_and_waiting_keys() -> None:
-    """A key that waits has the time at which it is due, one that is ready has none."""
+def test_dump_gives_ready_and_waiting_keys() -> None:
     due = datetime(2026, 8, 21, 9, 19, 12, 31_500, tzinfo=UTC).timestamp()
     items = (QueueItem("team-b/vega-batch", -100, due), QueueItem("team-a/atlas-train", 0, None))
     assert queue_content(LINE) == QueueContent(TIME, "raycluster", items)
 
 
-def test_an_empty_queue() -> None:
-    """It is told as well."""
+def test_empty_queue_is_parsed() -> None:
     line = LINE[: LINE.index(b"[{")] + b"[]}"
     assert queue_content(line) == QueueContent(TIME, "raycluster", ())
 
 
-def test_what_go_leaves_out_where_it_is_zero() -> None:
-    """A key of no namespace, and a priority of zero."""
+def test_omitted_namespace_and_priority_get_defaults() -> None:
+    """Go omits zero values."""
     line = b'{"ts":"2026-08-21T09:14:20.000Z","controller":"x","items":[{"key":{"Name":"a"}}]}'
     assert queue_content(line) == QueueContent(TIME, "x", (QueueItem("/a", 0, None),))
 
 
-def test_another_zone_and_nanoseconds() -> None:
-    """Go writes times with nine digits and with its own zone."""
+def test_zone_offset_and_nanoseconds_are_parsed() -> None:
     line = LINE.replace(b"09:14:20.000Z", b"11:14:20.000+0200").replace(b"09:19:12.0315Z", b"11:19:12.031500999+02:00")
     found = queue_content(line)
     assert found is not None
@@ -59,13 +56,11 @@ def test_another_zone_and_nanoseconds() -> None:
         b"[" * 2000,
     ],
 )
-def test_what_cannot_be_read(line: bytes) -> None:
-    """It is nothing, not an error."""
+def test_unreadable_dump_is_none(line: bytes) -> None:
     assert queue_content(line) is None
 
 
-def test_which_lines_it_is() -> None:
-    """By the message at the front of the line, not by a text further behind."""
+def test_dump_line_is_recognised_by_its_message_field() -> None:
     assert is_queue_content(LINE)
     assert not is_queue_content(LINE.replace(b"workqueue_items", b"Reconciling"))
     assert not is_queue_content(b'{"msg":"x","text":"' + b"y" * 300 + b'"msg":"workqueue_items"}')
@@ -78,8 +73,7 @@ def test_which_lines_it_is() -> None:
         max_size=8,
     )
 )
-def test_any_content(keys: dict[tuple[str, str], tuple[int, int | None]]) -> None:
-    """What was written is read, whatever the names."""
+def test_any_queue_content_round_trips(keys: dict[tuple[str, str], tuple[int, int | None]]) -> None:
     items = [
         {"key": {"Namespace": namespace, "Name": name}, "addedCounter": 1, "priority": priority}
         | ({} if due is None else {"readyAt": datetime.fromtimestamp(due / 1000, UTC).isoformat()})

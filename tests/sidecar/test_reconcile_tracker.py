@@ -1,4 +1,4 @@
-"""How much reconcile time the log does not show."""
+"""Reconcile time that the log does not show."""
 
 import pytest
 from hypothesis import given
@@ -24,8 +24,7 @@ def scrape(seconds: float | None) -> Gauges:
 
 
 class TestUnattributed:
-    def test_it_takes_two_scrapes(self) -> None:
-        """One total alone says nothing of a time."""
+    def test_unattributed_time_needs_two_scrapes(self) -> None:
         found = UnattributedTime()
         assert found.unattributed_seconds is None
         found.add_scrape(scrape(100.0))
@@ -33,8 +32,7 @@ class TestUnattributed:
         found.add_scrape(scrape(100.0))
         assert found.unattributed_seconds == 0.0
 
-    def test_what_the_spans_do_not_cover(self) -> None:
-        """The growth of the operator's own sum, less all spans."""
+    def test_unattributed_time_is_metric_growth_minus_spans(self) -> None:
         found = UnattributedTime()
         found.add_scrape(scrape(100.0))
         found.end_reconcile(span(2.0))
@@ -42,16 +40,14 @@ class TestUnattributed:
         found.add_scrape(scrape(105.0))
         assert found.unattributed_seconds == pytest.approx(2.0)
 
-    def test_what_was_before_the_first_scrape(self) -> None:
-        """It is in neither sum."""
+    def test_spans_before_the_first_scrape_are_ignored(self) -> None:
         found = UnattributedTime()
         found.end_reconcile(span(50.0))
         found.add_scrape(scrape(100.0))
         found.add_scrape(scrape(101.0))
         assert found.unattributed_seconds == pytest.approx(1.0)
 
-    def test_a_late_word_is_not_counted_twice(self) -> None:
-        """Its reconcile has been counted when it was taken to have ended."""
+    def test_late_line_is_not_counted_twice(self) -> None:
         found = UnattributedTime()
         found.add_scrape(scrape(0.0))
         found.end_reconcile(span(2.0))
@@ -59,30 +55,26 @@ class TestUnattributed:
         found.add_scrape(scrape(3.0))
         assert found.unattributed_seconds == pytest.approx(1.0)
 
-    def test_a_new_process_counts_from_zero(self) -> None:
-        """What it has by its first scrape is all new."""
+    def test_new_process_counts_from_zero(self) -> None:
         found = UnattributedTime()
         for total in (100.0, 110.0, 4.0, 5.0):
             found.add_scrape(scrape(total))
         assert found.unattributed_seconds == pytest.approx(15.0)
 
-    def test_a_scrape_without_the_sum(self) -> None:
-        """It is passed over."""
+    def test_scrape_without_the_sum_is_skipped(self) -> None:
         found = UnattributedTime()
         for total in (100.0, None, 110.0):
             found.add_scrape(scrape(total))
         assert found.unattributed_seconds == pytest.approx(10.0)
 
-    def test_never_below_zero(self) -> None:
-        """A reconcile that ended after the last scrape is in the spans already."""
+    def test_unattributed_time_is_never_negative(self) -> None:
         found = UnattributedTime()
         found.add_scrape(scrape(100.0))
         found.add_scrape(scrape(101.0))
         found.end_reconcile(span(5.0))
         assert found.unattributed_seconds == 0.0
 
-    def test_a_span_that_goes_back(self) -> None:
-        """Lines may be a little out of order; no time is taken away for it."""
+    def test_negative_span_counts_as_zero(self) -> None:
         found = UnattributedTime()
         found.add_scrape(scrape(100.0))
         found.end_reconcile(span(-1.0))
@@ -93,10 +85,9 @@ class TestUnattributed:
         reconciles=st.lists(st.tuples(st.floats(0.0, 50.0), st.floats(0.0, 1.0), st.booleans()), max_size=30),
         restart=st.none() | st.integers(0, 30),
     )
-    def test_it_is_all_that_is_missing(self, reconciles: list[tuple[float, float, bool]], restart: int | None) -> None:
-        """Where each reconcile's lines span a part of it, what is unattributed is the sum of all other parts, however
-        often it was scraped; a restart right before a scrape makes no difference.
-        """
+    def test_unattributed_time_equals_all_uncovered_parts(
+        self, reconciles: list[tuple[float, float, bool]], restart: int | None
+    ) -> None:
         found, total, missing = UnattributedTime(), 0.0, 0.0
         found.add_scrape(scrape(total))
         for number, (seconds, share, is_scraped) in enumerate(reconciles):

@@ -1,4 +1,4 @@
-"""Reconciles begun and ended as the log tells."""
+"""Starts and ends of reconciles, from the log."""
 
 from dataclasses import dataclass, field
 
@@ -97,8 +97,7 @@ def last_line(time: float, name: str, identity: str, delay: float | None = 2.0) 
 
 
 class TestVerboseMarkers:
-    def test_begin_and_end_are_exact(self, world: World) -> None:
-        """All lines between count for nothing but their Pods."""
+    def test_verbose_start_and_end_are_exact(self, world: World) -> None:
         (found,) = world.take(
             start(1.0, "a", "1"),
             line(1.5, "a", "1"),
@@ -121,35 +120,30 @@ class TestVerboseMarkers:
             (line(2.0, "a", "1", Subject.CONFLICT, detail=CONFLICT_TEXT), "error", None, True),
         ],
     )
-    def test_how_its_key_comes_again(
+    def test_verbose_end_line_decides_result_and_requeue(
         self, world: World, last: LogRecord, result: str, requeue: float | None, *, backoff: bool
     ) -> None:
-        """As the verbose line says, which counts for more than what was written before."""
         (found,) = world.take(start(1.0, "a", "1"), last_line(1.9, "a", "1"), last)
         assert (found.result, found.requeue_seconds, found.backoff) == (result, requeue, backoff)
         assert found.failed is (result == "error")
         assert found.conflict is (last.subject is Subject.CONFLICT)
 
-    def test_the_last_line_of_the_file_does_not_end_it(self, world: World) -> None:
-        """Its verbose end is still to come."""
+    def test_info_end_line_does_not_end_a_verbose_reconcile(self, world: World) -> None:
         assert world.take(start(1.0, "a", "1"), line(1.5, "a", "1", Subject.END, delay=300.0)) == []
         (found,) = world.take(end(1.6, "a", "1", delay=300.0))
         assert found.time == 1.6
 
-    def test_begun_before_the_log_was_read(self, world: World) -> None:
-        """Without its start only the end is certain, so the time is a lower bound."""
+    def test_reconcile_without_start_line_is_not_exact(self, world: World) -> None:
         (found,) = world.take(line(1.5, "a", "1"), end(2.0, "a", "1"))
         assert not found.exact
         assert found.began.time == 1.5
 
-    def test_neither_silence_nor_more_lines_of_others_end_it(self, world: World) -> None:
-        """Its end will be told."""
+    def test_silence_does_not_end_a_verbose_reconcile(self, world: World) -> None:
         world.take(start(1.0, "a", "1"), last_line(1.1, "a", "1"))
         assert world.tick(500.0) == []
         assert world.tracker.is_exact(CLUSTERS)
 
-    def test_a_lost_end_is_given_up(self, world: World) -> None:
-        """A scrape that shows fewer busy ends what has been silent for long, but nothing that spoke of late."""
+    def test_scrape_ends_a_verbose_reconcile_with_lost_end(self, world: World) -> None:
         world.take(start(1.0, "a", "1"), start(30.0, "b", "2"))
         assert world.add_scrape(30.5, 1.0) == []
         (found,) = world.add_scrape(32.0, 1.0)
@@ -158,8 +152,7 @@ class TestVerboseMarkers:
 
 
 class TestInfoLevel:
-    def test_a_requeue_ends_it(self, world: World) -> None:
-        """Nothing is written after it."""
+    def test_requeue_line_ends_the_reconcile(self, world: World) -> None:
         (found,) = world.take(line(1.0, "a", "1"), line(1.4, "a", "1", Subject.END, delay=300.0))
         assert found == ReconcileEnded(
             ReconcileStarted(1.0, CLUSTERS, "ns/a", exact=False), 1.4, 1.4, exact=False, requeue_seconds=300.0
@@ -169,53 +162,47 @@ class TestInfoLevel:
     @pytest.mark.parametrize(
         ("text", "subject"), [("found 0 head. cluster name a", Subject.ERROR), (CONFLICT_TEXT, Subject.CONFLICT)]
     )
-    def test_an_error_ends_it(self, world: World, text: str, subject: Subject) -> None:
-        """Its key comes again with back-off, whatever else was said."""
+    def test_error_ends_the_reconcile_with_backoff(self, world: World, text: str, subject: Subject) -> None:
         (found,) = world.take(last_line(1.0, "a", "1"), line(1.2, "a", "1", subject, detail=text))
         assert (found.failed, found.backoff) == (True, True)
         assert found.requeue_seconds is None
         assert found.time == 1.2
 
-    def test_a_usual_last_line_and_a_second_of_silence_end_it(self, world: World) -> None:
-        """It ended with that line, and its key comes again as that line tells."""
+    def test_usual_last_line_and_silence_end_the_reconcile(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), last_line(1.2, "a", "1"))
         assert world.tick(2.1) == []
         (found,) = world.tick(2.3)
         assert (found.time, found.likely_time, found.requeue_seconds) == (1.2, 1.2, 2.0)
         assert world.tick(100.0) == []
 
-    def test_a_usual_last_line_that_was_not_the_last(self, world: World) -> None:
-        """Another line that matters shows that it goes on; one that does not matter shows nothing."""
+    def test_significant_line_after_last_line_keeps_it_open(self, world: World) -> None:
         world.take(last_line(1.0, "a", "1"), line(1.1, "a", "1", Subject.POD_CREATED), last_line(1.0, "b", "2"))
         world.take(line(1.1, "b", "2"))
         assert [one.began.key for one in world.tick(3.0)] == ["ns/b"]
 
-    def test_half_a_minute_of_silence_ends_any(self, world: World) -> None:
-        """A reconcile that has no usual last line is waited for that long."""
+    def test_30_seconds_of_silence_end_any_reconcile(self, world: World) -> None:
         world.take(line(1.0, "a", "1"))
         assert world.tick(31.0) == []
         assert [one.time for one in world.tick(31.1)] == [1.0]
 
-    def test_the_next_of_its_key_ends_it(self, world: World) -> None:
-        """A key is with one worker at a time."""
+    def test_next_reconcile_of_a_key_ends_the_previous(self, world: World) -> None:
         (found,) = world.take(line(1.0, "a", "1"), line(1.5, "a", "1"), line(3.0, "a", "2"))
         assert (found.time, found.likely_time) == (1.5, 1.5)
         assert [one.time for one in world.began] == [1.0, 3.0]
 
     @pytest.mark.parametrize(("controller", "seconds"), [("rayjob", 3.0), ("rayservice", 2.0), (CLUSTERS, None)])
-    def test_kinds_that_are_polled(self, world: World, controller: str, seconds: float | None) -> None:
-        """Their keys come again without a word of it."""
+    def test_polled_kinds_requeue_without_a_log_line(
+        self, world: World, controller: str, seconds: float | None
+    ) -> None:
         world.take(line(1.0, "a", "1", controller=controller))
         (found,) = world.take(line(5.0, "a", "2", controller=controller))
         assert found.requeue_seconds == seconds
 
-    def test_lines_that_go_back_a_little(self, world: World) -> None:
-        """A reconcile never ends before a line that it has had."""
+    def test_out_of_order_line_does_not_shorten_the_reconcile(self, world: World) -> None:
         (found,) = world.take(line(1.2, "a", "1"), line(1.1, "a", "1"), line(2.0, "a", "2"))
         assert found.time == 1.2
 
-    def test_lines_of_no_reconcile(self, world: World) -> None:
-        """A line without a key, or of none, tells nothing; it neither begins one nor ends another."""
+    def test_lines_without_key_or_id_are_ignored(self, world: World) -> None:
         world.take(line(1.0, "a", "1"))
         assert world.take(line(1.1, "", "2"), line(1.2, "a", "")) == []
         assert len(world.began) == 1
@@ -223,60 +210,51 @@ class TestInfoLevel:
 
 
 class TestWorkers:
-    def test_no_more_than_there_are_workers(self, world: World) -> None:
-        """The one that had its usual last line has made room, and ended when the next began."""
+    def test_worker_limit_ends_the_reconcile_with_a_last_line(self, world: World) -> None:
         world.tracker.set_workers(CLUSTERS, 2)
         world.take(line(1.0, "a", "1"), last_line(1.1, "b", "2"))
         (found,) = world.take(line(4.0, "c", "3"))
         assert (found.began.key, found.time, found.likely_time) == ("ns/b", 1.1, 4.0)
         assert [(one.key, last) for one, last in world.tracker.in_progress()] == [("ns/a", 1.0), ("ns/c", 4.0)]
 
-    def test_without_a_last_line_the_one_silent_longest(self, world: World) -> None:
-        """It is the likeliest."""
+    def test_worker_limit_otherwise_ends_the_longest_silent(self, world: World) -> None:
         world.tracker.set_workers(CLUSTERS, 2)
         world.take(line(1.0, "a", "1"), line(1.1, "b", "2"), line(1.2, "a", "1"))
         (found,) = world.take(line(1.5, "c", "3"))
         assert found.began.key == "ns/b"
 
-    def test_workers_of_others_do_not_count(self, world: World) -> None:
-        """Each controller has its own."""
+    def test_worker_limit_is_per_controller(self, world: World) -> None:
         world.tracker.set_workers("rayjob", 1)
         assert world.take(line(1.0, "a", "1"), line(1.0, "b", "2"), line(1.0, "a", "3", controller="rayjob")) == []
 
-    def test_a_scrape_shows_fewer_busy(self, world: World) -> None:
-        """Those silent longest have ended, as many as are too many."""
+    def test_scrape_with_fewer_busy_ends_the_longest_silent(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), line(1.1, "b", "2"), line(1.2, "c", "3"))
         found = world.add_scrape(1.3, 1.0)
         assert [one.began.key for one in found] == ["ns/a", "ns/b"]
         assert world.active(CLUSTERS) == 1
 
-    def test_a_scrape_says_nothing_of_what_came_after_it(self, world: World) -> None:
-        """A reconcile with a line after the scrape goes on."""
+    def test_scrape_does_not_end_a_reconcile_with_later_lines(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), line(1.4, "a", "1"))
         assert world.add_scrape(1.3, 0.0) == []
 
-    def test_a_scrape_does_not_end_exact_ones(self, world: World) -> None:
-        """The surplus is taken from those whose end nobody will tell."""
+    def test_scrape_does_not_end_exact_reconciles(self, world: World) -> None:
         world.take(start(1.0, "a", "1"), line(1.1, "b", "2"))
         assert [one.began.key for one in world.add_scrape(2.0, 0.0)] == ["ns/b"]
 
-    def test_busy_workers_are_not_taken_for_silent(self, world: World) -> None:
-        """As long as a scrape of late shows as many busy as are known, none of them has ended."""
+    def test_recent_scrape_keeps_silent_reconciles_open(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), last_line(1.0, "b", "2"))
         world.add_scrape(30.0, 2.0)
         assert world.tick(44.0) == []
         assert {one.began.key for one in world.tick(45.1)} == {"ns/a", "ns/b"}
 
-    def test_a_scrape_of_a_controller_that_has_done_nothing(self, world: World) -> None:
-        """It is no news."""
+    def test_scrape_of_idle_controller_changes_nothing(self, world: World) -> None:
         assert world.add_scrape(1.0, 0.0, "rayservice") == []
         assert world.active("rayservice") == 0
         assert not world.tracker.is_exact("rayservice")
 
 
 class TestLateWords:
-    def test_a_late_error(self, world: World) -> None:
-        """It is told of the same reconcile once more, with all that is known now."""
+    def test_late_error_is_reported_for_the_ended_reconcile(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), last_line(1.2, "a", "1"))
         (first,) = world.tick(2.5)
         (late,) = world.take(line(3.0, "a", "1", Subject.ERROR, detail="no"))
@@ -284,22 +262,19 @@ class TestLateWords:
         assert late == ReconcileEnded(first.began, 3.0, 3.0, exact=False, failed=True, backoff=True, late=True)
         assert world.active(CLUSTERS) == 0
 
-    def test_other_late_lines(self, world: World) -> None:
-        """They begin no other reconcile and change nothing."""
+    def test_other_late_lines_are_ignored(self, world: World) -> None:
         world.take(last_line(1.0, "a", "1"))
         world.tick(2.5)
         assert world.take(line(3.0, "a", "1"), line(3.1, "a", "1", Subject.END, delay=300.0)) == []
         assert len(world.began) == 1
 
-    def test_after_the_next_of_its_key_no_word_is_waited_for(self, world: World) -> None:
-        """What comes then is a reconcile like any other."""
+    def test_reconciles_after_a_closed_one_start_normally(self, world: World) -> None:
         world.take(last_line(1.0, "a", "1"))
         world.tick(2.5)
         world.take(line(3.0, "a", "2"), line(3.1, "a", "2", Subject.END, delay=1.0), line(4.0, "a", "3"))
         assert [one.time for one in world.began] == [1.0, 3.0, 4.0]
 
-    def test_it_is_not_waited_for_without_end(self, world: World) -> None:
-        """Keys that come and go leave nothing behind."""
+    def test_closed_reconciles_are_forgotten(self, world: World) -> None:
         for number in range(100):
             world.take(last_line(float(number), f"k{number}", f"{number}"))
             world.tick(number + 50.0)
@@ -309,16 +284,14 @@ class TestLateWords:
 
 
 class TestRestart:
-    def test_what_was_open_will_not_end(self, world: World) -> None:
-        """Neither does anything of before hold for what comes then: not the number of workers, not the last scrape."""
+    def test_restart_drops_open_reconciles_and_worker_limit(self, world: World) -> None:
         world.tracker.set_workers(CLUSTERS, 1)
         world.take(line(1.0, "a", "1"), line(1.0, "a", "2", controller="rayjob"))
         world.tracker.restart(CLUSTERS)
         assert [one.controller for one, _ in world.tracker.in_progress()] == ["rayjob"]
         assert world.take(line(2.0, "a", "3"), line(2.0, "b", "4")) == []
 
-    def test_of_all(self, world: World) -> None:
-        """Without a name every controller starts anew."""
+    def test_restart_without_name_resets_all_controllers(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), line(1.0, "a", "2", controller="rayjob"))
         world.tracker.restart()
         assert list(world.tracker.in_progress()) == []
@@ -340,10 +313,9 @@ STEPS = st.lists(
 
 class TestAlways:
     @given(steps=STEPS, workers=st.sampled_from((None, 1, 2, 3)))
-    def test_whatever_is_told(self, steps: list[tuple[str, Subject | None, bool, float]], workers: int | None) -> None:
-        """No key begins twice without an end, none ends that has not begun, none before it began; there are never more
-        than workers; each is counted once.
-        """
+    def test_starts_and_ends_stay_consistent_for_any_input(
+        self, steps: list[tuple[str, Subject | None, bool, float]], workers: int | None
+    ) -> None:
         world, now, current, in_work = World(), 0.0, dict.fromkeys("abcd", 0), dict[str, ReconcileStarted]()
         if workers is not None:
             world.tracker.set_workers(CLUSTERS, workers)

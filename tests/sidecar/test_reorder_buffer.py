@@ -1,4 +1,4 @@
-"""What comes at different times is given out in order of its own time."""
+"""The reorder buffer releases items in the order of their own times."""
 
 import pytest
 from hypothesis import given
@@ -21,8 +21,7 @@ def inbox() -> ReorderBuffer[str]:
 
 
 class TestEmpty:
-    def test_all_comes_out_and_times_begin_anew(self, inbox: ReorderBuffer[str]) -> None:
-        """After the clock was set back nothing waits for the old time to come again."""
+    def test_empty_releases_everything_and_resets_time(self, inbox: ReorderBuffer[str]) -> None:
         inbox.put(50.0, "old")
         assert due(inbox, 60.0) == ["old"]
         inbox.put(52.0, "b")
@@ -33,8 +32,7 @@ class TestEmpty:
 
 
 class TestDue:
-    def test_an_item_waits_for_older_ones(self, inbox: ReorderBuffer[str]) -> None:
-        """What comes within the time is put before it."""
+    def test_item_is_held_for_older_ones(self, inbox: ReorderBuffer[str]) -> None:
         inbox.put(5.0, "event")
         assert due(inbox, 5.9) == []
         inbox.put(4.8, "line")
@@ -43,28 +41,24 @@ class TestDue:
         assert len(inbox) == 0
 
     def test_items_of_one_time_keep_their_order(self, inbox: ReorderBuffer[str]) -> None:
-        """First come, first served, whatever they are."""
         for item in ("z", "a", "m"):
             inbox.put(1.0, item)
         assert due(inbox, 9.0) == ["z", "a", "m"]
 
-    def test_only_what_is_due(self, inbox: ReorderBuffer[str]) -> None:
-        """Later items stay."""
+    def test_only_due_items_are_released(self, inbox: ReorderBuffer[str]) -> None:
         inbox.put(1.0, "a")
         inbox.put(2.0, "b")
         assert due(inbox, 2.5) == ["a"]
         assert due(inbox, 3.0) == ["b"]
 
-    def test_too_late_is_next(self, inbox: ReorderBuffer[str]) -> None:
-        """An item older than what was given out comes at that time: time never goes back."""
+    def test_too_late_item_is_released_at_the_current_time(self, inbox: ReorderBuffer[str]) -> None:
         inbox.put(5.0, "a")
         assert due(inbox, 6.0) == ["a"]
         inbox.put(3.0, "late")
         inbox.put(5.5, "b")
         assert list(inbox.due(7.0, None)) == [(5.0, "late"), (5.5, "b")]
 
-    def test_beyond_its_bound_the_oldest_go_at_once(self, inbox: ReorderBuffer[str]) -> None:
-        """Memory comes before order."""
+    def test_overflow_releases_the_oldest_immediately(self, inbox: ReorderBuffer[str]) -> None:
         for number in range(6):
             inbox.put(float(number), str(number))
         assert due(inbox, 0.0) == ["0", "1"]
@@ -73,27 +67,23 @@ class TestDue:
 
 class TestLogBehind:
     def test_items_wait_for_a_log_that_is_behind(self, inbox: ReorderBuffer[str]) -> None:
-        """Until the log has been read to their time."""
         inbox.put(5.0, "event")
         assert due(inbox, 9.0, behind_since=4.0) == []
         assert due(inbox, 9.0, behind_since=5.0) == ["event"]
 
-    def test_but_not_for_ever(self, inbox: ReorderBuffer[str]) -> None:
-        """After the longest time they go."""
+    def test_wait_for_a_lagging_log_is_limited(self, inbox: ReorderBuffer[str]) -> None:
         inbox.put(5.0, "event")
         assert due(inbox, 14.9, behind_since=1.0) == []
         assert due(inbox, 15.0, behind_since=1.0) == ["event"]
 
-    def test_a_log_that_is_nearly_read_up(self, inbox: ReorderBuffer[str]) -> None:
-        """Items are held as usual, not less."""
+    def test_nearly_caught_up_log_keeps_the_usual_hold(self, inbox: ReorderBuffer[str]) -> None:
         inbox.put(5.0, "event")
         assert due(inbox, 5.5, behind_since=5.4) == []
 
     @pytest.mark.parametrize(("behind_since", "settled"), [(None, 19.0), (15.0, 15.0), (19.9, 19.0), (3.0, 10.0)])
-    def test_up_to_when_it_is_settled(
+    def test_settled_time_follows_hold_and_log_lag(
         self, inbox: ReorderBuffer[str], behind_since: float | None, settled: float
     ) -> None:
-        """Nothing older than that is waited for."""
         assert inbox.get_settled_time(20.0, behind_since) == settled
 
 
@@ -102,10 +92,9 @@ class TestAlways:
         steps=st.lists(st.tuples(TIMES, TIMES, st.none() | TIMES, st.booleans()), max_size=40),
         most=st.integers(1, 8),
     )
-    def test_order_and_completeness(self, steps: list[tuple[float, float, float | None, bool]], most: int) -> None:
-        """Whatever comes and whenever it is asked for: times never go back, all that was put in comes out once, and not
-        before its time; no more than the bound stay.
-        """
+    def test_any_input_is_released_once_and_in_order(
+        self, steps: list[tuple[float, float, float | None, bool]], most: int
+    ) -> None:
         inbox: ReorderBuffer[int] = ReorderBuffer(hold_seconds=1.0, longest_seconds=10.0, most=most)
         given_out: list[tuple[float, int]] = []
         for number, (time, now, behind_since, is_asked) in enumerate(steps):

@@ -1,4 +1,4 @@
-"""The shadow against what real operators said of themselves: their gauges, their counters, their verbose log."""
+"""The shadow queue against the gauges, counters and verbose log of real operators."""
 
 import gzip
 from collections import Counter, defaultdict
@@ -132,32 +132,27 @@ QUEUELESS: Final = frozenset(
 class TestRecordings:
     """All recordings with a log."""
 
-    def test_each_with_a_log_is_played(self, shared: Path) -> None:
-        """None is left out."""
+    def test_every_recording_with_a_log_is_replayed(self, shared: Path) -> None:
         with_log = {name for name, one in shared_recordings(shared).items() if (one / "operator.log.gz").is_file()}
         assert with_log == {*ISSUE, *OTHERS}
 
     @pytest.mark.parametrize("name", ISSUE + OTHERS)
-    def test_as_many_reconciles_as_the_operator_counts(self, shared: Path, name: str) -> None:
-        """Reconciles begun between two scrapes are those of workqueue_queue_duration_seconds_count."""
+    def test_reconcile_count_matches_the_operator(self, shared: Path, name: str) -> None:
         check_counts(replayed(shared_recordings(shared)[name]))
 
     @pytest.mark.parametrize("name", ISSUE + OTHERS)
-    def test_depth_by_priority(self, shared: Path, name: str) -> None:
-        """Off by a tenth of the peak at most, on the mean of all scrapes since the objects were listed."""
+    def test_depth_by_priority_matches_the_operator(self, shared: Path, name: str) -> None:
         check_depths(replayed(shared_recordings(shared)[name]), has_queue=name.removesuffix("-1.8.0") not in QUEUELESS)
 
     @pytest.mark.parametrize("name", ISSUE)
-    def test_waits_where_they_are_promised(self, shared: Path, name: str) -> None:
-        """The waits of all priorities give the operator's own mean within a tenth."""
+    def test_mean_wait_is_within_10_percent(self, shared: Path, name: str) -> None:
         seen = replayed(shared_recordings(shared)[name])
         (row,) = wait_totals(seen).values()
         assert row.own_seconds / row.own_reconciles > WAIT_SECONDS
         check_waits(seen, WAIT_BAR)
 
     @pytest.mark.parametrize("name", OTHERS)
-    def test_waits_elsewhere(self, shared: Path, name: str) -> None:
-        """Where keys wait long enough to tell, the mean is right within 15 %."""
+    def test_mean_wait_of_other_recordings_is_within_15_percent(self, shared: Path, name: str) -> None:
         check_waits(replayed(shared_recordings(shared)[name]), OTHERS_WAIT_BAR)
 
 
@@ -165,15 +160,13 @@ class TestSmallRecordings:
     """The same where nothing but the repository is there."""
 
     @pytest.mark.parametrize("folder", SMALL, ids=lambda path: path.name)
-    def test_all_of_it(self, folder: Path) -> None:
-        """Counts, depths and waits hold their bars."""
+    def test_counts_depths_and_waits_match_the_operator(self, folder: Path) -> None:
         seen = replayed(folder)
         check_counts(seen)
         check_depths(seen, has_queue=folder.name.removesuffix("-1.8.0") not in QUEUELESS)
         check_waits(seen, WAIT_BAR)
 
-    def test_a_depth_that_nobody_knows_yet_is_not_compared(self) -> None:
-        """At the first scrape of an operator that was just restarted, the objects have not been listed."""
+    def test_depth_is_not_compared_before_the_first_list(self) -> None:
         seen = replayed(ROOT / "tests" / "data" / "recordings" / "hot-key-big-scale-up")
         first = min(row.time for row in seen.waits)
         assert first not in {row.time for row in seen.depths}
@@ -229,21 +222,18 @@ def bounded(verbose: Path) -> Replay:
 class TestInfoLevel:
     """What the log file tells of each key, against the exact markers of the verbose stream."""
 
-    def test_the_verbose_stream_is_exact_and_the_file_is_not(self, exact: Replay, bounded: Replay) -> None:
-        """So that the one can judge the other."""
+    def test_only_the_verbose_stream_is_exact(self, exact: Replay, bounded: Replay) -> None:
         assert {event.exact for event, _ in exact.ended} == {True}
         assert {event.exact for event, _ in bounded.ended} == {False}
         assert len(exact.ended) > 100
 
-    def test_reconciles_by_key(self, exact: Replay, bounded: Replay) -> None:
-        """As many of each key, within 5 %."""
+    def test_reconciles_by_key_match_the_verbose_log(self, exact: Replay, bounded: Replay) -> None:
         (wanted, _), (found, _) = by_key(exact), by_key(bounded)
         assert found.keys() == wanted.keys()
         for key, number in wanted.items():
             assert found[key] == pytest.approx(number, rel=COUNT_BAR), key
 
     def test_busy_time_by_key_is_within_its_bounds(self, exact: Replay, bounded: Replay) -> None:
-        """Each key had at least what its lines span, and at most that and all that the controller is short of."""
         (counts, wanted), (_, found) = by_key(exact), by_key(bounded)
         unattributed = bounded.accounting["raycluster"].unattributed_seconds
         assert unattributed is not None
@@ -255,14 +245,12 @@ class TestInfoLevel:
             assert real <= lower + unattributed + rounding, key
         assert sum(found.values()) < sum(wanted.values())
 
-    def test_nothing_is_short_where_times_are_exact(self, exact: Replay) -> None:
-        """The operator's own sum of reconcile times is that of the verbose markers, but for rounding."""
+    def test_exact_times_leave_nothing_unattributed(self, exact: Replay) -> None:
         (counts, _), unattributed = by_key(exact), exact.accounting["raycluster"].unattributed_seconds
         assert unattributed is not None
         assert unattributed <= sum(counts.values()) * TICK_SECONDS
 
-    def test_depths_and_waits_hold_their_bars_as_well(self, bounded: Replay) -> None:
-        """The file is enough for the queue."""
+    def test_log_file_alone_gives_depths_and_waits(self, bounded: Replay) -> None:
         check_counts(bounded)
         check_depths(bounded, has_queue=True)
         check_waits(bounded, WAIT_BAR)
@@ -288,8 +276,7 @@ def contents(folder: Path) -> Iterator[QueueContent]:
 class TestQueueContent:
     """The shadow's ready keys against those that the operator wrote into its verbose log."""
 
-    def test_ready_keys_and_priorities(self, verbose: Path) -> None:
-        """What is ready is what the line says, but for what changes within 50 ms of it."""
+    def test_ready_keys_match_the_queue_dump(self, verbose: Path) -> None:
         received = list(contents(verbose))
         around: defaultdict[int, list[Ready]] = defaultdict(list)
 
@@ -308,8 +295,7 @@ class TestQueueContent:
             for key in {key for ready in around[number] for key in ready} | wanted.keys():
                 assert wanted.get(key) in [ready.get(key) for ready in around[number]], key
 
-    def test_waiting_keys(self, verbose: Path) -> None:
-        """What waits there waits here, at the same priority and until the same time but for 5 ms."""
+    def test_waiting_keys_match_the_queue_dump(self, verbose: Path) -> None:
         received = list(contents(verbose))
         found = 0
 
@@ -327,8 +313,7 @@ class TestQueueContent:
         replay(verbose, looks=[(one.time, partial(look, one)) for one in received])
         assert found == 8
 
-    def test_taken_over_it_is_the_same(self, verbose: Path) -> None:
-        """Told what a queue holds, the shadow has just that."""
+    def test_shadow_equals_the_dump_after_taking_it_over(self, verbose: Path) -> None:
         found: list[tuple[Ready, Ready]] = []
 
         def take_over(one: QueueContent, correlator: EventCorrelator) -> None:

@@ -27,8 +27,7 @@ def held(ring: Ring) -> dict[str, list[tuple[float, float]]]:
 
 
 class TestRing:
-    def test_it_gives_back_what_it_took(self) -> None:
-        """Series come and go; each has the times at which it was there."""
+    def test_ring_returns_the_samples_it_took(self) -> None:
         ring = Ring()
         ring.take(10.0, gauges(a=1.0, b=2.0))
         ring.take(15.0, gauges(a=3.0))
@@ -36,8 +35,7 @@ class TestRing:
         assert held(ring) == {"a": [(10.0, 1.0), (15.0, 3.0), (20.0, 5.0)], "b": [(10.0, 2.0), (20.0, 4.0)]}
         assert (ring.span(), ring.sample_count, ring.refused) == ((10.0, 20.0), 5, 0)
 
-    def test_labels_tell_series_apart(self) -> None:
-        """As in every store."""
+    def test_labels_distinguish_series(self) -> None:
         ring = Ring()
         ring.take(1.0, exposition(("depth", {"priority": "0"}, 1.0), ("depth", {"priority": "-100"}, 2.0)))
         assert [(one.labels, list(one.values)) for one in ring.series()] == [
@@ -45,8 +43,7 @@ class TestRing:
             ({"priority": "-100"}, [2.0]),
         ]
 
-    def test_what_is_too_old_goes(self) -> None:
-        """Scrapes that lie further back than the bound are dropped."""
+    def test_old_scrapes_are_dropped(self) -> None:
         ring = Ring(RingBounds(seconds=10.0))
         for time in (0.0, 5.0, 10.0, 15.0):
             ring.take(time, gauges(a=time))
@@ -55,8 +52,7 @@ class TestRing:
     @pytest.mark.parametrize(
         "bounds", [RingBounds(most_samples=20), RingBounds(most_bytes=20 * 8 + 10 * 808), RingBounds(seconds=1.0)]
     )
-    def test_each_bound_holds(self, bounds: RingBounds) -> None:
-        """By samples, by bytes and by time; two rows of ten are left."""
+    def test_sample_byte_and_time_bounds_hold(self, bounds: RingBounds) -> None:
         ring = Ring(bounds)
         names = [f"s{number}" for number in range(10)]
         for time in range(50):
@@ -64,36 +60,31 @@ class TestRing:
         assert ring.span() == (48.0, 49.0)
         assert ring.sample_count == 20
 
-    def test_the_last_scrape_stays(self) -> None:
-        """However small the bounds are."""
+    def test_last_scrape_is_always_kept(self) -> None:
         ring = Ring(RingBounds(most_samples=1))
         ring.take(1.0, gauges(a=1.0, b=2.0))
         assert held(ring) == {"a": [(1.0, 1.0)], "b": [(1.0, 2.0)]}
 
     def test_a_scrape_with_too_many_series_is_cut(self) -> None:
-        """An operator that invents labels does not fill the memory; what was left out is counted."""
         ring = Ring(RingBounds(most_series=3))
         ring.take(1.0, gauges(a=1.0, b=1.0, c=1.0, d=1.0, e=1.0))
         assert set(held(ring)) == {"a", "b", "c"}
         assert ring.refused == 2
 
-    def test_labels_that_change_each_time_are_bounded(self) -> None:
-        """They are what takes most memory, and count for it."""
+    def test_changing_labels_stay_within_the_byte_bound(self) -> None:
         ring = Ring(RingBounds(most_bytes=100_000))
         for time in range(1000):
             ring.take(float(time), exposition(*(("up", {"pod": f"{time}-{one}"}, 1.0) for one in range(10))))
         assert ring.size_bytes <= 100_000
         assert len(ring.series()) < 200
 
-    def test_a_clock_that_was_set_back(self) -> None:
-        """What the old clock saw after now is dropped, so that times always rise."""
+    def test_clock_set_back_drops_later_samples(self) -> None:
         ring = Ring()
         for time in (100.0, 105.0, 110.0, 102.0, 107.0):
             ring.take(time, gauges(a=time))
         assert held(ring) == {"a": [(100.0, 100.0), (102.0, 102.0), (107.0, 107.0)]}
 
-    def test_it_shrinks_and_grows_when_told(self) -> None:
-        """At a half it holds half the time at once; later it fills again."""
+    def test_resize_shrinks_and_regrows_the_ring(self) -> None:
         ring = Ring(RingBounds(seconds=100.0))
         for time in range(101):
             ring.take(float(time), gauges(a=1.0))
@@ -104,8 +95,7 @@ class TestRing:
             ring.take(float(time), gauges(a=1.0))
         assert ring.span() == (100.0, 200.0)
 
-    def test_an_empty_ring(self) -> None:
-        """Holds nothing, and says so."""
+    def test_empty_ring_has_no_series_or_span(self) -> None:
         assert (Ring().series(), Ring().span()) == ([], None)
 
     @given(
@@ -115,7 +105,6 @@ class TestRing:
         )
     )
     def test_times_rise_and_counts_are_right(self, scrapes: list[tuple[float, dict[str, float]]]) -> None:
-        """Whatever clock and operator do."""
         ring = Ring(RingBounds(seconds=300.0, most_samples=50))
         for time, values in scrapes:
             ring.take(time, gauges(**values))
@@ -123,8 +112,7 @@ class TestRing:
         assert all(list(one.times) == sorted(set(one.times)) for one in series)
         assert sum(map(len, series)) == ring.sample_count
 
-    def test_it_is_read_while_it_is_written(self) -> None:
-        """A reader sees whole scrapes."""
+    def test_concurrent_reader_sees_whole_scrapes(self) -> None:
         ring = Ring(RingBounds(seconds=50.0))
         done = threading.Event()
 
@@ -142,8 +130,7 @@ class TestRing:
 
 
 class TestPeaks:
-    def test_the_largest_of_the_last_minute(self) -> None:
-        """By controller; a depth is the sum over its priorities at one time."""
+    def test_peaks_are_the_maximum_of_the_last_minute(self) -> None:
         peaks = Peaks()
         for time, low, high, active in ((0.0, 99.0, 99.0, 9.0), (10.0, 5.0, 1.0, 1.0), (40.0, 1.0, 4.0, 3.0)):
             peaks.take(
@@ -161,14 +148,12 @@ class TestPeaks:
             depth={"rc": 6.0, "rj": 0.0}, active_workers={"rc": 3.0}, longest_running_seconds={"rc": 40.0}
         )
 
-    def test_without_scrapes_for_a_minute_there_is_none(self) -> None:
-        """An operator that is gone has no peak, and no zero."""
+    def test_peaks_expire_after_a_minute(self) -> None:
         peaks = Peaks()
         peaks.take(0.0, exposition(("workqueue_depth", {"name": "rc"}, 5.0)))
         assert peaks.view(61.0) == PeaksView()
 
-    def test_a_clock_that_was_set_back(self) -> None:
-        """What was seen by the old clock is dropped."""
+    def test_clock_set_back_drops_old_peaks(self) -> None:
         peaks = Peaks()
         peaks.take(1000.0, exposition(("workqueue_depth", {"name": "rc"}, 5.0)))
         peaks.take(500.0, exposition(("workqueue_depth", {"name": "rc"}, 1.0)))

@@ -8,69 +8,60 @@ RULES = PacingRules(cpu_share=0.02)
 
 
 class TestRules:
-    def test_a_scrape_took_no_more_cpu_than_time(self) -> None:
-        """With a large limit all of its answer's time may have been CPU."""
+    def test_cpu_estimate_is_at_most_the_response_time(self) -> None:
         assert PacingRules(cpu_limit_cores=8.0).cpu_seconds(0.05) == 0.05
 
-    def test_a_scrape_took_no_more_cpu_than_its_quota(self) -> None:
-        """Under a limit of 0.1 cores, a second holds at most twelve pieces of 10 ms."""
+    def test_cpu_estimate_is_at_most_the_quota(self) -> None:
+        """Under a limit of 0.1 cores, a second holds at most twelve slices of 10 ms."""
         assert RULES.cpu_seconds(1.0) == pytest.approx(0.12)
 
     @given(stated=st.floats(0.01, 4.0), more=st.floats(1.0, 100.0), took=st.floats(0.0, 1.0))
-    def test_a_limit_that_is_larger_than_stated_does_no_harm(self, stated: float, more: float, took: float) -> None:
-        """CPU by the true limit stays below the share of the true limit, in the interval by the stated one."""
+    def test_understated_limit_still_keeps_the_cpu_share(self, stated: float, more: float, took: float) -> None:
         received = PacingRules(cpu_limit_cores=stated, longest_seconds=1e9)
         true = PacingRules(cpu_limit_cores=stated * more)
         interval = ScrapePacing(received).record_cost(took)
         assert true.cpu_seconds(took) <= true.cpu_share * true.cpu_limit_cores * interval * (1 + 1e-9)
 
     @pytest.mark.parametrize("name", ["default_seconds", "cpu_limit_cores", "cpu_share"])
-    def test_nothing_is_zero(self, name: str) -> None:
-        """Each would divide by nothing."""
+    def test_zero_rule_values_are_refused(self, name: str) -> None:
         with pytest.raises(ValueError, match="must be above 0"):
             PacingRules(**{name: 0.0})
 
-    def test_the_default_is_within_the_bound(self) -> None:
-        """The longest interval is the longest one."""
+    def test_default_interval_above_the_maximum_is_refused(self) -> None:
         with pytest.raises(ValueError, match="at most 60 s"):
             PacingRules(default_seconds=61.0)
 
 
 class TestPacing:
-    def test_cheap_scrapes_come_at_the_default(self) -> None:
-        """Five milliseconds are a thousandth of the interval, half of the share."""
+    def test_cheap_scrapes_use_the_default_interval(self) -> None:
         pacing = ScrapePacing(RULES)
         assert [pacing.record_cost(0.005) for _ in range(100)] == [5.0] * 100
         assert pacing.interval_seconds == 5.0
 
-    def test_dear_scrapes_are_rarer_in_proportion(self) -> None:
-        """Of 0.1 cores a share of 2 % is 2 ms a second, so 20 ms are due every ten seconds."""
+    def test_costly_scrapes_lengthen_the_interval(self) -> None:
+        """2 % of 0.1 cores is 2 ms a second, so 20 ms allow one scrape in ten seconds."""
         pacing = ScrapePacing(RULES)
         assert [pacing.record_cost(0.02) for _ in range(5)] == [pytest.approx(10.0)] * 5
 
-    def test_they_are_never_rarer_than_the_bound(self) -> None:
-        """And what could not be paid by then is let off: cheap ones lead back at once."""
+    def test_interval_is_capped_and_recovers_immediately(self) -> None:
         pacing = ScrapePacing(RULES)
         assert [pacing.record_cost(10.0) for _ in range(3)] == [60.0] * 3
         assert pacing.record_cost(0.001) == 5.0
 
     def test_one_slow_answer_after_cheap_ones_changes_nothing(self) -> None:
-        """What cheap scrapes left over pays for it."""
         pacing = ScrapePacing(RULES)
         for _ in range(20):
             pacing.record_cost(0.002)
         assert pacing.record_cost(0.08) == 5.0
 
-    def test_what_is_left_over_is_bounded(self) -> None:
-        """A day of cheap scrapes does not pay for minutes of dear ones."""
+    def test_saved_credit_is_bounded(self) -> None:
         pacing = ScrapePacing(RULES)
         for _ in range(20_000):
             pacing.record_cost(0.001)
         assert max(pacing.record_cost(0.05) for _ in range(10)) == pytest.approx(12.5)
 
     @given(st.lists(st.floats(0.0, 30.0), max_size=50), st.floats(0.01, 16.0), st.floats(0.1, 60.0))
-    def test_the_share_is_kept_over_any_time(self, times: list[float], limit: float, default: float) -> None:
-        """All scrapes so far together stay below the share, wherever the bound does not cut in."""
+    def test_cpu_share_holds_for_any_costs(self, times: list[float], limit: float, default: float) -> None:
         rules = PacingRules(cpu_limit_cores=limit, default_seconds=default)
         pacing = ScrapePacing(rules)
         intervals = [pacing.record_cost(time) for time in times]

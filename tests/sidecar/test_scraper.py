@@ -87,16 +87,14 @@ class TestRestartWatch:
             pytest.param(400.0, 0.4, True, id="a new one, after the clock was set back"),
         ],
     )
-    def test_what_is_a_restart(self, start: float, cpu: float, is_new: bool) -> None:
-        """Seen at 2000 s a process that began at 1000 s and had used 50 s of CPU."""
+    def test_restart_is_detected_from_start_time_and_cpu(self, start: float, cpu: float, is_new: bool) -> None:
         watch = RestartWatch()
         assert not watch.look(2000.0, 1000.0, 50.0)
         assert watch.look(2060.0, start, cpu) is is_new
 
 
 class TestScraper:
-    def test_it_tells_each_scrape(self) -> None:
-        """With the wall time of its begin, to the millisecond, at the default interval."""
+    def test_each_scrape_is_delivered_with_its_start_time(self) -> None:
         listening, scraper = scraped(sequence(snapshots()), 4)
         times = [time for time, _ in listening.scrapes]
         assert [round(time - times[0], 3) for time in times] == [0.0, 5.0, 10.0, 15.0]
@@ -104,9 +102,7 @@ class TestScraper:
         assert all("process_start_time_seconds" in names for names in listening.names())
         assert (scraper.ok, scraper.failed, scraper.error) == (4, 0, "")
 
-    def test_what_a_scrape_takes_is_no_drift(self) -> None:
-        """Intervals are from begin to begin, and long answers make them longer."""
-
+    def test_interval_counts_from_start_to_start(self) -> None:
         class Slow(FastClock):
             def monotonic(self) -> float:
                 """Each look takes 4 ms."""
@@ -119,9 +115,7 @@ class TestScraper:
         assert gaps <= {5.0, 6.0}
         assert scraper.seconds > 0.0
 
-    def test_dear_scrapes_are_rare(self) -> None:
-        """An operator that takes a fifth of a second to answer is asked once in twenty, but for a first slow answer."""
-
+    def test_costly_scrapes_lengthen_the_interval(self) -> None:
         def slow(handler: Handler) -> None:
             handler.server.released.wait(0.2)
             send(handler, process(1.0, 1.0))
@@ -134,20 +128,17 @@ class TestScraper:
             scraper.once()
         assert 20.0 <= scraper.interval_seconds < 40.0
 
-    def test_a_restart_is_told_before_the_scrape(self) -> None:
-        """Whoever shadows the operator starts over, and then compares."""
+    def test_restart_is_reported_before_its_scrape(self) -> None:
         now = FastClock().wall()
         bodies = [process(now - 100.0, 9.0), process(now - 100.0, 9.5), process(now + 7.0, 0.1)]
         listening, _ = scraped(sequence(bodies), 4)
         assert listening.events == ["scrape", "scrape", f"restarted {now + 7.0:g}", "scrape", "scrape"]
 
-    def test_an_operator_that_does_not_tell_its_start(self) -> None:
-        """Nothing is said of restarts then."""
+    def test_no_start_time_gives_no_restart_events(self) -> None:
         listening, _ = scraped(answer(b"workqueue_depth 1\n"), 3)
         assert listening.events == ["scrape"] * 3
 
-    def test_many_objects_are_read_seldom(self) -> None:
-        """Series that exist once an object cost this process; others come each time."""
+    def test_many_object_series_are_read_less_often(self) -> None:
         objects = b"".join(
             b'kuberay_cluster_info{name="rc-%d",owner_kind="None"} 1\n' % number for number in range(9000)
         )
@@ -173,8 +164,7 @@ class TestScraper:
                 scraper.once()
         assert scraper.interval_seconds == 1.0
 
-    def test_few_objects_are_read_each_time(self) -> None:
-        """They cost next to nothing."""
+    def test_few_object_series_are_read_every_time(self) -> None:
         body = b'workqueue_depth 1\nkuberay_cluster_info{name="rc"} 1\n'
         listening, _ = scraped(answer(body), 10)
         narrow, wide = {"workqueue_depth"}, {"workqueue_depth", "kuberay_cluster_info"}
@@ -195,8 +185,7 @@ class TestFailures:
             ),
         ],
     )
-    def test_answers_that_are_none(self, behave: Behaviour, error: str) -> None:
-        """Nobody is told of a scrape, the failure is counted, and its reason is kept."""
+    def test_bad_response_is_counted_and_not_delivered(self, behave: Behaviour, error: str) -> None:
         listening = Listening()
         with serving(behave) as server:
             scraper = Scraper(server.endpoint, SELECTION, on_scrape=[listening.take])
@@ -204,8 +193,7 @@ class TestFailures:
         assert listening.scrapes == []
         assert (scraper.error, scraper.failed) == (error, 1)
 
-    def test_an_operator_that_is_not_there(self, caplog: pytest.LogCaptureFixture) -> None:
-        """It is tried again at the default interval, and said once: refusing costs the operator nothing."""
+    def test_refused_connection_is_logged_once_at_default_interval(self, caplog: pytest.LogCaptureFixture) -> None:
         with serving(answer(process(1.0, 1.0))) as server:
             url = server.url
         clock = FastClock()
@@ -217,9 +205,7 @@ class TestFailures:
         assert scraper.interval_seconds == 5.0
         assert [record.message for record in caplog.records] == [f"scraping {url}: Connection refused"]
 
-    def test_it_is_said_when_it_is_there_again(self, caplog: pytest.LogCaptureFixture) -> None:
-        """And the failure is forgotten."""
-
+    def test_recovery_is_logged_and_clears_the_error(self, caplog: pytest.LogCaptureFixture) -> None:
         def second(handler: Handler) -> None:
             send(handler, process(1.0, 1.0), status=200 if len(handler.server.requests) > 1 else 500)
 
@@ -229,8 +215,7 @@ class TestFailures:
         assert scraper.error == ""
         assert caplog.records[-1].message.endswith(": succeeds again")
 
-    def test_an_operator_that_hangs_is_asked_seldom(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """It may be working for each scrape; what it took until the time-out counts."""
+    def test_hanging_operator_is_scraped_less_often(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.sidecar.scraper._TIMEOUT_SECONDS", 0.3)
         with serving(hang) as server:
             scraper = Scraper(server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02))
@@ -239,8 +224,7 @@ class TestFailures:
         assert scraper.error == "no whole answer within 0.3 s"
         assert scraper.interval_seconds > 20.0
 
-    def test_a_listener_that_fails(self) -> None:
-        """All others are told, the failure comes out, and scrapes become no more frequent."""
+    def test_failing_listener_affects_neither_others_nor_interval(self) -> None:
         listening = Listening(3)
         clock = FastClock()
 
@@ -253,8 +237,7 @@ class TestFailures:
         times = [time for time, _ in listening.scrapes]
         assert [round(time - times[0], 3) for time in times] == [0.0, 5.0, 10.0]
 
-    def test_a_listener_to_restarts_that_fails(self) -> None:
-        """The scrape is told all the same."""
+    def test_failing_restart_listener_does_not_lose_the_scrape(self) -> None:
         listening = Listening(2)
 
         def fail(_: float) -> None:
@@ -278,8 +261,7 @@ def _again_until(stop: threading.Event, act: Callable[[], object]) -> None:
             act()
 
 
-def test_it_ends_at_once_between_scrapes() -> None:
-    """It waits for the event and not for the clock."""
+def test_stop_ends_the_wait_between_scrapes() -> None:
     stop = threading.Event()
     with serving(answer(process(1.0, 1.0))) as server:
         thread = threading.Thread(target=_follow, args=(server, stop))

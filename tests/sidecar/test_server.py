@@ -120,8 +120,7 @@ def registry() -> CollectorRegistry:
 
 
 class TestHealth:
-    def test_alive_and_ready(self) -> None:
-        """Each says what it is told, with a status that the kubelet reads."""
+    def test_probes_report_liveness_and_readiness(self) -> None:
         state = State()
         with serving(state) as server:
             found = []
@@ -132,8 +131,7 @@ class TestHealth:
         assert found == [(200, 503), (200, 200), (503, 200)]
         assert reasons == {"the log is missing\n"}
 
-    def test_the_index(self) -> None:
-        """All paths, a line each."""
+    def test_index_lists_working_paths(self) -> None:
         with serving(State()) as server:
             answer = ask(server.port, "/")
             paths = answer.text.split()[2:]
@@ -142,23 +140,20 @@ class TestHealth:
 
 
 class TestMetrics:
-    def test_text(self) -> None:
-        """The Prometheus text format where nothing else is asked for."""
+    def test_metrics_default_to_the_text_format(self) -> None:
         with serving(State(registry=registry())) as server:
             answer = ask(server.port, "/metrics")
         assert answer.headers["Content-Type"] == "text/plain; version=0.0.4; charset=utf-8"
         assert "things_total 3.0\n" in answer.text
         assert 'depth{controller="raycluster"} 7.0\n' in answer.text
 
-    def test_openmetrics(self) -> None:
-        """By the header with which Prometheus asks."""
+    def test_accept_header_selects_openmetrics(self) -> None:
         with serving(State(registry=registry())) as server:
             answer = ask(server.port, "/metrics", Accept="application/openmetrics-text;version=1.0.0,text/plain;q=0.5")
         assert answer.headers["Content-Type"].startswith("application/openmetrics-text; version=1.0.0")
         assert answer.text.endswith("# EOF\n")
 
-    def test_packed(self) -> None:
-        """With gzip where the client asks for it; the text is the same."""
+    def test_metrics_are_gzipped_on_request(self) -> None:
         with serving(State(registry=registry())) as server:
             packed = ask(server.port, "/metrics", Accept_Encoding="gzip, deflate")
             plain = ask(server.port, "/metrics")
@@ -166,14 +161,11 @@ class TestMetrics:
         lines = [line for line in plain.text.splitlines() if "_created" not in line]
         assert [line for line in packed.text.splitlines() if "_created" not in line] == lines
 
-    def test_the_query_does_not_matter(self) -> None:
-        """Nothing can be asked for by it."""
+    def test_query_string_is_ignored(self) -> None:
         with serving(State(registry=registry())) as server:
             assert "depth" in ask(server.port, "/metrics?name[]=things_total").text
 
-    def test_one_that_cannot_be_collected(self, caplog: pytest.LogCaptureFixture) -> None:
-        """It is logged and counted; the connection is closed, and the next request is answered."""
-
+    def test_failing_collector_is_logged_and_server_continues(self, caplog: pytest.LogCaptureFixture) -> None:
         class Failing(Collector):
             def collect(self) -> Iterator[Metric]:
                 """Raise."""
@@ -187,8 +179,7 @@ class TestMetrics:
 
 
 class TestRecording:
-    def test_everything_that_is_held(self) -> None:
-        """Four files, in the forms of a recording."""
+    def test_held_data_are_served_as_recording_files(self) -> None:
         series = Series("workqueue_depth", {"name": "a"})
         series.times.extend((1.0, 2.5))
         series.values.extend((3.0, 0.5))
@@ -224,24 +215,20 @@ class TestRecording:
             "scrape_interval_seconds": 5.0,
         }
 
-    def test_nothing_is_held_yet(self) -> None:
-        """Files without content, no errors."""
+    def test_empty_sidecar_serves_empty_files(self) -> None:
         with serving(State()) as server:
             assert ask(server.port, "/v1/recording/metrics.om").text == "# EOF\n"
             assert ask(server.port, "/v1/recording/log.jsonl").text == ""
             assert json.loads(ask(server.port, "/v1/recording/setup.json").text)["start"] is None
 
-    def test_a_long_one_is_streamed_packed(self) -> None:
-        """A million bytes and more, in pieces that are made while they are sent."""
+    def test_long_file_is_streamed_with_gzip(self) -> None:
         with serving(State(held=HeldData(log=lambda: [RECORD] * 20_000))) as server:
             answer = ask(server.port, "/v1/recording/log.jsonl", Accept_Encoding="gzip")
         assert answer.text.count("\n") == 20_000
         assert len(answer.body) < 100_000
         assert "Content-Length" not in answer.headers
 
-    def test_a_failure_in_the_middle_cuts_it_off(self) -> None:
-        """A packed answer has no end then, so that nobody takes it for whole."""
-
+    def test_failure_while_streaming_leaves_gzip_incomplete(self) -> None:
         def log() -> Iterator[LogRecord]:
             yield from [RECORD] * 1000
             raise RuntimeError("no")
@@ -252,8 +239,7 @@ class TestRecording:
                 assert answer.text
             assert server._server.failed == 1
 
-    def test_two_are_made_at_a_time(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """A third waits a little, and is told to come again."""
+    def test_third_concurrent_download_is_503(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.sidecar.server._PATIENCE_SECONDS", 0.1)
         began, go_on = threading.Semaphore(0), threading.Event()
 
@@ -279,14 +265,12 @@ class TestRecording:
 class TestRequests:
     @pytest.mark.parametrize("method", ["POST", "PUT", "DELETE", "OPTIONS", "PATCH", "NONSENSE"])
     def test_other_methods_are_refused(self, method: str) -> None:
-        """Whatever the path is; what may be asked is said."""
         with serving(State()) as server:
             answer = ask(server.port, "/healthz", method)
         assert (answer.status, answer.headers["Allow"]) == (405, "GET, HEAD")
 
     @pytest.mark.parametrize("path", ["/", "/metrics", "/v1/recording/metrics.om"])
-    def test_head(self, path: str) -> None:
-        """The headers of a GET, and no body."""
+    def test_head_has_the_headers_of_get_and_no_body(self, path: str) -> None:
         with serving(State(registry=registry())) as server:
             headed, got = ask(server.port, path, "HEAD"), ask(server.port, path)
         assert headed.body == b""
@@ -295,8 +279,7 @@ class TestRequests:
     @pytest.mark.parametrize(
         "path", ["/metrics/", "/v1/recording/", "/v1/recording/../../etc/passwd", "/%6detrics", "*"]
     )
-    def test_other_paths(self, path: str) -> None:
-        """Nothing is guessed."""
+    def test_unknown_path_is_404(self, path: str) -> None:
         with serving(State()) as server:
             assert ask(server.port, path).status == 404
 
@@ -309,8 +292,7 @@ class TestRequests:
             (b"GET /healthz HTTP/1.0\r\na: " + b"b" * 20_000 + b"\r\n\r\n", b"431 Request Header Fields Too Large"),
         ],
     )
-    def test_what_is_no_request(self, request_bytes: bytes, status: bytes) -> None:
-        """It is told so, without any of its own words."""
+    def test_malformed_request_is_refused_without_echo(self, request_bytes: bytes, status: bytes) -> None:
         with serving(State()) as server:
             try:
                 answer = raw(server.port, request_bytes)
@@ -321,15 +303,13 @@ class TestRequests:
         assert head.startswith(b"HTTP/1.0 " + status)
         assert body == status[4:] + b"\n"
 
-    def test_an_old_client(self) -> None:
-        """One that names no version is answered like all others."""
+    def test_request_without_http_version_is_answered(self) -> None:
         with serving(State()) as server:
             answer = raw(server.port, b"GET /healthz\r\n\r\n")
         assert answer.startswith(b"HTTP/1.0 200 OK\r\n")
         assert answer.endswith(b"\r\n\r\nok\n")
 
-    def test_one_request_a_connection(self) -> None:
-        """A client that wants to keep it gets it closed."""
+    def test_connection_is_closed_after_one_request(self) -> None:
         with serving(State()) as server:
             answer = raw(server.port, b"GET /healthz HTTP/1.1\r\nConnection: keep-alive\r\n\r\n")
         assert answer.startswith(b"HTTP/1.0 200 OK\r\n")
@@ -337,8 +317,7 @@ class TestRequests:
 
 
 class TestBounds:
-    def test_a_slow_request_is_given_up(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """However it is spread: a byte now and then gives it no more time."""
+    def test_slow_request_is_cut_off(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"{BOUNDED}._HEAD_SECONDS", 0.5)
         began = time.monotonic()
         with serving(State()) as server, socket.create_connection(("127.0.0.1", server.port), timeout=5.0) as slow:
@@ -351,8 +330,7 @@ class TestBounds:
             assert sent < 100
             assert server._server.failed == 0
 
-    def test_a_slow_reader_is_given_up(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Its thread is free again; nothing is logged."""
+    def test_slow_reader_is_cut_off(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"{BOUNDED}._ANSWER_SECONDS", 0.3)
         ended = threading.Event()
 
@@ -367,8 +345,7 @@ class TestBounds:
             assert ended.wait(5.0)
         assert server.failed == 0
 
-    def test_too_many_at_once_are_refused(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """At once and without reading what they want; when others are through, there is room again."""
+    def test_too_many_connections_get_503(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"{BOUNDED}._MOST_AT_ONCE", 2)
         with serving(State()) as server:
             address = ("127.0.0.1", server.port)
@@ -378,9 +355,7 @@ class TestBounds:
             while ask(server.port, "/healthz").status != 200:
                 time.sleep(0.01)
 
-    def test_a_client_that_goes_away(self) -> None:
-        """Is no fault of ours."""
-
+    def test_client_disconnect_is_not_a_failure(self) -> None:
         def answer(request: Request) -> None:
             for _ in range(100):
                 request.send((b"x" * (1 << 20) for _ in range(10)), "text/plain")
@@ -395,9 +370,7 @@ class TestBounds:
                 time.sleep(0.01)
             assert server.failed == 0
 
-    def test_out_of_files(self) -> None:
-        """A connection that cannot be taken is tried again after a pause, not at once for ever."""
-
+    def test_accept_pauses_when_out_of_file_descriptors(self) -> None:
         class Exhausted:
             """A listening socket of a process that has no file left."""
 
@@ -413,9 +386,7 @@ class TestBounds:
             server.get_request()
         assert time.monotonic() - began >= 0.2
 
-    def test_no_thread_can_be_started(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """The connection is closed, its place is free again, and the server goes on."""
-
+    def test_thread_start_failure_frees_the_slot(self, monkeypatch: pytest.MonkeyPatch) -> None:
         def refuse(*_: object) -> None:
             raise RuntimeError("can't start new thread")
 
@@ -428,8 +399,7 @@ class TestBounds:
 
 
 class TestAddress:
-    def test_one_that_is_taken(self) -> None:
-        """The message names it and the option."""
+    def test_address_in_use_names_the_listen_option(self) -> None:
         with serving(State()) as server:
             telling = ServedData(registry=CollectorRegistry(), held=HeldData(), is_alive=bool, is_ready=bool)
             with pytest.raises(OutputError) as caught:
@@ -439,8 +409,7 @@ class TestAddress:
             "--listen ADDRESS)"
         )
 
-    def test_ipv6(self) -> None:
-        """A host with colons is one."""
+    def test_server_listens_on_ipv6(self) -> None:
         if not socket.has_ipv6:
             pytest.skip("no IPv6 here")
         try:

@@ -66,8 +66,7 @@ def classic() -> World:
 
 
 class TestReconciles:
-    def test_a_key_from_event_to_end(self, world: World) -> None:
-        """It waits from the event to the start and is in work from there to the end."""
+    def test_key_waits_from_event_to_start_and_works_until_end(self, world: World) -> None:
         world.add(10.0, "a")
         assert world.shadow.depth() == {"0": 1}
         world.begin(12.0, "a")
@@ -81,7 +80,6 @@ class TestReconciles:
         assert (world.shadow.unseen, world.shadow.unexplained) == (0, 0)
 
     def test_a_requeue_keeps_the_priority(self, world: World) -> None:
-        """After its delay the key is ready again, and waits from then on."""
         world.add(0.0, "a", options=LOW)
         world.begin(1.0, "a")
         assert world.end(2.0, "a", requeue=5.0) == "-100"
@@ -93,8 +91,7 @@ class TestReconciles:
         assert world.wait(8.0, "-100") == (2, 2.0)
         assert world.view(8.0, "-100").results["requeue_after"] == 1
 
-    def test_errors_come_again_with_backoff(self, world: World) -> None:
-        """5 ms, then twice as long each time; a success begins anew."""
+    def test_errors_are_requeued_with_backoff(self, world: World) -> None:
         for time, is_failed in ((0.0, True), (1.0, True), (2.0, True), (3.0, False), (4.0, True)):
             world.add(time, "a", options=LOW)
             world.begin(time, "a")
@@ -104,8 +101,7 @@ class TestReconciles:
             assert due == (None if delay is None else as_ns(time + delay))
         assert world.view(5.0, "-100").results == {"success": 1, "error": 4, "requeue": 0, "requeue_after": 0}
 
-    def test_an_event_while_it_is_in_work(self, world: World) -> None:
-        """The key is ready and blocked by its own reconcile, and counts in the depth."""
+    def test_event_during_reconcile_makes_a_blocked_key(self, world: World) -> None:
         world.add(0.0, "a")
         world.begin(0.0, "a")
         world.add(1.0, "a")
@@ -116,8 +112,7 @@ class TestReconciles:
         assert (world.view(4.0).depth, world.view(4.0).blocked_keys) == (1, 0)
         assert world.shadow.count_waiting(4.0) == 1
 
-    def test_the_end_of_one_that_is_not_in_work(self, world: World) -> None:
-        """Of before a restart, say: it counts nowhere and its key does not come again."""
+    def test_end_of_reconcile_from_before_restart_is_ignored(self, world: World) -> None:
         world.add(0.0, "a")
         world.begin(0.0, "a")
         world.shadow.start(5.0)
@@ -127,8 +122,7 @@ class TestReconciles:
         assert world.shadow.depth() == {"0": 0}
         assert world.view(10.0).results["requeue_after"] == 0
 
-    def test_a_late_error(self, world: World) -> None:
-        """Its key comes again with back-off, at the priority at which it waits already; nothing is counted twice."""
+    def test_late_error_requeues_at_current_priority(self, world: World) -> None:
         world.add(0.0, "a", options=LOW)
         world.begin(0.0, "a")
         began = world.running["a"]
@@ -140,8 +134,7 @@ class TestReconciles:
         assert world.shadow.depth() == {"-100": 1}
         assert sum(world.view(2.0, "-100").results.values()) == 1
 
-    def test_a_late_error_of_a_key_that_would_not_have_come_again(self, world: World) -> None:
-        """It comes at the usual priority, as nothing tells another."""
+    def test_late_error_of_unqueued_key_uses_default_priority(self, world: World) -> None:
         world.add(0.0, "a")
         world.begin(0.0, "a")
         began = world.running["a"]
@@ -150,8 +143,7 @@ class TestReconciles:
         world.shadow.tick(2.0)
         assert world.shadow.depth() == {"0": 1}
 
-    def test_times_that_go_back_a_little(self, world: World) -> None:
-        """A reconcile that began before its event was seen has not waited."""
+    def test_start_before_its_event_has_zero_wait(self, world: World) -> None:
         world.add(10.0, "a")
         world.begin(9.99, "a")
         assert world.wait(10.0) == (1, 0.0)
@@ -159,15 +151,13 @@ class TestReconciles:
 
 
 class TestUnexplained:
-    def test_a_key_that_was_not_ready(self, world: World) -> None:
-        """Something that is not watched made it ready: it counts as ready at its start, at the usual priority."""
+    def test_start_of_unready_key_is_unexplained(self, world: World) -> None:
         world.begin(5.0, "a")
         assert world.wait(5.0) == (1, 0.0)
         assert world.shadow.unexplained == 1
         assert world.end(6.0, "a") == "0"
 
-    def test_a_key_that_still_waits_for_long(self, world: World) -> None:
-        """A change came before its requeue was due, and raised it to the usual priority."""
+    def test_start_long_before_requeue_is_due_is_unexplained(self, world: World) -> None:
         world.add(0.0, "a", options=LOW)
         world.begin(0.0, "a")
         world.end(1.0, "a", requeue=300.0)
@@ -177,8 +167,7 @@ class TestUnexplained:
         world.shadow.tick(400.0)
         assert world.shadow.depth() == {"-100": 0, "0": 0}
 
-    def test_a_key_that_is_due_at_once(self, world: World) -> None:
-        """It is its requeue, a moment early by the log's clock: no change of priority, no wait."""
+    def test_start_just_before_requeue_is_due_is_that_requeue(self, world: World) -> None:
         world.add(0.0, "a", options=LOW)
         world.begin(0.0, "a")
         world.end(1.0, "a", requeue=2.0)
@@ -186,8 +175,7 @@ class TestUnexplained:
         assert world.wait(2.5, "-100") == (2, 0.0)
         assert world.shadow.unexplained == 0
 
-    def test_the_event_that_it_was_for_comes_late(self, world: World) -> None:
-        """It does not make the key ready once more; the next one does."""
+    def test_late_event_explains_the_start_instead_of_enqueuing(self, world: World) -> None:
         world.begin(5.0, "a")
         world.add(5.04, "a")
         assert world.shadow.depth() == {"0": 0}
@@ -195,14 +183,12 @@ class TestUnexplained:
         assert world.shadow.depth() == {"0": 1}
 
     @pytest.mark.parametrize("time", [4.99, 5.06])
-    def test_an_event_of_another_time_is_another(self, world: World, time: float) -> None:
-        """Of before the start, or well after it."""
+    def test_unrelated_event_enqueues_the_key_again(self, world: World, time: float) -> None:
         world.begin(5.0, "a")
         world.add(time, "a")
         assert world.shadow.depth() == {"0": 1}
 
-    def test_an_event_for_an_explained_one(self, world: World) -> None:
-        """Right after the start of a reconcile whose event was seen, the key is ready once more."""
+    def test_event_after_an_explained_start_enqueues_again(self, world: World) -> None:
         world.begin(4.99, "a")
         world.end(4.995, "a")
         world.add(4.996, "b")
@@ -211,8 +197,7 @@ class TestUnexplained:
         world.add(5.01, "b")
         assert world.shadow.depth() == {"0": 1}
 
-    def test_causes_are_not_waited_for_without_end(self, world: World) -> None:
-        """Keys that come and go leave nothing behind."""
+    def test_unexplained_starts_are_forgotten(self, world: World) -> None:
         for number in range(50):
             world.begin(float(number), f"k{number}")
         assert world.shadow._early_ns
@@ -221,16 +206,14 @@ class TestUnexplained:
 
 
 class TestStart:
-    def test_what_exists_enters_at_the_low_priority(self, world: World) -> None:
-        """As of the start, however late it is known here."""
+    def test_existing_keys_enter_at_low_priority_as_of_the_start(self, world: World) -> None:
         world.shadow.start(10.0)
         assert world.is_draining()
         world.shadow.add_existing("a")
         world.begin(13.0, "a")
         assert world.wait(13.0, "-100") == (1, 3.0)
 
-    def test_a_key_that_has_had_its_turn(self, world: World) -> None:
-        """An object that is listed late is not ready once more; that its key was ready is taken for granted."""
+    def test_key_listed_after_its_reconcile_is_not_enqueued(self, world: World) -> None:
         world.shadow.start(10.0)
         world.begin(12.0, "a")
         world.shadow.add_existing("a")
@@ -239,15 +222,13 @@ class TestStart:
         assert world.shadow.unexplained == 0
         assert set(world.shadow.had) == {"a"}
 
-    def test_keys_that_had_their_turn_before_this_was_known(self, world: World) -> None:
-        """Whoever starts a shadow late can say so."""
+    def test_start_can_exclude_already_reconciled_keys(self, world: World) -> None:
         world.shadow.start(10.0, ["a"])
         world.shadow.add_existing("a")
         world.shadow.add_existing("b")
         assert world.shadow.depth() == {"-100": 1}
 
-    def test_a_change_raises_a_key_of_the_list(self, world: World) -> None:
-        """It has waited since the start all the same."""
+    def test_change_raises_priority_and_keeps_the_wait(self, world: World) -> None:
         world.shadow.start(10.0)
         world.shadow.add_existing("a")
         world.add(11.0, "a")
@@ -255,8 +236,7 @@ class TestStart:
         world.begin(13.0, "a")
         assert world.wait(13.0) == (1, 3.0)
 
-    def test_nothing_of_before_is_left_but_the_counters(self, world: World) -> None:
-        """What was ready, waited or was in work is gone; failures are forgotten."""
+    def test_restart_keeps_only_the_counters(self, world: World) -> None:
         world.add(0.0, "a", "b")
         world.begin(0.0, "a", "b")
         world.end(1.0, "b", failed=True)
@@ -267,8 +247,7 @@ class TestStart:
         assert found.oldest_ready_seconds is None
         assert world.shadow._queue.num_requeues("b") == 0
 
-    def test_it_has_drained_once_the_gauge_says_so(self, world: World) -> None:
-        """But not right after the start, when nothing had been listed yet."""
+    def test_draining_ends_when_the_gauge_is_zero(self, world: World) -> None:
         world.shadow.start(10.0)
         world.shadow.add_scrape(10.5, {})
         assert world.is_draining()
@@ -280,8 +259,7 @@ class TestStart:
         assert world.shadow.depth() == {}
         assert not world.shadow.had
 
-    def test_a_process_that_ended(self, world: World) -> None:
-        """Nothing is ready or in work, and no initial list is drained."""
+    def test_stop_clears_keys_and_draining(self, world: World) -> None:
         world.shadow.start(0.0)
         world.shadow.add_existing("a")
         world.begin(1.0, "b")
@@ -293,8 +271,7 @@ class TestStart:
 
 
 class TestScraped:
-    def test_the_error_is_told_before_it_is_mended(self, world: World) -> None:
-        """By priority, also where only one of both has any; the view shows it."""
+    def test_depth_error_is_recorded_before_correction(self, world: World) -> None:
         world.add(0.0, "a", "b")
         world.shadow.add_scrape(10.0, {"0": 1.0, "-100": 3.0})
         assert world.shadow.depth_errors == {"0": 1.0, "-100": -3.0}
@@ -302,16 +279,14 @@ class TestScraped:
         world.shadow.add_scrape(12.0, {"0": 2.0})
         assert world.shadow.depth_errors == {"0": 0.0}
 
-    def test_where_objects_are_not_known(self, world: World) -> None:
-        """The difference says nothing of the shadow, so none is told."""
+    def test_depth_error_is_unknown_without_objects(self, world: World) -> None:
         world.add(0.0, "a")
         world.shadow.add_scrape(0.5, {"0": 30.0})
         world.shadow.add_scrape(1.0, {"0": 30.0}, is_known=False)
         assert world.shadow.depth_errors == {}
         assert world.view(1.0).depth_error is None
 
-    def test_an_empty_queue_there_is_empty_here(self, world: World) -> None:
-        """What was ready well before went out without a trace; what came just now may be on its way."""
+    def test_empty_gauge_drops_all_but_recent_keys(self, world: World) -> None:
         world.add(0.0, "old", "older")
         world.add(9.5, "new")
         world.shadow.add_scrape(10.0, {"0": 0.0})
@@ -319,21 +294,18 @@ class TestScraped:
         assert world.shadow.unseen == 2
 
     def test_a_priority_without_a_series_is_empty(self, world: World) -> None:
-        """The operator has a series only from the first key on."""
         world.add(0.0, "a", options=LOW)
         world.shadow.add_scrape(10.0, {"0": 5.0})
         assert world.shadow.depth() == {"-100": 0}
 
-    def test_a_blocked_key_of_an_empty_queue(self, world: World) -> None:
-        """It is counted there as well, so where nothing is counted it is not there."""
+    def test_empty_gauge_drops_a_blocked_key(self, world: World) -> None:
         world.add(0.0, "a")
         world.begin(0.0, "a")
         world.add(1.0, "a")
         world.shadow.add_scrape(10.0, {"0": 0.0})
         assert world.shadow.depth() == {"0": 0}
 
-    def test_an_overtaken_key_has_gone(self, world: World) -> None:
-        """A key that came before one that went out, went before it; the surplus is taken from those."""
+    def test_surplus_drops_overtaken_keys(self, world: World) -> None:
         world.add(0.0, "silent")
         world.add(5.0, "next", "after")
         world.begin(6.0, "next")
@@ -342,8 +314,7 @@ class TestScraped:
         assert [one.key for one in world.shadow._queue.ready()] == ["after"]
         assert world.shadow.unseen == 1
 
-    def test_no_more_than_the_surplus_goes(self, world: World) -> None:
-        """The oldest first."""
+    def test_only_the_surplus_is_dropped_oldest_first(self, world: World) -> None:
         world.add(0.0, "a")
         world.add(1.0, "b")
         world.add(5.0, "next")
@@ -352,8 +323,7 @@ class TestScraped:
         world.shadow.add_scrape(8.0, {"0": 1.0})
         assert [one.key for one in world.shadow._queue.ready()] == ["b"]
 
-    def test_what_was_not_overtaken_stays(self, world: World) -> None:
-        """A surplus alone may be that of another moment."""
+    def test_keys_not_overtaken_are_kept(self, world: World) -> None:
         world.add(0.0, "first")
         world.add(0.5, "second", "third")
         world.begin(6.0, "first")
@@ -361,8 +331,7 @@ class TestScraped:
         world.shadow.add_scrape(8.0, {"0": 1.0})
         assert {one.key for one in world.shadow._queue.ready()} == {"second", "third"}
 
-    def test_times_of_two_sources_are_not_compared_to_the_second(self, world: World) -> None:
-        """A key that came at nearly the time of the one that went out may have come behind it."""
+    def test_key_added_at_nearly_the_same_time_is_not_overtaken(self, world: World) -> None:
         world.add(4.5, "near")
         world.add(5.0, "next", "after")
         world.begin(6.0, "next")
@@ -370,8 +339,7 @@ class TestScraped:
         world.shadow.add_scrape(8.0, {"0": 1.0})
         assert {one.key for one in world.shadow._queue.ready()} == {"near", "after"}
 
-    def test_a_key_that_was_not_seen_to_wait_overtakes_none(self, world: World) -> None:
-        """Since when it had really been ready is not known: it may have stood before all others."""
+    def test_unexplained_start_overtakes_no_key(self, world: World) -> None:
         world.add(0.0, "first", "second")
         world.begin(6.0, "unexplained")
         world.add(6.0, "due", options=AddOptions(after_ns=as_ns(0.5)))
@@ -380,8 +348,7 @@ class TestScraped:
         world.shadow.add_scrape(8.0, {"0": 1.0})
         assert {one.key for one in world.shadow._queue.ready()} == {"first", "second"}
 
-    def test_a_higher_priority_is_overtaken_by_a_lower_one(self, world: World) -> None:
-        """As long as a key of priority 0 is ready, none of -100 goes out: all that was there has gone."""
+    def test_low_priority_start_overtakes_older_high_priority_keys(self, world: World) -> None:
         world.add(0.0, "low", options=LOW)
         world.add(3.0, "high", "higher")
         world.add(6.5, "newest")
@@ -390,8 +357,7 @@ class TestScraped:
         world.shadow.add_scrape(9.0, {"0": 1.0})
         assert [one.key for one in world.shadow._queue.ready()] == ["newest"]
 
-    def test_a_lower_priority_is_not_overtaken_by_a_higher_one(self, world: World) -> None:
-        """It is where it was, however long it waits."""
+    def test_high_priority_start_does_not_overtake_low_priority(self, world: World) -> None:
         world.add(0.0, "low", "lower", options=LOW)
         world.add(3.0, "high")
         world.begin(7.0, "high")
@@ -400,7 +366,6 @@ class TestScraped:
         assert world.shadow.depth() == {"0": 0, "-100": 2}
 
     def test_a_raised_key_ranks_by_when_it_was_raised(self, world: World) -> None:
-        """It came behind those that had that priority before, so their going first says nothing of it."""
         world.add(0.0, "raised", options=LOW)
         world.add(3.0, "next")
         world.add(5.0, "raised")
@@ -411,7 +376,6 @@ class TestScraped:
         assert {one.key for one in world.shadow._queue.ready()} == {"raised", "other"}
 
     def test_a_raise_counts_for_one_turn_only(self, world: World) -> None:
-        """When it is ready again, the key ranks by that time."""
         world.add(0.0, "a", options=LOW)
         world.add(1.0, "a")
         world.begin(1.0, "a")
@@ -423,7 +387,6 @@ class TestScraped:
         assert not world.shadow._raised_ns
 
     def test_a_blocked_key_is_not_overtaken(self, world: World) -> None:
-        """Its own reconcile holds it back, while later ones go."""
         world.add(0.0, "busy")
         world.begin(0.0, "busy")
         world.add(1.0, "busy")
@@ -435,8 +398,7 @@ class TestScraped:
 
 
 class TestContent:
-    def test_what_is_the_same_stays_as_it_is(self, world: World) -> None:
-        """Waits and delays go on."""
+    def test_dump_keeps_matching_keys_unchanged(self, world: World) -> None:
         world.add(0.0, "ready")
         world.add(0.0, "waits", options=AddOptions(after_ns=as_ns(100.0)))
         world.shadow.content(10.0, [QueueItem("ready", 0, None), QueueItem("waits", 0, 100.001)])
@@ -445,32 +407,28 @@ class TestContent:
         world.begin(12.0, "ready")
         assert world.wait(12.0) == (1, 12.0)
 
-    def test_what_is_not_there_is_dropped(self, world: World) -> None:
-        """Whether it was ready, which is then gone unseen, or waited."""
+    def test_dump_drops_keys_it_does_not_list(self, world: World) -> None:
         world.add(0.0, "ready")
         world.add(0.0, "waits", options=AddOptions(after_ns=as_ns(100.0)))
         world.shadow.content(10.0, [])
         assert world.shadow._queue.pending() == ()
         assert world.shadow.unseen == 1
 
-    def test_what_is_there_is_added(self, world: World) -> None:
-        """A ready key counts as ready from now on, as nothing tells since when; a waiting one until its time."""
+    def test_dump_adds_keys_the_shadow_lacks(self, world: World) -> None:
         world.shadow.content(10.0, [QueueItem("ready", -100, None), QueueItem("waits", 5, 20.0)])
         assert world.shadow.depth() == {"-100": 1}
         assert world.shadow.unexplained == 1
         world.shadow.tick(20.0)
         assert world.shadow.depth() == {"5": 1, "-100": 1}
 
-    def test_a_time_that_is_over(self, world: World) -> None:
-        """A key that was due before the line was written, and not moved yet, is ready next."""
+    def test_overdue_key_of_dump_is_ready_at_next_tick(self, world: World) -> None:
         world.shadow.content(10.0, [QueueItem("a", 0, 9.5)])
         assert world.shadow.depth() == {}
         world.shadow.tick(10.001)
         assert world.shadow.depth() == {"0": 1}
 
     @pytest.mark.parametrize(("mine", "theirs"), [(0, -100), (-100, 0)])
-    def test_another_priority(self, world: World, mine: int, theirs: int) -> None:
-        """It is taken over, and the key has waited as long as before; it ranks as of now."""
+    def test_dump_corrects_priority_and_keeps_the_wait(self, world: World, mine: int, theirs: int) -> None:
         world.add(0.0, "a", options=AddOptions(priority=mine))
         world.shadow.content(10.0, [QueueItem("a", theirs, None)])
         assert world.shadow.depth() == {str(mine): 0, str(theirs): 1}
@@ -479,8 +437,7 @@ class TestContent:
         world.begin(12.0, "a")
         assert world.wait(12.0, str(theirs)) == (1, 12.0)
 
-    def test_ready_here_and_waiting_there(self, world: World) -> None:
-        """It went out unseen, and is due again."""
+    def test_dump_turns_a_ready_key_into_a_waiting_one(self, world: World) -> None:
         world.add(0.0, "a")
         world.shadow.content(10.0, [QueueItem("a", 0, 15.0)])
         assert world.shadow.depth() == {"0": 0}
@@ -488,8 +445,7 @@ class TestContent:
         assert world.shadow._queue.waits_until_ns("a") == as_ns(15.0)
 
     @pytest.mark.parametrize("due", [None, 40.0, 200.0])
-    def test_waiting_here_for_another_time(self, world: World, due: float | None) -> None:
-        """The time there holds, be it earlier or later, or now."""
+    def test_dump_corrects_the_due_time(self, world: World, due: float | None) -> None:
         world.add(0.0, "a", options=AddOptions(after_ns=as_ns(100.0)))
         world.shadow.content(10.0, [QueueItem("a", 0, due)])
         assert world.shadow._queue.waits_until_ns("a") == (None if due is None else as_ns(due))
@@ -502,10 +458,9 @@ class TestContent:
             st.sampled_from("abcdef"), st.tuples(st.sampled_from((-100, 0, 5)), st.none() | st.integers(21, 60))
         ),
     )
-    def test_whatever_both_hold(
+    def test_shadow_equals_any_dump_afterwards(
         self, mine: dict[str, tuple[int, int]], busy: set[str], theirs: dict[str, tuple[int, int | None]]
     ) -> None:
-        """Afterwards the shadow holds just what was told, with the depths that go with it."""
         world = World()
         world.begin(0.0, *sorted(busy))
         for key, (priority, after) in mine.items():
@@ -524,8 +479,7 @@ class TestContent:
 
 
 class TestClassicQueue:
-    def test_there_is_one_priority(self, classic: World) -> None:
-        """Its label is empty, and what exists at the start enters like all else."""
+    def test_classic_queue_has_one_empty_priority(self, classic: World) -> None:
         classic.shadow.start(0.0)
         classic.shadow.add_existing("a")
         classic.add(1.0, "b")
@@ -537,8 +491,7 @@ class TestClassicQueue:
         classic.shadow.tick(5.0)
         assert classic.shadow.depth() == {NO_PRIORITIES: 2}
 
-    def test_it_drains_and_drops_like_the_other(self, classic: World) -> None:
-        """By the gauge without a label."""
+    def test_classic_queue_drains_and_drops_by_its_gauge(self, classic: World) -> None:
         classic.shadow.start(0.0)
         classic.shadow.add_existing("a")
         classic.shadow.add_scrape(5.0, {NO_PRIORITIES: 1.0})
@@ -548,8 +501,7 @@ class TestClassicQueue:
         assert classic.shadow.depth() == {NO_PRIORITIES: 0}
         assert classic.shadow.unseen == 1
 
-    def test_many_errors_share_a_bucket(self, classic: World) -> None:
-        """Beyond a hundred at once, the next waits for a token of ten a second."""
+    def test_classic_retries_share_a_token_bucket(self, classic: World) -> None:
         for number in range(102):
             classic.begin(0.0, f"k{number}")
             classic.end(0.0, f"k{number}", failed=True)
@@ -558,8 +510,7 @@ class TestClassicQueue:
 
 
 class TestViews:
-    def test_highest_priority_first(self, world: World) -> None:
-        """With what is oldest, blocked and waiting by each."""
+    def test_views_are_ordered_by_highest_priority(self, world: World) -> None:
         world.add(0.0, "low", options=LOW)
         world.add(1.0, "a")
         world.add(3.0, "b")
@@ -568,19 +519,16 @@ class TestViews:
         assert [one.oldest_ready_seconds for one in found.values()] == [4.0, 5.0]
         assert [one.depth for one in found.values()] == [2, 1]
 
-    def test_a_priority_that_nothing_went_out_at(self, world: World) -> None:
-        """It is shown, with empty histograms."""
+    def test_unserved_priority_has_empty_histograms(self, world: World) -> None:
         world.add(0.0, "a")
         found = world.view(1.0)
         assert (found.active_workers, sum(found.wait.buckets), sum(found.time.buckets)) == (0, 0, 0)
 
     def test_ages_are_never_negative(self, world: World) -> None:
-        """A view may be as of a time before the last event."""
         world.add(5.0, "a")
         assert world.view(4.0).oldest_ready_seconds == 0.0
 
-    def test_how_many_wait_for_a_worker(self, world: World) -> None:
-        """Those ready for more than a second that nothing holds back."""
+    def test_waiting_count_excludes_blocked_and_fresh_keys(self, world: World) -> None:
         world.add(0.0, "old", "busy")
         world.begin(0.0, "busy")
         world.add(0.5, "busy")
@@ -601,10 +549,9 @@ OPERATIONS = st.lists(
 
 class TestAlways:
     @given(operations=OPERATIONS, has_priorities=st.booleans())
-    def test_whatever_happens(self, operations: list[tuple[str, str, float, int]], *, has_priorities: bool) -> None:
-        """Depths are what is ready, workers what is in work, each start has one wait, each end one time and result;
-        nothing is ever negative.
-        """
+    def test_views_stay_consistent_for_any_input(
+        self, operations: list[tuple[str, str, float, int]], *, has_priorities: bool
+    ) -> None:
         world, now, begun, ended = World(ShadowController("x", has_priorities=has_priorities)), 100.0, 0, 0
         for what, key, pause, number in operations:
             now += pause

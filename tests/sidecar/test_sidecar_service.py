@@ -1,4 +1,4 @@
-"""The program as a process beside a stand-in operator: its metrics, its log, and an API server, all on loopback."""
+"""The sidecar as a process, with operator metrics, a log and an API server on loopback."""
 
 import json
 import os
@@ -93,7 +93,7 @@ def value(address: str, name: str, **labels: str) -> float | None:
 
 
 class TestBesideAnOperator:
-    def test_its_recording_has_the_image_pulls_of_events(self, tmp_path: Path) -> None:
+    def test_recording_has_image_pulls_from_events(self, tmp_path: Path) -> None:
         api = ApiServer()
         put_pulled_pod(api, 100.0)
         with operator() as metrics, served(api) as server:
@@ -108,8 +108,7 @@ class TestBesideAnOperator:
                 until(lambda: value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok") not in (None, 0, 1))
                 until(lambda: list_sandboxes() == [102.0])
 
-    def test_log_objects_and_scrapes_become_one(self, tmp_path: Path) -> None:
-        """A key made ready by a change waits, is reconciled, and is told by priority; an advisor reads what is held."""
+    def test_log_objects_and_scrapes_give_metrics_and_a_recording(self, tmp_path: Path) -> None:
         api, log = ApiServer(), tmp_path / "operator.log"
         log.write_text(line("Reconciling Ingress", "old"))
         api.put(raw("RayCluster", "one", generation=1, creationTimestamp="2026-01-01T00:00:00Z"))
@@ -154,8 +153,7 @@ class TestBesideAnOperator:
                 assert process.wait(3.0) == 0
         assert api.verbs == {"GET"}
 
-    def test_only_the_log(self, tmp_path: Path) -> None:
-        """Without watches no depth and no wait is told, and the API server is not asked; keys and times are."""
+    def test_no_watch_omits_queue_and_api_metrics(self, tmp_path: Path) -> None:
         log = tmp_path / "operator.log"
         with operator() as metrics:
             options = ("--operator-metrics", metrics, "--log-file", str(log), "--no-watch")
@@ -169,8 +167,7 @@ class TestBesideAnOperator:
         assert "kuberay_advisor_workqueue_queue_duration_seconds_sum" not in found
         assert "kuberay_advisor_api_request_seconds_total" not in found
 
-    def test_the_log_on_standard_input(self) -> None:
-        """A pipe is read as a file is; after its end the sidecar goes on, but is neither healthy nor up to date."""
+    def test_end_of_stdin_log_makes_it_unhealthy_but_alive(self) -> None:
         reading, writing = os.pipe()
         with operator() as metrics:
             options = ("--operator-metrics", metrics, "--log-stdin", "--no-watch")
@@ -189,8 +186,7 @@ class TestBesideAnOperator:
                 assert process.poll() is None
 
     @pytest.mark.parametrize("pod", ["team-a/operator-0", "team-a/app.kubernetes.io/name=kuberay-operator"])
-    def test_the_log_of_a_pod(self, tmp_path: Path, pod: str) -> None:
-        """Through the API server, by the Pod's name or its labels."""
+    def test_pod_log_is_read_by_name_or_labels(self, tmp_path: Path, pod: str) -> None:
         api = ApiServer()
         labels = {"app.kubernetes.io/name": "kuberay-operator"}
         api.put(raw("Pod", "operator-0", labels=labels) | {"status": {"phase": "Running"}})
@@ -207,8 +203,7 @@ class TestBesideAnOperator:
                 assert process.wait(3.0) == 0
 
     @pytest.mark.parametrize("options", [(), ("--no-watch", "--log-pod", "team-a/operator-0")])
-    def test_no_way_to_an_api_server(self, tmp_path: Path, options: tuple[str, ...]) -> None:
-        """It is said at once, with the exit code of a missing input, and not tried for ever."""
+    def test_missing_kubeconfig_exits_with_3(self, tmp_path: Path, options: tuple[str, ...]) -> None:
         command = [*PROGRAM, "--listen", f"127.0.0.1:{free_port()}", *options]
         environment = {**os.environ, "HOME": str(tmp_path), "KUBECONFIG": str(tmp_path / "none")}
         done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=20.0, check=False)
@@ -216,8 +211,7 @@ class TestBesideAnOperator:
         assert "none" in done.stderr
         assert "Traceback" not in done.stderr
 
-    def test_an_api_server_that_is_not_there(self, tmp_path: Path) -> None:
-        """The rest goes on, and the process is alive."""
+    def test_unreachable_api_server_does_not_stop_scraping(self, tmp_path: Path) -> None:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", f"http://127.0.0.1:{free_port()}")
         with operator() as metrics:
             options = ("--operator-metrics", metrics, "--kubeconfig", str(kubeconfig))

@@ -29,24 +29,20 @@ def drained(follower: StreamFollower, seconds: float = 10.0) -> list[bytes]:
 
 class TestLines:
     def test_pieces_become_lines(self) -> None:
-        """Wherever they are cut; the last line needs no end."""
         follower = StreamFollower(giving(b"on", b"e\ntwo\nth", b"ree\nfour"))
         assert drained(follower) == [b"one", b"two", b"three", b"four"]
         assert (follower.lines, follower.bytes, follower.problem) == (4, 18, None)
 
-    def test_a_stream_that_begins_anew_gives_up_a_begun_line(self) -> None:
-        """Its end does not come on the new connection."""
+    def test_reconnect_discards_the_partial_line(self) -> None:
         follower = StreamFollower(giving(b"one\ntw", None, b"two\n"))
         assert drained(follower) == [b"one", b"two"]
 
     def test_a_line_that_is_too_long_is_dropped_and_counted(self) -> None:
-        """Memory is bounded whatever comes."""
         follower = StreamFollower(giving(b"x" * 11, b"x\none\n"), longest_line_bytes=10)
         assert drained(follower) == [b"one"]
         assert follower.dropped_long_lines == 1
 
-    def test_one_call_gives_out_about_as_much_as_it_may(self) -> None:
-        """The rest is told as behind."""
+    def test_poll_is_limited_and_reports_the_backlog(self) -> None:
         follower = StreamFollower(giving(*[b"12345\n"] * 100), most_bytes=60)
         while follower.behind_bytes < 600:
             time.sleep(0.001)
@@ -58,12 +54,9 @@ class TestLines:
 
 class TestEnd:
     def test_an_empty_stream_ends(self) -> None:
-        """There are no lines, and no more will come."""
         assert drained(StreamFollower(giving())) == []
 
-    def test_a_stream_that_fails_says_why(self) -> None:
-        """What came before is kept."""
-
+    def test_stream_failure_is_reported_and_keeps_earlier_lines(self) -> None:
         def failing(_stop: Stop) -> Iterator[bytes]:
             yield b"one\n"
             raise ConnectionResetError("the peer went away")
@@ -73,7 +66,6 @@ class TestEnd:
         assert follower.problem == "ConnectionResetError: the peer went away"
 
     def test_closing_ends_a_reader_that_waits_for_room(self) -> None:
-        """No thread is left behind."""
         before = threading.active_count()
 
         def endless(_stop: Stop) -> Iterator[bytes]:
@@ -90,8 +82,7 @@ class TestEnd:
             time.sleep(0.001)
 
 
-def test_nothing_is_read_while_nobody_asks() -> None:
-    """So that a pipe fills up and its writer waits, instead of this process taking all memory."""
+def test_reading_stops_while_the_buffer_is_full() -> None:
     taken = 0
 
     def counted(_stop: Stop) -> Iterator[bytes]:
@@ -111,7 +102,6 @@ def test_nothing_is_read_while_nobody_asks() -> None:
 
 class TestStandardInput:
     def test_a_pipe_is_read_to_its_end(self) -> None:
-        """A call never waits for what has not come."""
         reader, writer = os.pipe()
         follower = StreamFollower(partial(stdin_chunks, descriptor=reader))
         assert follower.poll() == []
@@ -126,7 +116,6 @@ class TestStandardInput:
         os.close(reader)
 
     def test_a_silent_pipe_can_be_closed(self) -> None:
-        """The reader looks now and then whether it shall end."""
         reader, writer = os.pipe()
         follower = StreamFollower(partial(stdin_chunks, descriptor=reader))
         follower.close()
@@ -135,8 +124,7 @@ class TestStandardInput:
         os.close(reader)
 
     @pytest.mark.parametrize("size", [1, 1000, 1 << 20])
-    def test_many_lines_through_a_pipe(self, size: int) -> None:
-        """Each once and in order, by whatever pieces they are written."""
+    def test_many_piped_lines_arrive_once_and_in_order(self, size: int) -> None:
         reader, writer = os.pipe()
         data = b"".join(b"%06d\n" % number for number in range(20_000))
 

@@ -39,8 +39,7 @@ def shown(view: KeysView) -> dict[tuple[str, str], KeyTotal]:
 
 
 class TestFewKeys:
-    def test_all_is_exact(self) -> None:
-        """With a place for each there is no rest, and no other key can have had anything."""
+    def test_totals_are_exact_while_every_key_has_a_place(self) -> None:
         tracker = TopKeyTracker(places=3)
         tracker.add(reconcile("a/one", 10.0, 2.0, pods=3))
         tracker.add(reconcile("a/one", 20.0, 1.5, failed=True))
@@ -64,27 +63,23 @@ class TestFewKeys:
         assert view.error_seconds == {"raycluster": 0.0, "rayjob": 0.0}
 
     def test_the_same_name_in_two_controllers_is_two_keys(self) -> None:
-        """A RayCluster is a key of several controllers."""
         tracker = TopKeyTracker()
         tracker.add(reconcile("a/one", 1.0))
         tracker.add(reconcile("a/one", 1.0, controller="networkpolicy"))
         assert set(shown(tracker.view(5.0))) == {("raycluster", "a/one"), ("networkpolicy", "a/one")}
 
-    def test_a_clock_that_went_back_takes_no_time(self) -> None:
-        """A reconcile cannot have taken less than nothing."""
+    def test_negative_duration_counts_as_zero(self) -> None:
         tracker = TopKeyTracker()
         tracker.add(reconcile("a/one", 100.0, -5.0))
         assert tracker.view(100.0).totals[0].busy_seconds == 0.0
 
-    def test_no_place_at_all_is_refused(self) -> None:
-        """Then nothing could be shown."""
+    def test_zero_places_are_refused(self) -> None:
         with pytest.raises(ValueError, match="at least 1"):
             TopKeyTracker(places=0)
 
 
 class TestPlaces:
     def test_a_heavier_key_takes_the_place_of_the_lightest(self) -> None:
-        """It begins at zero, what it had before stays in the rest; the other's series ends."""
         tracker = TopKeyTracker(places=2)
         tracker.add(reconcile("a/heavy", 0.0, 50.0))
         tracker.add(reconcile("a/light", 50.0, 1.0))
@@ -99,7 +94,6 @@ class TestPlaces:
 
     @pytest.mark.parametrize("measure", ["errors", "pods_created", "reconciles"])
     def test_a_key_that_leads_in_another_measure_gets_a_place(self, measure: str) -> None:
-        """Whoever fails all the time takes hardly any."""
         tracker = TopKeyTracker(places=5)
         for number in range(10):
             tracker.add(reconcile(f"a/busy-{number}", float(number), 10.0))
@@ -108,8 +102,7 @@ class TestPlaces:
             tracker.add(reconcile("a/odd", 20.0 + number, 0.001, failed=failed, pods=pods))
         assert ("raycluster", "a/odd") in shown(tracker.view(60.0))
 
-    def test_places_do_not_change_hands_among_like_keys(self) -> None:
-        """Ten thousand keys of equal weight make twenty series and not ten thousand."""
+    def test_equal_keys_do_not_churn_places(self) -> None:
         tracker = TopKeyTracker()
         series = set()
         for number in range(20_000):
@@ -119,7 +112,6 @@ class TestPlaces:
         assert len(series) == 20
 
     def test_a_key_that_was_heavy_long_ago_makes_room(self) -> None:
-        """After twenty minutes without it, others that are lighter than it was take its place."""
         tracker = TopKeyTracker(places=1)
         tracker.add(reconcile("a/once", 0.0, 500.0))
         for minute in range(60):
@@ -128,7 +120,6 @@ class TestPlaces:
         assert set(shown(tracker.view(4200.0))) == {("raycluster", "a/now")}
 
     def test_a_heavy_key_is_found_among_very_many(self) -> None:
-        """One in fifty reconciles is its own, of ten thousand others each comes once."""
         tracker = TopKeyTracker()
         for number in range(10_000):
             tracker.add(reconcile(f"a/rc-{number}", number * 0.1, 0.05))
@@ -153,10 +144,9 @@ _EVENTS = st.lists(
 
 
 @given(events=_EVENTS, places=st.integers(1, 6))
-def test_nothing_that_is_counted_falls_or_is_lost(
+def test_totals_are_conserved_and_never_fall(
     events: list[tuple[str, int, float, bool, int, float]], places: int
 ) -> None:
-    """Keys and rest are all there was; shown values and the rest only grow; no key had more than the bound says."""
     tracker = TopKeyTracker(places)
     now = 0.0
     before: dict[tuple[str, str], KeyTotal] = {}
@@ -184,7 +174,6 @@ def test_nothing_that_is_counted_falls_or_is_lost(
 
 
 def test_memory_does_not_grow_with_the_keys() -> None:
-    """What ten thousand keys take, thirty thousand take as well."""
     tracker = TopKeyTracker()
     source = random.Random(7)
 
@@ -202,30 +191,26 @@ def test_memory_does_not_grow_with_the_keys() -> None:
 
 
 class TestAgingTop:
-    def test_what_is_older_is_forgotten(self) -> None:
-        """Pane by pane."""
+    def test_old_panes_are_forgotten(self) -> None:
         top = AgingTop(seconds=10.0, pane_seconds=2.0)
         for second in range(20):
             top.add(float(second), "a", 1)
         assert top.sums(0.0)[1] <= 12
         assert top.sums(top.since(19.0, 4.0)) == ({"a": 6}, 6)
 
-    def test_a_span_counts_in_each_pane_by_its_part(self) -> None:
-        """Half of it before a time, half after."""
+    def test_span_is_split_across_panes(self) -> None:
         top = AgingTop(seconds=60.0, pane_seconds=5.0)
         top.add_span(7.5, 12.5, "a")
         assert top.sums(10.0) == ({"a": 2_500_000_000}, 2_500_000_000)
         assert top.sums(5.0) == ({"a": 5_000_000_000}, 5_000_000_000)
         assert top.get_weight("a", 0.0) == (5_000_000_000, {1, 2})
 
-    def test_of_a_span_longer_than_all_only_the_end_counts(self) -> None:
-        """However long it is, it takes no more panes than are kept."""
+    def test_span_longer_than_the_window_keeps_only_its_end(self) -> None:
         top = AgingTop(seconds=10.0, pane_seconds=5.0)
         top.add_span(0.0, 1e9, "a")
         assert top.sums(0.0)[1] <= 15_000_000_000
 
-    def test_many_keys_are_told_as_all_of_them(self) -> None:
-        """Keys without a place count in the sum."""
+    def test_keys_beyond_capacity_count_in_the_total(self) -> None:
         top = AgingTop(seconds=10.0, pane_seconds=5.0, capacity=4)
         for number in range(100):
             top.add(1.0, str(number), 1)
@@ -234,21 +219,18 @@ class TestAgingTop:
         assert together == 100
 
     def test_a_clock_that_is_set_back_starts_over(self) -> None:
-        """What is said of the future would else hide all that comes."""
         top = AgingTop(seconds=10.0, pane_seconds=5.0)
         top.add(1_000_000.0, "a", 1)
         top.add(500.0, "b", 1)
         assert top.sums(0.0) == ({"b": 1}, 1)
 
-    def test_a_late_word_does_not_start_over(self) -> None:
-        """It counts where it belongs, or not at all."""
+    def test_late_sample_does_not_reset_the_window(self) -> None:
         top = AgingTop(seconds=10.0, pane_seconds=5.0)
         top.add(100.0, "a", 1)
         top.add(96.0, "b", 1)
         top.add(50.0, "c", 1)
         assert top.sums(0.0) == ({"a": 1, "b": 1}, 2)
 
-    def test_impossible_panes_are_refused(self) -> None:
-        """A pane that is longer than all could not age."""
+    def test_pane_longer_than_the_window_is_refused(self) -> None:
         with pytest.raises(ValueError, match="pane"):
             AgingTop(seconds=1.0, pane_seconds=2.0)

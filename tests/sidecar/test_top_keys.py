@@ -9,8 +9,7 @@ from advisor.sidecar.top_key_tracker import KeyWeight, TopKeys
 UPDATES = st.lists(st.tuples(st.sampled_from("abcdefghij"), st.integers(0, 50)), max_size=200)
 
 
-def test_exact_while_there_is_room() -> None:
-    """As long as every key has a place, nothing is estimated."""
+def test_weights_are_exact_below_capacity() -> None:
     top = TopKeys(3)
     top.add("a", 5)
     top.add("b", 2)
@@ -19,8 +18,7 @@ def test_exact_while_there_is_room() -> None:
     assert (top.total_weight, top.error) == (8, 0)
 
 
-def test_the_lightest_gives_its_place_up() -> None:
-    """A newcomer takes the place of the smallest estimate, which becomes its possible error."""
+def test_new_key_replaces_the_lightest_and_inherits_its_error() -> None:
     top = TopKeys(2)
     top.add("a", 10)
     top.add("b", 3)
@@ -29,15 +27,13 @@ def test_the_lightest_gives_its_place_up() -> None:
     assert top.error == 7
 
 
-def test_a_place_is_needed() -> None:
-    """No capacity is an error in the set-up."""
+def test_zero_capacity_is_refused() -> None:
     with pytest.raises(ValueError, match="capacity must be at least 1, not 0"):
         TopKeys(0)
 
 
 @given(updates=UPDATES, capacity=st.integers(1, 12))
-def test_bounds(updates: list[tuple[str, int]], capacity: int) -> None:
-    """What is shown is never too high, and never too low by more than its error; heavy keys are always there."""
+def test_weights_are_within_error_bounds_and_heavy_keys_stay(updates: list[tuple[str, int]], capacity: int) -> None:
     top, weights = TopKeys(capacity), Counter[str]()
     for key, weight in updates:
         top.add(key, weight)
@@ -56,7 +52,6 @@ def test_bounds(updates: list[tuple[str, int]], capacity: int) -> None:
 
 @given(updates=UPDATES, capacity=st.integers(1, 12))
 def test_the_rest_never_falls(updates: list[tuple[str, int]], capacity: int) -> None:
-    """What no place holds is a counter too: it only grows, and with the places it makes up the total."""
     top, before = TopKeys(capacity), 0
     for key, weight in updates:
         top.add(key, weight)
@@ -66,8 +61,7 @@ def test_the_rest_never_falls(updates: list[tuple[str, int]], capacity: int) -> 
 
 
 @given(updates=UPDATES, capacity=st.integers(1, 12))
-def test_as_the_plain_algorithm(updates: list[tuple[str, int]], capacity: int) -> None:
-    """Errors are those of Space-Saving with a linear search; which of several smallest keys goes is left open."""
+def test_estimates_equal_plain_space_saving(updates: list[tuple[str, int]], capacity: int) -> None:
     top = TopKeys(capacity)
     plain: dict[str, int] = {}
     for key, weight in updates:

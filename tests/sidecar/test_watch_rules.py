@@ -47,7 +47,7 @@ def owned(kind: str, owner: str, *, controller: bool = True, version: int = 1) -
     ],
 )
 def test_each_controller_watches_its_own_kind_first_and_then_what_it_owns(controller: str, kinds: list[str]) -> None:
-    """The kinds are those of KubeRay's SetupWithManager, less Secrets and volume claims."""
+    """The kinds are those of KubeRay's SetupWithManager, without Secrets and volume claims."""
     rules = RULES[controller]
     assert [kind for kind, _ in rules.watches] == kinds
     assert rules.kind == kinds[0]
@@ -59,7 +59,6 @@ def test_each_controller_watches_its_own_kind_first_and_then_what_it_owns(contro
     [(name, kind) for name, rules in RULES.items() for kind, _ in rules.watches[1:]],
 )
 def test_an_owned_object_wakes_the_owner_that_manages_it(controller: str, kind: str) -> None:
-    """A change goes in without a priority, and the initial list at -100; other owners do not count."""
     owner = RULES[controller].kind
     one, newer = owned(kind, owner), owned(kind, owner, version=2)
     assert added(controller, kind, Change(ChangeType.UPDATE, one, newer)) == [("team-a/one", None)]
