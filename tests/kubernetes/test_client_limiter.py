@@ -8,21 +8,19 @@ def limiter(qps: float = 10.0, burst: int = 2) -> ClientLimiter:
 
 
 def test_requests_wait_for_their_token() -> None:
-    """The burst passes immediately, then one request each interval; the waits are summed."""
     made = limiter()
     assert [made.reserve("Pod", "get") for _ in range(4)] == [0.0, 0.0, 0.1, 0.2]
     assert made.wait_seconds() == {("Pod", "get"): 0.3}
 
 
 def test_kinds_do_not_share_a_bucket() -> None:
-    """Each kind has its own; a subresource shares that of its kind."""
     made = limiter(burst=1)
     assert [made.reserve(kind, "get") for kind in ("Pod", "Service", "Pod/log")] == [0.0, 0.0, 0.1]
     assert made.wait_seconds()["Pod", "get"] == 0.1
 
 
 def test_without_a_limit_nothing_is_observed() -> None:
-    """A client without limiter has no samples at all, as in client-go."""
+    """As in client-go."""
     made = limiter(qps=-1.0)
     assert made.reserve("Pod", "get") == 0.0
     assert made.wait_seconds() == {}

@@ -40,8 +40,7 @@ def client(address: str, tmp_path: Path) -> Iterator[KubeClient]:
         yield client
 
 
-def test_a_page_says_how_many_objects_and_which(api: ApiServer, client: KubeClient) -> None:
-    """Limit, token and label selector are sent; the body is handed on as it came."""
+def test_list_sends_limit_token_and_label_selector(api: ApiServer, client: KubeClient) -> None:
     api.put(raw("Pod", "a"))
     api.put(raw("Pod", "b", labels={}))
     api.put(raw("Pod", "c"))
@@ -56,10 +55,9 @@ def test_a_page_says_how_many_objects_and_which(api: ApiServer, client: KubeClie
 
 
 @pytest.mark.parametrize(("kind", "is_partial"), [("Service", True), ("Job", True), ("Pod", False)])
-def test_of_services_and_jobs_only_metadata_is_asked_for(
+def test_services_and_jobs_are_read_as_metadata_only(
     api: ApiServer, client: KubeClient, kind: str, *, is_partial: bool
 ) -> None:
-    """Their specs do not leave the server."""
     api.put(raw(kind, "a"))
     selection = Selection(KINDS[kind])
     assert (b"SPEC" in client.list_page(selection)) is not is_partial
@@ -70,7 +68,6 @@ def test_of_services_and_jobs_only_metadata_is_asked_for(
 
 
 def test_every_request_is_a_get_and_is_counted(api: ApiServer, client: KubeClient) -> None:
-    """By kind and verb of Kubernetes; also one that is refused."""
     api.put(raw("RayCluster", "a"))
     client.list_page(CLUSTERS)
     client.get(Selection(KINDS["RayCluster"], "team-a"), "a")
@@ -91,8 +88,7 @@ def test_every_request_is_a_get_and_is_counted(api: ApiServer, client: KubeClien
     assert api.verbs == {"GET"}
 
 
-def test_requests_of_one_kind_wait_for_its_bucket_and_watches_do_not(address: str, tmp_path: Path) -> None:
-    """With two at once and two a second, the third waits about half a second; another kind has its own bucket."""
+def test_limiter_is_per_kind_and_skips_watches(address: str, tmp_path: Path) -> None:
     with connected(address, tmp_path, qps=2.0, burst=2) as (client, _):
         for _ in range(3):
             client.list_page(CLUSTERS)
@@ -106,12 +102,10 @@ def test_requests_of_one_kind_wait_for_its_bucket_and_watches_do_not(address: st
 
 
 def test_the_default_limits_are_those_of_client_go() -> None:
-    """Five a second, ten at once."""
     assert (ClientSettings().qps, ClientSettings().burst) == (5.0, 10)
 
 
-def test_a_wait_for_the_limiter_ends_with_the_cancellation(address: str, tmp_path: Path) -> None:
-    """The request is not sent."""
+def test_cancellation_ends_the_limiter_wait(address: str, tmp_path: Path) -> None:
     with connected(address, tmp_path, qps=0.001, burst=1) as (client, cancellation):
         client.list_page(CLUSTERS)
         threading.Timer(0.1, cancellation.set).start()
@@ -120,8 +114,7 @@ def test_a_wait_for_the_limiter_ends_with_the_cancellation(address: str, tmp_pat
 
 
 @pytest.mark.parametrize("status", [401, 403, 429, 500])
-def test_a_refusal_tells_what_the_server_said(api: ApiServer, client: KubeClient, status: int) -> None:
-    """Status, message, path, and how long to wait where the server says so."""
+def test_refusal_carries_status_message_and_retry_after(api: ApiServer, client: KubeClient, status: int) -> None:
     api.refuse = lambda _: status
     api.refusal_headers = {"Retry-After": "700"}
     with pytest.raises(KubeError) as refused:
@@ -131,8 +124,7 @@ def test_a_refusal_tells_what_the_server_said(api: ApiServer, client: KubeClient
     assert str(refused.value).startswith(f"GET /apis/ray.io/v1/rayclusters: {status}: refused by the test")
 
 
-def test_a_refusal_that_is_no_status_is_told_in_short(tmp_path: Path) -> None:
-    """Such as a proxy's page."""
+def test_non_status_error_body_is_shortened(tmp_path: Path) -> None:
     with serving(lambda handler: handler.send_error(502, "bad gateway")) as server:
         address = server.url.removesuffix("/metrics")
         with connected(address, tmp_path) as (client, _), pytest.raises(KubeError, match="502: <!DOCTYPE") as refused:
@@ -140,21 +132,18 @@ def test_a_refusal_that_is_no_status_is_told_in_short(tmp_path: Path) -> None:
     assert len(str(refused.value)) < 300
 
 
-def test_an_answer_without_end_is_cut(client: KubeClient, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Memory is bounded, whatever answers."""
+def test_oversized_response_is_an_error(client: KubeClient, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reader, "MAX_RESPONSE_BYTES", 10)
     with pytest.raises(KubeError, match="larger than 10 bytes"):
         client.list_page(CLUSTERS)
 
 
 def test_a_wrong_token_is_refused(address: str, tmp_path: Path) -> None:
-    """With a hint at the credentials."""
     with connected(address, tmp_path, token="wrong") as (client, _), pytest.raises(KubeError, match="credentials"):
         client.list_page(CLUSTERS)
 
 
-def test_nobody_there_is_an_error_without_status(tmp_path: Path) -> None:
-    """So it is tried again."""
+def test_refused_connection_has_status_zero(tmp_path: Path) -> None:
     with (
         connected("http://127.0.0.1:9", tmp_path) as (client, _),
         pytest.raises(KubeError, match="no response") as none,
@@ -163,8 +152,7 @@ def test_nobody_there_is_an_error_without_status(tmp_path: Path) -> None:
     assert none.value.status == 0
 
 
-def test_a_stream_that_is_cut_off_is_an_error_and_one_that_ends_is_none(api: ApiServer, client: KubeClient) -> None:
-    """What came before is there in both cases."""
+def test_cut_stream_is_an_error_and_clean_end_is_not(api: ApiServer, client: KubeClient) -> None:
     api.put(raw("RayCluster", "a"))
     stream = iter(client.watch(CLUSTERS, "1", 60))
     assert b"ADDED" in next(stream)
@@ -177,8 +165,7 @@ def test_a_stream_that_is_cut_off_is_an_error_and_one_that_ends_is_none(api: Api
         list(stream)
 
 
-def test_closing_wakes_whoever_reads(client: KubeClient) -> None:
-    """From another thread, immediately and without an error; later requests fail."""
+def test_close_wakes_readers_and_fails_later_requests(client: KubeClient) -> None:
     ended = threading.Event()
 
     def read() -> None:
@@ -198,8 +185,7 @@ def test_closing_wakes_whoever_reads(client: KubeClient) -> None:
     client.close()
 
 
-def test_without_lightkube_the_error_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The extra is named as pip wants it."""
+def test_missing_lightkube_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("lightkube", "lightkube.core", "lightkube.core.exceptions"):
         monkeypatch.setitem(sys.modules, name, None)
     with pytest.raises(SettingsError, match=r"pip install '\.\[kubernetes\]'"):
@@ -207,7 +193,6 @@ def test_without_lightkube_the_error_says_what_to_install(monkeypatch: pytest.Mo
 
 
 def test_a_kubeconfig_that_is_missing_or_broken_is_named(tmp_path: Path) -> None:
-    """Each with an error of its kind."""
     missing = tmp_path / "missing"
     with pytest.raises(InputNotFoundError, match="missing"):
         connect(ClientSettings(kubeconfig=missing), threading.Event())
@@ -224,8 +209,7 @@ def test_a_kubeconfig_that_is_missing_or_broken_is_named(tmp_path: Path) -> None
         connect(ClientSettings(kubeconfig=whole, context="other"), threading.Event())
 
 
-def test_credentials_that_cannot_be_used_are_named(tmp_path: Path) -> None:
-    """Such as a certificate that is not there."""
+def test_unusable_credentials_are_an_error(tmp_path: Path) -> None:
     path = write_kubeconfig(tmp_path / "kubeconfig", "https://127.0.0.1:9")
     path.write_text(path.read_text().replace(f'"token": "{TOKEN}"', '"client-certificate": "/nowhere"'))
     with pytest.raises(InputFormatError, match="credentials cannot be used"):
@@ -235,7 +219,6 @@ def test_credentials_that_cannot_be_used_are_named(tmp_path: Path) -> None:
 def test_outside_a_pod_the_kubeconfig_of_the_environment_is_used(
     api: ApiServer, address: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Where none is named."""
     monkeypatch.setenv("KUBECONFIG", str(write_kubeconfig(tmp_path / "kubeconfig", address)))
     client = connect(ClientSettings(qps=-1.0), threading.Event())
     client.list_page(CLUSTERS)

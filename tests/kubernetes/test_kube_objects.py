@@ -1,4 +1,4 @@
-"""What is kept of objects, and what becomes of those that cannot be understood."""
+"""Decoding of objects, lists and watch events."""
 
 import contextlib
 import json
@@ -47,8 +47,7 @@ def decoded(kind: str, body: Mapping[str, object]) -> ObservedObject:
     return one
 
 
-def test_of_a_ray_object_metadata_and_status_are_kept() -> None:
-    """Writers once each with their last write, annotations by a digest, nothing of the spec."""
+def test_ray_object_keeps_metadata_and_status() -> None:
     one = decoded("RayCluster", RAYCLUSTER)
     assert one.key == "team-a/one"
     assert (one.uid, one.resource_version, one.generation, one.created) == ("uid-one", 12, 3, CREATED)
@@ -62,7 +61,6 @@ def test_of_a_ray_object_metadata_and_status_are_kept() -> None:
 
 
 def test_another_annotation_value_has_another_digest() -> None:
-    """So that a change is seen; the same value has the same."""
     first, same, other = (
         decoded("RayCluster", raw("RayCluster", "one", resourceVersion="1", annotations={"a": value})).annotations
         for value in ("x", "x", "y")
@@ -78,13 +76,13 @@ def test_another_annotation_value_has_another_digest() -> None:
         ("RayCluster", {}, None),
     ],
 )
-def test_each_ray_kind_has_its_own_status_text(kind: str, status: dict[str, object], state: str | None) -> None:
-    """It goes by the name that the kind gives it."""
+def test_state_is_read_from_the_status_field_of_each_kind(
+    kind: str, status: dict[str, object], state: str | None
+) -> None:
     assert decoded(kind, raw(kind, "one", resourceVersion="1") | {"status": status}).state == state
 
 
-def test_of_a_pod_phase_readiness_and_its_place_in_the_cluster_are_kept() -> None:
-    """Labels that tell nothing about KubeRay and annotations take memory for nothing."""
+def test_pod_keeps_phase_readiness_and_ray_labels() -> None:
     labels = {"ray.io/cluster": "one", "ray.io/group": "gpu", "ray.io/node-type": "worker", "app": "x"}
     pod = raw("Pod", "p", resourceVersion="5", labels=labels, annotations={"a": "b"}) | {
         "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}, {"type": "X"}]}
@@ -99,14 +97,13 @@ def test_of_a_pod_phase_readiness_and_its_place_in_the_cluster_are_kept() -> Non
     assert (waiting.phase, waiting.ready) == ("Pending", False)
 
 
-def test_a_deletion_was_asked_for_before_the_grace_period() -> None:
-    """The server's field says when the period is over."""
+def test_deleting_since_subtracts_the_grace_period() -> None:
+    """The server's deletionTimestamp is the end of that period."""
     pod = raw("Pod", "p", resourceVersion="5", deletionTimestamp="2026-01-01T00:00:30Z", deletionGracePeriodSeconds=30)
     assert decoded("Pod", pod).deleting_since == CREATED
 
 
 def test_services_without_a_ray_owner_are_dropped_and_not_counted() -> None:
-    """They are other people's; nothing is wrong with them."""
     decoder = ObjectDecoder(KINDS["Service"])
     strange = raw("Service", "s", resourceVersion="1", ownerReferences=owned_by("Deployment", "d"))
     own = raw("Service", "t", resourceVersion="1", ownerReferences=owned_by("RayService", "r"))
@@ -128,8 +125,7 @@ def test_services_without_a_ray_owner_are_dropped_and_not_counted() -> None:
         7,
     ],
 )
-def test_one_object_that_cannot_be_understood_does_not_cost_its_page(broken: object) -> None:
-    """It is skipped and counted; version and token of the page are read all the same."""
+def test_undecodable_object_is_skipped_without_losing_its_page(broken: object) -> None:
     decoder = ObjectDecoder(PODS)
     body = {
         "metadata": {"resourceVersion": "9", "continue": "more"},
@@ -142,14 +138,12 @@ def test_one_object_that_cannot_be_understood_does_not_cost_its_page(broken: obj
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"[]", b'{"metadata": {}, "items": 3}', b"\xff\xfe", b"<html>"])
-def test_what_is_no_list_is_an_error(body: bytes) -> None:
-    """It is tried again, as is any other failure."""
+def test_non_list_body_is_an_error(body: bytes) -> None:
     with pytest.raises(KubeError, match="no list of pods"):
         ObjectDecoder(PODS).page(body)
 
 
-def test_events_tell_what_came_and_what_went() -> None:
-    """A delete has its last state; a bookmark has a version only."""
+def test_watch_lines_decode_to_events_and_bookmarks() -> None:
     decoder = ObjectDecoder(PODS)
     pod = raw("Pod", "p", resourceVersion="5")
     told = [decoder.event(json.dumps({"type": kind, "object": pod}).encode()) for kind in ("ADDED", "DELETED")]
@@ -160,7 +154,6 @@ def test_events_tell_what_came_and_what_went() -> None:
 
 
 def test_an_error_event_is_raised_with_its_status() -> None:
-    """410 above all; an error that cannot be read is one too."""
     decoder = ObjectDecoder(PODS)
     with pytest.raises(KubeError, match="too old") as gone:
         decoder.event(b'{"type": "ERROR", "object": {"code": 410, "message": "too old"}}')
@@ -169,8 +162,7 @@ def test_an_error_event_is_raised_with_its_status() -> None:
         decoder.event(b'{"type": "ERROR", "object": 3}')
 
 
-def test_an_event_of_an_object_that_cannot_be_understood_moves_on() -> None:
-    """It is counted, and its version is not requested again."""
+def test_undecodable_event_still_advances_the_version() -> None:
     decoder = ObjectDecoder(PODS)
     assert decoder.event(b'{"type": "ADDED", "object": {"metadata": {"name": 3, "resourceVersion": "8"}}}') == Bookmark(
         "8"
@@ -182,7 +174,6 @@ def test_an_event_of_an_object_that_cannot_be_understood_moves_on() -> None:
 
 @given(st.binary(max_size=200))
 def test_no_bytes_break_the_decoder(line: bytes) -> None:
-    """Whatever comes is an event, nothing, or an error of ours."""
     decoder = ObjectDecoder(KINDS["RayCluster"])
     for decode in (decoder.event, decoder.page, decoder.object):
         with contextlib.suppress(KubeError):
@@ -217,7 +208,6 @@ JSON = st.recursive(
 
 @given(st.dictionaries(st.sampled_from(["type", "object", "metadata", "items"]), JSON, max_size=4))
 def test_no_json_breaks_the_decoder(body: dict[str, object]) -> None:
-    """The same with JSON of wrong shapes."""
     decoder = ObjectDecoder(PODS)
     for decode in (decoder.event, decoder.page, decoder.object):
         with contextlib.suppress(KubeError):

@@ -1,4 +1,4 @@
-"""Kubeconfigs as kubectl takes them: of several files, and with exec plugins, against a server on loopback."""
+"""Kubeconfigs with several files and exec plugins, against a server on loopback."""
 
 import base64
 import json
@@ -60,8 +60,9 @@ def write_plugin(path: Path, text: str = PLUGIN) -> None:
 
 
 class TestSeveralFiles:
-    def test_parts_of_one_configuration(self, address: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Cluster, user and context come from a file each; one that is missing does not matter."""
+    def test_cluster_user_and_context_may_come_from_separate_files(
+        self, address: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         (tmp_path / "b").mkdir()
         (tmp_path / "b" / "token").write_text(TOKEN, encoding="utf-8")
         files = [
@@ -74,7 +75,6 @@ class TestSeveralFiles:
         ask()
 
     def test_the_first_file_wins(self, tmp_path: Path) -> None:
-        """Whole entries, not their keys, and the current context."""
         first = write(tmp_path / "1", users={"u": {"token": "a"}}, contexts={"x": {"cluster": "c"}})
         second = write(tmp_path / "2", users={"u": {"username": "b"}, "v": {"token": "v"}}, current="x")
         third = write(tmp_path / "3", contexts={"x": {"cluster": "d"}}, current="y")
@@ -83,8 +83,9 @@ class TestSeveralFiles:
         assert merged["contexts"] == [{"name": "x", "context": {"cluster": "c"}}]
         assert merged["current-context"] == "x"
 
-    def test_relative_paths(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """They are relative to their own file; a plugin's bare name is looked up on PATH."""
+    def test_relative_paths_resolve_against_their_own_file(
+        self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         monkeypatch.chdir(tmp_path)
         users = {
             "cert": {"client-certificate": "../u.crt", "client-key": "/abs/u.key"},
@@ -100,26 +101,22 @@ class TestSeveralFiles:
         assert found["near"]["exec"]["command"] == str(tmp_path / "a" / "plugin")
         assert found["path"]["exec"]["command"] == "plugin"
 
-    def test_none_there(self, tmp_path: Path) -> None:
-        """All names are in the error."""
+    def test_all_missing_files_are_named(self, tmp_path: Path) -> None:
         with pytest.raises(InputNotFoundError, match=r"one.*two"):
             merge_files([tmp_path / "one", tmp_path / "two"])
 
-    def test_a_broken_one_is_named(self, tmp_path: Path) -> None:
-        """Not the others."""
+    def test_broken_file_is_named(self, tmp_path: Path) -> None:
         (tmp_path / "broken").write_text("users: [{}]", encoding="utf-8")
         with pytest.raises(InputFormatError, match="broken: cannot be used"):
             merge_files([write(tmp_path / "whole"), tmp_path / "broken"])
 
-    def test_default(self) -> None:
-        """An empty variable counts as none."""
+    def test_empty_kubeconfig_variable_uses_the_default_path(self) -> None:
         assert list_files({"KUBECONFIG": ""}) == [Path("~/.kube/config").expanduser()]
 
 
 class TestExecPlugin:
     @pytest.mark.parametrize("version", ["v1", "v1beta1"])
-    def test_versions(self, address: str, tmp_path: Path, version: str) -> None:
-        """The plugin is run from the kubeconfig's folder, and learns version and cluster."""
+    def test_exec_plugin_gets_api_version_and_cluster_info(self, address: str, tmp_path: Path, version: str) -> None:
         version = f"client.authentication.k8s.io/{version}"
         write_plugin(tmp_path / "plugin")
         plugin = {
@@ -145,8 +142,7 @@ class TestExecPlugin:
             "spec": {"interactive": False, "cluster": cluster},
         }
 
-    def test_authority_in_a_file(self, tmp_path: Path) -> None:
-        """A plugin gets it as data, whose path may mean nothing to it."""
+    def test_exec_plugin_gets_ca_file_as_data(self, tmp_path: Path) -> None:
         (tmp_path / "ca.crt").write_text("made up", encoding="utf-8")
         plugin = {"apiVersion": "client.authentication.k8s.io/v1", "command": "plugin", "provideClusterInfo": True}
         config = merge_files(
@@ -175,8 +171,7 @@ class TestExecPlugin:
             ("#!/bin/sh\necho hello\n", "returned no token"),
         ],
     )
-    def test_failures(self, address: str, tmp_path: Path, script: str, message: str) -> None:
-        """What the plugin says is in the error."""
+    def test_exec_plugin_failure_is_in_the_error(self, address: str, tmp_path: Path, script: str, message: str) -> None:
         write_plugin(tmp_path / "plugin", script)
         config = write(
             tmp_path / "config",
@@ -189,8 +184,8 @@ class TestExecPlugin:
             ask(kubeconfig=config)
 
 
-def test_a_context_without_user(address: str, tmp_path: Path) -> None:
-    """As that of `kubectl proxy`: the request goes out without credentials, which this server refuses."""
+def test_context_without_user_sends_no_credentials(address: str, tmp_path: Path) -> None:
+    """As with `kubectl proxy`; this server refuses such a request."""
     config = write(
         tmp_path / "config", clusters={"c": {"server": address}}, contexts={"x": {"cluster": "c"}}, current="x"
     )

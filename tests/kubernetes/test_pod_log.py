@@ -90,8 +90,7 @@ def asked_since(api: ApiServer) -> list[tuple[str, str]]:
     return [(query.get("sinceTime", ""), query.get("sinceSeconds", "")) for query in logs]
 
 
-def test_lines_come_without_their_times_as_they_are_written(api: ApiServer, tmp_path: Path) -> None:
-    """A line that has no time before it comes as it is, for servers that add none."""
+def test_lines_arrive_without_their_timestamps(api: ApiServer, tmp_path: Path) -> None:
     api.say("kuberay/operator", stamp(1), '{"msg": "one"}')
     with following(api, tmp_path) as run:
         until(lambda: run.lines == ['{"msg": "one"}'])
@@ -105,7 +104,7 @@ def test_lines_come_without_their_times_as_they_are_written(api: ApiServer, tmp_
 
 
 def test_after_a_lost_connection_only_new_lines_come(api: ApiServer, tmp_path: Path) -> None:
-    """Equal lines of equal time are distinguished by their number, since the API only knows whole seconds."""
+    """The API takes whole seconds only, so lines of equal time are counted."""
     for number, (second, nanosecond) in enumerate([(1, 0), (2, 5), (2, 7), (2, 7)]):
         api.say("kuberay/operator", stamp(second, nanosecond), f"{number}")
     with following(api, tmp_path) as run:
@@ -121,7 +120,6 @@ def test_after_a_lost_connection_only_new_lines_come(api: ApiServer, tmp_path: P
 
 
 def test_times_of_another_zone_and_width_are_compared_as_times(api: ApiServer, tmp_path: Path) -> None:
-    """A node's kubelet writes its own zone, which may change in between."""
     api.say("kuberay/operator", "2026-08-21T11:14:02.25+02:00", "0")
     with following(api, tmp_path) as run:
         until(lambda: run.lines == ["0"])
@@ -137,7 +135,6 @@ def test_times_of_another_zone_and_width_are_compared_as_times(api: ApiServer, t
 
 
 def test_a_new_pod_is_followed_from_its_first_line(api: ApiServer, tmp_path: Path) -> None:
-    """Whatever its name; while there is none it is waited for."""
     api.say("kuberay/operator", stamp(9), "old")
     with following(api, tmp_path) as run:
         until(lambda: run.lines == ["old"])
@@ -152,8 +149,7 @@ def test_a_new_pod_is_followed_from_its_first_line(api: ApiServer, tmp_path: Pat
     assert asked_since(api)[-1] == ("", "")
 
 
-def test_a_pod_of_the_same_name_is_another_one(api: ApiServer, tmp_path: Path) -> None:
-    """Its lines are older by its clock, and new all the same."""
+def test_recreated_pod_is_read_from_its_first_line(api: ApiServer, tmp_path: Path) -> None:
     api.say("kuberay/operator", stamp(9), "old")
     with following(api, tmp_path) as run:
         until(lambda: run.lines == ["old"])
@@ -162,8 +158,7 @@ def test_a_pod_of_the_same_name_is_another_one(api: ApiServer, tmp_path: Path) -
         until(lambda: run.lines == ["old", "new"])
 
 
-def test_a_restarted_container_goes_on_in_the_same_log(api: ApiServer, tmp_path: Path) -> None:
-    """While it is down the server refuses, with waits that grow until there is a line again."""
+def test_restarted_container_is_followed_with_backoff(api: ApiServer, tmp_path: Path) -> None:
     api.say("kuberay/operator", stamp(1), "before")
     with following(api, tmp_path) as run:
         until(lambda: run.lines == ["before"])
@@ -180,8 +175,7 @@ def test_a_restarted_container_goes_on_in_the_same_log(api: ApiServer, tmp_path:
         assert run.log.problem == ""
 
 
-def test_of_the_past_only_what_was_asked_for_is_read(api: ApiServer, tmp_path: Path) -> None:
-    """At least a second, as the API wants; before the first line the time since the start is added."""
+def test_since_seconds_limits_the_past(api: ApiServer, tmp_path: Path) -> None:
     with following(api, tmp_path, since_seconds=0) as run:
         until(lambda: run.log.connections == 1)
         run.now = 100.5
@@ -192,8 +186,7 @@ def test_of_the_past_only_what_was_asked_for_is_read(api: ApiServer, tmp_path: P
     assert asked_since(api)[:2] == [("", "1"), ("", "101")]
 
 
-def test_a_log_that_was_followed_for_long_makes_the_next_wait_short(api: ApiServer, tmp_path: Path) -> None:
-    """Even if it said nothing."""
+def test_long_lived_connection_resets_the_backoff(api: ApiServer, tmp_path: Path) -> None:
     with following(api, tmp_path) as run:
         for round_trip in range(1, 4):
             until(lambda wanted=round_trip: run.log.connections >= wanted)
@@ -207,7 +200,6 @@ def test_a_log_that_was_followed_for_long_makes_the_next_wait_short(api: ApiServ
 def test_a_silent_log_is_no_error(
     api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, begins_late: bool
 ) -> None:
-    """An idle operator writes nothing for minutes; the log is opened anew, and each line comes once."""
     monkeypatch.setattr(client_module, "_SILENCE_SECONDS", 0.1)
     api.log_begins_late = begins_late
     with following(api, tmp_path) as run:
@@ -221,10 +213,7 @@ def test_a_silent_log_is_no_error(
         assert (run.log.errors, run.log.problem) == (0, "")
 
 
-def test_a_server_that_does_not_answer_is_an_error(
-    api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Silence is right for a log alone, not for the list of Pods."""
+def test_unanswered_pod_list_is_an_error(api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(client_module, "_READ_SECONDS", 0.1)
     silent = threading.Event()
     api.refuse = lambda _: silent.wait(1.0) and None
@@ -235,7 +224,6 @@ def test_a_server_that_does_not_answer_is_an_error(
 
 @pytest.mark.parametrize("labels", [BY_CHART, BY_MANIFESTS])
 def test_the_operator_is_found_by_the_labels_of_chart_and_manifests(tmp_path: Path, labels: dict[str, str]) -> None:
-    """A Pod that is not running or on its way out is not followed."""
     api = ApiServer()
     api.put(operator("pending", labels=labels, phase="Pending"))
     api.put(operator("leader", labels=labels))
@@ -264,7 +252,6 @@ def test_of_several_pods_the_newest_ready_one_is_followed(tmp_path: Path) -> Non
 
 
 def test_a_pod_is_found_by_name(api: ApiServer, tmp_path: Path) -> None:
-    """None where there is none; a refusal is an error."""
     with served(api) as address, connected(address, tmp_path) as (client, _):
         found = get_pod(client, "kuberay", "operator")
         assert found is not None
@@ -285,10 +272,9 @@ def test_a_pod_is_found_by_name(api: ApiServer, tmp_path: Path) -> None:
         (["a", "kuberay-operator"], {"kubectl.kubernetes.io/default-container": "gone"}, "kuberay-operator"),
     ],
 )
-def test_of_several_containers_the_operators_is_asked_for(
+def test_operator_container_is_chosen_among_several(
     tmp_path: Path, names: list[str], annotations: dict[str, str], container: str
 ) -> None:
-    """The API server refuses a log whose container it would have to guess; found by labels or by name."""
     api = ApiServer()
     pod = operator("operator")
     pod["metadata"] |= {"annotations": annotations}
@@ -301,8 +287,7 @@ def test_of_several_containers_the_operators_is_asked_for(
 
 @settings(max_examples=25)
 @given(st.lists(st.tuples(st.integers(0, 2), st.integers(0, 2), st.sampled_from(["", "cut", "lose"])), max_size=25))
-def test_whenever_the_connection_is_lost_each_line_comes_once(steps: list[tuple[int, int, str]]) -> None:
-    """Lines of growing times, many of them equal, with the connection ended or lost between them."""
+def test_each_line_arrives_once_across_any_reconnects(steps: list[tuple[int, int, str]]) -> None:
     api = ApiServer()
     api.put(operator("operator"))
     at, expected = 0, []

@@ -1,4 +1,4 @@
-"""List and watch of one kind, against a server on loopback that does what servers do to their clients."""
+"""List and watch of one kind, against a faulty server on loopback."""
 
 import contextlib
 import json
@@ -94,8 +94,7 @@ def watches(api: ApiServer) -> list[Asked]:
     return [one for one in api.asked if one.query.get("watch")]
 
 
-def test_a_list_comes_page_by_page_and_the_watch_goes_on_from_its_version(api: ApiServer, tmp_path: Path) -> None:
-    """All pages are one list; changes after it come as events."""
+def test_watch_continues_from_the_version_of_the_paged_list(api: ApiServer, tmp_path: Path) -> None:
     api.page_objects = 1
     with running(api, tmp_path) as run:
         until(lambda: len(watches(api)) == 1)
@@ -113,8 +112,7 @@ def test_a_list_comes_page_by_page_and_the_watch_goes_on_from_its_version(api: A
         assert (run.copy.lists, run.copy.failures) == (1, [])
 
 
-def test_other_peoples_objects_and_other_namespaces_are_not_asked_for(api: ApiServer, tmp_path: Path) -> None:
-    """The path has the namespace."""
+def test_only_the_selected_namespace_is_listed(api: ApiServer, tmp_path: Path) -> None:
     api.put(raw("RayCluster", "a", namespace="team-b"))
     with running(api, tmp_path, Selection(KINDS["RayCluster"], "team-b")) as run:
         until(lambda: run.copy.lists == 1)
@@ -122,7 +120,6 @@ def test_other_peoples_objects_and_other_namespaces_are_not_asked_for(api: ApiSe
 
 
 def test_a_watch_that_ends_is_resumed_from_its_last_version(api: ApiServer, tmp_path: Path) -> None:
-    """Without a wait after a clean end, and without another list; nothing comes twice."""
     with running(api, tmp_path) as run:
         until(lambda: len(watches(api)) == 1)
         version = api.put(raw("RayCluster", "c"))
@@ -137,7 +134,6 @@ def test_a_watch_that_ends_is_resumed_from_its_last_version(api: ApiServer, tmp_
 
 
 def test_a_bookmark_advances_the_version(api: ApiServer, tmp_path: Path) -> None:
-    """So that a kind that seldom changes does not fall behind what the server remembers."""
     with running(api, tmp_path) as run:
         until(lambda: len(watches(api)) == 1)
         api.put(raw("Pod", "of-another-kind"))
@@ -151,8 +147,7 @@ def test_a_bookmark_advances_the_version(api: ApiServer, tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize("as_event", [False, True])
-def test_a_version_that_is_gone_makes_a_new_list(api: ApiServer, tmp_path: Path, *, as_event: bool) -> None:
-    """After a wait, for an HTTP status and for an event of the watch."""
+def test_expired_version_triggers_a_relist(api: ApiServer, tmp_path: Path, *, as_event: bool) -> None:
     api.gone_as_event = as_event
     with running(api, tmp_path) as run:
         until(lambda: len(watches(api)) == 1)
@@ -180,8 +175,7 @@ def test_idle_watch_is_resumed_without_failure(api, tmp_path, monkeypatch):
         assert (run.copy.lists, run.copy.failures) == (1, [])
 
 
-def test_a_page_that_expires_makes_a_new_list(api: ApiServer, tmp_path: Path) -> None:
-    """Half a list is never reported."""
+def test_expired_page_triggers_a_relist(api: ApiServer, tmp_path: Path) -> None:
     api.page_objects = 1
     first = iter([None, 410])
     api.refuse = lambda _: next(first, None)
@@ -191,8 +185,7 @@ def test_a_page_that_expires_makes_a_new_list(api: ApiServer, tmp_path: Path) ->
         assert len(run.copy.failures) == 1
 
 
-def test_failures_in_a_row_are_tried_again_ever_more_slowly(api: ApiServer, tmp_path: Path) -> None:
-    """0.8 s and then twice as long each time, up to 30 s; what the server asks for is heeded; a word resets it."""
+def test_failures_back_off_and_success_resets(api: ApiServer, tmp_path: Path) -> None:
     refuse = threading.Event()
     refuse.set()
     api.refuse = lambda asked: 500 if refuse.is_set() else None
@@ -215,7 +208,6 @@ def test_failures_in_a_row_are_tried_again_ever_more_slowly(api: ApiServer, tmp_
 
 
 def test_a_watch_that_ends_at_once_is_not_resumed_in_a_loop(api: ApiServer, tmp_path: Path) -> None:
-    """A server or proxy that closes each watch is a failure like any other."""
     with running(api, tmp_path) as run:
         until(lambda: len(watches(api)) >= 1)
         while len(run.waits) < 3:
@@ -225,18 +217,15 @@ def test_a_watch_that_ends_at_once_is_not_resumed_in_a_loop(api: ApiServer, tmp_
 
 
 @pytest.mark.parametrize("status", [400, 404, 504])
-def test_a_watch_whose_version_the_server_cannot_use_makes_a_new_list(
-    api: ApiServer, tmp_path: Path, status: int
-) -> None:
-    """As with etcd restored from a backup, whose versions are lower than the requested one."""
+def test_unusable_version_triggers_a_relist(api: ApiServer, tmp_path: Path, status: int) -> None:
+    """For example after etcd was restored from a backup."""
     first = iter([status])
     api.refuse = lambda asked: next(first, None) if asked.query.get("watch") else None
     with running(api, tmp_path) as run:
         until(lambda: run.copy.lists == 2)
 
 
-def test_a_server_that_is_away_is_waited_for(api: ApiServer, tmp_path: Path) -> None:
-    """As long as it takes; then the watch goes on from its version, and a change made meanwhile is reported once."""
+def test_watch_resumes_after_a_server_outage(api: ApiServer, tmp_path: Path) -> None:
     with contextlib.ExitStack() as first, contextlib.ExitStack() as client_stack:
         address = first.enter_context(served(api))
         client, cancellation = client_stack.enter_context(connected(address, tmp_path))
@@ -257,7 +246,6 @@ def test_a_server_that_is_away_is_waited_for(api: ApiServer, tmp_path: Path) -> 
 
 
 def test_a_list_without_a_version_is_tried_again() -> None:
-    """There would be nowhere to watch from."""
     copy = Copy()
     waits: list[float] = []
 
@@ -275,8 +263,7 @@ def test_a_list_without_a_version_is_tried_again() -> None:
 
 
 @given(st.lists(st.binary(max_size=12), max_size=12), st.lists(st.integers(1, 9), max_size=30))
-def test_lines_are_the_same_however_they_are_cut(texts: list[bytes], sizes: list[int]) -> None:
-    """The last one, which has no end, is dropped."""
+def test_split_lines_is_independent_of_chunking(texts: list[bytes], sizes: list[int]) -> None:
     texts = [text.replace(b"\n", b".") for text in texts]
     whole = b"\n".join((*texts, b"cut"))
     chunks: list[bytes] = []
@@ -287,8 +274,7 @@ def test_lines_are_the_same_however_they_are_cut(texts: list[bytes], sizes: list
     assert [line for lines in split_lines(chunks) for line in lines] == texts
 
 
-def test_a_line_without_end_is_an_error() -> None:
-    """Memory is bounded, whatever answers."""
+def test_overlong_line_is_an_error() -> None:
     chunk = b"x" * (LONGEST_LINE_BYTES // 4)
     with pytest.raises(KubeError, match="longer than"):
         list(split_lines([chunk] * 5))
@@ -336,7 +322,6 @@ def do(api: ApiServer, run: Running, operation: tuple[str, object]) -> None:
 @settings(max_examples=40)
 @given(OPERATIONS)
 def test_after_any_history_the_copy_is_what_the_server_has(operations: list[tuple[str, object]]) -> None:
-    """Whatever was lost, cut, refused or forgotten meanwhile; and by reads only."""
     api = ApiServer()
     with TemporaryDirectory() as folder, running(api, Path(folder)) as run:
         for operation in operations:
