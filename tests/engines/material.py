@@ -1,4 +1,4 @@
-"""Forecasts that are over in no time, and tasks that go wrong in every way."""
+"""Quick forecasts and failing tasks for the tests of engines."""
 
 from dataclasses import replace
 from typing import Final

@@ -1,4 +1,4 @@
-"""An engine that stops when the time is over."""
+"""An engine with a time limit."""
 
 import pytest
 
@@ -6,8 +6,7 @@ from advisor.engines.base import BoundedEngine
 from advisor.engines.local import LocalEngine
 
 
-def test_all_in_the_time() -> None:
-    """Results are the same as without a time limit, and progress is reported."""
+def test_all_results_and_progress_arrive_within_the_limit() -> None:
     progress: list[tuple[int, int]] = []
     engine = BoundedEngine(LocalEngine(1), lambda: False)
     assert list(engine.run(abs, [-1, -2], lambda done, of: progress.append((done, of)))) == [(0, 1), (1, 2)]
@@ -15,8 +14,7 @@ def test_all_in_the_time() -> None:
 
 
 @pytest.mark.parametrize("finished", [0, 1])
-def test_the_time_is_over(finished: int) -> None:
-    """What has finished by then is there, and no more is begun."""
+def test_no_task_starts_after_the_limit(finished: int) -> None:
     begun: list[int] = []
 
     def note(task: int) -> int:

@@ -32,8 +32,7 @@ def children() -> set[int]:
 
 
 @pytest.mark.usefixtures("_at_once")
-def test_workers_give_what_one_process_gives() -> None:
-    """Each task comes back once, and every number is equal to the last bit."""
+def test_worker_processes_match_inline_results() -> None:
     made = tasks()
     progress: list[tuple[int, int]] = []
     pairs = list(LocalEngine(2).run(run_forecast, made, lambda done, of: progress.append((done, of))))
@@ -43,9 +42,9 @@ def test_workers_give_what_one_process_gives() -> None:
 
 
 @pytest.mark.parametrize(("engine", "worth"), [(LocalEngine(1), 0.0), (LocalEngine(4), 1e9)])
-def test_no_process_is_started_for_nothing(engine: LocalEngine, worth: float, monkeypatch: pytest.MonkeyPatch) -> None:
-    """With one worker, or with little to do, everything runs here, in order."""
-
+def test_one_worker_or_little_work_runs_inline(
+    engine: LocalEngine, worth: float, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def refuse(*_: object, **__: object) -> None:
         raise AssertionError("a process was started")
 
@@ -56,8 +55,7 @@ def test_no_process_is_started_for_nothing(engine: LocalEngine, worth: float, mo
 
 
 @pytest.mark.usefixtures("_at_once")
-def test_what_a_forecast_raises_is_raised_here() -> None:
-    """The error of a worker comes out as it is; what was finished before stays, and no process does."""
+def test_task_error_propagates_and_ends_workers() -> None:
     before = children()
     found: list[tuple[int, object]] = []
     running = LocalEngine(2).run(run_forecast, [*tasks(2), broken(), *tasks(2)])
@@ -69,7 +67,6 @@ def test_what_a_forecast_raises_is_raised_here() -> None:
 
 @pytest.mark.usefixtures("_at_once")
 def test_closing_ends_the_workers() -> None:
-    """Who stops asking leaves no process behind."""
     before = children()
     running = LocalEngine(2).run(run_forecast, tasks(20))
     assert isinstance(running, Generator)
@@ -81,8 +78,7 @@ def test_closing_ends_the_workers() -> None:
 
 
 @pytest.mark.usefixtures("_at_once")
-def test_a_worker_that_dies_is_an_error() -> None:
-    """A process that is killed from outside ends the run with its signal, and does not hang it."""
+def test_killed_worker_is_an_error_with_its_signal() -> None:
     before = children()
     running = LocalEngine(2).run(run_forecast, tasks(200, draws=3))
     next(running)
@@ -112,8 +108,7 @@ except KeyboardInterrupt:
 
 
 @pytest.mark.parametrize("sent", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
-def test_nothing_outlives_the_program(sent: signal.Signals) -> None:
-    """Ctrl-C keeps what is finished and ends the workers; so does a death that the program never notices."""
+def test_workers_end_when_the_parent_is_signalled(sent: signal.Signals) -> None:
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(
         [sys.executable, "-c", _PROGRAM], stdout=subprocess.PIPE, text=True, env=environment
@@ -132,8 +127,7 @@ def test_nothing_outlives_the_program(sent: signal.Signals) -> None:
     assert [pid for pid in workers if Path(f"/proc/{pid}").exists()] == []
 
 
-def test_a_worker_answers_until_the_questions_end() -> None:
-    """It reads function, tasks and places, and writes results and errors."""
+def test_worker_returns_results_and_errors_until_input_ends() -> None:
     made = [tasks(1)[0], broken()]
     questions = io.BytesIO(pickle.dumps((run_forecast, made)) + pickle.dumps(0) + pickle.dumps(1))
     answers = io.BytesIO()
@@ -154,21 +148,18 @@ class OddError(Exception):
 
 
 @pytest.mark.parametrize("outcome", [Outcome(error=OddError("so", "odd")), Outcome(value=lambda: "so odd")])
-def test_what_cannot_travel_is_told_by_its_text(outcome: Outcome[object]) -> None:
-    """An exception or a value that pickle cannot take does not end the worker."""
+def test_unpicklable_outcome_becomes_a_runtime_error(outcome: Outcome[object]) -> None:
     found: Outcome[object] = pickle.loads(pack_outcome(outcome))
     with pytest.raises(RuntimeError, match=r"soodd|pickle"):
         found.get()
 
 
-def test_weights_are_runs() -> None:
-    """A forecast with draws takes so many runs more."""
+def test_forecast_weight_grows_with_draws() -> None:
     assert [forecast_weight(one) for one in (*tasks(1), *tasks(1, draws=3))] == [2.0, 4.0]
 
 
 @pytest.mark.parametrize("workers", [1, 2])
-def test_one_that_fails_stops_no_other(workers: int) -> None:
-    """Raising, dying and hanging are outcomes of their own task; another process goes on where one is gone."""
+def test_failing_task_does_not_stop_others(workers: int) -> None:
     before = children()
     made = [SUM, RAISES, DIES, SUM, HANGS, SUM]
     found = dict(LocalEngine(workers).attempt(eval, made, [20.0, 20.0, 20.0, 20.0, 0.2, 20.0]))
@@ -181,8 +172,7 @@ def test_one_that_fails_stops_no_other(workers: int) -> None:
     assert children() == before
 
 
-def test_attempts_that_nobody_waits_for_end() -> None:
-    """Who stops asking leaves no process behind, whatever it is doing."""
+def test_closing_attempts_ends_hanging_workers() -> None:
     before = children()
     running = LocalEngine(2).attempt(eval, [SUM, HANGS, HANGS], [60.0] * 3)
     next(running)
@@ -190,13 +180,11 @@ def test_attempts_that_nobody_waits_for_end() -> None:
     assert children() == before
 
 
-def test_nothing_to_attempt() -> None:
-    """Without tasks no process is started."""
+def test_attempting_no_tasks_returns_nothing() -> None:
     assert list(LocalEngine(2).attempt(eval, [], [])) == []
 
 
-def test_cores_are_those_that_may_be_used(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The affinity counts, and where there is none the machine."""
+def test_core_count_falls_back_to_cpu_count(monkeypatch: pytest.MonkeyPatch) -> None:
     assert cores() >= 1
     monkeypatch.delattr(os, "sched_getaffinity", raising=False)
     monkeypatch.setattr(os, "cpu_count", lambda: 3)

@@ -1,4 +1,4 @@
-"""The engine on Ray: without Ray, with something that looks like it, and with Ray where it is installed."""
+"""The Ray engine: without Ray, with a fake, and with the real one if installed."""
 
 import importlib.util
 import sys
@@ -90,8 +90,7 @@ class Held:
         self.value = value
 
 
-def test_without_ray_the_error_says_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The hint is the line for pip, and it is wrong use, not a fault."""
+def test_missing_ray_is_usage_error_with_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "ray", None)
     with pytest.raises(EngineUnavailableError) as error:
         get_engine("ray")
@@ -100,8 +99,9 @@ def test_without_ray_the_error_says_how_to_get_it(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.parametrize("is_up", [False, True])
-def test_tasks_come_back_as_they_finish(*, is_up: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each comes back once with its place; a Ray that was up stays up, one that was started is stopped."""
+def test_tasks_return_as_they_finish_and_only_own_ray_is_stopped(
+    *, is_up: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     fake = FakeRay(is_up=is_up)
     monkeypatch.setitem(sys.modules, "ray", fake)
     made, progress = tasks(3), []
@@ -113,8 +113,7 @@ def test_tasks_come_back_as_they_finish(*, is_up: bool, monkeypatch: pytest.Monk
     assert fake.started is None or fake.started["num_cpus"] == 2
 
 
-def test_what_still_runs_is_cancelled(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Who stops asking ends all tasks that are not finished."""
+def test_closing_cancels_running_tasks(monkeypatch: pytest.MonkeyPatch) -> None:
     fake = FakeRay(is_up=True)
     monkeypatch.setitem(sys.modules, "ray", fake)
     running = get_engine("ray").run(run_forecast, tasks(3))
@@ -124,8 +123,7 @@ def test_what_still_runs_is_cancelled(monkeypatch: pytest.MonkeyPatch) -> None:
     assert len(fake.cancelled) == 2
 
 
-def test_one_that_fails_stops_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Raising, hanging and a lost node are outcomes of their own task; no more run at a time than requested."""
+def test_failing_task_does_not_stop_others(monkeypatch: pytest.MonkeyPatch) -> None:
     fake = FakeRay(is_up=True)
     fake.lost = {4}
     monkeypatch.setitem(sys.modules, "ray", fake)
@@ -138,8 +136,7 @@ def test_one_that_fails_stops_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
     assert fake.most_waiting == 2
 
 
-def test_engines_have_names() -> None:
-    """An unknown name is an error that lists the known ones."""
+def test_unknown_engine_error_lists_known_names() -> None:
     assert ENGINES == ("local", "ray")
     assert isinstance(get_engine("local"), LocalEngine)
     with pytest.raises(UnknownNameError, match="local, ray"):
@@ -148,8 +145,7 @@ def test_engines_have_names() -> None:
 
 @needs_ray
 @pytest.mark.filterwarnings("default")
-def test_real_ray_fails_the_same_way() -> None:
-    """A task that raises, hangs or dies is an outcome on either engine."""
+def test_real_ray_reports_failures_like_local_engine() -> None:
     made, seconds = [SUM, RAISES, HANGS, SUM], [60.0, 60.0, 1.0, 60.0]
     for engine in (get_engine("ray", workers=2), LocalEngine(2)):
         found = dict(engine.attempt(eval, made, seconds))
@@ -160,7 +156,6 @@ def test_real_ray_fails_the_same_way() -> None:
 
 @needs_ray
 @pytest.mark.filterwarnings("default")
-def test_real_ray_gives_the_same() -> None:
-    """Every number is equal to the last bit."""
+def test_real_ray_matches_local_results() -> None:
     made = tasks(4)
     assert dict(get_engine("ray", workers=2).run(run_forecast, made)) == dict(LocalEngine(1).run(run_forecast, made))

@@ -22,8 +22,9 @@ def holds(known: Interval, value: float) -> bool:
 
 
 @given(one=held(), other=held())
-def test_results_hold_every_possible_value(one: tuple[Interval, float], other: tuple[Interval, float]) -> None:
-    """Whatever two quantities are within their ranges, the result is within its own."""
+def test_result_interval_contains_every_possible_value(
+    one: tuple[Interval, float], other: tuple[Interval, float]
+) -> None:
     (first, x), (second, y) = one, other
     assert holds(first.times(second), x * y)
     assert holds(first.plus(second), x + y)
@@ -37,5 +38,4 @@ def test_results_hold_every_possible_value(one: tuple[Interval, float], other: t
     [(Interval(2.0, 3.0), True), (Interval(1.0, 3.0), None), (Interval(0.0, 1.9), False), (UNKNOWN, None)],
 )
 def test_comparisons_are_three_valued(known: Interval, answer: bool | None) -> None:
-    """True or false only where the whole range agrees."""
     assert known.at_least(2.0) is answer

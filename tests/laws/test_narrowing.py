@@ -24,8 +24,7 @@ def exactly(**values: float) -> Ranges:
         ({"total": 10.0, "rest": 4.0, "width": 2.0}, "height", 3.0),
     ],
 )
-def test_what_is_missing_follows_from_the_rest(known: dict[str, float], name: str, value: float) -> None:
-    """In any direction, and through several laws; the reason is the last one."""
+def test_missing_figure_is_derived_from_the_others(known: dict[str, float], name: str, value: float) -> None:
     ranges = exactly(**known)
     assert narrow(ranges, (AREA, TOTAL)) == ()
     assert ranges[name] == pytest.approx((value, value))
@@ -33,7 +32,6 @@ def test_what_is_missing_follows_from_the_rest(known: dict[str, float], name: st
 
 
 def test_an_inequality_bounds_one_side() -> None:
-    """What fits a room of 4 m is at most as wide; the room is at least as wide as what is in it."""
     ranges = exactly(room=4.0)
     narrow(ranges, (ROOM,))
     assert ranges["width"] == (0.0, 4.0)
@@ -42,8 +40,7 @@ def test_an_inequality_bounds_one_side() -> None:
     assert ranges["room"] == (4.0, math.inf)
 
 
-def test_figures_that_cannot_all_be_true() -> None:
-    """The given figure stays, and is returned with what the others ask for; rounding is no contradiction."""
+def test_contradiction_is_reported_and_keeps_given_figure() -> None:
     ranges = exactly(width=2.0, height=3.0, area=12.0)
     found = narrow(ranges, (AREA,))
     assert ranges["area"] == (12.0, 12.0)
@@ -56,7 +53,6 @@ def test_figures_that_cannot_all_be_true() -> None:
     values=st.fixed_dictionaries({name: st.floats(0.01, 1e3) for name in ("width", "height", "rest")}), data=st.data()
 )
 def test_a_true_figure_never_widens_a_range(values: dict[str, float], data: st.DataObject) -> None:
-    """Whatever is known already: one more true figure leaves each range as it is or narrows it, and it stays true."""
     area = values["width"] * values["height"]
     true = values | {"area": area, "total": area + values["rest"], "room": 2 * values["width"]}
     known = data.draw(st.sets(st.sampled_from(sorted(true))))

@@ -1,4 +1,4 @@
-"""The laws of an operator, on facts whose consequences can be worked out in the head."""
+"""The laws of an operator, on facts that are easy to check by hand."""
 
 from random import Random
 from typing import Any
@@ -29,14 +29,12 @@ def signals(facts: dict[str, Any]) -> OperatorSignals:
         ({"depth_mean": 60.0, "max_concurrent_reconciles": 1}, "backlog_mean", 59.0),
     ],
 )
-def test_what_follows_for_a_controller(facts: dict[str, float], name: str, value: float) -> None:
-    """Utilisation law, Little's law, and a worker blocks one key at most."""
+def test_controller_figure_is_derived_from_facts(facts: dict[str, float], name: str, value: float) -> None:
     controller = signals({"controllers": {"thing": facts}}).controllers[0]
     assert getattr(controller, name).value == pytest.approx(value)
 
 
-def test_a_batch_tells_rate_and_wait() -> None:
-    """1000 objects x 35 s by one worker are the ten hours that somebody waited."""
+def test_batch_gives_utilisation_and_queue_wait() -> None:
     made = signals(
         {
             "controllers": {"thing": {"max_concurrent_reconciles": 1, "reconcile_seconds_mean": 35}},
@@ -48,14 +46,12 @@ def test_a_batch_tells_rate_and_wait() -> None:
 
 
 def test_requests_follow_from_reconciles() -> None:
-    """Four reconciles a second with five requests each are 20 requests a second."""
     thing = {"reconciles_per_second": 4.0, "api_calls_per_reconcile": 5.0}
     assert signals({"controllers": {"thing": thing}}).client.requests_per_second.value == pytest.approx(20.0)
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_ranges_hold_the_truth(kind: str) -> None:
-    """Of made-up operators: with any figure left out, the range of each still holds what it is."""
+def test_range_of_omitted_figure_contains_the_true_value(kind: str) -> None:
     for seed in range(5):
         facts = KINDS[kind].make(Random(seed))
         true, _ = derive_ranges(signals(facts))
@@ -68,8 +64,7 @@ def test_ranges_hold_the_truth(kind: str) -> None:
                     assert known.low * 0.75 - 1e-6 <= value.low <= known.high * 1.25 + 1e-6, (left_out, name)
 
 
-def test_figures_that_cannot_all_be_true_are_named() -> None:
-    """A queue longer than there are objects: the report says which figure, beside what, and why."""
+def test_contradicting_figure_is_named_in_a_note() -> None:
     facts = {"controllers": {"thing": {"depth_mean": 400}}, "demand": {"objects": {"thing": 280}}}
     (note,) = (one for one in load_facts(msgspec.convert(facts, Facts)).info.notes if one.where.endswith("depth_mean"))
     assert note.where == "controllers.thing.depth_mean"
@@ -78,8 +73,7 @@ def test_figures_that_cannot_all_be_true_are_named() -> None:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_slower_clocks_change_no_share(kind: str) -> None:
-    """With every time three times as long and every rate a third, times grow with it and shares stay."""
+def test_scaling_time_scales_waits_and_keeps_ratios(kind: str) -> None:
     facts = KINDS[kind].make(Random(7))
     slower = {part: _slower(group) for part, group in facts.items()}
     before, after = (derive_ranges(signals(one))[0] for one in (facts, slower))

@@ -1,7 +1,7 @@
-"""Conservation laws of every simulated run: what enters a queue leaves it or is still there.
+"""Conservation laws of a simulated run: what enters a queue leaves it or is still there.
 
-`check_laws(simulation)` may be called at any time of a run. It checks Little's law as far as samples of the depth
-show; `DepthWatcher` checks it to the nanosecond.
+`check_laws` may be called at any time, and checks Little's law on samples of the depth; `DepthWatcher` checks it
+exactly.
 """
 
 from collections import Counter

@@ -1,4 +1,4 @@
-"""An operator of which no more is known than its workers, the time of its reconciles, and its client's limiter."""
+"""An operator defined only by its workers, reconcile time and client limiter."""
 
 from dataclasses import dataclass
 from typing import Any

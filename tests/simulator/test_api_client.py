@@ -32,8 +32,7 @@ def client(
     return one, engine
 
 
-def test_time_of_a_request() -> None:
-    """Work in the server's line and a delay outside it."""
+def test_request_time_is_server_work_plus_delay() -> None:
     one, engine = client()
     caller = Caller(one, engine, one.request("POST", "Pod"))
     engine.run(20 * MS)
@@ -41,24 +40,21 @@ def test_time_of_a_request() -> None:
     assert caller.request.counts.api_ns == 11 * MS
 
 
-def test_time_by_verb_and_kind() -> None:
-    """A time told for a verb on a kind goes before that of the verb, and that before the one of POST."""
+def test_delay_falls_back_from_kind_to_verb_to_post() -> None:
     told = {"POST": 0.01, "PUT": 0.02, "PUT RayCluster": 0.03}
     one, _ = client(WorldParameters(request_seconds=told))
     delays = [one.request(*of).delays_ns[0] // MS for of in (("PUT", "RayCluster"), ("PUT", "Pod"), ("DELETE", "Pod"))]
     assert delays == [30, 20, 10]
 
 
-def test_line_is_served_in_order() -> None:
-    """Requests at once wait for each other's work, not for each other's delay."""
+def test_parallel_requests_queue_only_for_server_work() -> None:
     one, engine = client()
     callers = [Caller(one, engine, one.request("POST", kind)) for kind in ("Pod", "Service", "Event")]
     engine.run(20 * MS)
     assert [caller.answers[0][0] for caller in callers] == [11 * MS, 12 * MS, 13 * MS]
 
 
-def test_buckets_by_kind() -> None:
-    """Requests of one kind wait for tokens of its bucket, those of other kinds do not."""
+def test_each_kind_has_its_own_bucket() -> None:
     one, engine = client(qps=10.0)
     callers = [Caller(one, engine, one.request("POST", kind)) for kind in ("Pod", "Pod", "Service", "Pod/status")]
     engine.run(1000 * MS)
@@ -67,7 +63,6 @@ def test_buckets_by_kind() -> None:
 
 
 def test_delays_are_drawn_from_the_spread() -> None:
-    """Each request gets one of the quantiles."""
     one, engine = client(replace(world(server_work_seconds=0.0), request_spread=(0.5, 1.5)))
     request = one.request("POST", "Pod")
     callers = [Caller(one, engine, request) for _ in range(40)]
@@ -75,8 +70,7 @@ def test_delays_are_drawn_from_the_spread() -> None:
     assert {caller.answers[0][0] for caller in callers} == {5 * MS, 15 * MS}
 
 
-def test_retries_after_429() -> None:
-    """A throttled request sleeps, passes the limiter again, and is given up after ten retries."""
+def test_request_is_given_up_after_ten_retries_of_429() -> None:
     faults = Faults(throttled_ratio=1.0, retry_after_seconds=1.0)
     one, engine = client(world(server_work_seconds=0.001, faults=faults), qps=100.0, burst=MAX_ATTEMPTS)
     caller = Caller(one, engine, one.request("POST", "Pod"))
@@ -87,7 +81,6 @@ def test_retries_after_429() -> None:
 
 
 def test_retries_wait_in_the_limiter() -> None:
-    """Each retry takes a token, so that a slow bucket adds to the sleep; the two are told apart."""
     faults = Faults(throttled_ratio=1.0, retry_after_seconds=1.0)
     one, engine = client(world(server_work_seconds=0.001, faults=faults), qps=0.5, burst=1)
     caller = Caller(one, engine, one.request("POST", "Pod"))
@@ -97,8 +90,7 @@ def test_retries_wait_in_the_limiter() -> None:
     assert caller.request.counts.api_ns == answer[0] - caller.call.limited_ns
 
 
-def test_throttled_kinds_and_times() -> None:
-    """Only requests of the kinds, and only within the time, are throttled."""
+def test_only_given_kinds_and_period_get_429() -> None:
     faults = Faults(throttled_ratio=1.0, throttled_kinds=("Pod",), from_seconds=1.0, to_seconds=2.0)
     one, engine = client(world(server_work_seconds=0.001, faults=faults))
     pod, service = one.request("POST", "Pod"), one.request("POST", "Service")
@@ -111,8 +103,7 @@ def test_throttled_kinds_and_times() -> None:
     assert (service.counts.attempts, service.counts.requests) == (3, 3)
 
 
-def test_refusals() -> None:
-    """A refused request is answered at once, and counted with those that are not."""
+def test_refused_request_gets_its_status_and_is_counted() -> None:
     one, engine = client(world(faults=Faults(pod_refused_ratio=1.0)))
     request = one.request("POST", "Pod")
     callers = [Caller(one, engine, request), Caller(one, engine, one.make_refusing_request(request, Refusal(1.0, 403)))]
@@ -123,16 +114,14 @@ def test_refusals() -> None:
 
 
 @pytest.mark.parametrize(("cores", "expected_ms"), [(None, 31), (1.0, 31), (0.1, 111)])
-def test_cpu_of_a_request(cores: float | None, expected_ms: int) -> None:
-    """Reading an answer takes CPU time, for which a quota makes it wait."""
+def test_reading_a_response_waits_for_cpu_quota(cores: float | None, expected_ms: int) -> None:
     one, engine = client(replace(world(server_work_seconds=0.001), request_cpu_seconds=0.020), cores=cores)
     caller = Caller(one, engine, one.request("POST", "Pod"))
     engine.run(1000 * MS)
     assert caller.answers == [((expected_ms - (cores == 0.1)) * MS, Status.OK)]
 
 
-def test_new_process_has_full_buckets() -> None:
-    """A restart fills the buckets and keeps the counts."""
+def test_restart_refills_buckets_and_keeps_counts() -> None:
     one, _ = client(qps=1.0, burst=2)
     request = one.request("POST", "Pod")
     for _ in range(2):
@@ -144,8 +133,7 @@ def test_new_process_has_full_buckets() -> None:
 
 
 class TestInRuns:
-    def test_budget_tells_the_parts_apart(self) -> None:
-        """Worker time is limiter, API server and CPU, and nothing else; 429s are the API server's."""
+    def test_worker_time_is_sum_of_limiter_server_and_cpu(self) -> None:
         faults = Faults(throttled_ratio=0.3, retry_after_seconds=0.5)
         result = run(
             Workload(arrivals=arrivals(10, 3)),
@@ -161,20 +149,17 @@ class TestInRuns:
         assert attempts(result, "POST", "Pod") > requests(result, "POST", "Pod") == 40
 
     def test_throughput_is_bounded_by_qps(self) -> None:
-        """In any run at most burst + QPS x time requests of a kind pass, and the makespan follows."""
         result = run(Workload(arrivals=arrivals(10, 9)), replace(SETTINGS, concurrency=8, qps=10.0, burst=20))
         assert result.makespan_seconds is not None
         assert result.makespan_seconds > (100 - 20) / 10.0
         assert result.limiter_wait_seconds_mean is not None
         assert result.limiter_wait_seconds_mean > 0.1
 
-    def test_one_worker_hides_the_limiter(self) -> None:
-        """With one worker no wait exceeds the time of one token."""
+    def test_one_worker_has_short_limiter_waits_while_throttled(self) -> None:
         result = run(Workload(arrivals=arrivals(4, 9)), replace(SETTINGS, qps=5.0, burst=1))
         pods = next(one for one in result.requests if one.kind == "Pod")
         assert pods.limiter_seconds / pods.attempts < 0.2
         assert controller(result).budget_seconds["client_limiter"] > 0.8 * (result.makespan_seconds or 0.0)
 
-    def test_no_limiter_no_waits(self) -> None:
-        """Without a limiter there is no mean of its waits."""
+    def test_limiter_wait_is_none_without_limiter(self) -> None:
         assert run(Workload(arrivals=arrivals(2, 1))).limiter_wait_seconds_mean is None

@@ -1,4 +1,4 @@
-"""What the Pods of a burst of requests show of the cluster under load."""
+"""Estimating the API server's queue from the Pods of a burst."""
 
 import random
 
@@ -42,26 +42,23 @@ def find_in_arrivals(
 
 
 @pytest.mark.parametrize(("start", "starters"), [(QUIET_BINDING, 4), (2.0, None)])
-def test_the_queue_is_measured_and_only_kwok_limits_starts(start: float, starters: int | None) -> None:
-    """Containers take far longer to start than a write, and each node starts its own."""
+def test_server_queue_is_measured_and_only_kwok_limits_starts(start: float, starters: int | None) -> None:
+    """Real containers take far longer to start than a write, and each node starts its own."""
     found = find(BUSY_REQUEST, BUSY_BINDING, start=start)
     assert found is not None
     assert (found.queue_seconds, found.pod_starters) == (pytest.approx(QUEUE), starters)
 
 
-def test_a_webhook_on_pods_is_no_queue() -> None:
-    """Pods are slower than status writes, but bindings are as quick as ever."""
+def test_slow_pod_webhook_is_not_a_server_queue() -> None:
     assert find(BUSY_REQUEST, QUIET_BINDING) is None
 
 
-def test_a_slow_scheduler_is_no_queue() -> None:
-    """Bindings are slow, but the operator's requests are not."""
+def test_slow_scheduler_is_not_a_server_queue() -> None:
     assert find(QUIET_REQUEST, BUSY_BINDING) is None
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_arrivals_show_the_wait_that_operator_and_scheduler_share(seed: int) -> None:
-    """The scheduler's own backlog does not count."""
+def test_queue_is_the_wait_shared_by_operator_and_scheduler(seed: int) -> None:
     found = find_in_arrivals(0.008, 0.05, seed=seed)
     assert found is not None
     assert found.queue_seconds == pytest.approx(0.008, rel=0.2)
@@ -71,20 +68,19 @@ def test_arrivals_show_the_wait_that_operator_and_scheduler_share(seed: int) -> 
 @pytest.mark.parametrize(("request_queue", "binding_queue"), [(0.0, 0.0), (0.05, 0.0), (0.0, 0.05), (0.0005, 0.0005)])
 @pytest.mark.parametrize("seed", range(5))
 def test_arrivals_without_a_shared_wait_show_no_queue(request_queue: float, binding_queue: float, seed: int) -> None:
-    """Chance, a webhook, a slow scheduler, or a difference that only the number of Pods makes significant."""
+    """The cases are chance, a webhook, a slow scheduler, and a tiny difference that many Pods make significant."""
     assert find_in_arrivals(request_queue, binding_queue, pods=5000, early=500, seed=seed) is None
 
 
-def test_a_slowdown_that_the_load_cannot_explain_is_no_queue() -> None:
-    """A few writes a second keep no server busy."""
+def test_slowdown_under_light_load_is_not_a_server_queue() -> None:
     assert find_in_arrivals(0.5, 0.5) is None
 
 
-def test_steady_arrivals_are_no_burst() -> None:
+def test_steady_arrivals_are_not_a_burst() -> None:
     """The Pods of the last clusters may be quicker for any reason."""
     assert find_in_arrivals(0.008, 0.008, early=490) is None
 
 
-def test_a_server_with_parallel_writes_is_not_taken_for_a_small_one() -> None:
-    """It handles more writes than it could one after another, so the time of one says nothing of its capacity."""
+def test_server_with_parallel_writes_gets_no_estimate() -> None:
+    """It handles more writes than it could in sequence, so the time of one does not show its capacity."""
     assert find_in_arrivals(0.02, 0.02, binding=0.02) is None

@@ -54,8 +54,7 @@ class Bench:
 
 
 @QUEUES
-def test_one_after_another(queue: QueueKind) -> None:
-    """One worker takes keys in order, each for its CPU time and its request."""
+def test_one_worker_reconciles_keys_in_order(queue: QueueKind) -> None:
     bench = Bench(replace(SETTINGS, queue=queue))
     bench.controller.start()
     bench.wake("a", "b")
@@ -65,8 +64,7 @@ def test_one_after_another(queue: QueueKind) -> None:
 
 
 @QUEUES
-def test_workers_run_side_by_side_but_never_one_key_twice(queue: QueueKind) -> None:
-    """A key that is woken while it runs, runs again afterwards, and not beside."""
+def test_workers_run_in_parallel_but_not_on_one_key(queue: QueueKind) -> None:
     bench = Bench(replace(SETTINGS, queue=queue, concurrency=3))
     bench.controller.start()
     bench.wake("a", "b")
@@ -76,8 +74,7 @@ def test_workers_run_side_by_side_but_never_one_key_twice(queue: QueueKind) -> N
 
 
 @QUEUES
-def test_requeue_after(queue: QueueKind) -> None:
-    """A key comes again when its time is over, to the nanosecond."""
+def test_requeue_after_runs_key_at_exact_time(queue: QueueKind) -> None:
     bench = Bench(replace(SETTINGS, queue=queue))
     bench.outcomes = iter((Outcome(requeue_after_ns=50 * MS),))
     bench.controller.start()
@@ -86,8 +83,7 @@ def test_requeue_after(queue: QueueKind) -> None:
 
 
 @QUEUES
-def test_backoff(queue: QueueKind) -> None:
-    """Failures wait 5 ms, 10 ms, 20 ms and so on; a success forgets them."""
+def test_backoff_doubles_and_resets_on_success(queue: QueueKind) -> None:
     bench = Bench(replace(SETTINGS, queue=queue))
     bench.outcomes = iter((FAILED, FAILED, FAILED, GONE, FAILED))
     bench.controller.start()
@@ -99,8 +95,7 @@ def test_backoff(queue: QueueKind) -> None:
     assert starts[5] - starts[4] - 12 == 5
 
 
-def test_overall_bucket_of_the_classic_queue() -> None:
-    """On the classic queue all failures of a controller share ten retries a second, after a hundred."""
+def test_classic_queue_limits_retries_to_ten_per_second() -> None:
     counts = {}
     for queue in QueueKind:
         bench = Bench(replace(SETTINGS, queue=queue, concurrency=50))
@@ -112,8 +107,7 @@ def test_overall_bucket_of_the_classic_queue() -> None:
     assert counts[QueueKind.PRIORITY] > 900
 
 
-def test_external_calls() -> None:
-    """A number of nanoseconds holds the worker without the API server."""
+def test_external_call_holds_worker_without_api_request() -> None:
     bench = Bench()
     bench.request = 70 * MS
     bench.controller.start()
@@ -123,8 +117,7 @@ def test_external_calls() -> None:
     assert bench.client.requests[0].counts.attempts == 0
 
 
-def test_a_quota_makes_reconciles_wait() -> None:
-    """Reconciles wait for their share of CPU time, and hold their workers meanwhile."""
+def test_cpu_quota_delays_reconciles() -> None:
     bench = Bench(replace(SETTINGS, concurrency=4), cores=0.1, reconcile_ms=10)
     bench.controller.start()
     bench.wake("a", "b", "c")
@@ -132,8 +125,7 @@ def test_a_quota_makes_reconciles_wait() -> None:
     assert bench.controller.cpu_ns == 330 * MS
 
 
-def test_stopped() -> None:
-    """A controller that has ended takes no key and forgets what it did not finish."""
+def test_stopped_controller_takes_no_key_and_loses_running_work() -> None:
     bench = Bench()
     bench.controller.start()
     bench.wake("a", "b")
@@ -146,8 +138,7 @@ def test_stopped() -> None:
     assert bench.controller.loop.metrics.active_workers == 0
 
 
-def test_first_list_goes_behind() -> None:
-    """Keys of the first list go behind everything that happens after it."""
+def test_new_event_overtakes_initial_list() -> None:
     bench = Bench()
     bench.controller.add_listed(["a", "b", "c"])
     bench.controller.start()
@@ -155,8 +146,7 @@ def test_first_list_goes_behind() -> None:
     assert [key for _, key in bench.run(1000)] == ["a", "d", "b", "c"]
 
 
-def test_timers() -> None:
-    """A key with a timer comes when it is over; one that is sooner is not overslept."""
+def test_delayed_keys_run_at_their_deadlines() -> None:
     bench = Bench()
     bench.controller.start()
     bench.controller.add_after(300 * MS, "late")
@@ -172,8 +162,7 @@ class TestReading:
         client.start(ClientBuckets(SETTINGS.qps, SETTINGS.burst))
         return ControllerResources(engine, client, cpu, SETTINGS, 10 * MS, 1 * MS)
 
-    def test_what_is_read_first_is_acted_on_later(self) -> None:
-        """A program sees the cache as it was when it was read, and asks for nothing before its CPU time ends."""
+    def test_cache_is_read_before_the_cpu_time_ends(self) -> None:
         seen: list[tuple[int, str]] = []
         shop, cache = self.shop(), ["old"]
 
@@ -191,8 +180,7 @@ class TestReading:
         assert seen == [(1 * MS, "old"), (15 * MS, "k")]
         assert (controller.cpu_ns, controller.external_ns) == (10 * MS, 5 * MS)
 
-    def test_a_program_that_wants_nothing_ends_with_its_cpu_time(self) -> None:
-        """It takes as long as one that reads late."""
+    def test_reconcile_without_steps_takes_its_cpu_time(self) -> None:
         shop = self.shop()
 
         def program(_key: str) -> Reconcile:

@@ -9,14 +9,12 @@ from tests.simulator.worlds import SETTINGS, arrivals, attempts, controller, req
 POSTED = replace(SETTINGS, events_as_series=False, queue=QueueKind.CLASSIC)
 
 
-def test_series() -> None:
-    """Equal events of an object are posted once and patched once, however many there are."""
+def test_equal_events_are_posted_once_and_patched_once() -> None:
     result = run(Workload(arrivals=(Arrival(0.0, "a/x", 30),)))
     assert (requests(result, "POST", "Event"), requests(result, "PATCH", "Event")) == (3, 1)
 
 
-def test_posted_each() -> None:
-    """Before series each event is a write of its own, one after another, and no worker waits for them."""
+def test_events_without_series_are_posted_each_without_blocking() -> None:
     workload = Workload(arrivals=(Arrival(0.0, "a/x", 30),), tail_seconds=20.0)
     result = run(workload, POSTED)
     assert (requests(result, "POST", "Event"), requests(result, "PATCH", "Event")) == (32, 0)
@@ -25,7 +23,6 @@ def test_posted_each() -> None:
 
 
 def test_events_have_a_bucket_of_their_own() -> None:
-    """Events that wait in their bucket hold nothing else up."""
     result = run(Workload(arrivals=arrivals(10, 3)), OperatorSettings(concurrency=4, qps=10.0, burst=10))
     limited = {one.kind: one.limiter_seconds for one in result.requests}
     assert limited["Event"] > 0.0
@@ -33,8 +30,7 @@ def test_events_have_a_bucket_of_their_own() -> None:
 
 
 @pytest.mark.parametrize("settings", [SETTINGS, POSTED])
-def test_a_new_process_knows_no_series(settings: OperatorSettings) -> None:
-    """After a restart series begin anew, and what had not been sent is lost."""
+def test_restart_begins_new_event_series(settings: OperatorSettings) -> None:
     workload = Workload(
         existing=(Existing("a/x", 1),),
         scalings=(Scaling(1.0, "a/x", 9), Scaling(10.0, "a/x", 18)),
@@ -44,8 +40,7 @@ def test_a_new_process_knows_no_series(settings: OperatorSettings) -> None:
     assert requests(run(workload, settings), "POST", "Event") == (2 if settings.events_as_series else 17)
 
 
-def test_reading_events_takes_cpu() -> None:
-    """Watch events cost CPU time without holding a worker; under a quota everything is seen later."""
+def test_watch_events_use_cpu_without_holding_a_worker() -> None:
     workload = Workload(arrivals=arrivals(10, 5))
     free, costly = (run(workload, parameters=replace(world(), event_cpu_seconds=each)) for each in (0.0, 0.001))
     assert costly.cpu_seconds > free.cpu_seconds + 0.1
@@ -59,8 +54,7 @@ def test_reading_events_takes_cpu() -> None:
 
 @pytest.mark.parametrize("kind", ["RayCluster", "RayJob", "RayService"])
 @pytest.mark.parametrize("number", range(4))
-def test_any_write_may_fail(kind: str, number: int) -> None:
-    """Whatever kind's writes are given up after too many 429s, all goes on when the API server answers again."""
+def test_cluster_gets_ready_after_429_on_any_kind(kind: str, number: int) -> None:
     kinds = (("RayCluster",), ("RayJob", "RayService"), ("Service", "Job"), ("Pod", "Event", "Lease"))[number]
     faults = Faults(throttled_ratio=1.0, throttled_kinds=kinds, retry_after_seconds=0.01, to_seconds=10.0)
     arrival = Arrival(0.0, "a/x", 2, kind=kind, run_seconds=15.0, makes_job=True, is_shut_down=True)
@@ -70,8 +64,7 @@ def test_any_write_may_fail(kind: str, number: int) -> None:
 
 
 @pytest.mark.parametrize("deleted_seconds", [5.5, 7.0, 12.0])
-def test_deleted_around_a_restart(deleted_seconds: float) -> None:
-    """What goes while no process runs is not in the first list of the next one."""
+def test_cache_is_correct_after_deletions_around_restart(deleted_seconds: float) -> None:
     workload = Workload(
         existing=(Existing("a/x", 3), Existing("a/y", 3), Existing("a/j", 1, kind="RayJob")),
         scalings=(Scaling(5.45, "a/y", 1),),
@@ -87,8 +80,7 @@ def test_deleted_around_a_restart(deleted_seconds: float) -> None:
     assert simulation.jobs.by_key["a/j"].is_gone
 
 
-def test_somebody_deletes_the_cluster_of_a_job() -> None:
-    """A job that runs makes another one."""
+def test_running_job_recreates_its_deleted_cluster() -> None:
     workload = Workload(
         existing=(Existing("a/j", 1, kind="RayJob"),),
         deletions=(Deletion(5.0, "a/j-raycluster"),),

@@ -35,16 +35,14 @@ def cron(*, workers: int = 1, makes_job: bool = False, is_shut_down: bool = Fals
     return Workload(cron_jobs=(one,), duration_seconds=60.0)
 
 
-def test_without_gates_there_is_no_trace_of_them() -> None:
-    """A RayCronJob that nobody runs changes nothing."""
+def test_cron_job_without_gate_changes_nothing() -> None:
     workload = Workload(arrivals=arrivals(6, 2), duration_seconds=30.0)
     assert run(replace(workload, cron_jobs=cron().cron_jobs)) == run(workload)
     assert [one.controller for one in run(workload).controllers] == ["raycluster"]
 
 
 @pytest.mark.parametrize("gate", GATES)
-def test_each_is_a_controller_of_its_own(gate: str) -> None:
-    """It is on by its name, and takes nothing from the RayClusters when it has nothing to do with them."""
+def test_each_gate_adds_its_controller(gate: str) -> None:
     result = run(Workload(arrivals=arrivals(3, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0), on(gate))
     assert gate in [one.controller for one in result.controllers]
     assert len(result.ready_seconds) == 3
@@ -52,8 +50,7 @@ def test_each_is_a_controller_of_its_own(gate: str) -> None:
 
 
 class TestRayCronJob:
-    def test_a_job_each_time(self) -> None:
-        """One RayJob and one status write for each run; the timer is the time to the next."""
+    def test_each_run_creates_one_job_and_one_status_write(self) -> None:
         result = run(cron(), on("raycronjob"))
         assert (requests(result, "POST", "RayJob"), requests(result, "PUT", "RayCronJob")) == (3, 3)
         assert requests(result, "POST", "RayCluster") == 3
@@ -61,8 +58,7 @@ class TestRayCronJob:
         counts = controller(result, "raycronjob").reconciles
         assert (counts["requeue_after"], counts["success"], counts["error"]) == (6, 0, 0)
 
-    def test_jobs_have_what_it_asks_for(self) -> None:
-        """Workers, groups and the rest are those of its RayJobs, named by their run."""
+    def test_jobs_follow_the_cron_job_template(self) -> None:
         simulation = started(cron(workers=4, makes_job=True, is_shut_down=True), on("raycronjob"))
         simulation.advance(None)
         result = simulation.result()
@@ -70,14 +66,12 @@ class TestRayCronJob:
         assert (requests(result, "POST", "Pod"), requests(result, "POST", "Job")) == (15, 3)
         assert requests(result, "DELETE", "RayCluster") == 3
 
-    def test_missed_runs_are_made_up_for(self) -> None:
-        """What was due while no operator was up comes one after another, none twice."""
+    def test_runs_missed_during_restart_are_created_once(self) -> None:
         result = run(replace(cron(), restarts=(Restart(10.0, 40.0),)), on("raycronjob"))
         assert (requests(result, "POST", "RayJob"), requests(result, "PUT", "RayCronJob")) == (3, 3)
         assert controller(result, "raycronjob").reconciles["success"] == 1
 
-    def test_a_status_that_is_lost_makes_no_second_job(self) -> None:
-        """After a failed status write the same run is tried again, and its RayJob exists already."""
+    def test_failed_status_write_creates_no_duplicate_job(self) -> None:
         faults = Faults(throttled_ratio=1.0, retry_after_seconds=0.1, throttled_kinds=("RayCronJob",), to_seconds=8.0)
         simulation = started(cron(), on("raycronjob"), world(faults=faults))
         simulation.advance(None)
@@ -93,20 +87,17 @@ class TestRayCronJob:
             (CronJob("a/cron", 20.0, from_seconds=-1.0), r"cron_jobs\[0\].from_seconds must be at least 0, not -1"),
         ],
     )
-    def test_what_cannot_be(self, one: CronJob, message: str) -> None:
-        """The field that is wrong is named."""
+    def test_invalid_cron_job_is_rejected_with_field_name(self, one: CronJob, message: str) -> None:
         with pytest.raises(WorkloadError, match=message):
             check_workload(Workload(cron_jobs=(one,), duration_seconds=60.0))
 
-    def test_no_two_of_a_name(self) -> None:
-        """Keys are unique."""
+    def test_duplicate_cron_job_is_rejected(self) -> None:
         with pytest.raises(WorkloadError, match="there is a RayCronJob a/cron already"):
             check_workload(Workload(cron_jobs=cron().cron_jobs * 2, duration_seconds=60.0))
 
 
 class TestNetworkPolicy:
-    def test_it_posts_first(self) -> None:
-        """Two policies for each cluster; every pass tries to create both, and what exists is no error."""
+    def test_every_reconcile_posts_both_policies_without_error(self) -> None:
         result = run(Workload(arrivals=arrivals(5, 2), duration_seconds=20.0), on("networkpolicy"))
         passes = controller(result, "networkpolicy").reconciles
         assert (passes["error"], passes["requeue_after"]) == (0, 0)
@@ -115,16 +106,14 @@ class TestNetworkPolicy:
         assert requests(result, "POST", "NetworkPolicy") == 2 * passes["success"]
         assert requests(result, "PUT", "NetworkPolicy") == 0
 
-    def test_only_changes_of_the_spec_wake_it(self) -> None:
-        """A scaling does, the status writes that follow and other writers' labels do not."""
+    def test_only_spec_change_triggers_reconcile(self) -> None:
         workload = Workload(existing=existing(1, 2), duration_seconds=20.0)
         assert controller(run(workload, on("networkpolicy")), "networkpolicy").reconciles["success"] == 0
         scaled = run(replace(workload, scalings=(Scaling(5.0, "old/000", 6),)), on("networkpolicy"))
         assert controller(scaled, "networkpolicy").reconciles["success"] == 1
         assert requests(scaled, "POST", "NetworkPolicy") == 2
 
-    def test_they_go_with_their_cluster(self) -> None:
-        """The garbage collector takes them, not the operator; a new cluster of the same name needs its own."""
+    def test_policies_are_garbage_collected_with_cluster(self) -> None:
         workload = Workload(
             arrivals=(Arrival(0.0, "a/one", 1),), deletions=(Deletion(10.0, "a/one"),), duration_seconds=20.0
         )
@@ -137,8 +126,7 @@ class TestNetworkPolicy:
         assert policies.existing == set()
         assert requests(simulation.result(), "DELETE", "NetworkPolicy") == 0
 
-    def test_it_has_as_many_workers_as_the_flag_says(self) -> None:
-        """Unlike raycluster-mtls."""
+    def test_concurrency_flag_applies_to_it_but_not_to_mtls(self) -> None:
         settings = on("networkpolicy", "raycluster-mtls", settings=replace(SETTINGS, concurrency=4))
         simulation = started(Workload(arrivals=arrivals(2, 1)), settings)
         simulation.advance(1.0)
@@ -147,8 +135,7 @@ class TestNetworkPolicy:
 
 
 class TestMtls:
-    def test_no_pod_before_the_certificates(self) -> None:
-        """Finalizer, Issuers and Certificates come first; until these are issued the RayCluster's reconcile fails."""
+    def test_pods_wait_for_certificates(self) -> None:
         workload = Workload(arrivals=arrivals(1, 2), duration_seconds=10.0)
         plain, held = run(workload), run(workload, on("raycluster-mtls"))
         assert controller(plain).reconciles["error"] <= plain.conflicts
@@ -160,14 +147,12 @@ class TestMtls:
         # Head and workers have new addresses once: both certificates are asked for again.
         assert requests(held, "PUT", "Certificate") == 2
 
-    def test_slow_certificates_hold_everything_up(self) -> None:
-        """The time of cert-manager is in the time until a cluster is ready."""
+    def test_slow_certificates_delay_ready_time(self) -> None:
         workload = Workload(arrivals=arrivals(1, 2), duration_seconds=60.0)
         slow = run(workload, on("raycluster-mtls"), replace(world(), certificate_seconds=10.0))
         assert 10.0 < slow.ready_seconds[0] < 25.0
 
-    def test_one_worker_for_all(self) -> None:
-        """Many clusters at once wait for each other's certificates, however many workers the flag asks for."""
+    def test_certificates_queue_at_any_concurrency(self) -> None:
         workload = Workload(arrivals=arrivals(40, 1), duration_seconds=60.0)
         few, many = (
             controller(
@@ -179,8 +164,7 @@ class TestMtls:
             assert one.queue_wait_seconds_mean is not None
             assert one.queue_wait_seconds_mean > 0.3
 
-    def test_at_rest_they_are_looked_at_every_minute(self) -> None:
-        """What exists has certificates; nothing is written but the event of each look."""
+    def test_idle_clusters_requeue_every_minute_without_certificate_writes(self) -> None:
         result = run(Workload(existing=existing(6, 2), duration_seconds=120.0), on("raycluster-mtls"))
         assert controller(result, "raycluster-mtls").reconciles == {
             "success": 0,
@@ -190,16 +174,15 @@ class TestMtls:
         }
         assert requests(result, "PUT", "Certificate") == requests(result, "POST", "Certificate") == 0
 
-    def test_more_workers_have_other_addresses(self) -> None:
-        """The workers' certificate is asked for again once the status shows the new Pods, the head's is not."""
+    def test_scale_up_updates_one_certificate(self) -> None:
+        """The workers' certificate lists their addresses."""
         workload = Workload(existing=existing(1, 2), scalings=(Scaling(5.0, "old/000", 4),), duration_seconds=20.0)
         result = run(workload, on("raycluster-mtls"))
         assert requests(result, "PUT", "Certificate") == 1
         assert controller(result).reconciles["error"] == result.conflicts
         assert len(result.scaled_seconds) == 1
 
-    def test_a_cluster_that_goes_takes_its_secrets_along(self) -> None:
-        """Three Secrets are deleted and the finalizer is taken off, also by the process that follows."""
+    def test_deletion_removes_secrets_and_finalizer_across_restart(self) -> None:
         for restarts in ((), (Restart(9.9, 2.0),)):
             workload = Workload(
                 existing=(Existing("a/one", 1),),
@@ -210,8 +193,7 @@ class TestMtls:
             result = run(workload, on("raycluster-mtls"))
             assert (requests(result, "DELETE", "Secret"), requests(result, "PUT", "RayCluster")) == (3, 1)
 
-    def test_refused_requests_are_tried_again(self) -> None:
-        """What was created before stays, and the rest follows."""
+    def test_requests_refused_with_429_are_retried(self) -> None:
         faults = Faults(
             throttled_ratio=1.0,
             retry_after_seconds=0.1,
@@ -226,8 +208,7 @@ class TestMtls:
         assert len(result.ready_seconds) == 2
 
 
-def test_a_new_process_goes_on_with_what_is_there() -> None:
-    """It looks at everything, and makes nothing twice."""
+def test_restart_creates_no_duplicates() -> None:
     workload = Workload(arrivals=arrivals(5, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0)
     once = run(workload, on(*GATES))
     again = run(replace(workload, restarts=(Restart(15.0, 2.0),)), on(*GATES))
@@ -236,8 +217,9 @@ def test_a_new_process_goes_on_with_what_is_there() -> None:
     assert requests(again, "POST", "NetworkPolicy") > requests(once, "POST", "NetworkPolicy")
 
 
-def test_a_recording_shows_them(tmp_path_factory: pytest.TempPathFactory) -> None:
-    """Series, log and command line are those of an operator with the gates; 409 on POST is no conflict."""
+def test_recording_shows_gated_controllers_and_post_409_is_no_conflict(
+    tmp_path_factory: pytest.TempPathFactory,
+) -> None:
     settings = on(*GATES, settings=replace(SETTINGS, concurrency=2, qps=100.0, burst=200))
     workload = Workload(arrivals=arrivals(5, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0)
     file = WorkloadFile(workload, world(), settings, 1)

@@ -45,28 +45,27 @@ def estimate(of: Forecast, quantity: str) -> Estimate:
         replace(MANY, qps=-1.0),
     ],
 )
-def test_other_settings_are_predicted(two_points: Calibration, settings: OperatorSettings) -> None:
-    """Between and near the calibrated points forecasts are within 15 % of a run with the true parameters."""
+def test_forecast_near_calibrated_points_is_within_15_percent(
+    two_points: Calibration, settings: OperatorSettings
+) -> None:
     truth, guess = result_of(settings), made(two_points, settings)
     for quantity in ("makespan_seconds", "ready_seconds_mean"):
         assert estimate(guess, quantity).value == pytest.approx(getattr(truth, quantity), rel=0.15)
 
 
-def test_the_interval_holds_the_value(two_points: Calibration) -> None:
-    """Low, value and high are in order, for every quantity."""
+def test_interval_contains_the_value(two_points: Calibration) -> None:
     for one in made(two_points, replace(ONE, concurrency=4)).estimates:
         assert one.quantity in QUANTITIES
         assert one.low <= one.value <= one.high
 
 
-def test_one_point_is_wider_about_more_workers(one_point: Calibration, two_points: Calibration) -> None:
-    """What contention does is not known from one worker, so the interval at sixteen is wider than with both points."""
+def test_one_point_gives_wider_interval_for_more_workers(one_point: Calibration, two_points: Calibration) -> None:
     narrow, wide = (estimate(made(one, MANY, draws=16), "makespan_seconds") for one in (two_points, one_point))
     assert wide.high - wide.low > 1.5 * (narrow.high - narrow.low)
     assert wide.low <= (result_of(MANY).makespan_seconds or 0.0) <= wide.high
 
 
-def test_the_interval_is_narrow_where_the_limiter_sets_the_pace(two_points: Calibration) -> None:
+def test_interval_is_narrow_when_limiter_sets_the_pace(two_points: Calibration) -> None:
     """Response times differ between runs; a token bucket does not."""
     limited, free = (
         estimate(made(two_points, one), "makespan_seconds") for one in (replace(MANY, qps=5.0, burst=5), ONE)
@@ -74,26 +73,22 @@ def test_the_interval_is_narrow_where_the_limiter_sets_the_pace(two_points: Cali
     assert limited.high / limited.low < 1.06 < 1.12 < free.high / free.low
 
 
-def test_far_beyond_is_said(one_point: Calibration, two_points: Calibration) -> None:
-    """More than four times the calibrated workers is a guess."""
+def test_over_four_times_the_workers_is_marked_as_beyond(one_point: Calibration, two_points: Calibration) -> None:
     assert not made(one_point, replace(ONE, concurrency=4), draws=0).is_beyond
     assert made(one_point, replace(ONE, concurrency=5), draws=0).is_beyond
     assert not made(two_points, replace(ONE, concurrency=64), draws=0).is_beyond
 
 
 def test_without_draws_there_is_no_interval(two_points: Calibration) -> None:
-    """The value alone, from one run."""
     one = estimate(made(two_points, ONE, draws=0), "makespan_seconds")
     assert one.low == one.value == one.high
 
 
-def test_what_does_not_occur_is_not_estimated(two_points: Calibration) -> None:
-    """Without a limiter there is no wait in it."""
+def test_limiter_wait_is_not_estimated_without_limiter(two_points: Calibration) -> None:
     assert made(two_points, replace(ONE, qps=-1.0), draws=0).estimate("limiter_wait_seconds_mean") is None
 
 
-def test_a_seed_decides_all_chance(two_points: Calibration) -> None:
-    """The same task gives the same forecast, bit for bit; another seed gives another interval."""
+def test_seed_determines_the_forecast(two_points: Calibration) -> None:
     task = ForecastTask(BURST, ONE, two_points, draws=4)
     assert forecast(task, random.Random) == forecast(task, random.Random)
     assert forecast(task, random.Random).estimates != forecast(replace(task, seed=2), random.Random).estimates

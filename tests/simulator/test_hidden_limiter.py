@@ -27,33 +27,28 @@ def created(workers: int, qps: float, burst: int, used: int = 0, slow_seconds: f
 
 
 @pytest.mark.parametrize(("qps", "burst"), [(20.0, 30), (10.0, 20)])
-def test_the_burst_shows_the_time_of_a_request(qps: float, burst: int) -> None:
-    """One worker of a throttled operator: the first Pods are one request apart, the later ones 1 / QPS."""
+def test_burst_reveals_request_time(qps: float, burst: int) -> None:
     found = find_hidden_limiter(created(1, qps, burst), qps, burst, was_idle=True)
     assert found.is_limiting
     assert found.request_seconds == pytest.approx(REQUEST_SECONDS)
 
 
-def test_requests_after_the_last_arrival_show_the_time_without_load() -> None:
-    """Most of the burst is slow, because users create their clusters meanwhile."""
+def test_requests_after_last_arrival_reveal_unloaded_time() -> None:
     found = find_hidden_limiter(created(1, 20.0, 30, slow_seconds=2.0), 20.0, 30, was_idle=True, last_arrival_seconds=2)
     assert (found.request_seconds, found.quiet_request_seconds) == pytest.approx((2 * REQUEST_SECONDS, REQUEST_SECONDS))
 
 
-def test_a_stalled_watch_shows_no_quick_requests() -> None:
-    """Long after the burst, the events of one second arrive together."""
+def test_stalled_watch_is_not_taken_for_quick_requests() -> None:
     pods = [(key, 9.0 + at / 1000 if 8.0 < at < 9.0 else at) for key, at in created(1, 20.0, 30)]
     assert find_hidden_limiter(pods, 20.0, 30, was_idle=True, last_arrival_seconds=5.0).quiet_request_seconds is None
 
 
-def test_a_bucket_that_never_runs_empty_hides_nothing() -> None:
-    """With enough QPS every Pod shows the time of a request."""
+def test_bucket_that_never_empties_is_not_limiting() -> None:
     assert not find_hidden_limiter(created(1, 100.0, 200), 100.0, 200, was_idle=True).is_limiting
     assert not find_hidden_limiter(created(1, 100.0, 200), -1.0, 1, was_idle=True).is_limiting
 
 
-def test_without_the_burst_the_time_is_unknown() -> None:
-    """An observation that begins when the burst is used up has nothing but Pods that waited."""
+def test_request_time_is_unknown_if_burst_was_not_observed() -> None:
     found = find_hidden_limiter(created(1, 20.0, 30, used=30), 20.0, 30, was_idle=False)
     assert found.is_limiting
     assert found.request_seconds is None

@@ -94,10 +94,9 @@ def worlds() -> st.SearchStrategy[WorldParameters]:
 
 @EXAMPLES
 @given(workloads(), operators(), worlds(), st.integers(0, 3))
-def test_laws_hold_at_any_time_of_any_run(
+def test_conservation_laws_hold_throughout_any_run(
     workload: Workload, operator: OperatorSettings, world: WorldParameters, seed: int
 ) -> None:
-    """What flows in flows out or is still there, in the middle of a run and at its end, whatever happens."""
     simulation = Simulation(workload, operator, world, Random(seed), sample_seconds=0.05)
     watcher = DepthWatcher(simulation)
     for seconds in (0.0, 0.1, 1.0, 4.0, workload.duration_seconds):
@@ -107,10 +106,9 @@ def test_laws_hold_at_any_time_of_any_run(
 
 @settings(max_examples=25)
 @given(workloads(), operators(), worlds(), st.integers(0, 3))
-def test_the_same_seed_gives_the_same_result(
+def test_same_seed_gives_same_result_whole_or_in_steps(
     workload: Workload, operator: OperatorSettings, world: WorldParameters, seed: int
 ) -> None:
-    """A run is a function of its arguments, to the last bit, and looking at it in between changes nothing."""
     first = simulate(workload, operator, world, Random(seed), sample_seconds=0.5)
     in_steps = Simulation(workload, operator, world, Random(seed), sample_seconds=0.5)
     for seconds in (0.2, 1.0, 3.0):
@@ -131,7 +129,6 @@ ALONE = WorldParameters(reconcile_seconds=0.01, request_cpu_seconds=0.003, pod_s
 
 @pytest.mark.parametrize("workers", [0, 1, 10])
 def test_more_cpu_never_makes_an_operator_slower(workers: int) -> None:
-    """One cluster alone gets ready no later with a larger CPU limit, and soonest with none."""
     limits = [0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 4.0, None]
     operator = OperatorSettings(concurrency=2)
     times = [run(workers, replace(operator, cpu_limit_cores=one), ALONE).makespan_seconds for one in limits]
@@ -143,7 +140,6 @@ def test_more_cpu_never_makes_an_operator_slower(workers: int) -> None:
 
 @pytest.mark.parametrize("workers", [3, 30])
 def test_a_faster_limiter_never_makes_an_operator_slower(workers: int) -> None:
-    """One cluster alone gets ready no later with more QPS or Burst, and soonest without a limiter."""
     pairs = [(1.0, 1), (1.0, 3), (5.0, 3), (5.0, 20), (50.0, 20), (50.0, 200), (-1.0, 200)]
     times = [run(workers, OperatorSettings(qps=qps, burst=burst), ALONE).makespan_seconds for qps, burst in pairs]
     known = [one for one in times if one is not None]
@@ -152,8 +148,7 @@ def test_a_faster_limiter_never_makes_an_operator_slower(workers: int) -> None:
     assert known[0] > known[-1]
 
 
-def test_events_hold_no_worker() -> None:
-    """Events cost the API server and their own bucket, and never time of a worker."""
+def test_laws_hold_while_events_wait_in_the_limiter() -> None:
     slow_events = OperatorSettings(qps=2.0, burst=20)
     simulation = Simulation(
         Workload(arrivals=tuple(Arrival(0.0, f"ns/c{i}", 1) for i in range(9))), slow_events, ALONE, Random(1)
@@ -164,9 +159,7 @@ def test_events_hold_no_worker() -> None:
     assert sum(one.limiter_seconds for one in events) > 0.0
 
 
-def test_a_longer_run_has_no_more_events_for_a_reconcile() -> None:
-    """Timers of keys at rest cost nothing over and over: an hour has no more events a reconcile than some minutes."""
-
+def test_engine_events_per_reconcile_do_not_grow_with_run_length() -> None:
     def events_a_reconcile(seconds: float) -> float:
         arrivals = tuple(Arrival(20.0 * i, f"ns/c{i}", 2) for i in range(int(seconds / 20.0)))
         workload = Workload(arrivals=arrivals, duration_seconds=seconds)

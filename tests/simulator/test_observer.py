@@ -82,30 +82,26 @@ def messages(operator: SimulatedOperator) -> Counter[str]:
 
 class TestNothingChanges:
     @pytest.mark.parametrize("settings", [SETTINGS, THROTTLED, replace(THROTTLED, cpu_limit_cores=0.1)])
-    def test_a_run_is_the_same_with_and_without(self, settings: OperatorSettings) -> None:
-        """Looking on, in steps, changes no figure of a run."""
+    def test_observing_does_not_change_the_result(self, settings: OperatorSettings) -> None:
         world = replace(WORLD, faults=Faults(throttled_ratio=0.1), request_cpu_seconds=0.001)
         _, seen = run(settings=settings, world=world)
         assert seen == simulate(WORKLOAD, settings, world, random.Random(1))
 
-    def test_a_run_with_an_end_of_its_own(self) -> None:
-        """A given length ends between two looks as well."""
+    def test_duration_may_end_between_two_samples(self) -> None:
         workload = replace(WORKLOAD, duration_seconds=2.25)
         operator, seen = run(workload)
         assert operator.is_over
         assert seen == simulate(workload, SETTINGS, WORLD, random.Random(1))
         assert seen.run_seconds == 2.25
 
-    def test_a_run_that_never_gets_ready(self) -> None:
-        """It ends after the longest that it may take."""
+    def test_run_that_never_gets_ready_ends_at_its_limit(self) -> None:
         workload = replace(WORKLOAD, limit_seconds=4.0)
         world = replace(WORLD, faults=Faults(pod_refused_ratio=1.0))
         operator, seen = run(workload, world=world)
         assert operator.is_over
         assert (seen.run_seconds, seen.makespan_seconds) == (4.0, None)
 
-    def test_the_operator_lives_on(self) -> None:
-        """It idles beyond the end of its workload, as an operator does: the lease goes on."""
+    def test_operator_renews_lease_after_workload_ends(self) -> None:
         operator, seen = run()
         before = total(operator, "rest_client_requests_total", method="PUT")
         operator.live(round(seen.run_seconds + 10.0) * SECOND_NS)
@@ -115,8 +111,7 @@ class TestNothingChanges:
 
 class TestSeries:
     @pytest.mark.parametrize("queue", list(QueueKind))
-    def test_all_are_those_of_a_real_operator(self, queue: QueueKind) -> None:
-        """Each series is in the catalogue, with its type, labels and buckets, in that release."""
+    def test_every_series_matches_the_catalogue(self, queue: QueueKind) -> None:
         settings = replace(THROTTLED, queue=queue, cpu_limit_cores=1.0)
         operator, _ = run(settings=settings, world=replace(WORLD, faults=Faults(throttled_ratio=0.05)))
         operator.watcher.objects.write_owner(0, "ADDED", "RayJob", "a/job", "Running")
@@ -139,8 +134,7 @@ class TestSeries:
         assert ("controller_runtime_reconcile_timeouts_total" in names) == (queue is QueueKind.PRIORITY)
         assert {"kuberay_job_deployment_status", "kuberay_service_info", "kuberay_cluster_info"} <= names
 
-    def test_queue_and_reconciles_are_those_of_the_run(self) -> None:
-        """Counts and sums are the result's, exactly."""
+    def test_queue_and_reconcile_series_equal_the_result(self) -> None:
         operator, seen = run(settings=replace(SETTINGS, concurrency=2))
         main = seen.controller("raycluster")
         assert main is not None
@@ -154,8 +148,7 @@ class TestSeries:
         assert total(operator, "controller_runtime_max_concurrent_reconciles") == 2 * len(CONTROLLERS)
 
     @pytest.mark.parametrize("throttled_ratio", [0.0, 0.2])
-    def test_requests_are_those_of_the_run(self, throttled_ratio: float) -> None:
-        """Attempts, waits in the limiter, and what is left of durations without it."""
+    def test_request_series_equal_the_result(self, throttled_ratio: float) -> None:
         world = replace(WORLD, faults=Faults(throttled_ratio=throttled_ratio, retry_after_seconds=0.5))
         operator, seen = run(settings=THROTTLED, world=world)
         assert total(operator, "rest_client_requests_total") == sum(one.attempts for one in seen.requests)
@@ -172,14 +165,13 @@ class TestSeries:
         assert (refused > 0.0) == (throttled_ratio > 0.0)
         assert total(operator, "rest_client_request_retries_total") == refused
 
-    def test_no_limiter_no_samples(self) -> None:
-        """Without a limiter its histogram has none, which is how a real operator shows that."""
+    def test_limiter_histogram_is_absent_without_limiter(self) -> None:
+        """A real operator has no samples then either."""
         operator, _ = run(settings=replace(SETTINGS, qps=-1.0))
         assert values(operator_families(operator), "rest_client_rate_limiter_duration_seconds_count") == []
         assert total(operator, "rest_client_request_duration_seconds_count") > 0.0
 
-    def test_depth(self) -> None:
-        """By priority where there are any; a classic queue has one series for each controller from the start."""
+    def test_depth_has_priority_label_only_with_priority_queue(self) -> None:
         name = "workqueue_depth"
         operator = started(settings=replace(SETTINGS, queue=QueueKind.CLASSIC))
         assert values(operator_families(operator), name, priority="") == [0.0] * 3
@@ -190,8 +182,7 @@ class TestSeries:
         assert depth > 0.0
         assert values(operator_families(operator), name, priority="0", controller="raycluster") == [depth]
 
-    def test_unfinished_work_is_refreshed_by_its_timer(self) -> None:
-        """Between two of its beats the gauge stands still."""
+    def test_unfinished_work_changes_only_on_its_timer(self) -> None:
         operator = started(world=replace(WORLD, request_seconds={"POST": 5.0}))
         operator.advance(1_500_000_000)
         first = total(operator, "workqueue_longest_running_processor_seconds")
@@ -201,8 +192,7 @@ class TestSeries:
         assert total(operator, "workqueue_longest_running_processor_seconds") == pytest.approx(first + 0.5)
         assert total(operator, "workqueue_unfinished_work_seconds") == pytest.approx(first + 0.5)
 
-    def test_cpu_quota(self) -> None:
-        """CPU is had no faster than the quota, and periods are throttled while work waits for it."""
+    def test_container_series_show_cpu_quota_and_throttling(self) -> None:
         settings = OperatorSettings(concurrency=8, cpu_limit_cores=0.1)
         operator = started(settings=settings, world=replace(WORLD, reconcile_seconds=0.02, request_cpu_seconds=0.002))
         before = now = 0.0
@@ -221,8 +211,7 @@ class TestSeries:
 
 
 class TestLog:
-    def test_each_reconcile_has_its_key(self) -> None:
-        """An analysis finds every reconcile, and every Pod with the key that made it."""
+    def test_every_reconcile_and_pod_is_attributed_to_its_key(self) -> None:
         operator, seen = run(settings=replace(SETTINGS, concurrency=3))
         digest = LogDigest()
         for record in records(operator):
@@ -234,15 +223,13 @@ class TestLog:
         assert sum(one.reconciles for one in totals.values()) == sum(main.reconciles.values())
         assert {one.pods_created for one in totals.values()} == {5}
 
-    def test_times_never_go_back(self) -> None:
-        """Lines stand in the order of time, within the run."""
+    def test_lines_are_in_time_order(self) -> None:
         operator, seen = run(settings=THROTTLED)
         times = [record.time for record in records(operator)]
         assert times == sorted(times)
         assert START <= times[0] <= times[-1] <= START + seen.run_seconds
 
-    def test_who_leads(self) -> None:
-        """The lease and the workers of each controller."""
+    def test_leader_logs_lease_sources_and_workers(self) -> None:
         operator = started()
         operator.watcher.leads(0, {"raycluster": 4})
         first, *_, last = (json.loads(line) for line in operator.watcher.log.lines)
@@ -254,8 +241,7 @@ class TestLog:
             Subject.WORKERS_STARTED,
         ]
 
-    def test_the_last_line_of_a_pass_without_a_write(self) -> None:
-        """It tells when the key comes again; a pass that writes a status ends before the write."""
+    def test_reconcile_without_status_write_logs_its_requeue(self) -> None:
         operator, seen = run()
         ends = [record for record in records(operator) if record.subject is Subject.END]
         assert {record.delay_seconds for record in ends} == {300.0}
@@ -266,8 +252,7 @@ class TestLog:
             one.requests for one in seen.requests if one.kind == "RayCluster"
         )
 
-    def test_conflicts(self) -> None:
-        """A refused write is a 409 on PUT, two lines, and a failed reconcile."""
+    def test_conflict_appears_in_log_and_as_409(self) -> None:
         operator, seen = run(settings=OperatorSettings(concurrency=16), world=replace(WORLD, watch_lag_seconds=0.05))
         assert seen.conflicts > 0
         assert total(operator, "rest_client_requests_total", code="409", method="PUT") == seen.conflicts
@@ -279,8 +264,7 @@ class TestLog:
             one.attempts for one in seen.requests if one.verb == "PUT"
         )
 
-    def test_long_waits_in_the_limiter(self) -> None:
-        """Only those above a second are written, and at most one in ten seconds."""
+    def test_only_limiter_waits_over_a_second_are_logged_and_rate_limited(self) -> None:
         operator, seen = run(settings=OperatorSettings(concurrency=16, qps=4.0, burst=1))
         lines = [record for record in records(operator) if record.subject is Subject.THROTTLED]
         assert 0 < len(lines) <= seen.run_seconds / 10.0 + 1.0
@@ -291,8 +275,7 @@ class TestLog:
         quiet, _ = run(settings=OperatorSettings(qps=4.0, burst=1))
         assert [record for record in records(quiet) if record.subject is Subject.THROTTLED] == []
 
-    def test_refused_pods(self) -> None:
-        """The errors of a quota, with what KubeRay writes around them."""
+    def test_refused_pod_appears_in_log_and_as_403(self) -> None:
         operator, seen = run(world=replace(WORLD, faults=Faults(pod_refused_ratio=0.3)))
         main = seen.controller("raycluster")
         assert main is not None
@@ -305,8 +288,7 @@ class TestLog:
         assert messages(operator)["Error reconcile resources"] == len(errors)
         assert total(operator, "rest_client_requests_total", code="403") == len(errors)
 
-    def test_an_overloaded_server(self) -> None:
-        """A request that is answered 429 to the last fails its reconcile."""
+    def test_exhausted_429_retries_are_logged_as_errors(self) -> None:
         operator, _ = run(
             replace(WORKLOAD, limit_seconds=20.0),
             world=replace(WORLD, faults=Faults(throttled_ratio=1.0, retry_after_seconds=0.1)),
@@ -315,16 +297,14 @@ class TestLog:
         assert errors
         assert all("too many requests" in detail for detail in errors)
 
-    def test_deleted_pods(self) -> None:
-        """A smaller cluster has a line for each Pod that went."""
+    def test_scale_down_logs_each_deleted_pod(self) -> None:
         workload = Workload(existing=(Existing("a/b", 5),), scalings=(Scaling(1.0, "a/b", 2),), duration_seconds=10.0)
         operator, _ = run(workload)
         deleted = [record for record in records(operator) if record.subject is Subject.POD_DELETED]
         assert [(record.namespace, record.name) for record in deleted] == [("a", "b")] * 3
         assert operator.watcher.objects.pods == 3
 
-    def test_groups_that_wait_for_their_pods(self) -> None:
-        """A group that is left as it is because its Pods are not seen yet."""
+    def test_unmet_expectation_is_logged_with_its_group(self) -> None:
         operator = started(Workload(arrivals=(Arrival(0.0, "a/b", 3),)))
         watcher = operator.watcher
         watcher.on_reconcile_started(0, "raycluster", Work(0, "a/b", 0, 0))
@@ -332,8 +312,7 @@ class TestLog:
         assert [record.detail for record in records(operator) if record.subject is Subject.EXPECTATION] == ["g0"]
 
     @pytest.mark.parametrize("controller", ["rayjob", "rayservice"])
-    def test_other_controllers(self, controller: str) -> None:
-        """Their reconciles have a first and a last line too, and their errors."""
+    def test_other_controllers_log_start_and_end(self, controller: str) -> None:
         operator = started()
         watcher = operator.watcher
         watcher.on_reconcile_started(0, controller, Work(0, "a/b", 0, 0))
@@ -342,8 +321,7 @@ class TestLog:
         assert (first.controller, first.namespace, first.name) == (controller, "a", "b")
         assert (first.reconcile_id, last.time - first.time) == (last.reconcile_id, 1.0)
 
-    def test_services_whose_head_is_not_there_yet(self) -> None:
-        """The pass that makes a cluster fails on purpose; one that takes long has waited for a dashboard."""
+    def test_rayservice_logs_missing_head_and_dashboard_timeout(self) -> None:
         workload = Workload(arrivals=(Arrival(0.0, "a/service", 1, kind="RayService"),), duration_seconds=20.0)
         operator, _ = run(workload)
         errors = [record for record in records(operator) if record.subject is Subject.ERROR]
@@ -355,8 +333,7 @@ class TestLog:
         assert any("context deadline exceeded" in record.detail for record in records(slow))
 
     @pytest.mark.parametrize("kind", ["RayJob", "RayService"])
-    def test_conflicts_of_other_kinds(self, kind: str) -> None:
-        """They are a 409 and a failed reconcile as well."""
+    def test_conflicts_of_other_kinds_appear_in_log_and_as_409(self, kind: str) -> None:
         operator = started()
         watcher = operator.watcher
         work, call = Work(0, "a/b", 0, 0), object()
@@ -379,8 +356,7 @@ class TestRestart:
         duration_seconds=20.0,
     )
 
-    def test_a_process_that_is_down_answers_nothing(self) -> None:
-        """Between two processes nothing can be scraped; the next one counts from zero."""
+    def test_no_metrics_while_down_and_counters_reset_after(self) -> None:
         settings = replace(SETTINGS, cpu_limit_cores=0.5)
         operator = started(self.WORKLOAD, settings)
         starts, cpu = [], []
@@ -393,8 +369,7 @@ class TestRestart:
         assert [one - START for one in starts] == [-30.0] * 5 + [8.0] * 13
         assert cpu[4] > cpu[5] < cpu[-1]
 
-    def test_everything_is_looked_at_again(self) -> None:
-        """The first list comes at low priority, and the log tells of the lease and each key."""
+    def test_restart_queues_all_keys_at_low_priority_and_logs_lease(self) -> None:
         operator = started(self.WORKLOAD)
         operator.advance(8_010_000_000)
         assert values(operator_families(operator), "workqueue_depth", priority="-100")[0] > 40.0
@@ -406,8 +381,7 @@ class TestRestart:
         leads = [record.time for record in records(operator) if record.subject is Subject.LEADER_ACQUIRED]
         assert leads == [START + 8.0]
 
-    def test_what_was_under_way_is_lost(self) -> None:
-        """An answer to the process that has ended counts nowhere but in the attempts."""
+    def test_response_to_old_process_has_no_duration(self) -> None:
         operator, _ = run()
         watcher = operator.watcher
         watcher.on_reconcile_started(0, "raycluster", Work(0, "a/b", 0, 0))
@@ -416,8 +390,7 @@ class TestRestart:
         watcher.on_reply(10 * SECOND_NS, object(), "PUT", 200, is_final=True)
         assert watcher.client.durations == {}
 
-    def test_a_lease_that_overtakes_itself(self) -> None:
-        """Its next write may leave before the last one is answered; neither is a repetition."""
+    def test_overlapping_lease_writes_are_not_retries(self) -> None:
         world = replace(WORLD, request_seconds={"PUT": 3.0})
         operator, seen = run(Workload(duration_seconds=30.0), world=world)
         lease = next(one for one in seen.requests if one.kind == "Lease")
@@ -426,8 +399,7 @@ class TestRestart:
 
 
 class TestObjects:
-    def test_a_cluster_from_its_creation_to_ready(self) -> None:
-        """All changes in order, with the fields of a recording."""
+    def test_cluster_changes_are_recorded_from_creation_to_ready(self) -> None:
         operator, seen = run(Workload(arrivals=(Arrival(1.0, "team-a/one", 2),)))
         lines = operator.watcher.objects.lines
         changes = [msgspec.json.decode(line, type=ObjectChange) for line in lines]
@@ -458,8 +430,7 @@ class TestObjects:
             *("generation", "observed", "created"),
         }
 
-    def test_what_was_there(self) -> None:
-        """Existing objects are there before anything happens, ready; what is scaled has a generation more."""
+    def test_existing_objects_are_recorded_before_their_changes(self) -> None:
         workload = Workload(
             existing=(Existing("a/b", 2), Existing("a/job", 1, kind="RayJob")),
             scalings=(Scaling(1.0, "a/b", 4),),
@@ -481,8 +452,7 @@ class TestObjects:
         assert values(operator_families(operator), "kuberay_cluster_info", name="b") == []
         assert operator.watcher.objects.pods == 2
 
-    def test_what_is_gone_is_gone(self) -> None:
-        """Deleted objects leave the series."""
+    def test_deleted_objects_leave_the_series(self) -> None:
         operator = started()
         watcher, pod = operator.watcher, object()
         look = ClusterView("a/b", 1, 1, 1, 1, was_ready=True)
@@ -505,8 +475,7 @@ class TestObjects:
         events = [json.loads(line)["event"] for line in watcher.objects.lines]
         assert events == ["EXISTING", "EXISTING", "ADDED", "DELETED", "DELETED", "DELETED"]
 
-    def test_names_are_all_different(self) -> None:
-        """Names and ids look like those of Kubernetes, and none comes twice."""
+    def test_generated_names_and_ids_are_unique(self) -> None:
         numbers = range(50_000)
         assert len({suffix(number) for number in numbers}) == len(numbers)
         ids = {reconcile_id(number) for number in numbers} | {object_uid(number) for number in numbers}

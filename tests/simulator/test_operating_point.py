@@ -13,8 +13,7 @@ def trace(*clusters: ClusterTrace, jobs: tuple[tuple[float, str], ...] = ()) -> 
 
 
 class TestWorkload:
-    def test_the_load_is_run_again_as_it_was(self) -> None:
-        """What existed exists, what came comes, what was scaled or deleted is again, and the end is as long after."""
+    def test_workload_replays_the_trace(self) -> None:
         found = make_workload(
             trace(
                 ClusterTrace("a/old", None, 2, None, scaled=((30.0, 5),), settled_seconds=(31.0,)),
@@ -27,38 +26,32 @@ class TestWorkload:
         assert found.deletions == (Deletion(90.0, "a/new"),)
         assert (found.duration_seconds, found.tail_seconds) == (None, 40.0)
 
-    def test_an_unknown_size_is_the_usual_one(self) -> None:
-        """A cluster whose status never came is as large as most."""
+    def test_unknown_cluster_size_is_the_typical_one(self) -> None:
         sizes = [ClusterTrace(f"a/{index}", 0.0, size, None) for index, size in enumerate((1, 4, 4, 9))]
         found = make_workload(trace(*sizes, ClusterTrace("a/unknown", 1.0, None, None)))
         assert found.arrivals[-1].workers == 4
 
-    def test_a_load_that_did_not_end_has_the_length_of_its_trace(self) -> None:
-        """Where one cluster was never ready there is no last ready one to count from."""
+    def test_unfinished_load_lasts_as_long_as_its_trace(self) -> None:
         assert make_workload(trace(ClusterTrace("a/b", 1.0, 1, None))).duration_seconds == 100.0
 
-    def test_jobs_bring_their_clusters(self) -> None:
-        """The cluster of a RayJob arrives with it and not a second time."""
+    def test_cluster_of_a_job_arrives_only_with_the_job(self) -> None:
         found = make_workload(trace(ClusterTrace("a/j-x1", 6.0, 3, 9.0), jobs=((5.0, "a/j"),)))
         assert [(one.kind, one.key, one.workers) for one in found.arrivals] == [("RayJob", "a/j", 3)]
 
 
 class TestSettings:
-    def test_settings_in_force(self) -> None:
-        """Concurrency, limits and the generation of the queue."""
+    def test_settings_come_from_signals(self) -> None:
         found = get_settings(signals(controller(), settings(concurrency=4.0, qps=20.0, burst=40.0), queue="classic"))
         assert (found.concurrency, found.qps, found.burst, found.queue) == (4, 20.0, 40, QueueKind.CLASSIC)
         assert not found.events_as_series
 
-    def test_unknown_limits_are_none(self) -> None:
-        """An operator whose QPS is not known is run without a limiter."""
+    def test_unknown_settings_mean_one_worker_and_no_limiter(self) -> None:
         found = get_settings(signals(controller(), settings(concurrency=None, qps=None, burst=None)))
         assert (found.concurrency, found.qps, found.burst) == (1, -1.0, 1)
 
 
 class TestMeasured:
     def test_figures_come_from_signals_and_trace(self) -> None:
-        """Waits and work from the metrics, ready times and Pods from the objects."""
         seen = signals(
             controller(queue_wait_seconds_mean=3.0, busy_worker_seconds=50.0, reconciles=80.0),
             client(limiter_wait_seconds_mean=0.01, write_api_seconds_mean=0.04),
@@ -69,8 +62,7 @@ class TestMeasured:
         assert (found.makespan_seconds, found.ready_seconds_mean) == (30.0, 20.0)
         assert (found.pod_bound_seconds, found.pod_running_seconds) == (0.01, 0.02)
 
-    def test_the_pace_of_pods_stands_in_for_request_times(self) -> None:
-        """Where no series has the time of a write, two Pods in a row of one cluster are one write apart."""
+    def test_gap_between_pods_replaces_missing_write_time(self) -> None:
         found = make_operating_point("p", signals(controller(), client(write_api_seconds_mean=None)), trace())
         assert found.measured.write_seconds == 0.05
         assert found.measured.ready_seconds_mean is None

@@ -64,8 +64,7 @@ def figure(name: str, facts: dict[str, Any]) -> float:
 
 
 class TestCases:
-    def test_the_simulator_repeats_the_figures_of_the_cases(self, shared: Path) -> None:
-        """Every figure that careful people derived from a case's facts comes out of a run under these facts."""
+    def test_simulator_reproduces_figures_of_the_cases(self, shared: Path) -> None:
         wrong, number = [], 0
         for identity, case in cases(shared):
             for wanted in case["expected"].get("figures", ()):
@@ -76,8 +75,7 @@ class TestCases:
         assert wrong == []
         assert number >= 6
 
-    def test_bursts_drain_as_told(self, shared: Path) -> None:
-        """Where a case tells how long a burst took, a run under its facts takes as long, or it is said why not."""
+    def test_burst_drain_time_matches_the_cases(self, shared: Path) -> None:
         told = {identity: case for identity, case in cases(shared) if "drain_seconds" in case.get("demand", {})}
         assert told.keys() >= DRAIN_NOT_CARRIED.keys()
         wrong = []
@@ -88,8 +86,7 @@ class TestCases:
                 wrong.append((identity, found, demand["drain_seconds"]))
         assert wrong == []
 
-    def test_retries_in_a_classic_queue_come_at_ten_a_second(self, shared: Path) -> None:
-        """A burst of rate-limited adds takes as long as the classic queue's own limiter lets it (case c071)."""
+    def test_classic_queue_retry_drain_time_matches_case_c071(self, shared: Path) -> None:
         [case] = [case for identity, case in cases(shared) if identity == "c071"]
         items, [told] = case["demand"]["items_in_burst"], case["controllers"].values()
         workers = told["max_concurrent_reconciles"]
@@ -114,23 +111,24 @@ class TestShipwright:
         ("workers", "qps", "burst", "published"),
         [(1, 20.0, 30, 204.0), (5, 20.0, 30, 54.0), (10, 20.0, 30, 53.0), (50, 20.0, 30, 53.0), (10, 100.0, 100, 22.0)],
     )
-    def test_the_simulator_repeats_the_table(self, workers: int, qps: float, burst: int, published: float) -> None:
-        """Workers help until the limiter binds, and then the limiter alone does."""
+    def test_simulator_reproduces_the_published_table(
+        self, workers: int, qps: float, burst: int, published: float
+    ) -> None:
         operator = PlainOperator(workers, self.SECONDS, 1, self.SECONDS / 2, qps, burst)
         assert operator.drain_seconds(self.OBJECTS) == pytest.approx(published, rel=NEAR)
 
 
 class TestKratix:
-    """syntasso/kratix#782: 100 objects; a reconcile's calls are not told, and reconciles per object rise from 11 to 18
-    with the workers. Two rows with a large limiter had a filter on that the others had not.
+    """syntasso/kratix#782: 100 objects. Calls per reconcile are not published, and reconciles per object rise from 11
+    to 18 with the workers. Two rows with a high limit also had a filter enabled.
     """
 
     OBJECTS = 100
     ROWS = ((1, 20.0, 30, 11, 179.0), (1, 200.0, 400, 11, 125.0), (20, 20.0, 30, 18, 100.0), (20, 200.0, 400, 18, 40.0))
 
     def test_one_bucket_does_not_explain_the_table(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """Time and calls of a reconcile that explain the rows with one worker make the limited row with twenty take
-        far longer than published: calls go to several kinds, each with a bucket of its own, or fewer calls are made.
+        """Fitted to the rows with one worker, the limited row with twenty takes far longer than published. Calls must
+        go to several kinds, each with its own bucket, or be fewer.
         """
         seconds = 125.0 / (self.OBJECTS * 11)
         calls = round((179.0 * 20.0 + 30) / (self.OBJECTS * 11))

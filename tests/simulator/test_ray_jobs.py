@@ -16,8 +16,7 @@ def job(*, run_seconds: float = 10.0, makes_job: bool = False, is_shut_down: boo
     return Workload(arrivals=(arrival,), duration_seconds=60.0)
 
 
-def test_life_of_a_job() -> None:
-    """Finalizer, status, cluster, service, one look every three seconds, and rest when it has run."""
+def test_job_creates_its_cluster_and_completes() -> None:
     simulation = started(job())
     simulation.advance(None)
     result = simulation.result()
@@ -32,8 +31,7 @@ def test_life_of_a_job() -> None:
     assert len(result.ready_seconds) == 1
 
 
-def test_submitted_by_a_job_and_shut_down() -> None:
-    """A Kubernetes Job is one more write, and a cluster that is not kept is deleted with all its Pods."""
+def test_submitter_job_is_created_and_cluster_deleted_on_shutdown() -> None:
     simulation = started(job(makes_job=True, is_shut_down=True))
     simulation.advance(None)
     result = simulation.result()
@@ -42,8 +40,7 @@ def test_submitted_by_a_job_and_shut_down() -> None:
     assert simulation.clusters.by_key == {}
 
 
-def test_polling_holds_workers() -> None:
-    """Running jobs with slow dashboards keep all workers busy while the API server is idle; more workers help."""
+def test_slow_dashboards_saturate_workers_and_more_workers_help() -> None:
     workload = Workload(arrivals=arrivals(20, 1, kind="RayJob"), duration_seconds=60.0)
     slow = replace(world(), dashboard_seconds=1.0)
     one, four = (controller(run(workload, replace(SETTINGS, concurrency=each), slow), "rayjob") for each in (1, 4))
@@ -55,16 +52,14 @@ def test_polling_holds_workers() -> None:
     assert sum(four.reconciles.values()) > 2 * sum(one.reconciles.values())
 
 
-def test_base_load_of_running_jobs() -> None:
-    """Each job that runs is looked at every three seconds, at times that are spread."""
+def test_running_job_is_polled_every_three_seconds() -> None:
     result = run(Workload(existing=existing(30, 1, kind="RayJob"), duration_seconds=30.0))
     assert sum(controller(result, "rayjob").reconciles.values()) == pytest.approx(300, abs=30)
     assert controller(result, "rayjob").queue_wait_seconds_mean == 0.0
     assert requests(result, "PUT", "RayJob") == 0
 
 
-def test_existing_job_that_ends() -> None:
-    """A job that runs since before comes to its end in the run."""
+def test_existing_job_completes() -> None:
     simulation = started(
         Workload(existing=(Existing("a/j", 1, kind="RayJob", run_seconds=5.0),), duration_seconds=20.0)
     )
@@ -72,8 +67,7 @@ def test_existing_job_that_ends() -> None:
     assert simulation.jobs.by_key["a/j"].state.phase is Phase.COMPLETE
 
 
-def test_dashboard_that_does_not_answer() -> None:
-    """A call that times out holds the worker for as long, and the job stays as it is, without an error."""
+def test_dashboard_timeout_holds_worker_without_error() -> None:
     simulation = started(job(), parameters=replace(world(), dashboard_seconds=5.0))
     simulation.advance(None)
     result = simulation.result()
@@ -82,8 +76,7 @@ def test_dashboard_that_does_not_answer() -> None:
     assert controller(result, "rayjob").budget_seconds["external"] % 2.0 == 0.0
 
 
-def test_some_calls_time_out() -> None:
-    """A share of dead heads makes the mean call longer."""
+def test_some_timeouts_raise_mean_call_time() -> None:
     faults = Faults(dashboard_timeout_ratio=0.3, to_seconds=30.0)
     parameters = replace(world(faults=faults), dashboard_seconds=0.1)
     result = run(Workload(existing=existing(4, 1, kind="RayJob"), duration_seconds=60.0), parameters=parameters)
@@ -92,16 +85,14 @@ def test_some_calls_time_out() -> None:
     assert 0.1 * calls < external < 0.6 * calls
 
 
-def test_deleted_while_it_runs() -> None:
-    """The job is stopped by one call and let go, and its cluster goes with it."""
+def test_deleting_running_job_deletes_its_cluster() -> None:
     simulation = started(replace(job(run_seconds=500.0), deletions=(Deletion(20.0, "a/job", "RayJob"),)))
     simulation.advance(None)
     assert simulation.jobs.by_key["a/job"].is_gone
     assert simulation.clusters.by_key == {}
 
 
-def test_bucket_is_shared() -> None:
-    """Writes of RayClusters by both controllers take from one bucket."""
+def test_controllers_share_the_raycluster_bucket() -> None:
     simulation = started(job(), replace(SETTINGS, qps=10.0, burst=5))
     simulation.advance(5.0)
     buckets = {

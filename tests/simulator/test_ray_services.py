@@ -8,8 +8,7 @@ from tests.simulator.worlds import SETTINGS, arrivals, controller, existing, req
 SERVICE = Workload(arrivals=(Arrival(0.0, "a/svc", 2, kind="RayService"),), duration_seconds=40.0)
 
 
-def test_life_of_a_service() -> None:
-    """Finalizer and name cost two seconds each; then the cluster comes, and the service is looked at for ever."""
+def test_service_creates_its_cluster_and_keeps_requeueing() -> None:
     result = run(SERVICE)
     assert requests(result, "POST", "RayCluster") == 1
     assert requests(result, "POST", "Service") == 3
@@ -23,8 +22,7 @@ def test_life_of_a_service() -> None:
     assert controller(result, "rayservice").reconciles["error"] >= 1
 
 
-def test_base_load() -> None:
-    """Each service is looked at every two seconds, with two calls and no write."""
+def test_service_is_polled_every_two_seconds_without_writes() -> None:
     result = run(
         Workload(existing=existing(10, 1, kind="RayService"), duration_seconds=40.0),
         parameters=replace(world(), dashboard_seconds=0.01),
@@ -37,7 +35,6 @@ def test_base_load() -> None:
 
 
 def test_slow_serve_saturates_one_worker() -> None:
-    """Calls that take long make services wait for each other while nothing else is busy."""
     workload = Workload(arrivals=arrivals(20, 1, kind="RayService"), duration_seconds=60.0)
     result = run(workload, parameters=replace(world(), dashboard_seconds=0.3))
     assert controller(result, "rayservice").utilisation > 0.85
@@ -45,16 +42,14 @@ def test_slow_serve_saturates_one_worker() -> None:
     assert len(result.ready_seconds) == 20
 
 
-def test_serve_that_does_not_answer() -> None:
-    """A details call that times out is an error, and the key backs off."""
+def test_serve_timeout_is_an_error() -> None:
     result = run(SERVICE, parameters=replace(world(), dashboard_seconds=3.0))
     rayservice = controller(result, "rayservice")
     assert rayservice.reconciles["error"] > 5
     assert requests(result, "PUT", "Pod") == 0
 
 
-def test_deleted() -> None:
-    """The cluster is deleted, and when it is gone the service is let go."""
+def test_deleting_service_deletes_its_cluster() -> None:
     simulation = started(replace(SERVICE, deletions=(Deletion(20.0, "a/svc", "RayService"),)), SETTINGS)
     simulation.advance(None)
     assert simulation.services.by_key["a/svc"].is_gone

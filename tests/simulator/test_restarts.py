@@ -11,8 +11,7 @@ from tests.simulator.worlds import SETTINGS, arrivals, attempts, controller, exi
 CLASSIC = replace(SETTINGS, queue=QueueKind.CLASSIC)
 
 
-def test_everything_comes_again_at_low_priority() -> None:
-    """The new process reads all objects at -100, works through them and writes nothing."""
+def test_restart_reconciles_all_objects_at_low_priority_without_writes() -> None:
     workload = Workload(existing=existing(50, 3), restarts=(Restart(10.0, 4.0),), duration_seconds=20.0)
     simulation = started(workload)
     simulation.advance(12.0)
@@ -27,13 +26,11 @@ def test_everything_comes_again_at_low_priority() -> None:
 
 
 def test_classic_queue_has_no_priorities() -> None:
-    """With the classic queue the list comes like everything else."""
     workload = Workload(existing=existing(20, 3), restarts=(Restart(10.0, 4.0),), duration_seconds=20.0)
     assert set(controller(run(workload, CLASSIC)).queue_wait_seconds_by_priority) == {""}
 
 
-def test_low_priority_keys_starve() -> None:
-    """Under a steady load at 0 the keys of the first list are not served as long as it lasts."""
+def test_initial_list_starves_under_steady_load() -> None:
     keys = tuple(one.key for one in existing(10, 1))
     workload = Workload(
         existing=existing(200, 1),
@@ -51,7 +48,6 @@ def test_low_priority_keys_starve() -> None:
 
 
 def test_work_in_progress_is_lost_and_done_again() -> None:
-    """What was under way never happens, what arrives meanwhile waits, and all gets ready in the end."""
     workload = Workload(arrivals=arrivals(10, 4, every_seconds=0.2), restarts=(Restart(1.0, 3.0),))
     simulation = started(workload)
     simulation.advance(1.0)
@@ -68,8 +64,7 @@ def test_work_in_progress_is_lost_and_done_again() -> None:
     assert result.makespan_seconds > 4.0
 
 
-def test_counts_go_on_over_processes() -> None:
-    """Figures of the run are sums over all processes, and never fall."""
+def test_result_counts_accumulate_across_restarts() -> None:
     workload = Workload(
         existing=existing(20, 1), restarts=(Restart(5.0, 1.0), Restart(10.0, 1.0)), duration_seconds=15.0
     )
@@ -84,8 +79,7 @@ def test_counts_go_on_over_processes() -> None:
     assert counts[-1][0] >= 40
 
 
-def test_backoff_and_buckets_are_forgotten() -> None:
-    """The new process tries a failing key at once, from full buckets."""
+def test_restart_resets_backoff_and_buckets() -> None:
     faults = Faults(pod_refused_ratio=1.0, to_seconds=100.0)
     workload = Workload(arrivals=arrivals(1, 1), restarts=(Restart(95.0, 6.0),))
     result = run(workload, replace(SETTINGS, qps=1.0, burst=30), world(faults=faults))
@@ -93,8 +87,7 @@ def test_backoff_and_buckets_are_forgotten() -> None:
     assert result.limiter_wait_seconds_mean == 0.0
 
 
-def test_expectations_are_forgotten() -> None:
-    """A Pod that hangs in Terminating blocks its group no longer; it counts as one of the Pods that are there."""
+def test_restart_resets_expectations() -> None:
     workload = Workload(
         existing=(Existing("a/x", 2),),
         scalings=(Scaling(1.0, "a/x", 1), Scaling(5.0, "a/x", 4)),
@@ -107,8 +100,7 @@ def test_expectations_are_forgotten() -> None:
 
 
 @pytest.mark.parametrize("kind", ["RayJob", "RayService"])
-def test_owners_are_listed_too(kind: str) -> None:
-    """RayJobs and RayServices come again, and their clusters with them."""
+def test_jobs_and_services_are_in_the_initial_list(kind: str) -> None:
     workload = Workload(existing=existing(6, 1, kind=kind), restarts=(Restart(1.0, 1.0),), duration_seconds=12.0)
     result = run(workload)
     assert "-100" in controller(result, kind.lower()).queue_wait_seconds_by_priority
@@ -116,16 +108,14 @@ def test_owners_are_listed_too(kind: str) -> None:
     assert requests(result, "POST", "RayCluster") == 0
 
 
-def test_objects_that_arrive_while_it_is_down() -> None:
-    """They are in the first list, and get ready."""
+def test_objects_created_during_downtime_get_ready() -> None:
     workload = Workload(arrivals=arrivals(5, 1, kind="RayJob", every_seconds=0.5), restarts=(Restart(0.1, 5.0),))
     result = run(workload)
     assert len(result.ready_seconds) == 5
     assert min(result.ready_seconds) > 2.0
 
 
-def test_a_standby_adds_nothing() -> None:
-    """More replicas read the lease and change nothing else."""
+def test_standby_adds_only_lease_requests() -> None:
     workload = Workload(arrivals=arrivals(10, 3))
     alone, with_standby = (run(workload, replace(SETTINGS, replicas=each)) for each in (1, 3))
     assert with_standby.makespan_seconds == pytest.approx(alone.makespan_seconds, rel=0.001)
@@ -133,8 +123,7 @@ def test_a_standby_adds_nothing() -> None:
     assert with_standby.server_requests > alone.server_requests
 
 
-def test_depth_while_it_is_down() -> None:
-    """Without a process there is no queue."""
+def test_queue_is_empty_during_downtime() -> None:
     simulation = started(Workload(existing=existing(5, 1), restarts=(Restart(1.0, 2.0),), duration_seconds=4.0))
     simulation._sample_ns = 500_000_000
     simulation.advance(None)
@@ -143,8 +132,7 @@ def test_depth_while_it_is_down() -> None:
     assert all(one.depth_by_priority == {} and one.active_workers == 0 for one in down)
 
 
-def test_a_restart_with_other_settings() -> None:
-    """The next process has the workers, QPS and Burst that it is started with; all else stays."""
+def test_restart_changes_only_concurrency_qps_and_burst() -> None:
     asked = replace(SETTINGS, concurrency=5, qps=7.0, burst=9, resync_seconds=1.0)
     workload = Workload(existing=existing(5, 1), restarts=(Restart(10.0, 4.0, asked),), duration_seconds=30.0)
     simulation = started(workload)
@@ -156,8 +144,7 @@ def test_a_restart_with_other_settings() -> None:
     assert simulation.result().settings == simulation.settings
 
 
-def test_more_is_planned_in_a_run() -> None:
-    """What is planned later happens like what was planned from the start."""
+def test_workload_can_be_extended_during_a_run() -> None:
     load = tuple(replace(one, at_seconds=one.at_seconds + 5.0) for one in arrivals(3, 2, every_seconds=1.0))
     later = Workload(existing=existing(9, 1), arrivals=load, restarts=(Restart(20.0, 1.0),))
     simulation = started(Workload(existing=existing(2, 1), duration_seconds=40.0))
@@ -171,8 +158,7 @@ def test_more_is_planned_in_a_run() -> None:
     assert not simulation.operator.is_up
 
 
-def test_a_slow_api_server() -> None:
-    """Requests take as many times as long as it says, for as long as it says."""
+def test_slowdown_multiplies_request_time_during_its_period() -> None:
     load = arrivals(60, 0, every_seconds=1.0)
     slow = Workload(arrivals=load, slowdowns=(Slowdown(10.0, 20.0, 40.0),), duration_seconds=60.0)
     simulation = started(slow, parameters=world(request_seconds=0.02))

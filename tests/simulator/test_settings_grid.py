@@ -51,16 +51,14 @@ def by_workers(*waits: float) -> list[Forecast]:
     return [made(replace(NOW, concurrency=2**power), wait) for power, wait in enumerate(waits)]
 
 
-def test_all_combinations_once_from_the_smallest() -> None:
-    """Values in any order and twice are each tried once; burst follows QPS; no limiter has no burst and is largest."""
+def test_each_combination_is_tried_once_in_ascending_order() -> None:
     axes = GridAxes((4, 1, 4), (-1.0, 20.0, -5.0, 0.2))
     found = [(one.concurrency, one.qps, one.burst) for one in axes.settings(NOW)]
     one = [(0.2, 1), (20.0, 40), (OFF, 200)]
     assert found == [(workers, *bucket) for workers in (1, 4) for bucket in one]
 
 
-def test_burst_and_cpu_are_tried_where_they_are_given() -> None:
-    """Every burst with every QPS that has a limiter, and every limit with all; what is not given is as in force."""
+def test_burst_and_cpu_are_varied_only_if_given() -> None:
     base = replace(NOW, cpu_limit_cores=2.0)
     axes = GridAxes((1,), (20.0, OFF), burst=(10, 30))
     assert [(one.qps, one.burst, one.cpu_limit_cores) for one in axes.settings(base)] == [
@@ -84,14 +82,12 @@ def test_burst_and_cpu_are_tried_where_they_are_given() -> None:
         (GridAxes(tuple(range(1, 60)), tuple(map(float, range(1, 60)))), "3481 combinations are more than 2000"),
     ],
 )
-def test_what_cannot_be_is_refused(axes: GridAxes, message: str) -> None:
-    """The message says which value."""
+def test_invalid_axis_is_rejected(axes: GridAxes, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         axes.settings(NOW)
 
 
 def test_tasks_share_seed_draws_and_load() -> None:
-    """The settings in force come first and once, and nothing but the settings differs between tasks."""
     tasks = grid_tasks(GridAxes((1, 2), (100.0,)), burst(), NOW, CALIBRATION, draws=3, seed=9)
     assert [one.settings.concurrency for one in tasks] == [1, 2]
     assert {(one.draws, one.seed, id(one.workload), id(one.calibration)) for one in tasks} == {
@@ -102,15 +98,13 @@ def test_tasks_share_seed_draws_and_load() -> None:
 
 
 @given(st.permutations(range(6)))
-def test_the_order_of_finishing_does_not_matter(order: list[int]) -> None:
-    """However forecasts come in, the grid is the same."""
+def test_grid_does_not_depend_on_finishing_order(order: list[int]) -> None:
     forecasts = by_workers(30.0, 10.0, 5.0, 4.0, 4.0, 4.0)
     tasks = [ForecastTask(burst(), one.settings, CALIBRATION) for one in forecasts]
     assert Grid.from_forecasts(tasks, {place: forecasts[place] for place in order}) == grid(forecasts)
 
 
-def test_a_part_of_a_grid_is_a_grid() -> None:
-    """What is finished is there, without the settings in force while these are not."""
+def test_partial_grid_has_the_finished_cells() -> None:
     forecasts = by_workers(30.0, 10.0)
     tasks = [ForecastTask(burst(), one.settings, CALIBRATION) for one in forecasts]
     part = Grid.from_forecasts(tasks, {1: forecasts[1]})
@@ -121,8 +115,7 @@ def test_a_part_of_a_grid_is_a_grid() -> None:
     assert now.settings == NOW
 
 
-def test_the_smallest_that_meets_the_target() -> None:
-    """The upper bound counts; workers are compared before QPS, and no cell that meets it means none."""
+def test_smallest_cell_whose_upper_bound_meets_target_is_chosen() -> None:
     cells = [
         made(NOW, 30.0),
         made(replace(NOW, concurrency=2), 4.0, high=6.0),
@@ -137,7 +130,6 @@ def test_the_smallest_that_meets_the_target() -> None:
 
 
 def test_guesses_and_unfinished_runs_are_chosen_last_or_never() -> None:
-    """A cell beyond the calibrated range is taken only where no other will do; one that left something undone never."""
     undone = made(replace(NOW, concurrency=2), 0.1, ready=(1.0,))
     guess = made(replace(NOW, concurrency=4), 1.0, beyond=True)
     sure = made(replace(NOW, concurrency=8), 2.0)
@@ -158,14 +150,12 @@ def test_a_cluster_created_just_before_the_end_is_not_waited_for(created_seconds
     assert (grid([made(NOW, 1.0, ready=(1.0,))], workload).smallest(5.0) is not None) == is_chosen
 
 
-def test_what_is_deleted_is_not_waited_for() -> None:
-    """A run is whole when all has got ready that was not deleted."""
+def test_deleted_cluster_is_not_waited_for() -> None:
     workload = Workload(arrivals=(Arrival(0.0, "a/b", 1), Arrival(0.0, "a/c", 1)), deletions=(Deletion(1.0, "a/c"),))
     assert [one.is_complete for one in grid([made(NOW, 1.0, ready=(1.0,))], workload).cells] == [True]
 
 
-def test_the_best_is_the_smallest_within_five_percent() -> None:
-    """A little better is not worth larger settings."""
+def test_best_is_smallest_within_five_percent() -> None:
     best = grid(by_workers(30.0, 10.2, 10.0, 9.9)).best(WAIT)
     assert best is not None
     assert best.settings.concurrency == 2
@@ -173,7 +163,6 @@ def test_the_best_is_the_smallest_within_five_percent() -> None:
 
 
 def test_a_raise_that_gains_nothing_is_flagged() -> None:
-    """Compared is the next smaller value of one setting, the others being equal; burst goes along with its QPS."""
     flags = [one.no_gain for one in grid(by_workers(30.0, 29.0, 20.0, 19.5)).cells]
     assert flags == [(), ("concurrency",), (), ("concurrency",)]
     paced = [
@@ -190,13 +179,11 @@ def test_a_raise_that_gains_nothing_is_flagged() -> None:
     assert found[20.0, 40, None].no_gain == ("cpu_limit_cores",)
 
 
-def test_waits_that_are_none_are_no_gain() -> None:
-    """Half of a millisecond is nothing to win."""
+def test_shortening_a_negligible_wait_is_no_gain() -> None:
     assert [one.no_gain for one in grid(by_workers(0.004, 0.001)).cells] == [(), ("concurrency",)]
 
 
-def test_no_limit_is_the_largest() -> None:
-    """Settings are compared by workers, QPS, burst and limit, each without a bound above all others."""
+def test_unlimited_setting_sorts_as_largest() -> None:
     ordered = [
         replace(NOW, qps=20.0, cpu_limit_cores=1.0),
         replace(NOW, qps=20.0),

@@ -36,8 +36,7 @@ def with_first(name: str, **fields: object) -> Workload:
     return Workload(**{**parts, name: (replace(first, **fields), *others)})
 
 
-def test_good() -> None:
-    """What can be is accepted."""
+def test_valid_workload_is_accepted() -> None:
     check_workload(GOOD)
     check_workload(Workload(existing=existing(1, 0), duration_seconds=1.0))
 
@@ -101,8 +100,7 @@ def test_good() -> None:
         ),
     ],
 )
-def test_bad(workload: Workload, message: str) -> None:
-    """What cannot be is rejected with the path of the field and what it must be."""
+def test_invalid_workload_is_rejected_with_field_path(workload: Workload, message: str) -> None:
     with pytest.raises(WorkloadError) as caught:
         check_workload(workload)
     assert str(caught.value) == message
@@ -110,8 +108,7 @@ def test_bad(workload: Workload, message: str) -> None:
 
 
 @pytest.mark.parametrize("queue", list(QueueKind))
-def test_same_numbers_same_result(queue: QueueKind) -> None:
-    """Equal arguments and random numbers give equal results, bit for bit, with everything that can happen in it."""
+def test_same_seed_gives_same_result(queue: QueueKind) -> None:
     parameters = replace(world(), dashboard_seconds=0.05, request_spread=(0.5, 0.8, 1.7), pod_start_spread=(0.5, 1.5))
     settings = OperatorSettings(concurrency=3, qps=20.0, burst=5, cpu_limit_cores=0.3, queue=queue)
     workload = replace(GOOD, arrivals=(*GOOD.arrivals, *arrivals(5, 2), *arrivals(3, 1, kind="RayJob")))
@@ -120,8 +117,7 @@ def test_same_numbers_same_result(queue: QueueKind) -> None:
     assert run(workload, settings, parameters, seed=2) != first
 
 
-def test_steps_do_not_matter() -> None:
-    """A run that is advanced in steps comes to the same as one that is not."""
+def test_stepwise_run_equals_whole_run() -> None:
     workload = Workload(arrivals=arrivals(8, 3, every_seconds=0.1))
     whole = simulate(workload, SETTINGS, world(), Random(1), sample_seconds=0.5)
     stepwise = Simulation(workload, SETTINGS, world(), Random(1), sample_seconds=0.5)
@@ -131,8 +127,7 @@ def test_steps_do_not_matter() -> None:
     assert stepwise.result() == whole
 
 
-def test_end_of_a_run() -> None:
-    """A run ends some time after the last arrival is ready, at its duration, or at its limit."""
+def test_run_ends_after_tail_duration_or_limit() -> None:
     workload = Workload(arrivals=arrivals(2, 1), tail_seconds=3.0)
     result = run(workload)
     assert result.makespan_seconds is not None

@@ -1,4 +1,4 @@
-"""What the tests of the history keep in it."""
+"""Example reports, failures and samples for the tests of the history."""
 
 from typing import Final
 

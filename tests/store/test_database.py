@@ -1,4 +1,4 @@
-"""The file of the history is opened whatever state it is in, and never lost."""
+"""Opening and migrating the history file."""
 
 import os
 import sqlite3
@@ -15,8 +15,7 @@ from advisor.store.store import Store
 from tests.store.store_examples import FAILURE, NOW, document_of, samples_of, verdict
 
 
-def test_a_history_is_begun_and_opened_again(tmp_path: Path) -> None:
-    """Folders above it are made; what was kept is there again; the migration is not made twice."""
+def test_new_history_keeps_data_after_reopening(tmp_path: Path) -> None:
     path = tmp_path / "a folder?" / "100%" / "history.db"
     with Store.open(path, now=NOW) as store:
         report_id = store.add_report("a", NOW, verdict(), document_of(1))
@@ -31,8 +30,7 @@ def test_a_history_is_begun_and_opened_again(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("damage", ["no database", "a page", "cut"])
-def test_a_damaged_file_is_set_aside(tmp_path: Path, damage: str) -> None:
-    """It is renamed as it is, with the time; a new history is begun; ``problem`` names both."""
+def test_damaged_file_is_renamed_and_new_history_started(tmp_path: Path, damage: str) -> None:
     path = tmp_path / "history.db"
     with Store.open(path, now=NOW) as store:
         for number in range(40):
@@ -58,8 +56,7 @@ def test_a_damaged_file_is_set_aside(tmp_path: Path, damage: str) -> None:
         path.write_bytes(broken)
 
 
-def test_an_empty_file_is_a_new_history(tmp_path: Path) -> None:
-    """As ``touch`` leaves it."""
+def test_empty_file_becomes_a_new_history(tmp_path: Path) -> None:
     path = tmp_path / "history.db"
     path.touch()
     with Store.open(path, now=NOW) as store:
@@ -67,8 +64,7 @@ def test_an_empty_file_is_a_new_history(tmp_path: Path) -> None:
         assert store.problem is None
 
 
-def test_a_newer_history_is_refused_and_left_alone(tmp_path: Path) -> None:
-    """The error says what to do."""
+def test_newer_history_is_rejected_unchanged(tmp_path: Path) -> None:
     path = tmp_path / "history.db"
     Store.open(path, now=NOW).close()
     with sqlite3.connect(path) as connection:
@@ -81,8 +77,7 @@ def test_a_newer_history_is_refused_and_left_alone(tmp_path: Path) -> None:
     assert path.read_bytes() == before
 
 
-def test_a_database_of_another_program_is_refused(tmp_path: Path) -> None:
-    """Nothing is written into it."""
+def test_foreign_database_is_rejected_unchanged(tmp_path: Path) -> None:
     path = tmp_path / "other.db"
     connection = sqlite3.connect(path)
     connection.execute("CREATE TABLE theirs (x)")
@@ -94,16 +89,14 @@ def test_a_database_of_another_program_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["folder", "file/history.db"])
-def test_a_place_where_no_file_can_be_is_refused(tmp_path: Path, name: str) -> None:
-    """A folder of that name, or a file where a folder should be."""
+def test_unusable_path_is_rejected(tmp_path: Path, name: str) -> None:
     (tmp_path / "folder").mkdir()
     (tmp_path / "file").touch()
     with pytest.raises(StoreOpenError, match="cannot be opened"):
         Store.open(tmp_path / name, now=NOW)
 
 
-def test_each_migration_is_made_once() -> None:
-    """From the version that the file has on, in order."""
+def test_each_migration_runs_once() -> None:
     connection = sqlite3.connect(":memory:", isolation_level=None)
     first = ("CREATE TABLE a (x)", "INSERT INTO a VALUES (1)")
     migrate(connection, migrations=[first])
@@ -115,8 +108,7 @@ def test_each_migration_is_made_once() -> None:
     connection.close()
 
 
-def test_a_migration_that_fails_leaves_the_version_before_it() -> None:
-    """All of its statements are undone, those before stay."""
+def test_failed_migration_is_rolled_back() -> None:
     connection = sqlite3.connect(":memory:", isolation_level=None)
     with pytest.raises(sqlite3.Error):
         migrate(connection, migrations=[("CREATE TABLE a (x)",), ("CREATE TABLE b (x)", "CREATE TABLE a (x)")])
@@ -125,8 +117,7 @@ def test_a_migration_that_fails_leaves_the_version_before_it() -> None:
     connection.close()
 
 
-def test_errors_are_those_of_the_command_line() -> None:
-    """Each has its place in the exception tree."""
+def test_store_errors_are_in_the_exception_tree() -> None:
     assert issubclass(StoreWriteError, OutputError)
     assert issubclass(StoreReadError, InputError)
     assert issubclass(StoreOpenError, AdvisorError)
@@ -154,8 +145,7 @@ with Store.open(Path(sys.argv[1]), now=NOW) as store:
 
 
 @pytest.mark.parametrize("left_open", [False, True], ids=["closed", "left open"])
-def test_a_file_that_may_not_be_written_is_read(tmp_path: Path, *, left_open: bool) -> None:
-    """Everything is shown, ``problem`` says why nothing is added, and adding raises."""
+def test_read_only_file_is_readable_and_rejects_writes(tmp_path: Path, *, left_open: bool) -> None:
     folder = Path(os.path.realpath(tmp_path)) / "h"
     folder.mkdir()
     store = Store.open(folder / "history.db", now=NOW)

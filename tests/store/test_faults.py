@@ -1,4 +1,4 @@
-"""A process that is killed and a disk that is full lose nothing that was kept."""
+"""A killed process or a full disk loses no stored data."""
 
 import os
 import signal
@@ -65,7 +65,6 @@ def environment() -> dict[str, str]:
 
 @pytest.mark.parametrize("reports", [1, 20, 45])
 def test_kill_loses_no_report(tmp_path: Path, reports: int) -> None:
-    """After a SIGKILL each report whose id was returned is there with its document."""
     path = tmp_path / "history.db"
     printed: list[str] = []
     with subprocess.Popen(
@@ -88,8 +87,7 @@ def test_kill_loses_no_report(tmp_path: Path, reports: int) -> None:
         assert samples >= min(len(printed) - 1, 1)
 
 
-def test_a_limit_of_the_system_raises_and_recovers(tmp_path: Path) -> None:
-    """Where the system lets the file grow no further, adding raises, reading goes on; with room again adding, too."""
+def test_file_size_limit_raises_and_recovers(tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-c", LIMITED, str(tmp_path / "history.db")],
         capture_output=True,
@@ -106,7 +104,6 @@ def test_a_limit_of_the_system_raises_and_recovers(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("path", ["history.db", None])
 def test_a_full_disk_raises_and_recovers(tmp_path: Path, path: str | None) -> None:
-    """Every way of adding raises and leaves nothing half done; afterwards all of it works."""
     with Store.open(None if path is None else tmp_path / path, now=NOW) as store:
         first = store.add_report("a", NOW, verdict(), b"{}")
         change = store.add_change("a", NOW, "qps", 1.0, 2.0)
@@ -135,8 +132,7 @@ def test_a_full_disk_raises_and_recovers(tmp_path: Path, path: str | None) -> No
         assert store.set_outcome(change, noise, None)
 
 
-def test_an_error_inside_undoes_all() -> None:
-    """What the database refuses to take is as if it had not been tried."""
+def test_failed_write_is_rolled_back() -> None:
     with Store.open(None, now=NOW) as store:
         with pytest.raises(TypeError):
             store.add_report("a", NOW, verdict(), "text")
@@ -145,8 +141,7 @@ def test_an_error_inside_undoes_all() -> None:
 
 
 @pytest.mark.parametrize("path", ["history.db", None])
-def test_a_closed_history_refuses(tmp_path: Path, path: str | None) -> None:
-    """Reading and writing raise errors of this program."""
+def test_closed_history_rejects_reads_and_writes(tmp_path: Path, path: str | None) -> None:
     store = Store.open(None if path is None else tmp_path / path, now=NOW)
     store.operators()
     store.close()

@@ -1,4 +1,4 @@
-"""Reports, failures and changes are kept and found again."""
+"""Storing and reading reports, failures and changes."""
 
 from collections.abc import Iterator
 
@@ -19,8 +19,7 @@ def store() -> Iterator[Store]:
         yield opened
 
 
-def test_a_report_is_kept(store: Store) -> None:
-    """Verdict, time and the exact bytes of the document come back; others are not there."""
+def test_report_round_trips(store: Store) -> None:
     text = document_of(1) + b"\xff\x00"
     report_id = store.add_report("a", NOW, verdict(FindingCode.HOT_KEY), text)
     assert store.latest("a") == ReportRow(report_id, "a", NOW, verdict(FindingCode.HOT_KEY))
@@ -31,8 +30,7 @@ def test_a_report_is_kept(store: Store) -> None:
     assert store.latest("b") is None
 
 
-def test_documents_in_a_row_take_little_room(store: Store) -> None:
-    """Each of many similar documents comes back as it was, shorter, longer, empty or quite another."""
+def test_consecutive_documents_of_any_size_round_trip(store: Store) -> None:
     texts = [document_of(number, 1500 + number) for number in range(10)]
     texts += [b"", b"x", bytes(range(256)) * 300, document_of(3)]
     ids = [store.add_report("a", NOW + at, verdict(), text) for at, text in enumerate(texts)]
@@ -40,7 +38,6 @@ def test_documents_in_a_row_take_little_room(store: Store) -> None:
 
 
 def test_reports_come_newest_first_in_pages(store: Store) -> None:
-    """Bounds of time include their ends, pages follow each other by id, and operators are apart."""
     ids = [store.add_report("a", NOW + at, verdict(), b"{}") for at in range(5)]
     store.add_report("b", NOW, verdict(), b"{}")
     assert [row.id for row in store.reports("a")] == ids[::-1]
@@ -50,8 +47,7 @@ def test_reports_come_newest_first_in_pages(store: Store) -> None:
     assert store.reports("nobody") == []
 
 
-def test_the_newest_report_is_the_one_added_last(store: Store) -> None:
-    """A clock that was ahead for a while leaves no report that seems newer than those after it."""
+def test_latest_report_is_the_last_added_despite_clock_jump(store: Store) -> None:
     store.add_report("a", NOW + 1e6, verdict(), b"{}")
     last = store.add_report("a", NOW, verdict(), b"{}")
     latest = store.latest("a")
@@ -59,8 +55,7 @@ def test_the_newest_report_is_the_one_added_last(store: Store) -> None:
     assert latest.id == last
 
 
-def test_statuses_tell_how_each_operator_stands(store: Store) -> None:
-    """A failure counts until the next report, the newest one only; an operator may have nothing but failures."""
+def test_status_shows_latest_failure_until_next_report(store: Store) -> None:
     store.add_failure("fails", NOW, failure("first"))
     store.add_failure("fails", NOW + 1, FAILURE)
     store.add_failure("mended", NOW, FAILURE)
@@ -75,8 +70,7 @@ def test_statuses_tell_how_each_operator_stands(store: Store) -> None:
     ]
 
 
-def test_changes_get_their_outcome_later(store: Store) -> None:
-    """What was predicted stays when what was measured comes; changes of one or of all operators, newest first."""
+def test_change_keeps_prediction_when_measurement_is_added(store: Store) -> None:
     first = store.add_change("a", NOW, "concurrency", 1.0, 4.0)
     second = store.add_change("b", NOW + 1, "qps", None, 50.0)
     assert store.set_outcome(first, b"predicted", None)
@@ -91,8 +85,7 @@ def test_changes_get_their_outcome_later(store: Store) -> None:
     assert store.changes("b")[0].before is None
 
 
-def test_changes_that_were_seen_together(store: Store) -> None:
-    """Several settings are kept at once, the prediction with the first; earlier ones come in pages."""
+def test_simultaneous_changes_store_prediction_with_the_first(store: Store) -> None:
     moves = (("qps", 100.0, 50.0), ("burst", 200.0, 100.0))
     first = store.add_changes("a", NOW, moves, b"predicted")
     later = store.add_change("a", NOW + 1, "concurrency", 1.0, 4.0)
@@ -103,8 +96,7 @@ def test_changes_that_were_seen_together(store: Store) -> None:
     assert store.changes("a", before_id=first) == []
 
 
-def test_the_last_measurement_of_each_operator(store: Store) -> None:
-    """Of a change that has none the one before counts; a damaged one is left out, and counted where it is read."""
+def test_last_measurement_skips_unmeasured_and_damaged_changes(store: Store) -> None:
     changes = {name: [store.add_change(name, NOW + at, "qps", 1.0, 2.0) for at in range(3)] for name in ("b", "a")}
     for name, ids in changes.items():
         for number, change in enumerate(ids[:2]):
@@ -117,16 +109,14 @@ def test_the_last_measurement_of_each_operator(store: Store) -> None:
     assert store.unreadable.count_by_operator() == {"a": 1}
 
 
-def test_times_of_reports(store: Store) -> None:
-    """Every report that is kept, without its verdict, the newest first."""
+def test_report_times_are_newest_first(store: Store) -> None:
     ids = [store.add_report("a", NOW + at, verdict(), b"{}") for at in range(3)]
     store.add_report("b", NOW, verdict(), b"{}")
     assert store.report_times("a") == [(ids[at], NOW + at) for at in (2, 1, 0)]
     assert store.report_times("c") == []
 
 
-def test_names_are_data(store: Store) -> None:
-    """Quotes, control characters and emoji in names stay as they are."""
+def test_operator_name_with_special_characters_round_trips(store: Store) -> None:
     name = "'; DROP TABLE reports; -- \x07 \N{PILE OF POO}"
     store.add_report(name, NOW, verdict(), b"{}")
     assert store.operators() == [name]
@@ -134,8 +124,7 @@ def test_names_are_data(store: Store) -> None:
 
 
 @pytest.mark.parametrize("what", ["UPDATE documents SET data = x'00'", "UPDATE reports SET verdict = x'7b7d'"])
-def test_damage_inside_is_told(store: Store, what: str) -> None:
-    """A document or verdict that cannot be read raises an error of its own; the rest is read on."""
+def test_damaged_document_or_verdict_raises_read_error(store: Store, what: str) -> None:
     report_id = store.add_report("a", NOW, verdict(), b"{}")
     with store._connections.write() as connection:
         connection.execute(what)
@@ -144,16 +133,14 @@ def test_damage_inside_is_told(store: Store, what: str) -> None:
     assert store.operators() == ["a"]
 
 
-def test_a_damaged_base_takes_no_new_report_with_it(store: Store) -> None:
-    """The next document is kept alone where the one it would be compressed against is broken."""
+def test_damaged_base_document_does_not_affect_new_report(store: Store) -> None:
     store.add_report("a", NOW, verdict(), document_of(1))
     with store._connections.write() as connection:
         connection.execute("UPDATE documents SET data = x'00'")
     assert store.document(store.add_report("a", NOW + 1, verdict(), document_of(2))) == document_of(2)
 
 
-def test_the_basis_of_what_ifs() -> None:
-    """The newest is kept; where an analysis finds none, the one before stays beside the reason."""
+def test_whatif_snapshot_survives_analysis_without_one() -> None:
     with Store.open(None, now=NOW) as store:
         assert store.get_whatif_snapshot("a") is None
         store.set_whatif_snapshot("a", NOW, None, "idle")
@@ -166,8 +153,7 @@ def test_the_basis_of_what_ifs() -> None:
         assert store.get_whatif_snapshot("a") == WhatIfSnapshotRow(NOW + 3.0, b"two", "")
 
 
-def test_the_basis_goes_with_the_last_report() -> None:
-    """Of an operator that is watched no more nothing is left in the end."""
+def test_whatif_snapshot_is_pruned_with_last_report() -> None:
     with Store.open(None, now=NOW) as store:
         store.add_report("a", NOW, verdict(), b"{}")
         store.set_whatif_snapshot("a", NOW, b"one")

@@ -1,4 +1,4 @@
-"""Reports, failures and changes go when they are old, and never because a clock is wrong."""
+"""Retention of reports, failures and changes, also with a wrong clock."""
 
 import os
 from collections.abc import Iterator
@@ -28,8 +28,7 @@ def pass_days(store: Store, first: int, last: int) -> None:
         store.prune(START + day * DAY)
 
 
-def test_after_two_days_one_report_an_hour_stays(store: Store) -> None:
-    """The last of each hour, and each that advises or finds something else than the one before."""
+def test_old_reports_are_thinned_to_hourly_and_changed_verdicts(store: Store) -> None:
     for minute in range(0, 180, 5):
         finding = FindingCode.HOT_KEY if minute == 65 else FindingCode.HEALTHY
         advised = 4.0 if minute >= 130 else None
@@ -43,16 +42,14 @@ def test_after_two_days_one_report_an_hour_stays(store: Store) -> None:
     assert texts == [document_of(round((row.time - START) / 60)) for row in left]
 
 
-def test_verdicts_that_flap_are_bounded(store: Store) -> None:
-    """Where each report says something else, twelve of an hour stay."""
+def test_flapping_verdicts_are_thinned_to_twelve_per_hour(store: Store) -> None:
     for number in range(120):
         store.add_report("a", START + number * 30, verdict(concurrency=float(number)), b"{}")
     pass_days(store, 1, 3)
     assert len(store.reports("a", limit=1000)) == 12
 
 
-def test_after_thirty_days_reports_and_failures_go_and_changes_stay(store: Store) -> None:
-    """Changes stay for a year; an operator of which nothing is left is no longer one."""
+def test_reports_expire_after_thirty_days_and_changes_after_a_year(store: Store) -> None:
     report_id = store.add_report("a", START, verdict(), document_of(1))
     store.add_failure("gone", START, FAILURE)
     store.add_change("a", START, "qps", 1.0, 2.0)
@@ -68,8 +65,7 @@ def test_after_thirty_days_reports_and_failures_go_and_changes_stay(store: Store
     assert store.operators() == []
 
 
-def test_a_document_stays_as_long_as_others_need_it(store: Store) -> None:
-    """What later documents were compressed against goes with the last of them."""
+def test_base_document_is_kept_until_its_dependents_expire(store: Store) -> None:
     ids = [store.add_report("a", START + at * HOUR / 4, verdict(), document_of(at)) for at in range(4)]
     pass_days(store, 1, 3)
     assert [store.document(one) for one in ids[:3]] == [document_of(0), None, None]
@@ -82,8 +78,7 @@ def test_a_document_stays_as_long_as_others_need_it(store: Store) -> None:
     assert store.document(b[1]) is None
 
 
-def test_a_clock_that_leaps_drops_nothing(store: Store) -> None:
-    """A year ahead for a while, and back: all is still there."""
+def test_brief_clock_jump_prunes_nothing(store: Store) -> None:
     report_id = store.add_report("a", START, verdict(), b"{}")
     for minute in range(0, 59, 5):
         store.prune(START + 365 * DAY + minute * 60)
@@ -93,8 +88,7 @@ def test_a_clock_that_leaps_drops_nothing(store: Store) -> None:
     assert store.document(report_id) == b"{}"
 
 
-def test_a_service_that_was_off_for_long_prunes_after_an_hour(store: Store) -> None:
-    """What the clock says for an hour is believed."""
+def test_long_downtime_prunes_after_an_hour(store: Store) -> None:
     store.add_report("a", START, verdict(), b"{}")
     store.prune(START + 60 * DAY)
     assert store.latest("a") is not None
@@ -102,8 +96,7 @@ def test_a_service_that_was_off_for_long_prunes_after_an_hour(store: Store) -> N
     assert store.latest("a") is None
 
 
-def test_room_is_given_back(tmp_path: Path) -> None:
-    """The file shrinks after much has been dropped."""
+def test_file_shrinks_after_pruning(tmp_path: Path) -> None:
     with Store.open(tmp_path / "h.db", now=START) as store:
         store.prune(START)
         for number in range(50):

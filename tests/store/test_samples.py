@@ -1,4 +1,4 @@
-"""Samples are kept as they came, and as finely as their age asks for."""
+"""Storing samples, and thinning them by age."""
 
 from collections.abc import Iterator
 from itertools import pairwise
@@ -40,8 +40,7 @@ def one(found: list[Series], name: str) -> Series:
     return series
 
 
-def test_samples_come_back_as_series(store: Store) -> None:
-    """In order of name, with their labels, in order of time, window ends included; operators are apart."""
+def test_samples_are_read_as_ordered_series(store: Store) -> None:
     for at in (3, 1, 2, 4):
         store.add_samples("a", NOW + at, samples_of(10.0 * at, at / 3))
     store.add_samples("b", NOW, samples_of(1.0, 1.0))
@@ -55,8 +54,7 @@ def test_samples_come_back_as_series(store: Store) -> None:
     assert store.series("a", Window(0, 1)) == store.series("nobody", ALL) == store.peaks("nobody", ALL) == []
 
 
-def test_series_come_and_go(store: Store) -> None:
-    """A scrape has the series that it has; a second scrape of the same time and series counts."""
+def test_series_may_appear_and_last_duplicate_sample_wins(store: Store) -> None:
     store.add_samples("a", NOW, samples_of(1.0, 0.0))
     store.add_samples("a", NOW + 1, [*samples_of(2.0, 0.0), ("up", (), 1.0)])
     store.add_samples("a", NOW + 2, samples_of(3.0, 0.0))
@@ -66,8 +64,7 @@ def test_series_come_and_go(store: Store) -> None:
     assert list(one(found, "workqueue_adds_total").values) == [1.0, 2.0, 4.0]
 
 
-def test_some_names_alone(store: Store) -> None:
-    """Of single scrapes and of what was thinned, whatever else a scrape had."""
+def test_series_are_filtered_by_name(store: Store) -> None:
     fill(store, NOW - 6 * HOUR, NOW, 60.0)
     store.prune(NOW)
     store.add_samples("a", NOW + 1.0, [*samples_of(5.0, 2.0), ("extra", (), 1.0)])
@@ -78,8 +75,7 @@ def test_some_names_alone(store: Store) -> None:
     assert store.peaks("a", ALL, frozenset({"workqueue_adds_total"})) == []
 
 
-def test_until_when_there_are_samples(store: Store) -> None:
-    """The time of the last scrape, also where that was thinned; None where there is none."""
+def test_sampled_until_is_time_of_last_scrape(store: Store) -> None:
     assert store.sampled_until("a") is None
     fill(store, NOW - 6 * HOUR, NOW - 4 * HOUR, 60.0)
     store.prune(NOW)
@@ -89,7 +85,6 @@ def test_until_when_there_are_samples(store: Store) -> None:
 
 
 def test_old_samples_are_thinned_by_age(store: Store) -> None:
-    """All of two hours, one a minute for two days, one in ten minutes before that, none after thirty days."""
     now = MIDNIGHT + 3 * DAY
     fill(store, MIDNIGHT, MIDNIGHT + HOUR, 15.0)
     fill(store, now - 5 * HOUR, now, 15.0)
@@ -107,8 +102,7 @@ def test_old_samples_are_thinned_by_age(store: Store) -> None:
     assert store.operators() == []
 
 
-def test_a_peak_outlives_its_sample(store: Store) -> None:
-    """A spike between two samples that stay is in the peaks, not in the samples, so that means stay true."""
+def test_thinned_spike_stays_in_peaks_but_not_in_mean(store: Store) -> None:
     now = MIDNIGHT + 3 * DAY
     fill(store, MIDNIGHT, MIDNIGHT + 2 * HOUR, 15.0)
     store.prune(now)
@@ -122,14 +116,12 @@ def test_a_peak_outlives_its_sample(store: Store) -> None:
     ]
 
 
-def test_samples_not_thinned_are_their_own_peaks(store: Store) -> None:
-    """Of gauges only."""
+def test_unthinned_gauge_samples_are_their_own_peaks(store: Store) -> None:
     store.add_samples("a", NOW, samples_of(1.0, 7.0))
     assert [(series.name, list(series.values)) for series in store.peaks("a", ALL)] == [("workqueue_depth", [7.0])]
 
 
-def test_samples_that_come_late_are_kept_too(store: Store) -> None:
-    """A scrape of a time that was thinned already stands in its place."""
+def test_late_sample_in_thinned_range_is_kept(store: Store) -> None:
     fill(store, MIDNIGHT, MIDNIGHT + HOUR, 15.0)
     store.prune(MIDNIGHT + 5 * HOUR)
     store.add_samples("a", MIDNIGHT + 100.5, samples_of(100.5, 1.0))
@@ -140,8 +132,7 @@ def test_samples_that_come_late_are_kept_too(store: Store) -> None:
     assert list(series.values) == [time - MIDNIGHT for time in series.times]
 
 
-def test_a_recordings_signals_survive_thinning(store: Store) -> None:
-    """What the counters of a real operator tell over whole minutes is the same before and after."""
+def test_counter_increases_of_a_recording_survive_thinning(store: Store) -> None:
     source = RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker").series(SELECTION)
     scrapes: dict[float, list[tuple[str, tuple[tuple[str, str], ...], float]]] = {}
     for series in source:
@@ -161,8 +152,7 @@ def test_a_recordings_signals_survive_thinning(store: Store) -> None:
             assert Curve(early).increase(window) == Curve(late).increase(window), early
 
 
-def test_names_of_series_that_no_sample_has_are_dropped(store: Store) -> None:
-    """And are kept again when they come back."""
+def test_unused_series_names_are_pruned_and_can_return(store: Store) -> None:
     store.add_samples("a", MIDNIGHT, samples_of(1.0, 1.0, pod="old"))
     store.add_samples("a", MIDNIGHT, samples_of(1.0, 1.0, pod="old"))
     store.prune(MIDNIGHT)
@@ -175,8 +165,7 @@ def test_names_of_series_that_no_sample_has_are_dropped(store: Store) -> None:
 
 
 @pytest.mark.parametrize("damage", ["UPDATE samples SET data = x'00'", "DELETE FROM columns"])
-def test_damaged_samples_are_left_out(store: Store, damage: str) -> None:
-    """They are counted, and samples that come afterwards are there."""
+def test_damaged_samples_are_skipped_and_counted(store: Store, damage: str) -> None:
     store.add_samples("a", NOW, samples_of(1.0, 1.0))
     with store._connections.write() as connection:
         connection.execute(damage)

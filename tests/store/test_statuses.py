@@ -1,4 +1,4 @@
-"""How operators stand is read once, and what pages ask of many takes one query."""
+"""Cached operator statuses, and queries over many operators."""
 
 from pathlib import Path
 
@@ -9,8 +9,7 @@ from advisor.store.store import Store
 from tests.store.store_examples import FAILURE, NOW, samples_of, verdict
 
 
-def test_what_is_added_is_seen_at_once(tmp_path: Path) -> None:
-    """Statuses that were read before are those of before; after each addition they are read anew."""
+def test_status_cache_is_invalidated_by_failures_and_pruning_not_samples(tmp_path: Path) -> None:
     with Store.open(tmp_path / "history.db", now=NOW) as store:
         assert store.statuses() == []
         store.add_report("a", NOW, verdict(), b"{}")
@@ -25,8 +24,7 @@ def test_what_is_added_is_seen_at_once(tmp_path: Path) -> None:
         assert store.statuses() == []
 
 
-def test_what_another_process_adds_is_seen(tmp_path: Path) -> None:
-    """A history that is only read is read each time."""
+def test_read_only_store_sees_writes_of_another_process(tmp_path: Path) -> None:
     path = tmp_path / "history.db"
     with Store.open(path, now=NOW) as writer:
         writer.add_report("a", NOW, verdict(), b"{}")
@@ -41,8 +39,7 @@ def test_what_another_process_adds_is_seen(tmp_path: Path) -> None:
             assert len(reader.statuses()) == 2
 
 
-def test_one_operator() -> None:
-    """It is what the list says of it; one that is not known is None."""
+def test_status_of_one_operator_matches_the_list() -> None:
     with Store.open(None, now=NOW) as store:
         store.add_report("a", NOW, verdict(), b"{}")
         store.add_failure("a", NOW, FAILURE)
@@ -52,8 +49,7 @@ def test_one_operator() -> None:
 
 
 @pytest.mark.parametrize("name", ["b", "b'; DROP TABLE reports; --", "\N{CAT FACE}\0x"])
-def test_recent_verdicts(name: str) -> None:
-    """The last ones of each requested operator, in the order of adding; their waits also under the earlier name."""
+def test_recent_verdicts_are_the_last_of_each_operator(name: str) -> None:
     with Store.open(None, now=NOW) as store:
         for number in range(5):
             store.add_report("a", NOW - number, verdict(wait_seconds=float(number)), b"{}")
@@ -70,8 +66,7 @@ def test_recent_verdicts(name: str) -> None:
             assert queue_waits(connection, ["a"], 2) == {"a": [3.0, 4.0]}
 
 
-def test_what_was_told_is_kept(tmp_path: Path) -> None:
-    """Of each operator the last word, until it is taken back or nothing is left of the operator."""
+def test_sent_notices_persist_until_cleared_or_pruned(tmp_path: Path) -> None:
     path = tmp_path / "history.db"
     with Store.open(path, now=NOW) as store:
         store.set_sent_notices("a", b"1")

@@ -1,4 +1,4 @@
-"""What is thinned tells the same: property tests on the curves that signals are made of."""
+"""Property tests: thinning preserves counter increases and gauge peaks."""
 
 import math
 from collections.abc import Sequence
@@ -75,16 +75,14 @@ def bounds_of(rows: Sequence[Row], width: float) -> list[float]:
 
 
 @given(scrapes())
-def test_no_increase_between_bounds_of_buckets_changes(rows: list[Row]) -> None:
-    """Restarts, falls, and counters that come and go included."""
+def test_thinning_preserves_increases_between_bucket_bounds(rows: list[Row]) -> None:
     thinned = thin_rows(rows, SHAPES, WIDTH, {})
     bounds = bounds_of(rows, WIDTH)
     assert increases(thinned, bounds) == increases(rows, bounds)
 
 
 @given(scrapes(), st.integers(0, 60))
-def test_nor_when_thinned_in_parts_and_twice(rows: list[Row], cut: int) -> None:
-    """As the store does it: part after part, and what was thinned once is thinned more coarsely later."""
+def test_repeated_partial_thinning_preserves_increases(rows: list[Row], cut: int) -> None:
     border = math.ceil(rows[min(cut, len(rows) - 1)].time / WIDTH) * WIDTH
     early = thin_rows([row for row in rows if row.time <= border], SHAPES, WIDTH, {})
     before: dict[Identity, float] = {}
@@ -98,7 +96,6 @@ def test_nor_when_thinned_in_parts_and_twice(rows: list[Row], cut: int) -> None:
 
 @given(scrapes())
 def test_no_peak_is_lost(rows: list[Row]) -> None:
-    """The largest value of a gauge up to each row that stays is the largest of all rows since the one before."""
     thinned = thin_rows(rows, SHAPES, WIDTH, {})
     at = -math.inf
     for row in thinned:
@@ -110,8 +107,7 @@ def test_no_peak_is_lost(rows: list[Row]) -> None:
 
 
 @given(scrapes())
-def test_thinned_rows_are_rows_as_they_were(rows: list[Row]) -> None:
-    """No sample is made up, the last of each bucket is there, and all series of a scrape stay together."""
+def test_thinning_keeps_only_original_rows_and_last_of_each_bucket(rows: list[Row]) -> None:
     thinned = thin_rows(rows, SHAPES, WIDTH, {})
     assert {(row.time, row.values) for row in thinned} <= {(row.time, row.values) for row in rows}
     last = {math.ceil(row.time / WIDTH): row.time for row in rows}
@@ -119,29 +115,25 @@ def test_thinned_rows_are_rows_as_they_were(rows: list[Row]) -> None:
 
 
 def test_a_steady_minute_leaves_one_scrape() -> None:
-    """Without falls, starts and new series each bucket is one row, at an even distance."""
     rows = [Row(5.0 * at, 1, (float(at), 0.0, 1.0), {}) for at in range(1, 61)]
     before = dict(zip(SHAPES[1].identities, (0.0, 0.0, 1.0), strict=True))
     assert [row.time for row in thin_rows(rows, SHAPES, WIDTH, before)] == [60.0, 120.0, 180.0, 240.0, 300.0]
 
 
-def test_two_processes_scraped_by_turns_both_stay() -> None:
-    """Each keeps its own last scrape of a bucket, and nothing else."""
+def test_alternating_scrape_targets_each_keep_a_row() -> None:
     shapes = {1: Shape((("a_total", ()),)), 2: Shape((("b_total", ()),))}
     rows = [Row(float(at), 1 + at % 2, (float(at),), {}) for at in range(1, 121)]
     thinned = thin_rows(rows, shapes, WIDTH, {("a_total", ()): 0.0, ("b_total", ()): 0.0})
     assert [row.time for row in thinned] == [59.0, 60.0, 119.0, 120.0]
 
 
-def test_gauges_are_told_from_counters() -> None:
-    """By the catalogue, and by the ending where a name is not in it."""
+def test_gauges_are_identified_by_catalogue_or_suffix() -> None:
     names = ("workqueue_depth", "workqueue_queue_duration_seconds_sum", "own_total", "own_bucket", "own", "up")
     assert Shape(tuple((name, ()) for name in names)).gauges == {0, 4, 5}
 
 
 @given(st.data())
-def test_blocks_come_back_bit_by_bit(data: st.DataObject) -> None:
-    """Any floats: whole, broken, infinite, negative, not a number; one scrape or many, with and without peaks."""
+def test_blocks_round_trip_bit_for_bit(data: st.DataObject) -> None:
     rows, columns = data.draw(st.integers(1, 6)), data.draw(st.integers(1, 4))
     floats = st.floats() | st.integers(-(2**53), 2**53).map(float)
     column = st.lists(floats, min_size=rows, max_size=rows)

@@ -15,7 +15,6 @@ REPORTS = 60
 
 @pytest.mark.parametrize("path", ["history.db", None])
 def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str | None) -> None:
-    """No reader waits for an error, sees half a report, or one that is older than what it saw before."""
     with Store.open(None if path is None else tmp_path / path, now=NOW) as store:
         done = threading.Event()
 

@@ -1,4 +1,4 @@
-"""A row that cannot be read costs that row only, and the next report is kept."""
+"""An unreadable row affects only itself."""
 
 import logging
 import shutil
@@ -28,8 +28,7 @@ def damage(store: Store, statement: str, *parameters: object) -> None:
 
 
 @pytest.mark.parametrize("data", BROKEN)
-def test_verdict(caplog: pytest.LogCaptureFixture, data: bytes) -> None:
-    """The operator stands as its newest readable report says; a page of reports is as long as it should be."""
+def test_unreadable_verdict_is_skipped_and_counted(caplog: pytest.LogCaptureFixture, data: bytes) -> None:
     with Store.open(None, now=NOW) as store:
         ids = [store.add_report("a", NOW + at, verdict(), document_of(at)) for at in range(5)]
         store.add_report("b", NOW, verdict(), b"{}")
@@ -54,8 +53,7 @@ def test_verdict(caplog: pytest.LogCaptureFixture, data: bytes) -> None:
         assert status.report.id == newest
 
 
-def test_only_report() -> None:
-    """The operator is listed without one."""
+def test_operator_with_only_unreadable_report_is_still_listed() -> None:
     with Store.open(None, now=NOW) as store:
         store.add_report("a", NOW, verdict(), b"{}")
         damage(store, "UPDATE reports SET verdict = 'x'")
@@ -63,8 +61,7 @@ def test_only_report() -> None:
         assert (status.operator, status.report, status.failure) == ("a", None, None)
 
 
-def test_failure() -> None:
-    """That something failed, and when, is still known."""
+def test_unreadable_failure_keeps_its_time() -> None:
     with Store.open(None, now=NOW) as store:
         store.add_failure("a", NOW, FAILURE)
         damage(store, "UPDATE failures SET failure = '{'")
@@ -73,8 +70,7 @@ def test_failure() -> None:
         assert (status.failure.time, status.failure.failure.error != "") == (NOW, True)
 
 
-def test_change() -> None:
-    """It is there without what cannot be read of it."""
+def test_change_with_unreadable_prediction_is_still_listed() -> None:
     with Store.open(None, now=NOW) as store:
         store.add_changes("a", NOW, (("qps", 1.0, 2.0),), b"predicted")
         second = store.add_change("a", NOW, "burst", 1.0, 2.0)
@@ -84,8 +80,7 @@ def test_change() -> None:
         assert found == [("burst", None, b"measured"), ("qps", b"predicted", None)]
 
 
-def test_samples() -> None:
-    """The others are read, and thinned with age."""
+def test_unreadable_samples_are_skipped_until_pruned() -> None:
     with Store.open(None, now=NOW) as store:
         for at in range(4):
             store.add_samples("a", NOW + at, samples_of(float(at), 1.0))
@@ -105,8 +100,7 @@ def test_samples() -> None:
         assert store.unreadable.count_by_operator() == {}
 
 
-def test_every_row_of_an_earlier_release(shared: Path, tmp_path: Path) -> None:
-    """A history that an earlier release wrote opens whole."""
+def test_history_of_earlier_release_is_fully_readable(shared: Path, tmp_path: Path) -> None:
     releases = sorted(shared.glob("released/*/history.db"))
     assert releases
     for path in releases:

@@ -1,8 +1,7 @@
-"""RayClusters under an operator, written once more on SimPy as such models are usually written: a process for each
-worker, request and Pod, and a resource for the API server.
+"""An independent model of the RayCluster controller in SimPy, following KubeRay's raycluster_controller.go.
 
-It follows KubeRay's raycluster_controller.go, and shares no code with the simulator: time is
-seconds in floating point, the work queue is a set and a store, the token bucket another algorithm.
+It shares no code with the simulator: time is in float seconds, the work queue is a set and a store, and the token
+bucket uses another algorithm.
 """
 
 import heapq

@@ -29,8 +29,7 @@ def ciw_waits(servers: int, arrivals: tuple[float, ...], seed: int) -> list[list
 
 
 @pytest.mark.parametrize(("workers", "arrivals"), [(1, (6.0,)), (2, (4.0, 8.0))])
-def test_keys_wait_as_in_ciw(workers: int, arrivals: tuple[float, ...]) -> None:
-    """Keys of one or two priorities wait for workers as customers of a Ciw node do."""
+def test_queue_wait_matches_ciw(workers: int, arrivals: tuple[float, ...]) -> None:
     random = Random(11)
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0))
     controller = parts.controller(serve(lambda: exponential_ns(random, SERVICE_SECONDS)))

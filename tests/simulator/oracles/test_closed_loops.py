@@ -52,8 +52,7 @@ def line_loop(
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4, 5, 8, 40])
-def test_throughput_on_a_bucket_is_the_smaller_bound(workers: int) -> None:
-    """Workers on one bucket make as many calls as they can, or as the bucket refills, and wait for the difference."""
+def test_throughput_is_bounded_by_workers_or_qps(workers: int) -> None:
     qps, api_seconds, run_seconds = 20.0, 0.2, 200.0
     world = WorldParameters(request_seconds={"POST": api_seconds}, server_work_seconds=0.0)
     parts, controller = calling(OperatorSettings(concurrency=workers, qps=qps, burst=1), world)
@@ -67,10 +66,7 @@ def test_throughput_on_a_bucket_is_the_smaller_bound(workers: int) -> None:
     assert wait_seconds == pytest.approx(bucket_wait_seconds(workers, qps, api_seconds), rel=ROUNDING, abs=1e-6)
 
 
-def test_exponential_times_on_a_bucket_lie_between_its_bounds() -> None:
-    """With random times around the calls, a bucket of burst 1 does better than an exponential server of its rate and
-    worse than no waiting at all.
-    """
+def test_bucket_throughput_with_random_times_is_between_bounds() -> None:
     workers, qps, other_seconds, random = 4, 20.0, 0.2, Random(2)
     parts = Parts(OperatorSettings(concurrency=workers, qps=qps, burst=1))
     request = parts.client.request("POST", "Pod")
@@ -94,8 +90,7 @@ def calls_per_second(parts: Parts, controller: SimulatedController) -> tuple[flo
 
 
 @pytest.mark.parametrize("customers", [1, 3, 8, 20])
-def test_a_line_with_exponential_work_is_that_of_mva(customers: int) -> None:
-    """Throughput of a closed loop on the API server's line is the one of exact mean value analysis."""
+def test_server_throughput_matches_mean_value_analysis(customers: int) -> None:
     work_seconds, delay_seconds, length_seconds = 0.01, 0.05, 10.0
     engine, line = line_loop(customers, work_seconds, delay_seconds, Random(customers))
     samples = []
@@ -108,8 +103,7 @@ def test_a_line_with_exponential_work_is_that_of_mva(customers: int) -> None:
 
 
 @pytest.mark.parametrize("workers", [1, 4, 6, 12])
-def test_constant_times_reach_the_asymptotes(workers: int) -> None:
-    """With constant times nobody waits until the server never rests: the throughput is the smaller asymptote."""
+def test_constant_times_reach_the_throughput_asymptote(workers: int) -> None:
     work_seconds, delay_seconds, run_seconds = 0.01, 0.05, 100.0
     world = WorldParameters(request_seconds={"POST": delay_seconds}, server_work_seconds=work_seconds)
     parts, controller = calling(OperatorSettings(concurrency=workers, qps=-1.0), world)
@@ -124,7 +118,6 @@ def test_constant_times_reach_the_asymptotes(workers: int) -> None:
 
 
 def test_random_delays_lie_between_mva_and_the_asymptote() -> None:
-    """Constant work with delays drawn from a spread does better than exponential work and worse than no chance."""
     workers, work_seconds, delay_seconds = 6, 0.01, 0.05
     spread = (0.1, 0.4, 0.8, 1.2, 2.5)
     world = WorldParameters(
@@ -139,8 +132,7 @@ def test_random_delays_lie_between_mva_and_the_asymptote() -> None:
     assert found.mean > least_throughput(workers, work_seconds, delay_seconds)
 
 
-def test_the_closed_forms_agree_with_each_other() -> None:
-    """What two formulas say about the same system is the same, and textbook values come out."""
+def test_closed_forms_match_each_other_and_textbook_values() -> None:
     assert erlang_c(1, 0.7) == pytest.approx(0.7)
     assert erlang_c(2, 1.0) == pytest.approx(1 / 3)
     assert erlang_c(10, 8.0) == pytest.approx(0.4092, abs=1e-4)

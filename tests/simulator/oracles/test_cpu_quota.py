@@ -16,8 +16,7 @@ STEPS = st.lists(st.tuples(st.integers(0, 95), st.integers(1, 500)), min_size=1,
 
 
 @pytest.mark.parametrize("cores", [0.1, 0.5, 1.5])
-def test_waits_of_a_steady_stream_are_those_of_the_quota(cores: float) -> None:
-    """Work that comes steadily and asks for more than the quota waits for exactly what it lacks."""
+def test_steady_overload_waits_as_the_quota_formula_says(cores: float) -> None:
     work_ns, every_ns, pieces = 20_000_000, 10_000_000, 500
     cpu = CpuQuota(cores)
     waits_ns = sum(cpu.finish_ns(i * every_ns, work_ns) - i * every_ns - work_ns for i in range(pieces))
@@ -27,15 +26,13 @@ def test_waits_of_a_steady_stream_are_those_of_the_quota(cores: float) -> None:
 
 
 def test_work_below_the_quota_never_waits() -> None:
-    """Work that comes steadily and asks for no more than the quota is not held up."""
     cpu = CpuQuota(0.5)
     assert all(cpu.finish_ns(i * 10_000_000, 5_000_000) == i * 10_000_000 + 5_000_000 for i in range(1000))
     assert cpu.throttled_ns == 0
 
 
 @given(CORES, STEPS)
-def test_no_stretch_of_time_gets_more_than_the_quota(cores: float, steps: list[tuple[int, int]]) -> None:
-    """Between two moments no more CPU time is had than the shares of the periods that they touch."""
+def test_no_interval_gets_more_than_the_quota(cores: float, steps: list[tuple[int, int]]) -> None:
     pieces = pieces_of(CpuQuota(cores), steps)
     share_ns = round(cores * PERIOD_NS)
     for first, (start_ns, _, _) in enumerate(pieces):
@@ -47,8 +44,7 @@ def test_no_stretch_of_time_gets_more_than_the_quota(cores: float, steps: list[t
 
 
 @given(CORES, STEPS)
-def test_no_work_is_through_before_its_time(cores: float, steps: list[tuple[int, int]]) -> None:
-    """A piece of work runs on one core: however much quota is left, it takes at least its own CPU time."""
+def test_work_takes_at_least_its_cpu_time(cores: float, steps: list[tuple[int, int]]) -> None:
     cpu = CpuQuota(cores)
     waits_ns = [end_ns - start_ns - work_ns for start_ns, work_ns, end_ns in pieces_of(cpu, steps)]
     assert min(waits_ns) >= 0
@@ -66,8 +62,7 @@ def pieces_of(cpu: CpuQuota, steps: list[tuple[int, int]]) -> list[tuple[int, in
 
 
 @pytest.mark.parametrize(("workers", "cores"), [(1, 0.2), (4, 0.3), (4, 2.0)])
-def test_utilisation_is_the_quota_or_the_demand(workers: int, cores: float) -> None:
-    """Over a long time a closed loop gets what it can use, or the quota and no more."""
+def test_cpu_use_is_minimum_of_quota_and_demand(workers: int, cores: float) -> None:
     work_seconds, rest_seconds, run_seconds = 0.01, 0.02, 100.0
     random = Random(4)
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0, cpu_limit_cores=cores))

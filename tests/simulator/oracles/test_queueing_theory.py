@@ -53,15 +53,13 @@ def busy(parts: Parts, controller: SimulatedController) -> tuple[float, float]:
     ("queue", "workers", "load"),
     [(QueueKind.PRIORITY, 4, 0.6), (QueueKind.CLASSIC, 1, 0.6)],
 )
-def test_queue_wait_is_that_of_mmc(queue: QueueKind, workers: int, load: float) -> None:
-    """With random arrivals of new keys and exponential reconciles, both queues wait as M/M/c does."""
+def test_queue_wait_matches_mmc(queue: QueueKind, workers: int, load: float) -> None:
     parts, controller, length = mmc(workers, load, queue)
     [wait] = batches(parts, partial(waited, controller), number=BATCHES, seconds=length, warm_up=length)
     assert wait.agrees(mmc_wait_seconds(workers, load * workers / SERVICE_SECONDS, SERVICE_SECONDS), within=0.3)
 
 
-def test_share_of_keys_that_wait_is_erlangs() -> None:
-    """As many keys find all workers busy as Erlang's C formula says, and workers are busy as load says."""
+def test_share_of_waiting_keys_matches_erlang_c() -> None:
     workers, load = 8, 0.7
     parts, controller, length = mmc(workers, load)
     [share, utilisation] = batches(
@@ -76,8 +74,7 @@ def test_share_of_keys_that_wait_is_erlangs() -> None:
     assert utilisation.agrees(load, within=0.06)
 
 
-def test_priorities_wait_as_cobham_says() -> None:
-    """Keys at -100 wait for those at 0, which wait as if the others hardly existed; nobody is interrupted."""
+def test_waits_by_priority_match_cobham_formula() -> None:
     workers, arrivals, random = 3, (8.0, 11.0), Random(9)
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0))
     controller = parts.controller(serve(lambda: exponential_ns(random, SERVICE_SECONDS)))
@@ -90,8 +87,7 @@ def test_priorities_wait_as_cobham_says() -> None:
     assert all(found.agrees(exact, within=0.3) for found, exact in zip(waits, expected, strict=True)), (waits, expected)
 
 
-def test_queue_wait_is_that_of_md1() -> None:
-    """With reconciles of one length, one worker makes keys wait half as long as with exponential ones."""
+def test_queue_wait_matches_md1() -> None:
     load = 0.6
     random, arrivals = Random(3), load / SERVICE_SECONDS
     parts = Parts(OperatorSettings(qps=-1.0))
@@ -102,8 +98,7 @@ def test_queue_wait_is_that_of_md1() -> None:
     assert wait.agrees(md1_wait_seconds(arrivals, SERVICE_SECONDS), within=0.25)
 
 
-def test_a_delayed_key_is_not_overslept() -> None:
-    """A key that is added with a delay while all workers are idle runs when its delay is over."""
+def test_delayed_key_does_not_wait_with_idle_workers() -> None:
     parts = Parts()
     controller = parts.controller(serve(lambda: SERVICE_NS))
     controller.add_after(2 * SECOND_NS, "key")
@@ -112,7 +107,6 @@ def test_a_delayed_key_is_not_overslept() -> None:
     assert controller.queue.metrics.queue_duration.sum_ns == 0
 
 
-def test_an_estimate_that_says_nothing_is_refused() -> None:
-    """An agreement within an error that would cover anything is a failure of the test itself."""
+def test_too_wide_estimate_fails_the_comparison() -> None:
     with pytest.raises(AssertionError, match="too wide"):
         Estimate.of([1.0, 3.0]).agrees(2.0, within=0.1)

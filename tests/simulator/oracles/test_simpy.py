@@ -34,8 +34,7 @@ SETTINGS = [
 ]
 
 
-def test_priorities_wait_as_in_simpy() -> None:
-    """Keys at 0 and at -100 wait for workers as two classes wait for a SimPy resource with priorities."""
+def test_waits_by_priority_match_simpy() -> None:
     workers, arrivals, service_seconds, random = 3, (8.0, 11.0), 0.1, Random(1)
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0))
     controller = parts.controller(serve(lambda: exponential_ns(random, service_seconds)))
@@ -52,8 +51,7 @@ def test_priorities_wait_as_in_simpy() -> None:
 
 
 @pytest.mark.parametrize(("callers", "burst"), [(4, 1), (6, 10)])
-def test_workers_on_a_bucket_wait_as_in_simpy(callers: int, burst: int) -> None:
-    """Workers who share a token bucket wait in it as SimPy processes do in a cell rate limiter."""
+def test_limiter_wait_matches_simpy(callers: int, burst: int) -> None:
     qps, other_seconds, run_seconds, random = 20.0, 0.2, 500.0, Random(3)
     parts = Parts(OperatorSettings(concurrency=callers, qps=qps, burst=burst))
     request = parts.client.request("POST", "Pod")
@@ -74,8 +72,7 @@ def test_workers_on_a_bucket_wait_as_in_simpy(callers: int, burst: int) -> None:
 
 
 @pytest.mark.parametrize("workers", [1, 4, 10])
-def test_a_first_pass_takes_as_long_as_in_simpy(workers: int) -> None:
-    """Keys that all come at once, and need requests one after another, keep workers and server busy as in SimPy."""
+def test_first_pass_duration_matches_simpy(workers: int) -> None:
     keys, posts, work_seconds, delay_seconds = 20, 10, 0.004, 0.02
 
     def ours(seed: int) -> float:
@@ -102,8 +99,7 @@ def test_a_first_pass_takes_as_long_as_in_simpy(workers: int) -> None:
 
 
 class TestWholeOperator:
-    def test_without_chance_every_cluster_gets_ready_as_in_simpy(self) -> None:
-        """With constant times the two models take the same course: same reconciles, requests and ready times."""
+    def test_run_with_constant_times_matches_simpy(self) -> None:
         for settings in SETTINGS:
             ours, theirs = both(settings, replace(WORLD, request_spread=(1.0,)), 1)
             # The models differ in which of two requests of one moment goes first.
@@ -113,8 +109,7 @@ class TestWholeOperator:
             assert ours.server_requests == theirs.server_requests
 
     @pytest.mark.parametrize("settings", SETTINGS, ids=["one worker", "four workers", "limited"])
-    def test_clusters_get_ready_as_in_simpy(self, settings: OperatorSettings) -> None:
-        """RayClusters created at once get ready as soon, after as many reconciles and requests, as in a SimPy model."""
+    def test_run_with_random_times_matches_simpy_statistically(self, settings: OperatorSettings) -> None:
         runs = [both(settings, WORLD, seed) for seed in range(RUNS)]
         for own, other, within in (
             ([ours.makespan_seconds for ours, _ in runs], [max(theirs.ready_seconds) for _, theirs in runs], 0.1),
