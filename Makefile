@@ -25,7 +25,8 @@ IMAGE_ARGS ?=
 PIP_CHECK := check
 
 # "command:debian-package" for each tool beside Python that tests need. None has to run as a service.
-SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl:curl sqlite3:sqlite3 cc:build-essential docker-registry:docker-registry
+SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl:curl sqlite3:sqlite3 cc:build-essential docker-registry:docker-registry \
+  victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
 
 DEMO := .venv/bin
 TEST := .venv-test/bin
@@ -35,6 +36,7 @@ SBOM := .venv-sbom/bin
 BUILDER := .venv-dashboards/bin
 COMPILE := .venv-compile/bin
 BROWSER := tests/browser
+SKIP_SUMMARY := .venv-test/skipped.txt
 VERSION := $(shell sed -n 's/^__version__ = "\(.*\)"/\1/p' advisor/__init__.py)
 
 .PHONY: help
@@ -51,7 +53,8 @@ demo: .venv/.stamp build ## install into .venv and serve a demo with a simulated
 test: system-deps ## run every check and test, as CI does
 	$(MAKE) --jobs=2 lint types layers dashboards-check unit $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
 	$(MAKE) lab-smoke
-	@echo "test: everything passed"
+	@echo "test: passed"
+	@cat $(SKIP_SUMMARY)
 
 .PHONY: lint
 lint: .venv-test/.stamp ## check style and formatting with ruff
@@ -75,7 +78,7 @@ layers: .venv-test/.stamp ## check that imports follow the layers and the core s
 .PHONY: unit
 unit: .venv-test/.compiled .venv-sbom/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools ## pytest against the installed wheel, with branch coverage
 	$(TEST)/coverage erase
-	PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 $(TEST)/coverage run -m pytest --numprocesses $(PYTEST_PROCESSES) --dist loadfile \
+	PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_SKIP_SUMMARY=$(SKIP_SUMMARY) $(TEST)/coverage run -m pytest --numprocesses $(PYTEST_PROCESSES) --dist loadfile \
 	  --no-loadscope-reorder $(PYTEST_ARGS)
 	$(TEST)/coverage combine --quiet
 	$(TEST)/coverage report
@@ -253,34 +256,9 @@ lock: .venv-lock/.stamp ## pin the dependencies again (UPGRADE=--upgrade for the
 	compile requirements/compile.in --constraint requirements/dev.txt --constraint requirements/build.txt --output-file requirements/compile.txt
 	@if grep -n '://' requirements/*.txt; then echo "lock: a lock file names an address"; exit 1; fi
 
-# A Debian package starts its service when it is installed and at each boot. Tests start what they need themselves, so
-# both are kept from happening: the first by the policy that Debian asks, the second by disabling what came.
 .PHONY: system-deps
-system-deps: ## install the system packages that tests need, if any is missing
-	@missing=""; \
-	for pair in $(SYSTEM_TOOLS); do \
-	  [[ " $$missing " == *" $${pair##*:} "* ]] \
-	    || command -v "$${pair%%:*}" >/dev/null || missing+=" $${pair##*:}"; \
-	done; \
-	if [[ -z "$$missing" ]]; then \
-	  echo "system-deps: nothing to install"; \
-	elif ! command -v apt-get >/dev/null; then \
-	  echo "system-deps: no apt-get here; install by hand, or tests are skipped:$$missing"; \
-	else \
-	  echo "system-deps: installing$$missing"; \
-	  as_root=""; [[ $$EUID -eq 0 ]] || as_root=sudo; \
-	  policy=/usr/sbin/policy-rc.d; \
-	  if [[ ! -e $$policy ]]; then \
-	    trap "$$as_root rm -f $$policy" EXIT; \
-	    printf '#!/bin/sh\nexit 101\n' | $$as_root install -m 755 /dev/stdin $$policy; \
-	  fi; \
-	  $$as_root apt-get update --quiet; \
-	  $$as_root env DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends $$missing; \
-	  if command -v systemctl >/dev/null; then \
-	    dpkg-query --listfiles $$missing | sed -n 's|.*/systemd/system/\([^/]*\.service\)$$|\1|p' \
-	      | xargs --no-run-if-empty $$as_root systemctl --quiet disable; \
-	  fi; \
-	fi
+system-deps: ## as root or in CI, install the Debian packages that tests need; otherwise list them
+	@scripts/system-deps.sh $(SYSTEM_TOOLS)
 
 .PHONY: clean
 clean: ## remove environments, builds and caches

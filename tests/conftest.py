@@ -10,7 +10,7 @@ from typing import Final
 import hypothesis
 import pytest
 
-from tests.support import EXTERNAL, ROOT, SHARED, Golden, golden_from, link_entries
+from tests.support import EXTERNAL, MISSING_PROGRAM, ROOT, SHARED, Golden, golden_from, link_entries
 
 # Variables of the caller's shell that change what commands print or whom they ask.
 _LEAKING: Final = frozenset(
@@ -65,6 +65,15 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Begin with the files that take longest; the rest stays as it was shuffled."""
     places = {ROOT / "tests" / name: place for place, name in enumerate(_LONGEST)}
     items.sort(key=lambda item: places.get(item.path, len(places)))
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Count the tests that a missing program has skipped; `make test` repeats the line at its end."""
+    count = sum(MISSING_PROGRAM in str(report.longrepr) for report in terminalreporter.stats.get("skipped", ()))
+    line = f"{count} tests were skipped because programs are missing. Run: sudo make system-deps\n" if count else ""
+    terminalreporter.write(line, yellow=True)
+    if path := os.environ.get("ADVISOR_SKIP_SUMMARY"):
+        Path(path).write_text(line, encoding="utf-8")
 
 
 @pytest.fixture(autouse=True)

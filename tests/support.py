@@ -5,6 +5,7 @@ import difflib
 import os
 import re
 import shutil
+import sys
 import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
@@ -18,6 +19,7 @@ ROOT: Final = Path(__file__).resolve().parent.parent
 SHARED: Final = ROOT / "tests" / "shared"
 EXTERNAL: Final = Path(os.environ.get("ADVISOR_SHARED") or ROOT.parent / "shared")
 """Optional data outside the repository; see tests/shared/README.md."""
+MISSING_PROGRAM: Final = "missing program"
 
 
 def run(*args: str) -> int:
@@ -77,16 +79,22 @@ def golden_from(environ: Mapping[str, str], folder: Path) -> Golden:
 
 
 def leave_out(environ: Mapping[str, str], reason: str) -> NoReturn:
-    """End a test that needs what is not there: skipped; in CI (CI=true) failed, so that no check drops out unseen."""
+    """Skip a test that needs a missing program. In CI (CI=true) fail it, so that no check drops out unnoticed."""
     if environ.get("CI") == "true":
         pytest.fail(reason, pytrace=False)
-    pytest.skip(reason)
+    pytest.skip(f"{MISSING_PROGRAM}: {reason}")
+
+
+def skip_unless_linux() -> None:
+    """Skip a test that needs /proc or another feature of Linux."""
+    if sys.platform != "linux":
+        pytest.skip("needs Linux")
 
 
 def find_tool(name: str) -> str:
-    """A program of `make tools` or on PATH, or the end of the test."""
+    """Return a program of `make tools` or on PATH, or leave the test out."""
     found = shutil.which(name, path=ROOT / ".venv-tools" / "bin") or shutil.which(name)
-    return found or leave_out(os.environ, f"no {name} here; run: make system-deps tools")
+    return found or leave_out(os.environ, f"no {name} here; run: sudo make system-deps; make tools")
 
 
 def link_entries(folders: Iterable[Path], target: Path) -> Path:

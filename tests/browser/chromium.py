@@ -9,13 +9,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-import pytest
 from flask import Flask
 from playwright.sync_api import Browser, ConsoleMessage, Error, FloatRect, Page, sync_playwright
 from waitress.server import create_server
 from waitress.wasyncore import close_all
 
-from tests.support import ROOT
+from tests.support import ROOT, leave_out
 
 FOLDER: Final = ROOT / "tests" / "browser"
 MODULES: Final = FOLDER / "node_modules"
@@ -64,10 +63,7 @@ def needed(name: str, found: str | Path | None) -> str:
     """Where something is that these tests need; without it they are skipped, and fail in CI (CI=true)."""
     if found is not None and Path(found).exists():
         return str(found)
-    reason = f"the browser tests need {name}; `make test` sets it up"
-    if os.environ.get("CI") == "true":
-        pytest.fail(reason, pytrace=False)
-    pytest.skip(reason)
+    return leave_out(os.environ, f"the browser tests need {name}; `make test` sets it up")
 
 
 @contextmanager

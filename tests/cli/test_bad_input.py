@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import ROOT
+from tests.support import ROOT, skip_unless_linux
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 MEMORY_BYTES = 512 << 20
@@ -19,6 +19,7 @@ MEMORY_BYTES = 512 << 20
 
 def analysed(*args: str) -> tuple[int, str, str]:
     """Exit code, output and errors of one run in a process with little memory."""
+    skip_unless_linux()
     done = subprocess.run(
         [sys.executable, "-c", "from advisor.cli import main; main()", "analyze", *args],
         capture_output=True,

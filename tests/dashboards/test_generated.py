@@ -4,11 +4,9 @@ import os
 import subprocess
 import tomllib
 
-import pytest
-
 from advisor.diagnosis.thresholds import Thresholds
 from tests.dashboards.scripted import script
-from tests.support import ROOT
+from tests.support import ROOT, leave_out
 
 BUILDER = ROOT / ".venv-dashboards" / "bin" / "python"
 
@@ -16,8 +14,7 @@ BUILDER = ROOT / ".venv-dashboards" / "bin" / "python"
 def test_the_dashboards_are_not_stale() -> None:
     """Where the builder is installed, which `make test` sees to, it makes the files as they are."""
     if not BUILDER.exists():
-        reason = f"no {BUILDER}; make dashboards-check installs the builder"
-        pytest.fail(reason) if os.environ.get("CI") == "true" else pytest.skip(reason)
+        leave_out(os.environ, f"no {BUILDER}; make dashboards-check installs the builder")
     # The builder's interpreter has to see the source tree, which the tests' own must not.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONSAFEPATH"}
     command = [str(BUILDER), "-m", "scripts.dashboards", "--check"]

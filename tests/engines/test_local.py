@@ -17,7 +17,7 @@ from advisor.engines.worker import READY, serve
 from advisor.errors import AdvisorError
 from advisor.whatif.forecast import forecast_weight, run_forecast
 from tests.engines.material import DIES, HANGS, RAISES, SUM, broken, tasks
-from tests.support import ROOT
+from tests.support import ROOT, skip_unless_linux
 
 
 @pytest.fixture
@@ -28,6 +28,7 @@ def _at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def children() -> set[int]:
     """Processes that this one has started and not yet waited for."""
+    skip_unless_linux()
     return {int(pid) for pid in Path(f"/proc/{os.getpid()}/task/{os.getpid()}/children").read_text().split()}
 
 
@@ -109,6 +110,7 @@ except KeyboardInterrupt:
 
 @pytest.mark.parametrize("sent", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_workers_end_when_the_parent_is_signalled(sent: signal.Signals) -> None:
+    skip_unless_linux()
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with subprocess.Popen(
         [sys.executable, "-c", _PROGRAM], stdout=subprocess.PIPE, text=True, env=environment

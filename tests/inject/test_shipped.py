@@ -15,7 +15,7 @@ from advisor import __version__
 from advisor.inject.injection import inject
 from advisor.inject.options import ANNOTATION, Options
 from tests.chart.helm import find_helm
-from tests.support import ROOT, leave_out
+from tests.support import ROOT, find_tool
 
 HELM: Final = ROOT / "helm"
 OPTIONS: Final = Options(image=f"kuberay-advisor:{__version__}")
@@ -33,15 +33,12 @@ def operator(text: str) -> dict[str, Any]:
 
 
 def kustomized(folder: Path, manifest: Path, changes: Mapping[str, object] | None = None) -> str:
-    """A manifest with the component, or with other changes, as kubectl builds it."""
-    kubectl = shutil.which("kubectl")
-    if kubectl is None:
-        leave_out(os.environ, "no kubectl here")
+    """A manifest with the component, or with other changes, as kustomize builds it."""
     shutil.copytree(HELM / "kustomize" / "sidecar", folder / "sidecar")
     shutil.copy(manifest, folder / "operator.yaml")
     built_from = {"resources": ["operator.yaml"], **(changes or {"components": ["sidecar"]})}
     (folder / "kustomization.yaml").write_text(yaml.safe_dump(built_from), encoding="utf-8")
-    built = subprocess.run([str(kubectl), "kustomize", str(folder)], capture_output=True, text=True, check=True)
+    built = subprocess.run([find_tool("kustomize"), "build", folder], capture_output=True, text=True, check=True)
     return built.stdout
 
 

@@ -6,6 +6,12 @@ import pytest
 
 from tests.lab.api_only import ApiOnly
 from tests.lab.binaries import toolbox
+from tests.support import skip_unless_linux
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _linux() -> None:
+    skip_unless_linux()
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,7 @@
 """Processes of the lab: each a part that can be paused, killed and started again, and that never outlives the lab."""
 
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -10,6 +11,9 @@ from pathlib import Path
 
 _TERMINATION_SECONDS = 35.0
 _TAIL_BYTES = 1500
+
+DIE_WITH_PARENT = ("setpriv", "--pdeathsig", "KILL") if shutil.which("setpriv") else ()
+"""Prefix of a command that must not outlive its parent; only Linux has one."""
 
 
 class LabError(Exception):
@@ -50,7 +54,7 @@ class Process:
         words = [str(word) for word in self.command]
         with self.log.open("ab") as log:
             self.running = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", "sh", "-c", f'{enter}exec "$@"', "sh", *words],
+                [*DIE_WITH_PARENT, "sh", "-c", f'{enter}exec "$@"', "sh", *words],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

@@ -6,7 +6,7 @@ A folder's ``conftest.py`` imports them by name::
 
     __all__ = ["prometheus_of", "prometheus_tool"]
 
-A test that takes ``prometheus_of`` runs once for each release in ``tools.TOOLS``; one that takes
+A test that takes ``prometheus_of`` runs once for each release in ``tools.installed()``; one that takes
 ``system_prometheus_of`` runs with the machine's own alone. Servers live as long as the session and are shared by all
 folders, so tests must not change what they hold.
 """
@@ -20,7 +20,7 @@ import pytest
 
 from tests.prometheusserver.server import served
 from tests.prometheusserver.targets import Target
-from tests.prometheusserver.tools import TOOLS, Tool, find_or_leave_out
+from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
 
 MOST: Final = 16
 """So many servers run at once; the one that was asked for longest ago makes place for another."""
@@ -94,9 +94,9 @@ def servers_of(config: pytest.Config) -> Servers:
     return config.stash[_SERVERS]
 
 
-@pytest.fixture(scope="session", params=TOOLS)
+@pytest.fixture(scope="session", params=installed())
 def prometheus_tool(request: pytest.FixtureRequest) -> Tool:
-    """Each release of Prometheus on this machine; those that are not here are skipped."""
+    """Each release of Prometheus on this machine."""
     return find_or_leave_out(cast("str", request.param))
 
 

@@ -1,4 +1,4 @@
-"""A real Prometheus on loopback over a folder of blocks made from OpenMetrics text, and its end.
+"""Real servers on loopback: Prometheus and VictoriaMetrics with samples from OpenMetrics text, and Alertmanager.
 
 A server started from a thread dies with that thread: start it from the main one.
 """
@@ -8,7 +8,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
@@ -16,15 +16,19 @@ from typing import Final
 import httpx
 
 from tests.lab.control_plane import free_ports
-from tests.lab.processes import LabError, Process, wait_until
+from tests.lab.processes import DIE_WITH_PARENT, LabError, Process, wait_until
 from tests.prometheusserver.targets import Target, with_target
 from tests.prometheusserver.tools import Tool
+from tests.support import find_tool
 
+Command = Sequence[str | Path]
 Text = Path | Iterable[str]
 """OpenMetrics text: a recording's folder, a file (of gzip or not), or pieces of whole lines."""
 
 _START_SECONDS: Final = 40.0
 _TRIES: Final = 3
+# Without TLS, there is no need to load the system's certificates for each request.
+_CLIENT: Final = {"trust_env": False, "verify": False, "timeout": _START_SECONDS}
 _SETTINGS: Final = (
     # Samples of any date stay.
     "--storage.tsdb.retention.time=100y",
@@ -73,9 +77,7 @@ def create_tsdb(tool: Tool, texts: Iterable[Text], tsdb: Path, *, target: Target
             except (OSError, ValueError, EOFError) as error:
                 raise ServerError(f"{text if isinstance(text, Path) else 'text'}: {error}") from error
             command: list[str | Path] = [tool.promtool, "tsdb", "create-blocks-from", "openmetrics", plain, tsdb]
-            done = subprocess.run(
-                ["setpriv", "--pdeathsig", "KILL", *command], capture_output=True, text=True, check=False
-            )
+            done = subprocess.run([*DIE_WITH_PARENT, *command], capture_output=True, text=True, check=False)
             if done.returncode:
                 said = (done.stderr or done.stdout).strip()
                 raise ServerError(f"{text if isinstance(text, Path) else 'text'}: {said}")
@@ -117,55 +119,81 @@ def running(tool: Tool, tsdb: Path, *, flags: Sequence[str] = ()) -> Iterator[st
     Raises:
         ServerError: it does not start.
     """
-    with tempfile.TemporaryDirectory(prefix="prometheusserver-") as name:
-        process, address = _started(tool, tsdb, Path(name), flags)
-        try:
-            yield address
-        finally:
-            # Nothing is worth an orderly end.
-            process.stop(signal.SIGKILL)
+
+    def command(listen: str) -> Command:
+        own = ("--config.file=/dev/null", f"--storage.tsdb.path={tsdb}", f"--web.listen-address={listen}")
+        return (tool.prometheus, *own, *_SETTINGS, *flags)
+
+    def is_ready(address: str) -> bool:
+        # Another test's server may have taken the port first.
+        return _get(f"{address}/-/ready").is_success and str(tsdb) in _get(f"{address}/api/v1/status/flags").text
+
+    with _listening(f"prometheus {tool.version}", command, is_ready) as address:
+        yield address
 
 
-def _started(tool: Tool, tsdb: Path, folder: Path, flags: Sequence[str]) -> tuple[Process, str]:
-    config = folder / "prometheus.yml"
-    config.write_text("scrape_configs: []\n", encoding="utf-8")
+@contextmanager
+def victoria_metrics(folder: Path, texts: Iterable[Iterable[str]]) -> Iterator[str]:
+    """Run a single-node VictoriaMetrics that holds these OpenMetrics texts, and yield its address."""
+    program = find_tool("victoria-metrics")
+
+    def command(listen: str) -> Command:
+        return (program, f"-storageDataPath={folder}", f"-httpListenAddr={listen}", "-retentionPeriod=100y")
+
+    with _listening("victoria-metrics", command, lambda url: str(folder) in _get(f"{url}/flags").text) as address:
+        for text in texts:
+            content = "".join(text)
+            httpx.post(f"{address}/api/v1/import/prometheus", content=content, **_CLIENT).raise_for_status()
+        _get(f"{address}/internal/force_flush").raise_for_status()
+        yield address
+
+
+@contextmanager
+def alertmanager(folder: Path, config: Path) -> Iterator[str]:
+    """Run an Alertmanager without peers, and yield its address."""
+    program = find_tool("prometheus-alertmanager")
+
+    def command(listen: str) -> Command:
+        own = (f"--config.file={config}", f"--storage.path={folder}", f"--web.listen-address={listen}")
+        return (program, *own, "--cluster.listen-address=")
+
+    with _listening("alertmanager", command, lambda url: "versionInfo" in _get(f"{url}/api/v2/status").text) as address:
+        yield address
+
+
+def _get(url: str) -> httpx.Response:
+    return httpx.get(url, **_CLIENT)
+
+
+@contextmanager
+def _listening(name: str, command: Callable[[str], Command], is_ready: Callable[[str], bool]) -> Iterator[str]:
+    """Run a server on a free port; try again if another process takes the port first."""
     reason = LabError("")
-    for number in range(_TRIES):
-        # Somebody else may take the port before the server does.
+    for _ in range(_TRIES):
         (port,) = free_ports(1)
         listen = f"127.0.0.1:{port}"
-        command: tuple[str | Path, ...] = (
-            tool.prometheus,
-            f"--config.file={config}",
-            f"--storage.tsdb.path={tsdb}",
-            f"--web.listen-address={listen}",
-            *_SETTINGS,
-            *flags,
-        )
-        process = Process(f"prometheus {tool.version}", command, folder / f"{number}.log")
-        try:
-            process.start()
-            _wait(process, f"http://{listen}", tsdb)
-        except BaseException as error:
-            process.stop(signal.SIGKILL)
-            if not isinstance(error, LabError):
-                raise
-            reason = error
-        else:
-            return process, f"http://{listen}"
+        with tempfile.TemporaryDirectory(prefix="prometheusserver-") as folder:
+            process = Process(name, command(listen), Path(folder) / "server.log")
+            try:
+                try:
+                    process.start()
+                    _wait(process, f"http://{listen}", is_ready)
+                except LabError as error:
+                    reason = error
+                    continue
+                yield f"http://{listen}"
+                return
+            finally:
+                process.stop(signal.SIGKILL)
     raise ServerError(str(reason)) from reason
 
 
-def _wait(process: Process, address: str, tsdb: Path) -> None:
+def _wait(process: Process, address: str, is_ready: Callable[[str], bool]) -> None:
     def answers() -> bool:
         process.check()
         try:
-            if not httpx.get(f"{address}/-/ready", trust_env=False, timeout=5.0).is_success:
-                return False
-            flags = httpx.get(f"{address}/api/v1/status/flags", trust_env=False, timeout=5.0).json()
-        except (httpx.HTTPError, ValueError):
+            return is_ready(address)
+        except httpx.HTTPError:
             return False
-        # Not one that has taken the port first.
-        return bool(flags["data"]["storage.tsdb.path"] == str(tsdb))
 
     wait_until(f"{process.name} at {address}", answers, _START_SECONDS, pause=0.05)

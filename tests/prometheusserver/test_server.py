@@ -23,7 +23,7 @@ from tests.prometheusserver.server import ServerError, create_tsdb, metrics_file
 from tests.prometheusserver.targets import Target, target, with_target
 from tests.prometheusserver.tools import Tool
 from tests.prometheusserver.whatif_requests import Labels, instant, samples
-from tests.support import ROOT
+from tests.support import ROOT, skip_unless_linux
 
 LABEL = re.compile(r'(\w+)="([^"]*)"')
 RECORDINGS = ("standby-replica", "throttled-one-worker")
@@ -61,6 +61,7 @@ def times_of(lines: list[str]) -> tuple[float, float]:
 
 def of_port(address: str) -> list[int]:
     """Processes that were told to listen at an address."""
+    skip_unless_linux()
     wanted = f"--web.listen-address={address.removeprefix('http://')}".encode()
     found = []
     for path in Path("/proc").glob("[0-9]*/cmdline"):

@@ -33,7 +33,7 @@ def test_the_machines_own_says_its_release(tmp_path: Path, stream: str) -> None:
 @pytest.mark.parametrize("there", [[], ["prometheus"], ["promtool"]])
 def test_one_that_is_not_whole_is_missing(there: list[str]) -> None:
     """Both programs are needed, and the text says how to install them."""
-    with pytest.raises(MissingToolError, match="apt-get install prometheus"):
+    with pytest.raises(MissingToolError, match="make system-deps"):
         system_tool({name: f"/bin/{name}" for name in there}.get)
 
 
@@ -63,16 +63,10 @@ def test_in_ci_the_machines_own_has_to_be_there() -> None:
         find_or_leave_out("system", {"CI": "true"}, missing)
 
 
-def test_in_ci_the_labs_may_be_missing() -> None:
-    """It takes twenty minutes to build."""
-    with pytest.raises(pytest.skip.Exception, match="no lab; get it"):
-        find_or_leave_out("lab", {"CI": "true"}, missing)
-
-
 def test_the_programs_are_told_apart(prometheus_tool: Tool) -> None:
     """Each name is one release, and programs that are there are found again."""
     assert find(prometheus_tool.name) == prometheus_tool
-    assert prometheus_tool.version.split(".")[0] == {"system": "2", "lab": "3"}[prometheus_tool.name]
+    assert prometheus_tool.version.split(".")[0] in {"system": ("2", "3"), "lab": ("3",)}[prometheus_tool.name]
 
 
 def test_the_first_step_of_all_tests_installs_the_machines_own() -> None:

@@ -1,16 +1,16 @@
 """The Prometheus programs of this machine: Debian's package, and the lab's newer ones where they are built."""
 
+import functools
 import os
 import shutil
 import subprocess
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final, NoReturn
-
-import pytest
+from typing import Final
 
 from tests.lab.binaries import BuildError, Toolbox, release, toolbox
+from tests.support import leave_out
 
 _MODULE: Final = "github.com/prometheus/prometheus"
 
@@ -40,9 +40,7 @@ def system_tool(which: Callable[[str], str | None] = shutil.which) -> Tool:
     """
     found = [which(program) for program in ("prometheus", "promtool")]
     if None in found:
-        raise MissingToolError(
-            "no prometheus and promtool on PATH; run: apt-get install prometheus (or: make system-deps)"
-        )
+        raise MissingToolError("no prometheus and promtool on PATH; run: sudo make system-deps")
     prometheus, promtool = (Path(str(path)) for path in found)
     said = subprocess.run([prometheus, "--version"], capture_output=True, text=True, check=True)
     # Older ones tell on one stream, newer ones on the other: "prometheus, version 2.42.0+ds (branch: ...".
@@ -74,6 +72,7 @@ TOOLS: Final[Mapping[str, Callable[[], Tool]]] = {"system": system_tool, "lab": 
 """How to find each, by name."""
 
 
+@functools.cache
 def find(name: str) -> Tool:
     """One of ``TOOLS``.
 
@@ -83,18 +82,18 @@ def find(name: str) -> Tool:
     return TOOLS[name]()
 
 
-def find_or_leave_out(name: str, environ: Mapping[str, str] = os.environ, finder: Callable[[str], Tool] = find) -> Tool:
-    """One of ``TOOLS``, or the end of the test: skipped with the reason.
+def installed() -> list[str]:
+    """Return the names of the releases that tests run on: the system's, and the lab's if it is built."""
+    try:
+        lab_tool()
+    except MissingToolError:
+        return ["system"]
+    return list(TOOLS)
 
-    In CI (CI=true) the machine's own has to be there, so that no check drops out unseen.
-    """
+
+def find_or_leave_out(name: str, environ: Mapping[str, str] = os.environ, finder: Callable[[str], Tool] = find) -> Tool:
+    """Return one of ``TOOLS``, or leave the test out."""
     try:
         return finder(name)
     except MissingToolError as missing:
-        _leave_out(str(missing), fails=name == "system" and environ.get("CI") == "true")
-
-
-def _leave_out(reason: str, *, fails: bool) -> NoReturn:
-    if fails:
-        pytest.fail(reason, pytrace=False)
-    pytest.skip(reason)
+        leave_out(environ, str(missing))

@@ -1,61 +1,68 @@
-"""The example for Alertmanager: it names what exists, and no alert is muted for ever."""
+"""The example configuration in a real Alertmanager."""
 
-import re
+from itertools import combinations
 from typing import Any, Final
 
+import httpx
+import pytest
 import yaml
 
 from scripts.rules import ALERTS
 from scripts.rules.rendering import seconds
-from tests.support import ROOT
+from tests.prometheusserver.server import alertmanager
+from tests.support import ROOT, until
 
-CONFIG: Final[dict[str, Any]] = yaml.safe_load((ROOT / "rules" / "alertmanager-example.yaml").read_text("utf-8"))
-MATCHER: Final = re.compile(r'(\w+)(=~|=|!=|!~)"([^"]*)"')
-
-
-def matched(matchers: list[str]) -> set[str]:
-    """Alerts that all of these match, by name and severity."""
-    found = set(ALERTS)
-    for text in matchers:
-        match = MATCHER.fullmatch(text)
-        assert match is not None, text
-        label, operator, value = match.groups()
-        assert operator in {"=", "=~"}
-        assert label in {"alertname", "severity"}
-        read = {name: name if label == "alertname" else alert.severity.value for name, alert in ALERTS.items()}
-        found &= {name for name in ALERTS if re.fullmatch(value if operator == "=~" else re.escape(value), read[name])}
-    return found
+EXAMPLE: Final = ROOT / "rules" / "alertmanager-example.yaml"
+CONFIG: Final[dict[str, Any]] = yaml.safe_load(EXAMPLE.read_text("utf-8"))
+CAUSE, SYMPTOM = "KubeRayClientThrottled", "KubeRayWorkersSaturated"
 
 
-def test_each_alert_has_a_receiver() -> None:
-    """By its severity, one route; each receiver exists."""
-    receivers = {one["name"] for one in CONFIG["receivers"]}
-    routes = CONFIG["route"]["routes"]
-    assert {CONFIG["route"]["receiver"], *(route["receiver"] for route in routes)} == receivers
-    taken = [name for route in routes for name in matched(route["matchers"])]
-    assert sorted(taken) == sorted(ALERTS)
+@pytest.fixture
+def client(tmp_path):
+    with (
+        alertmanager(tmp_path, EXAMPLE) as address,
+        httpx.Client(base_url=f"{address}/api/v2", trust_env=False, timeout=120) as client,
+    ):
+        yield client
+
+
+def alert(name, cluster, namespace="kuberay"):
+    labels = {"alertname": name, "severity": ALERTS[name].severity.value}
+    place = {"cluster": cluster, "namespace": namespace}
+    return {"labels": labels | {key: value for key, value in place.items() if key in ALERTS[name].labels}}
+
+
+def muted_after(client, alerts):
+    """Send alerts, and return the names and clusters of the muted ones. A last pair shows that all were processed."""
+    client.post("/alerts", json=[*alerts, alert(CAUSE, "last"), alert(SYMPTOM, "last")]).raise_for_status()
+    until(lambda: client.get("/alerts", params={"active": False, "filter": 'cluster="last"'}).json())
+    muted = client.get("/alerts", params={"active": False, "filter": 'cluster!="last"'}).json()
+    return {(found["labels"]["alertname"], found["labels"]["cluster"]) for found in muted}
+
+
+def test_severity_selects_the_receiver(client) -> None:
+    client.post("/alerts", json=[alert(name, name) for name in ALERTS]).raise_for_status()
+    routed = {found["labels"]["alertname"]: found["receivers"] for found in client.get("/alerts").json()}
+    receivers = {"critical": "page", "warning": "ticket", "info": "digest"}
+    assert routed == {name: [{"name": receivers[rule.severity.value]}] for name, rule in ALERTS.items()}
+
+
+def test_alerts_are_muted_by_their_causes_only(client) -> None:
+    """Each pair of alerts fires in a cluster of its own."""
+    alerts = [alert(name, "+".join(pair)) for pair in combinations(sorted(ALERTS), 2) for name in pair]
+    pairs = [(name, cause) for name, rule in ALERTS.items() for cause in rule.inhibited_by]
+    assert muted_after(client, alerts) == {(pair[0], "+".join(sorted(pair))) for pair in pairs}
+
+
+def test_cause_does_not_mute_another_operator(client) -> None:
+    alerts = [alert(CAUSE, "eu"), alert(SYMPTOM, "us"), alert(SYMPTOM, "eu", namespace="other")]
+    assert muted_after(client, alerts) == set()
 
 
 def test_alertmanager_remembers_until_it_repeats() -> None:
     """An interval above the default of --data.retention, 120h, would be cut short by it."""
     intervals = [route["repeat_interval"] for route in CONFIG["route"]["routes"]]
     assert all(seconds(one) < seconds("120h") for one in intervals)
-
-
-def test_inhibitions_are_those_of_the_source() -> None:
-    """Each rule's names exist, and together they say what the alerts say; equal labels are labels of both sides."""
-    pairs = set()
-    for rule in CONFIG["inhibit_rules"]:
-        sources, targets = matched(rule["source_matchers"]), matched(rule["target_matchers"])
-        named = re.findall(r"KubeRay\w+", " ".join(rule["source_matchers"] + rule["target_matchers"]))
-        assert set(named) == sources | targets
-        assert sources.isdisjoint(targets)
-        for name in sources | targets:
-            # A label that both lack counts as equal, so that only one that one side lacks is wrong.
-            assert set(rule.get("equal", ())) <= {"cluster", "namespace"}
-            assert set(rule.get("equal", ())) <= set(ALERTS[name].labels), (name, rule)
-        pairs |= {(source, target) for source in sources for target in targets}
-    assert pairs == {(source, name) for name, alert in ALERTS.items() for source in alert.inhibited_by}
 
 
 def test_no_circle() -> None:

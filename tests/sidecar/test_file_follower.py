@@ -9,6 +9,7 @@ import pytest
 
 from advisor.sidecar.file_follower import FileFollower
 from tests.sidecar.log_writer import RotatingLog
+from tests.support import skip_unless_linux
 
 
 @pytest.fixture
@@ -26,6 +27,7 @@ def following(log: RotatingLog, *, from_start: bool = False, most_bytes: int = 1
 
 def open_files() -> int:
     """Files that this process has open, and one more for looking."""
+    skip_unless_linux()
     return len(list(Path("/proc/self/fd").iterdir()))
 
 

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.support import skip_unless_linux
+
 MEMORY_BYTES = 512 << 20
 ROUNDS = int(os.environ.get("MUTATED_ROUNDS", "150"))
 """``make fuzz`` sets more."""
@@ -16,6 +18,7 @@ ROUNDS = int(os.environ.get("MUTATED_ROUNDS", "150"))
 @pytest.mark.timeout(0)
 def test_damaged_files_raise_only_input_errors(shared: Path) -> None:
     """A failure prints its seed; set MUTATED_SEED to repeat it."""
+    skip_unless_linux()
     seed = int(os.environ.get("MUTATED_SEED", "1"))
     done = subprocess.run(
         [

@@ -20,7 +20,7 @@ from advisor.whatif.job_queue import JobQueueRules
 from advisor.whatif.process import ResultMessage, WhatIfTask, WorkerMessage, run
 from advisor.whatif.runner import RunLimits, WhatIfRunner
 from advisor.whatif.scenario import WhatIfSnapshot, encode_snapshot, take_snapshot
-from tests.support import ROOT
+from tests.support import ROOT, skip_unless_linux
 from tests.web.running_service import NOW, World
 
 TINY = RunLimits(seconds=120.0, draws=1, draws_around=0, workers=2, qps_values=1)
@@ -48,6 +48,7 @@ def results() -> tuple[WhatIf, WhatIf]:
 
 def children(word: str = "") -> set[int]:
     """Processes that this one has started and that are not gone, those with a word in their command line."""
+    skip_unless_linux()
     found = {int(one) for path in Path("/proc/self/task").glob("*/children") for one in path.read_text().split()}
     return {one for one in found if word in command(one)}
 

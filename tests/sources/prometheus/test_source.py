@@ -18,7 +18,7 @@ from advisor.sources.prometheus.source import PrometheusSource
 from advisor.sources.recording import RecordingSource
 from tests.prometheusserver.server import create_tsdb, running, served
 from tests.prometheusserver.synthetic import Week
-from tests.prometheusserver.tools import TOOLS, Tool, find_or_leave_out
+from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
 from tests.support import shared_recordings
 
 LOOK_BACK = "--query.lookback-delta=2100ms"
@@ -29,7 +29,7 @@ AT_SCRAPES_ONLY = ("demand.unready_cluster_seconds", "demand.unready_clusters_pe
 """A cluster is counted twice in the one interval in which its old condition still answers."""
 
 
-@pytest.fixture(params=sorted(TOOLS), scope="module")
+@pytest.fixture(params=installed(), scope="module")
 def tool(request: pytest.FixtureRequest) -> Tool:
     """Each Prometheus that this machine has."""
     return find_or_leave_out(request.param)

@@ -16,7 +16,6 @@ from advisor.errors import NothingToAnalyseError, StoreAccessError
 from advisor.model.signal import Window
 from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.limits import Limits
 from advisor.sources.prometheus.operators import OperatorFilter
 from advisor.sources.recording import RecordingSource
 from tests.prometheusserver.remote_write import FLAGS, write
@@ -105,30 +104,6 @@ def test_victoriametrics_partial_flag_is_in_the_report(data: Path) -> None:
         report = report_on(url, span_of(recording))
     assert report.findings[0].code == "client-throttled"
     assert "the store's answer is partial: some of its nodes did not answer" in said(report)
-
-
-def test_operator_is_found_despite_truncated_victoriametrics_index(tmp_path: Path, data: Path) -> None:
-    recording = data / "recordings" / NAME
-    limit = Limits().series
-
-    def cut(answer: dict[str, Any]) -> dict[str, Any]:
-        found = answer["data"]
-        if not isinstance(found, list) or {"kustomization"}.isdisjoint(one.get("controller") for one in found):
-            return answer
-        return {**answer, "data": [one for one in found if one.get("controller") == "kustomization"][:limit]}
-
-    others = tmp_path / "others.om"
-    at = span_of(recording).end
-    lines = (
-        f'controller_runtime_max_concurrent_reconciles{{cluster="c{number}",controller="kustomization"}} 1 {at}\n'
-        for number in range(limit + 2000)
-    )
-    others.write_text("".join([*lines, "# EOF\n"]), encoding="utf-8")
-    tool = find_or_leave_out("system")
-    with served(tool, recording) as address:
-        alone = report_on(address, span_of(recording))
-    with served(tool, [recording, others]) as address, before(address, cut) as url:
-        assert numbers(report_on(url, span_of(recording))) == numbers(alone)
 
 
 def test_an_operator_outside_the_filter_is_named(

@@ -1,0 +1,49 @@
+"""The product and its rules against a real single-node VictoriaMetrics."""
+
+import subprocess
+
+import pytest
+
+from advisor.sources.prometheus.client import PrometheusClient
+from advisor.sources.prometheus.limits import Limits
+from scripts.rules.__main__ import main as write_rules
+from tests.prometheusserver.server import served, victoria_metrics
+from tests.prometheusserver.tools import find_or_leave_out
+from tests.sources.prometheus.histories import numbers, read_text, report_on, report_with, span_of
+from tests.support import find_tool
+
+
+@pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "after-ten-workers"])
+def test_report_is_the_same_as_from_prometheus(data, tmp_path, name):
+    recording = data / "recordings" / name
+    with victoria_metrics(tmp_path, [read_text(recording)]) as address:
+        found = numbers(report_on(address, span_of(recording)))
+    with served(find_or_leave_out("system"), recording) as address:
+        wanted = numbers(report_on(address, span_of(recording)))
+    for key in ("findings", "advice"):
+        assert found.pop(key) == wanted.pop(key)
+    # Imported series have no staleness markers, so each store guesses differently when a condition ends.
+    del found["demand.unready_cluster_seconds"], wanted["demand.unready_cluster_seconds"]
+    assert found == pytest.approx(wanted, rel=1e-3)
+
+
+def test_operator_is_found_when_the_series_index_is_cut(data, tmp_path):
+    recording = data / "recordings" / "throttled-one-worker"
+    span = span_of(recording)
+    others = (
+        f'controller_runtime_max_concurrent_reconciles{{cluster="c{number}",controller="kustomization"}} 1 {span.end}\n'
+        for number in range(Limits().series + 2000)
+    )
+    with victoria_metrics(tmp_path / "alone", [read_text(recording)]) as address:
+        alone = report_on(address, span)
+    texts = [others, read_text(recording)]
+    with victoria_metrics(tmp_path / "crowded", texts) as address, PrometheusClient(address) as client:
+        assert numbers(report_with(client, span)) == numbers(alone)
+        assert client.costs[0].series == Limits().series
+
+
+def test_vmalert_accepts_the_rules_for_classic_histograms(tmp_path):
+    assert write_rules(["--out", str(tmp_path), "--classic-histograms"]) == 0
+    command = [find_tool("vmalert"), "-dryRun", f"-rule={tmp_path}/recording.yaml", f"-rule={tmp_path}/alerts.yaml"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
