@@ -1,4 +1,4 @@
-"""Scrapes as people paste them: what ``curl /metrics`` of a recorded operator printed at one time."""
+"""Single scrapes of recorded operators, as ``curl /metrics`` prints them."""
 
 import gzip
 import os

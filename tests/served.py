@@ -1,4 +1,4 @@
-"""Asking a service that a test has started, and finding out where it serves."""
+"""Find the port of a service that a test has started, and send requests to it."""
 
 from collections.abc import Mapping
 from http.client import HTTPConnection

@@ -1,4 +1,4 @@
-"""What several tests need and no fixture can be: where things are, golden files, and how to wait."""
+"""Shared helpers: paths, golden files and waiting."""
 
 import dataclasses
 import difflib

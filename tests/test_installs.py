@@ -1,8 +1,7 @@
-"""Installs from the lock files stay the same whatever is published after them.
+"""Installs from the lock files do not change when newer releases are published.
 
-Each command that installs from a lock is read from where it stands and run against an index that offers a newer
-release. Every distribution there asks for the first of its lock with an extra, a form that a lock does not pin: who
-resolves requirements takes the newer release, and pip refuses it.
+Each install command runs against an index with a newer release. Every distribution there requires the first of its lock
+with an extra, which a lock does not pin, so any resolving picks the newer release and pip refuses it.
 """
 
 import hashlib
@@ -98,18 +97,15 @@ def install(folder: Path, options: str, lock: str) -> tuple[str, dict[str, str]]
 
 
 def test_each_lock_file_is_installed_somewhere() -> None:
-    """The commands below are those for all lock files, in the Makefile, the Dockerfile and the docs."""
     assert {lock for _, _, lock in INSTALLS} == {path.stem for path in lock_files()}
     assert {where for where, _, _ in INSTALLS} == {"Makefile", "Dockerfile", "docs/install.md"}
 
 
 @pytest.mark.parametrize(("where", "options", "lock"), INSTALLS, ids=[f"{one[0]}-{one[2]}" for one in INSTALLS])
-def test_a_newer_release_changes_nothing(tmp_path: Path, where: str, options: str, lock: str) -> None:
-    """Exactly the pinned versions are installed."""
+def test_newer_release_does_not_change_installed_versions(tmp_path: Path, where: str, options: str, lock: str) -> None:
     assert install(tmp_path, options, lock) == ("", read_pins(lock))
 
 
-def test_resolving_would_fail(tmp_path: Path) -> None:
-    """The index is such that an install that resolves requirements ends with an error."""
+def test_install_that_resolves_fails_on_the_test_index(tmp_path: Path) -> None:
     errors, _ = install(tmp_path, "--require-hashes --requirement requirements/runtime.txt", "runtime")
     assert "must have their versions pinned" in errors

@@ -1,4 +1,4 @@
-"""The licence of everything that is pinned is known, and what is not permissive is seen."""
+"""Every pinned dependency has a known licence, and restrictive ones are marked."""
 
 import importlib.metadata
 import os
@@ -32,7 +32,6 @@ def found(*fields: str) -> tuple[str, bool]:
 
 
 def test_each_locked_distribution_has_a_known_licence() -> None:
-    """Whatever a lock file pins is on the page, under a licence that is permissive or whose demands are told."""
     page = licences.page()
     rows = {line.split("`")[1]: line.split(" | ")[1] for line in page.splitlines() if line.startswith("| `")}
     assert rows.keys() == {pin.name for path in lock_files() for pin in pins(path)}
@@ -43,8 +42,7 @@ def test_each_locked_distribution_has_a_known_licence() -> None:
 
 
 @pytest.mark.parametrize("name", ["build", "sbom"])
-def test_what_was_read_by_hand_is_what_metadata_says(name: str) -> None:
-    """Where an environment of the build is there, its metadata says nothing else than the table."""
+def test_licence_table_agrees_with_installed_metadata(name: str) -> None:
     folders = [str(folder) for folder in (ROOT / f".venv-{name}").glob("lib/python*/site-packages")]
     environment = licences.installed(folders)
     if not environment:
@@ -66,8 +64,7 @@ def test_what_was_read_by_hand_is_what_metadata_says(name: str) -> None:
         (("License: my own", "Classifier: License :: OSI Approved :: Apache Software License"), "Apache-2.0"),
     ],
 )
-def test_metadata_of_any_age_is_understood(fields: tuple[str, ...], licence: str) -> None:
-    """An expression counts before words, and words before classifiers."""
+def test_licence_is_read_from_any_metadata_format(fields: tuple[str, ...], licence: str) -> None:
     assert found(*fields) == (licence, True)
 
 
@@ -82,13 +79,11 @@ def test_metadata_of_any_age_is_understood(fields: tuple[str, ...], licence: str
         ("Classifier: License :: OSI Approved :: MIT License", "Classifier: License :: Other/Proprietary License"),
     ],
 )
-def test_what_is_unclear_or_new_has_to_be_read(fields: tuple[str, ...]) -> None:
-    """Nothing is guessed: the page is not made before somebody has looked."""
+def test_unclear_or_new_licence_is_not_guessed(fields: tuple[str, ...]) -> None:
     assert found(*fields) == ("", False)
 
 
-def test_the_page_is_not_made_with_a_gap(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It says which licence has to be read."""
+def test_unknown_licence_stops_page_generation(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delitem(licences._READ, "jinja2")
     with pytest.raises(LookupError, match="jinja2: its licence is not known; read it"):
         licences.page()
@@ -103,18 +98,15 @@ def test_the_page_is_not_made_with_a_gap(monkeypatch: pytest.MonkeyPatch) -> Non
         ("Apache-2.0 AND (MIT OR MPL-2.0)", []),
     ],
 )
-def test_an_alternative_frees_and_an_addition_does_not(expression: str, restricted: list[str]) -> None:
-    """Who may choose a permissive licence is not bound by the other."""
+def test_permissive_alternative_lifts_restriction_but_addition_does_not(expression: str, restricted: list[str]) -> None:
     assert licences.restrictions(expression) == restricted
 
 
-def test_names_are_compared_as_indexes_do() -> None:
-    """Case, dots and underscores do not matter."""
+def test_names_are_normalised_like_on_an_index() -> None:
     assert normal("Boolean.py") == normal("boolean_py") == "boolean-py"
 
 
-def test_a_lock_file_is_read_whole_or_not(tmp_path: Path) -> None:
-    """Pins with markers, digests and who needs them; a line that is none is an error with its place."""
+def test_lock_file_is_parsed_and_invalid_line_is_located(tmp_path: Path) -> None:
     path = tmp_path / "lock.txt"
     digest = "a" * 64
     first_lines = f"# head\nA.b==1.0 ; os_name == 'nt' \\\n    --hash=sha256:{digest}\n"

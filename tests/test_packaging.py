@@ -37,7 +37,6 @@ def only_in_dist(pattern: str) -> Path:
 
 @needs_wheel
 def test_tests_run_against_the_installed_wheel() -> None:
-    """The imported package is the one in site-packages, not the source tree."""
     imported = Path(advisor.__file__).resolve()
     assert "site-packages" in imported.parts
     assert not imported.is_relative_to(ROOT / "advisor")
@@ -45,7 +44,6 @@ def test_tests_run_against_the_installed_wheel() -> None:
 
 @needs_wheel
 def test_wheel_holds_every_file_of_the_package_and_nothing_else() -> None:
-    """Code, schemas, examples and py.typed are shipped; tests and other folders are not."""
     with zipfile.ZipFile(only_in_dist("*.whl")) as wheel:
         shipped = {name for name in wheel.namelist() if ".dist-info/" not in name}
     manual = {f"advisor/{name}" for name in source_files("docs") if name.endswith(".md")}
@@ -56,7 +54,6 @@ def test_wheel_holds_every_file_of_the_package_and_nothing_else() -> None:
 
 @needs_wheel
 def test_sdist_holds_tests_and_docs() -> None:
-    """From the sdist alone the project can be built, tested and read."""
     with tarfile.open(only_in_dist("*.tar.gz")) as sdist:
         shipped = {name.split("/", 1)[1] for name in sdist.getnames()}
     wanted = {"LICENSE", "NOTICE", "Makefile", "pyproject.toml", "requirements/dev.txt"}
@@ -66,8 +63,7 @@ def test_sdist_holds_tests_and_docs() -> None:
 
 
 @needs_wheel
-def test_wheel_names_the_work_of_others() -> None:
-    """Licence and notice are part of what is installed; vendored files have their own licence beside them."""
+def test_wheel_includes_licence_notice_and_vendored_licence() -> None:
     with zipfile.ZipFile(only_in_dist("*.whl")) as wheel:
         licences = {name.rpartition("/")[2] for name in wheel.namelist() if ".dist-info/licenses/" in name}
         assert "advisor/web/static/vendor/uplot/LICENSE" in wheel.namelist()
@@ -75,8 +71,7 @@ def test_wheel_names_the_work_of_others() -> None:
 
 
 @needs_wheel
-def test_metadata() -> None:
-    """The distribution has the package's version, the licence and its supported Python."""
+def test_metadata_has_version_licence_and_python_requirement() -> None:
     metadata = importlib.metadata.metadata("kuberay-advisor")
     assert metadata["Version"] == advisor.__version__
     assert metadata["License-Expression"] == "Apache-2.0"
@@ -85,15 +80,13 @@ def test_metadata() -> None:
 
 @needs_wheel
 def test_command_is_installed() -> None:
-    """The command kuberay-advisor runs advisor.cli:main and stands beside the interpreter."""
     (script,) = importlib.metadata.entry_points(group="console_scripts", name="kuberay-advisor")
     assert script.value == "advisor.cli:main"
     assert callable(script.load())
     assert os.access(Path(sys.executable).parent / "kuberay-advisor", os.X_OK)
 
 
-def test_changelog_names_the_version_or_what_is_unreleased() -> None:
-    """The change log is open for the next version or has the present one."""
+def test_changelog_has_current_version_or_unreleased_section() -> None:
     text = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     assert "## [Unreleased]" in text or f"## [{advisor.__version__}]" in text
 
@@ -106,20 +99,17 @@ def package_names() -> list[str]:
 
 @pytest.mark.parametrize("name", package_names())
 def test_public_names_exist(name: str) -> None:
-    """Each name in a package's __all__ is there, and is listed once."""
     module = importlib.import_module(name)
     names = list(getattr(module, "__all__", []))
     assert len(names) == len(set(names))
     assert [each for each in names if not hasattr(module, each)] == []
 
 
-def test_package_states_its_public_names() -> None:
-    """The package itself offers its version and no more."""
+def test_package_exports_only_its_version() -> None:
     assert advisor.__all__ == ["__version__"]
 
 
-def test_dependencies_are_explained() -> None:
-    """CONTRIBUTING.md gives the purpose of each direct dependency, and of no others."""
+def test_each_direct_dependency_is_explained_in_contributing() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     lines = [*project["dependencies"], *(one for extra in project["optional-dependencies"].values() for one in extra)]
     lines += [path.read_text(encoding="utf-8") for path in (ROOT / "requirements").glob("*.in")]
@@ -129,8 +119,7 @@ def test_dependencies_are_explained() -> None:
     assert set(re.findall(r"`(.+?)`", cells)) == direct
 
 
-def test_lock_files_name_no_address() -> None:
-    """Pins come from whichever index the installer is set up for."""
+def test_lock_files_contain_no_url() -> None:
     files = sorted((ROOT / "requirements").iterdir())
     assert files
     assert [path.name for path in files if "://" in path.read_text(encoding="utf-8")] == []

@@ -1,7 +1,7 @@
-"""The core takes time, randomness and data as arguments: it reads no clock, no file and no terminal.
+"""The core reads no clock, file or terminal.
 
-import-linter forbids the imports, also by way of other modules. Here each file is read once more: import-linter does
-not see calls of builtins, imports by name or ``datetime.now``, nor the __init__.py of packages that may be absent.
+import-linter forbids the imports. These tests add what it cannot see: calls of builtins, imports by name,
+``datetime.now``, and the __init__.py of optional packages.
 """
 
 import ast
@@ -62,13 +62,11 @@ def impurities(source: str, forbidden: frozenset[str]) -> Iterator[str]:
 
 @pytest.mark.parametrize("path", pure_files())
 def test_module_is_pure(path: str) -> None:
-    """No module of the core does input or output, starts anything or reads a clock."""
     forbidden = frozenset(contract()["forbidden_modules"])
     assert list(impurities((ROOT / path).read_text(encoding="utf-8"), forbidden)) == []
 
 
-def test_core_is_found() -> None:
-    """Each package of the core that must exist has modules to look at."""
+def test_each_core_package_has_modules_to_check() -> None:
     files = pure_files()
     required = [module for module in contract()["source_modules"] if not module.endswith(".**")]
     missing = [each for each in required if not any(path.startswith(each.replace(".", "/")) for path in files)]
@@ -91,6 +89,5 @@ def test_core_is_found() -> None:
         ("import math\nfrom collections import abc\nnow = 1.0\nadvance(now)", []),
     ],
 )
-def test_impurities_are_seen(source: str, found: list[str]) -> None:
-    """What is impure is named with its line, and nothing else is."""
+def test_impurity_is_reported_with_its_line(source: str, found: list[str]) -> None:
     assert list(impurities(source, frozenset({"os", "random", "time"}))) == found

@@ -68,14 +68,12 @@ def trees(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, Path
 
 
 def test_two_builds_give_the_same_bytes(trees: tuple[Path, Path]) -> None:
-    """Folder, time, umask, locale, zone and file dates leave no trace; the wheel of the sdist is that of the tree."""
     ours, theirs = map(digests, trees)
     assert ours == theirs
     assert sorted(name.rpartition(".")[2] for name in ours) == ["gz", "whl"]
 
 
-def test_dates_are_those_of_the_last_commit(trees: tuple[Path, Path]) -> None:
-    """Everything inside has the date that the build was given, and nobody's name."""
+def test_archives_have_the_given_date_and_no_owner(trees: tuple[Path, Path]) -> None:
     (wheel,) = (trees[0] / "dist").glob("*.whl")
     with zipfile.ZipFile(wheel) as archive:
         assert {entry.date_time for entry in archive.infolist()} == {(2026, 1, 1, 0, 0, 0)}
@@ -86,7 +84,6 @@ def test_dates_are_those_of_the_last_commit(trees: tuple[Path, Path]) -> None:
 
 
 def test_make_takes_the_date_from_the_commit_or_the_sdist(tmp_path: Path) -> None:
-    """`make build` passes the last commit's date on; an unpacked sdist has its own in PKG-INFO."""
     shutil.copyfile(ROOT / "Makefile", tmp_path / "Makefile")
     shutil.copyfile(ROOT / "release.mk", tmp_path / "release.mk")
     environment = {"PATH": os.environ["PATH"], "GIT_CEILING_DIRECTORIES": str(tmp_path.parent), "HOME": str(tmp_path)}

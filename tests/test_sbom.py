@@ -35,8 +35,7 @@ def document(tmp_path_factory: pytest.TempPathFactory) -> Any:
     return json.loads(written(tmp_path_factory.mktemp("sbom") / "bill.json", SOURCE_DATE_EPOCH="1767225600"))
 
 
-def test_it_is_cyclonedx_of_this_project(document: Any) -> None:
-    """Version of the standard, the project with its licence, and the date that was given."""
+def test_document_is_cyclonedx_with_project_metadata(document: Any) -> None:
     assert (document["bomFormat"], document["specVersion"]) == ("CycloneDX", "1.6")
     assert document["metadata"]["timestamp"] == "2026-01-01T00:00:00+00:00"
     root = document["metadata"]["component"]
@@ -47,8 +46,7 @@ def test_it_is_cyclonedx_of_this_project(document: Any) -> None:
     )
 
 
-def test_every_locked_distribution_is_in_it(document: Any) -> None:
-    """With version, purl, licence and the digest of each of its files; and what the pages contain."""
+def test_every_locked_distribution_is_a_component(document: Any) -> None:
     components = {one["name"]: one for one in document["components"]}
     assert components.keys() == {pin.name for pin in RUNTIME} | {"uplot"}
     for pin in RUNTIME:
@@ -60,8 +58,7 @@ def test_every_locked_distribution_is_in_it(document: Any) -> None:
     assert components["uplot"]["purl"].startswith("pkg:npm/uplot@")
 
 
-def test_it_says_who_needs_whom(document: Any) -> None:
-    """The project needs what pyproject.toml names, and nothing is needed by nobody."""
+def test_dependency_graph_reaches_every_component(document: Any) -> None:
     needs = {one["ref"]: set(one.get("dependsOn", ())) for one in document["dependencies"]}
     root = document["metadata"]["component"]["bom-ref"]
     direct = {pin.name for pin in RUNTIME if any("pyproject.toml" in one for one in pin.needed_by)}
@@ -69,8 +66,7 @@ def test_it_says_who_needs_whom(document: Any) -> None:
     assert set().union(*needs.values()) == {one["bom-ref"] for one in document["components"]}
 
 
-def test_it_is_the_same_each_time_and_another_for_other_files(tmp_path: Path) -> None:
-    """Neither clock nor order of hashing is in it; the digests of what was built are."""
+def test_output_is_reproducible_and_depends_on_built_files(tmp_path: Path) -> None:
     wheel = tmp_path / "a.whl"
     wheel.write_bytes(b"wheel")
     plain = written(tmp_path / "1.json", PYTHONHASHSEED="1", TZ="UTC")

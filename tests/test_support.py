@@ -8,32 +8,27 @@ from tests.support import Golden, golden_from, leave_out, link_entries
 
 class TestGolden:
     def test_same_text_passes(self, tmp_path: Path) -> None:
-        """A text equal to its golden file is accepted."""
         (tmp_path / "a.txt").write_bytes(b"one\n")
         Golden(tmp_path).check("a.txt", "one\n")
 
     def test_other_text_fails_with_diff(self, tmp_path: Path) -> None:
-        """A text that differs fails, shows the diff and leaves the file as it was."""
         (tmp_path / "a.txt").write_bytes(b"one\ntwo\n")
         with pytest.raises(pytest.fail.Exception, match=r"(?s)-two\n.*\+three\n"):
             Golden(tmp_path).check("a.txt", "one\nthree\n")
         assert (tmp_path / "a.txt").read_bytes() == b"one\ntwo\n"
 
     @pytest.mark.parametrize("text", ["one", "one\r\n", "one\n\n", ""])
-    def test_line_ends_count(self, tmp_path: Path, text: str) -> None:
-        """A missing, translated or additional line end is a difference."""
+    def test_line_endings_are_compared(self, tmp_path: Path, text: str) -> None:
         (tmp_path / "a.txt").write_bytes(b"one\n")
         with pytest.raises(pytest.fail.Exception, match="differs"):
             Golden(tmp_path).check("a.txt", text)
 
     def test_missing_file_fails(self, tmp_path: Path) -> None:
-        """Without its golden file a text fails and nothing is written."""
         with pytest.raises(pytest.fail.Exception, match="does not exist"):
             Golden(tmp_path).check("a.txt", "one\n")
         assert not list(tmp_path.iterdir())
 
     def test_update_writes_what_a_later_run_accepts(self, tmp_path: Path) -> None:
-        """Updating writes the file, folders included, byte for byte."""
         Golden(tmp_path, update=True).check("sub/a.txt", "é\r\n")
         Golden(tmp_path).check("sub/a.txt", "é\r\n")
 
@@ -41,12 +36,10 @@ class TestGolden:
         ("environ", "update"),
         [({}, False), ({"UPDATE_GOLDEN": "0"}, False), ({"UPDATE_GOLDEN": "1"}, True), ({"CI": "true"}, False)],
     )
-    def test_update_is_asked_for_by_environment(self, tmp_path: Path, environ: dict[str, str], update: bool) -> None:
-        """Only UPDATE_GOLDEN=1 rewrites golden files."""
+    def test_update_golden_variable_enables_update(self, tmp_path: Path, environ: dict[str, str], update: bool) -> None:
         assert golden_from(environ, tmp_path) == Golden(tmp_path, update=update)
 
     def test_update_is_refused_in_ci(self, tmp_path: Path) -> None:
-        """CI cannot accept new golden files."""
         with pytest.raises(pytest.fail.Exception, match="CI only compares"):
             golden_from({"UPDATE_GOLDEN": "1", "CI": "true"}, tmp_path)
 
@@ -61,16 +54,14 @@ def test_linked_folders_are_merged_and_the_last_wins(tmp_path: Path) -> None:
     assert texts == ["own/cases/a", "external/cases/b", "external/field/c"]
 
 
-def test_what_is_left_out_fails_in_ci() -> None:
-    """The reason is told either way."""
+def test_missing_tool_skips_locally_and_fails_in_ci() -> None:
     with pytest.raises(pytest.skip.Exception, match="no helm"):
         leave_out({}, "no helm")
     with pytest.raises(pytest.fail.Exception, match="no helm"):
         leave_out({"CI": "true"}, "no helm")
 
 
-def test_environment_is_clean(monkeypatch: pytest.MonkeyPatch) -> None:
-    """No colour, cluster or proxy setting of the caller's shell reaches a test."""
+def test_callers_environment_does_not_reach_tests(monkeypatch: pytest.MonkeyPatch) -> None:
     leaked = {"NO_COLOR", "FORCE_COLOR", "TERM", "KUBECONFIG", "AWS_PROFILE", "HTTPS_PROXY", "https_proxy"}
     assert leaked.isdisjoint(os.environ)
     assert os.environ["COLUMNS"] == "80"

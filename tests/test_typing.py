@@ -1,4 +1,4 @@
-"""The package as others' code sees it: typed, so that their checker finds their mistakes."""
+"""The package is typed for its users' type checkers."""
 
 import os
 import subprocess
@@ -22,8 +22,7 @@ reveal_type(report.findings[0])
 """
 
 
-def test_mypy_checks_what_uses_the_package(tmp_path: Path) -> None:
-    """A consumer outside the repository: right calls pass, a wrong type is found, and no import is untyped."""
+def test_mypy_finds_type_error_in_consumer_code(tmp_path: Path) -> None:
     assert resources.files(advisor).joinpath("py.typed").is_file()
     (tmp_path / "consumer.py").write_text(CONSUMER, encoding="utf-8")
     package = Path(advisor.__file__).parent.parent

@@ -1,4 +1,4 @@
-"""The right answer about one operator, and how a report compares with it."""
+"""The expected verdict for an operator, and its comparison with a report."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

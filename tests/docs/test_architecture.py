@@ -1,4 +1,4 @@
-"""The architecture page names what is in the code, and the steps that a figure really takes."""
+"""The architecture page matches the code."""
 
 import inspect
 import re
@@ -22,23 +22,20 @@ STEP: Final = re.compile(r"^\| \d+ \| `([\w/]+\.py)` \| `([\w.]+)` \|", re.MULTI
 FIGURE: Final = "controllers.raycluster.queue_wait_seconds_mean"
 
 
-def test_every_file_exists() -> None:
-    """Below the package, or below the repository; NAME stands for a new one."""
+def test_every_named_file_exists() -> None:
     named = [one for one in re.findall(r"`([\w/*]+\.\w+)`", PAGE) if "/" in one and "NAME" not in one]
     assert named
     assert [one for one in named if not any(PACKAGE.glob(one)) and not any(ROOT.glob(one))] == []
 
 
-def test_every_package_has_its_job() -> None:
-    """In the table of packages, once, with the modules that stand beside them."""
+def test_every_package_is_listed_once() -> None:
     table = PAGE.split("## From the wire")[0]
     named = [name for row in re.findall(r"^\| (`.+?) \|", table, re.MULTILINE) for name in re.findall(r"`(\w+)`", row)]
     packages = {path.parent.name for path in PACKAGE.glob("*/__init__.py")}
     assert sorted(named) == sorted(packages | {"errors", "laws"})
 
 
-def test_a_figure_takes_the_steps_of_the_page() -> None:
-    """The functions are called in that order when a scraped operator is analysed and its page is read."""
+def test_listed_functions_are_called_in_order() -> None:
     steps, called = STEP.findall(PAGE), dict[tuple[str, str], None]()
 
     def note(frame: FrameType, event: str, _: object) -> None:

@@ -108,14 +108,13 @@ def test_commands_print_what_is_shown(runs: dict[str, Future[None]], name: str) 
 
 
 @pytest.mark.parametrize("block", ["$ echo 1\n2", "$ seq 2\n1", "$ seq 2\n...\n2\n...\n1", "$ false", "$ true &\nup"])
-def test_a_wrong_page_fails(tmp_path: Path, block: str) -> None:
+def test_failing_command_or_wrong_output_fails_the_section(tmp_path: Path, block: str) -> None:
     with pytest.raises(AssertionError):
         run_section(f"```console\n{block}\n```\n", tmp_path)
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_other_commands_are_valid(page: Path) -> None:
-    """Commands in ``sh`` blocks and in the text have valid syntax, and options and make targets that exist."""
+def test_unexecuted_commands_have_valid_syntax_options_and_targets(page: Path) -> None:
     text = page.read_text(encoding="utf-8").replace("\\\n", "")
     script = "".join(block for _, language, block in BLOCK.findall(text) if language == "sh")
     subprocess.run(["bash", "-n"], input=script, text=True, check=True)
@@ -132,7 +131,7 @@ def test_other_commands_are_valid(page: Path) -> None:
 
 @pytest.mark.parametrize(("anchor", "url"), [("stores", ""), ("authentication", "https://prometheus.example.com")])
 def test_options_of_stores_are_accepted(anchor: str, url: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each row of the table runs, with --explain-queries so that nothing is sent."""
+    """Each row runs with --explain-queries, so nothing is sent."""
     monkeypatch.chdir(tmp_path)
     for name in ("token", "password", "client.pem", "client.key", "ca.pem"):
         Path(name).write_text("x", encoding="utf-8")

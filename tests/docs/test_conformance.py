@@ -1,4 +1,4 @@
-"""The list of behaviours is whole, and each line of it is tested or says why not."""
+"""The conformance list is complete, and each row has a test or a reason."""
 
 import ast
 import re
@@ -26,22 +26,19 @@ def functions() -> dict[str, str]:
     }
 
 
-def test_the_list_is_whole() -> None:
-    """No line is left out, none is made up."""
+def test_list_has_every_id_and_no_other() -> None:
     wanted = {f"{kind}-{number:02}" for kind, count in WANTED.items() for number in range(1, count + 1)}
     assert set(LINES) == wanted | {"PQ-INV"}
     assert set(ROWS) == set(LINES)
 
 
-def test_each_line_says_something_of_its_own() -> None:
-    """Nothing but what it says, by whom it is checked, and a note."""
+def test_each_row_has_a_sentence_and_only_known_keys() -> None:
     for one, line in LINES.items():
         assert line["says"].endswith("."), one
         assert set(line) <= {"says", "by", "note"}, one
 
 
-def test_each_line_is_tested_or_says_why_not() -> None:
-    """A line without a test has a reason, and each test that the page names exists."""
+def test_each_row_has_an_existing_test_or_a_reason() -> None:
     known = set(functions())
     for one, checks in ROWS.items():
         named = re.findall(r"`([\w/]+\.py::\w+)`", checks)
@@ -50,7 +47,6 @@ def test_each_line_is_tested_or_says_why_not() -> None:
 
 
 def test_each_test_with_an_id_is_on_the_page() -> None:
-    """A test that is named after a line stands in it, also where it is named after several."""
     named_after = re.compile(r"test_(?:(pq|ml|ct|wu|cf|hd|xt)_(\d\d)|id_(\d\d)|classic_1_8)(?=_)")
     found = [(place, match) for place, name in functions().items() if (match := named_after.match(name))]
     assert len(found) > 100

@@ -1,4 +1,4 @@
-"""The documentation says what the program does."""
+"""The manual matches the program."""
 
 import importlib
 import re
@@ -48,14 +48,12 @@ def generator() -> ModuleType:
 
 
 def test_generated_pages_are_not_stale(generator: ModuleType, capsys: pytest.CaptureFixture[str]) -> None:
-    """Metrics, findings, settings, command line, stories, conformance and schemas are what the code says."""
     assert generator.main(["--check"]) == 0, capsys.readouterr().err
 
 
-def test_the_generator_writes_what_it_checks(
+def test_check_fails_on_missing_or_stale_pages_without_writing(
     generator: ModuleType, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """--check fails on missing pages and changes nothing; after writing it passes, and a changed page fails again."""
     monkeypatch.setattr(generator, "ROOT", tmp_path)
     assert generator.main(["--check"]) == 1
     assert list(tmp_path.iterdir()) == []
@@ -68,8 +66,7 @@ def test_the_generator_writes_what_it_checks(
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_somewhere(page: Path) -> None:
-    """Each relative link names a file that exists, and what stands after its # is a heading there."""
+def test_relative_links_and_anchors_exist(page: Path) -> None:
     for target, anchor in LINK.findall(without_code(page.read_text(encoding="utf-8"))):
         found = (page.parent / target).resolve() if target else page
         assert found.exists(), target
@@ -77,8 +74,7 @@ def test_links_lead_somewhere(page: Path) -> None:
             assert anchor in anchors(found), f"{target}#{anchor}"
 
 
-def test_the_decision_table_names_each_situation_with_advice() -> None:
-    """Every finding but the one about the data itself has its row."""
+def test_decision_table_lists_every_finding_except_metrics_missing() -> None:
     page = read_section("report", "decision-table")
     for rule in RULES:
         if rule.code != "metrics-missing":
@@ -86,7 +82,6 @@ def test_the_decision_table_names_each_situation_with_advice() -> None:
 
 
 def test_each_exit_code_is_documented() -> None:
-    """The table of exit codes has those of the exception tree and of the command line."""
     page = read_section("analyze", "exit-codes")
     rows = {int(code) for code in re.findall(r"^\| (\d+) \|", page, re.MULTILINE)}
     tree = {one.exit_code for one in vars(errors).values() if isinstance(one, type) and issubclass(one, AdvisorError)}
@@ -100,7 +95,6 @@ def test_the_readme_shows_demo_and_test() -> None:
 
 @pytest.mark.parametrize("folder", ["advisor", "dashboards", "helm", "rules", "scripts"])
 def test_pages_named_in_other_files_exist(folder: str) -> None:
-    """In comments, messages, chart notes and panels."""
     for path in (ROOT / folder).rglob("*"):
         if path.suffix in {".py", ".yaml", ".json", ".txt", ".tpl"}:
             for name, anchor in re.findall(r"(?<![\w/`])(docs/[a-z/-]+\.md)#?([a-z-]*)", path.read_text("utf-8")):
@@ -108,14 +102,12 @@ def test_pages_named_in_other_files_exist(folder: str) -> None:
                 assert not anchor or anchor in anchors(ROOT / name), f"{path}: {name}#{anchor}"
 
 
-def test_each_error_says_what_where_and_what_to_do() -> None:
-    """An error's text leads with the place and ends with the hint, leaving out what is empty."""
+def test_error_text_has_place_message_and_hint() -> None:
     assert str(AdvisorError("is broken", where="a.om", hint="mend it")) == "a.om: is broken (mend it)"
     assert str(AdvisorError("is broken")) == "is broken"
 
 
 def test_each_flag_is_documented() -> None:
-    """Every option of every command stands in the page of the command line."""
     page = (ROOT / "docs" / "cli.md").read_text(encoding="utf-8")
     context = click.Context(cli)
     flags = [
@@ -130,8 +122,7 @@ def test_each_flag_is_documented() -> None:
     assert [flag for flag in flags if flag not in page] == []
 
 
-def test_each_code_is_documented() -> None:
-    """Every finding has its page and its line in the list of findings."""
+def test_each_finding_has_a_page_and_an_index_entry() -> None:
     folder = ROOT / "docs" / "findings"
     listed = (folder / "README.md").read_text(encoding="utf-8")
     for code in FindingCode:
@@ -140,6 +131,5 @@ def test_each_code_is_documented() -> None:
 
 
 def test_each_metric_is_documented() -> None:
-    """Every series of the catalogue stands in the page of the metrics."""
     page = (ROOT / "docs" / "metrics.md").read_text(encoding="utf-8")
     assert [metric.name for metric in METRICS if f"`{metric.name}`" not in page] == []

@@ -30,13 +30,11 @@ def example(folder: Path) -> Path:
 
 
 @pytest.mark.parametrize(("kind", "field"), PARTS, ids=lambda value: getattr(value, "__name__", value))
-def test_every_key_is_on_the_page(kind: type[msgspec.Struct], field: str) -> None:
-    """A key that is read and not explained would be a secret."""
+def test_every_key_is_in_the_example(kind: type[msgspec.Struct], field: str) -> None:
     assert re.search(rf"\b{field}:", EXAMPLE), f"{kind.__name__}.{field}"
 
 
 def test_the_example_is_complete_and_leads_to_advice(tmp_path: Path) -> None:
-    """It has every key, reads as it stands and says what one would expect."""
     made = read_facts(example(tmp_path))
     parts = (made, made.operator, *made.controllers.values(), made.client, made.external, made.process, made.demand)
     absent = [name for part in parts for name in part.__struct_fields__ if getattr(part, name) in (None, (), {})]
@@ -50,8 +48,7 @@ def test_the_example_is_complete_and_leads_to_advice(tmp_path: Path) -> None:
     ]
 
 
-def test_every_key_does_something(tmp_path: Path) -> None:
-    """Without any one key of the example something else is observed."""
+def test_every_key_of_the_example_affects_the_signals(tmp_path: Path) -> None:
     document = yaml.safe_load(example(tmp_path).read_text(encoding="utf-8"))
     places = [(part, document[part]) for part in ("operator", "client", "external", "process", "demand")]
     places += [(name, one) for name, one in document["controllers"].items()]

@@ -33,23 +33,20 @@ def keys(kind: type[msgspec.Struct]) -> set[str]:
 
 
 @pytest.mark.parametrize(("name", "kind"), SECTIONS.items(), ids=list(SECTIONS))
-def test_the_tables_have_the_keys_that_are_read(name: str, kind: type[msgspec.Struct]) -> None:
-    """A key that is read and not explained would be a secret, one that is explained and refused a trap."""
+def test_tables_list_exactly_the_accepted_keys(name: str, kind: type[msgspec.Struct]) -> None:
     rows = re.findall(
         r"^\| (`\w+`(?:, `\w+`)*) \|", read_section("formats", name).partition("\n#")[0], flags=re.MULTILINE
     )
     assert {key for row in rows for key in re.findall(r"`(\w+)`", row)} == keys(kind)
 
 
-def test_defaults_are_told() -> None:
-    """What may have a default stands in its section."""
+def test_keys_of_defaults_are_documented() -> None:
     assert keys(fleet_file.DefaultsSpec) == {"prometheus", "scrape", "version", "args", "profile"}
     for key in keys(fleet_file.DefaultsSpec):
         assert f"`{key}`" in PAGE.partition("| `defaults` |")[2].splitlines()[0]
 
 
-def test_the_example_reads_as_it_stands(tmp_path: Path) -> None:
-    """It is a fleet file, and every key of every part stands in it."""
+def test_example_is_valid_and_has_every_key(tmp_path: Path) -> None:
     path = tmp_path / "fleet.yaml"
     path.write_text(EXAMPLE, encoding="utf-8")
     made = read_fleet(path)
@@ -61,16 +58,14 @@ def test_the_example_reads_as_it_stands(tmp_path: Path) -> None:
         assert missing == [], kind.__name__
 
 
-def test_the_defaults_on_the_page_are_those_of_the_code() -> None:
-    """Durations that hold where nothing is said."""
+def test_documented_defaults_match_the_code() -> None:
     assert f"time range; default `{fleet_file.PrometheusSpec().last}`" in PAGE
     scrape = fleet_file.ScrapeSpec()
     assert f"defaults `{scrape.duration}` and `{scrape.interval}`" in PAGE
     assert yaml.safe_load(EXAMPLE)["schema"] == fleet_file.SCHEMA
 
 
-def test_the_result_is_explained() -> None:
-    """Each key of the document and each column of the table stands on the page."""
+def test_result_keys_and_columns_are_documented() -> None:
     for kind in (fleet.Fleet, fleet.FleetOperator, fleet.FleetVerdict, fleet.FleetFailure, fleet.FleetKnob):
         for field in kind.__struct_fields__:
             assert f"`{field}`" in PAGE, f"{kind.__name__}.{field}"
@@ -78,8 +73,7 @@ def test_the_result_is_explained() -> None:
     assert f"`{fleet.SCHEMA}`" in PAGE
 
 
-def test_exit_codes_and_options_are_told() -> None:
-    """Each exit code has its row, and each option of a fleet is explained."""
+def test_exit_codes_and_options_are_documented() -> None:
     codes = {
         int(code) for code in re.findall(r"^\| (\d+) \|", read_section("analyze", "exit-codes"), flags=re.MULTILINE)
     }

@@ -1,4 +1,4 @@
-"""The index has every page, once, and the pictures are what is said of them."""
+"""The manual's index, moved pages and pictures."""
 
 import re
 import struct
@@ -30,7 +30,6 @@ def linked(page: Path) -> list[Path]:
 
 
 def test_every_page_is_in_the_index_once() -> None:
-    """Findings have an index of their own."""
     listed = [DOCS / target for target in LINE.findall(INDEX.read_text(encoding="utf-8"))]
     pages = {page for page in DOCS.rglob("*.md") if page.parent.name != "findings" and page.stem not in MOVED}
     pages -= {DOCS / page.name for page in VALIDATION}
@@ -54,14 +53,12 @@ def test_manual_quotes_the_measured_noise_of_equal_runs() -> None:
     assert re.findall(r"\d+%", read_section("forecast", "noise"))[0] == median
 
 
-def test_the_readme_leads_to_the_index() -> None:
-    """And the index back."""
+def test_readme_and_index_link_to_each_other() -> None:
     assert INDEX in linked(ROOT / "README.md")
     assert ROOT / "README.md" in linked(INDEX)
 
 
-def test_pictures_are_there_and_small() -> None:
-    """Each is as large as it is taken, and one at least is in the README."""
+def test_screenshots_have_expected_dimensions_and_are_small() -> None:
     for name, picture in SHOWN.items():
         data = (PICTURES / name).read_bytes()
         assert len(data) < LARGEST_BYTES, name
@@ -70,8 +67,7 @@ def test_pictures_are_there_and_small() -> None:
     assert {path.name for path in PICTURES.glob("*.png")} == set(SHOWN)
 
 
-def test_every_picture_is_shown_somewhere() -> None:
-    """With words in its place for those who do not see it."""
+def test_every_picture_is_used_with_alt_text() -> None:
     pages = [ROOT / "README.md", *DOCS.rglob("*.md")]
     shown = {
         (page.parent / target).resolve(): words
@@ -84,8 +80,7 @@ def test_every_picture_is_shown_somewhere() -> None:
 
 
 @pytest.mark.parametrize("path", DRAWN, ids=lambda path: path.stem)
-def test_a_diagram_is_for_everybody(path: Path) -> None:
-    """It has a title and a description, a background of its own, nothing that runs, and is small."""
+def test_diagram_is_accessible_static_and_small(path: Path) -> None:
     root = ET.fromstring(path.read_text(encoding="utf-8"))
     assert len(path.read_bytes()) < MOST_BYTES
     named = {one.get("id"): one.text for one in (root.find(f"{SVG}title"), root.find(f"{SVG}desc")) if one is not None}

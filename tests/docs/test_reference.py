@@ -1,4 +1,4 @@
-"""Nothing that somebody can ask for, read or get is without its place in the reference."""
+"""Routes, metrics, rules, dashboards and error messages are documented."""
 
 import json
 import re
@@ -27,7 +27,6 @@ def page(name: str) -> str:
 
 
 def test_each_page_of_the_service_is_documented() -> None:
-    """Every address that is no file of styles and not the API's, which describes itself."""
     rules = {rule.rule for rule in World().app().url_map.iter_rules()}
     pages = {re.sub(r"/<[^>]+>", "", rule) for rule in rules if not rule.startswith(("/api/", "/assets/"))}
     assert {"/", "/operators", "/what-if", "/metrics", "/healthz"} <= pages
@@ -36,8 +35,7 @@ def test_each_page_of_the_service_is_documented() -> None:
     assert "/api/v1/openapi.json" in told
 
 
-def test_each_address_of_the_api_is_described() -> None:
-    """The description that the service gives has every address, and no other."""
+def test_each_api_route_is_in_the_openapi_document() -> None:
     app = World().app()
     rules = {rule.rule.removeprefix("/api/v1") for rule in app.url_map.iter_rules() if rule.rule.startswith("/api/")}
     described = json.loads((Path(advisor.__file__).parent / "web" / "openapi.json").read_text(encoding="utf-8"))
@@ -46,7 +44,6 @@ def test_each_address_of_the_api_is_described() -> None:
 
 
 def test_each_series_of_the_service_is_documented() -> None:
-    """By the name under which it is scraped."""
     told = page("service.md")
     (text,) = World().app().test_client().get("/metrics").iter_encoded()
     names = re.findall(r"^# TYPE (\w+)", text.decode(), re.MULTILINE)
@@ -54,8 +51,7 @@ def test_each_series_of_the_service_is_documented() -> None:
     assert [name for name in names if f"`{name}`" not in told] == []
 
 
-def test_each_address_of_the_sidecar_is_documented() -> None:
-    """Those that its own text lists."""
+def test_each_sidecar_route_is_documented() -> None:
     paths = re.findall(r"^``(/[\w./]*)``", server.__doc__ or "", re.MULTILINE)
     assert "/metrics" in paths
     told = page("sidecar.md")
@@ -64,7 +60,6 @@ def test_each_address_of_the_sidecar_is_documented() -> None:
 
 @pytest.mark.parametrize("name", ["alerts.yaml", "recording.yaml"])
 def test_each_rule_is_documented(name: str) -> None:
-    """Alerts and what is recorded."""
     groups = yaml.safe_load((ROOT / "rules" / name).read_text(encoding="utf-8"))["groups"]
     rules = [rule.get("alert") or rule["record"] for group in groups for rule in group["rules"]]
     assert rules
@@ -73,14 +68,13 @@ def test_each_rule_is_documented(name: str) -> None:
 
 
 def test_each_dashboard_is_documented() -> None:
-    """By its title."""
     told = page("dashboards.md")
     for path in (ROOT / "dashboards").glob("*.json"):
         assert json.loads(path.read_text(encoding="utf-8"))["title"].partition(" / ")[2] in told
 
 
-def test_troubles_are_told_in_the_words_of_the_program() -> None:
-    """Each message on the page about troubles stands in the code, so that it can be searched for."""
+def test_troubleshooting_quotes_messages_that_exist_in_the_code() -> None:
+    """Users search the page for the message that they see."""
     code = " ".join(
         re.sub(r'"\s*\n\s*f?"', "", path.read_text(encoding="utf-8"))
         for path in sorted(Path(advisor.__file__).parent.rglob("*.py"))

@@ -23,12 +23,10 @@ PARTS: Final = tuple(
 
 @pytest.mark.parametrize(("kind", "field"), PARTS, ids=lambda value: getattr(value, "__name__", value))
 def test_every_key_is_on_the_page(kind: type[msgspec.Struct], field: str) -> None:
-    """A key that is read and not explained would be a secret."""
     assert re.search(rf"^\|.*`{field}`", PAGE, flags=re.MULTILINE), f"{kind.__name__}.{field}"
 
 
-def test_every_key_on_the_page_is_read() -> None:
-    """A key that is explained and refused would be a trap."""
+def test_every_key_on_the_page_is_accepted() -> None:
     rows = re.findall(r"^\| (`\w+`(?:, `\w+`)*) \|", PAGE, flags=re.MULTILINE)
     named = {name for row in rows for name in re.findall(r"`(\w+)`", row)}
     assert named == {field for _, field in PARTS}
@@ -36,12 +34,10 @@ def test_every_key_on_the_page_is_read() -> None:
 
 @pytest.mark.parametrize(("kind", "field"), PARTS, ids=lambda value: getattr(value, "__name__", value))
 def test_every_key_is_in_the_example(kind: type[msgspec.Struct], field: str) -> None:
-    """The example shows every key of every part at least once."""
     assert re.search(rf"\b{field}:", EXAMPLE), f"{kind.__name__}.{field}"
 
 
-def test_the_example_reads_as_it_stands(tmp_path: Path) -> None:
-    """It is a workload file, and all of its parts come through."""
+def test_example_is_a_valid_workload(tmp_path: Path) -> None:
     path = tmp_path / "example.yaml"
     path.write_text(EXAMPLE, encoding="utf-8")
     made = read_workload(path)
@@ -55,8 +51,7 @@ def test_the_example_reads_as_it_stands(tmp_path: Path) -> None:
     assert workload.duration_seconds == 600.0
 
 
-def test_the_defaults_on_the_page_are_those_of_the_code() -> None:
-    """Each number in the column of defaults is what an empty mapping means."""
+def test_documented_defaults_match_the_code() -> None:
     defaults = msgspec.to_builtins(WorkloadSpec())
     for part in ("operator", "world", "faults"):
         section = read_section("formats", part)

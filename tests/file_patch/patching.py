@@ -1,4 +1,4 @@
-"""Advice of given values, applied to texts."""
+"""Helpers that apply advice with given values to file texts."""
 
 import difflib
 from typing import Any

@@ -28,7 +28,7 @@ def analyze(*more: str, recording: str | Path = EXAMPLE) -> int:
     return run("analyze", "--recording", str(recording), "--write-patch", "values.yaml", *more)
 
 
-def test_the_summary_has_the_prediction_and_a_check_that_runs(values: Path, shared: Path, capsys) -> None:
+def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, capsys) -> None:
     assert analyze("--output", "json", "--out", "old report.json") == 0
     assert values.read_bytes() == AFTER
     summary = capsys.readouterr().out
@@ -51,7 +51,7 @@ def test_without_advice_or_with_the_setting_in_place_nothing_is_written(values: 
     assert (values.stat().st_ino, values.read_bytes()) == (inode, AFTER)
 
 
-def test_one_refused_setting_leaves_all_unwritten(values: Path, shared: Path) -> None:
+def test_one_refused_setting_prevents_all_writes(values: Path, shared: Path) -> None:
     values.write_text(text := "kubeClient: {qps: 20, burst: $BURST}\n")
     assert analyze(recording=shared / "recordings" / "throttled-client") == 2
     assert values.read_text() == text
@@ -66,15 +66,17 @@ def test_one_refused_setting_leaves_all_unwritten(values: Path, shared: Path) ->
         (("--write-patch", "gone", "--recording", "not-read"), 3, "neither a file nor"),
     ],
 )
-def test_wrong_use(values: Path, more: tuple[str, ...], code: int, message: str, capsys) -> None:
+def test_invalid_options_leave_the_file_unchanged(
+    values: Path, more: tuple[str, ...], code: int, message: str, capsys
+) -> None:
     assert analyze(*more) == code
     assert message in capsys.readouterr().err
     assert values.read_bytes() == BEFORE
 
 
 @pytest.mark.parametrize("name", ["github-actions.yaml", "gitlab-ci.yaml"])
-def test_a_job_pushes_one_commit_and_asks_for_a_merge(name: str, tmp_path: Path) -> None:
-    """The Git host is a bare repository that notes its push options, and a ``gh`` that notes its arguments."""
+def test_job_pushes_one_commit_and_opens_one_pull_request(name: str, tmp_path: Path) -> None:
+    """The Git host is a bare repository that records its push options, and a fake ``gh``."""
     job = yaml.safe_load((JOBS / name).read_text())
     script = job["jobs"]["advise"]["steps"][-1]["run"] if "jobs" in job else job["tune-kuberay-operator"]["script"][0]
     script = script.replace('--prometheus "$PROMETHEUS_URL" --last 7d', f"--recording '{EXAMPLE}'")

@@ -56,16 +56,16 @@ def test_only_the_setting_changes_and_helm_reads_it(before: str, after: str, tmp
         ),
     ],
 )
-def test_values_inside_another_document(text: str, lines: list[str]) -> None:
+def test_values_nested_in_another_document_are_patched(text: str, lines: list[str]) -> None:
     assert diff(text, patch(text, concurrency=4)) == lines
 
 
-def test_limits_are_quantities() -> None:
+def test_limits_are_written_as_quantities() -> None:
     text = "resources:\n  limits: {cpu: 1, memory: 1Gi}\n"
     assert patch(text, cpu_cores=2, memory_bytes=2**31) == "resources:\n  limits: {cpu: 2000m, memory: 2048Mi}\n"
 
 
-def test_a_file_that_goes_further_than_the_advice_stays() -> None:
+def test_value_beyond_the_advice_is_kept() -> None:
     text = "reconcileConcurrency: 8\nkubeClient: {qps: -1}\nresources: {limits: {cpu: 1}}\n"
     assert patch(text, concurrency=4, qps=300, cpu_cores=0.4) == text
     assert patch(text, direction=Direction.LOWER, concurrency=10) == text
@@ -90,7 +90,7 @@ def test_a_file_that_goes_further_than_the_advice_stays() -> None:
         ("env: &a [*a, *a, *a, *a, *a, *a, *a, *a]\n", "1.7", "an alias that contains itself"),
     ],
 )
-def test_a_change_that_would_be_wrong_or_ignored_is_refused(text: str, version: str, message: str) -> None:
+def test_unsafe_or_ineffective_change_is_refused(text: str, version: str, message: str) -> None:
     with pytest.raises(AdvisorError, match=message) as raised:
         patch(text, version, qps=300)
     assert raised.value.where.startswith("file.yaml")

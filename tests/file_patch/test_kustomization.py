@@ -103,7 +103,7 @@ def build(folder: Path, files: dict[str, str]) -> str:
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_what_kustomize_builds_differs_in_the_settings_alone(case: str, tmp_path: Path) -> None:
+def test_kustomize_output_differs_only_in_the_settings(case: str, tmp_path: Path) -> None:
     files = FILES | CASES[case]
     *_, rest = split_settings(build(tmp_path, files))
     changed = patch(files, **ALL)
@@ -115,7 +115,7 @@ def test_what_kustomize_builds_differs_in_the_settings_alone(case: str, tmp_path
     assert text == files[name].replace("300", "900")
 
 
-def test_a_new_patch_is_written_as_a_person_would() -> None:
+def test_new_patch_tests_container_name_and_appends_flag() -> None:
     assert diff(OVERLAY, patch(FILES, qps=300)[TOP]) == [
         "+patches:",
         "+- target:",
@@ -132,7 +132,7 @@ def test_a_new_patch_is_written_as_a_person_would() -> None:
 
 
 @pytest.mark.parametrize("args", [("--qps=5",), ("--qps=5", "")])
-def test_observed_arguments_stand_for_those_of_a_remote_base(args: tuple[str, ...], tmp_path: Path) -> None:
+def test_observed_arguments_replace_those_of_a_remote_base(args: tuple[str, ...], tmp_path: Path) -> None:
     remote = "git.example.invalid/kuberay/config"
     text = patch({TOP: f"resources: [{remote}]\n"}, ("/manager", *args), **ALL)[TOP]
     files = FILES | {TOP: text.replace(remote, "../base"), OPERATOR: write_operator(list(args))}
@@ -154,6 +154,6 @@ def test_observed_arguments_stand_for_those_of_a_remote_base(args: tuple[str, ..
         ({TOP: CHART + "    valuesMerge: merge\n"}, "defaults win"),
     ],
 )
-def test_a_change_that_would_be_wrong_or_ignored_is_refused(files: dict[str, str], message: str) -> None:
+def test_unsafe_or_ineffective_change_is_refused(files: dict[str, str], message: str) -> None:
     with pytest.raises(AdvisorError, match=message):
         patch(FILES | files, qps=300)

@@ -17,7 +17,7 @@ from tests.inject.manifests import deployment, streams
 CONFIGURATION = "apiVersion: config.ray.io/v1alpha1\nkind: Configuration\nqps: 5 # low\n"
 
 
-def test_in_what_the_chart_renders_only_the_numbers_change(all_shared: Path) -> None:
+def test_only_numbers_change_in_chart_output(all_shared: Path) -> None:
     paths = sorted((all_shared / "manifests").glob("*.yaml"))
     assert paths
     for path in paths:
@@ -32,7 +32,7 @@ def test_in_what_the_chart_renders_only_the_numbers_change(all_shared: Path) -> 
 
 @settings(derandomize=True, max_examples=60, suppress_health_check=list(HealthCheck))
 @given(streams())
-def test_in_any_style_only_the_settings_change(before: str) -> None:
+def test_only_settings_change_in_any_yaml_style(before: str) -> None:
     after = patch(before, **ALL)
     assert split_settings(after) == (FLAGS, "2500m", split_settings(before)[2])
     assert re.findall(r"#[^\r\n]*", after) == re.findall(r"#[^\r\n]*", before)
@@ -59,7 +59,7 @@ def test_arguments_shared_with_another_container_are_copied() -> None:
 
 
 @pytest.mark.parametrize("style", ["|", '"', "'", ">"])
-def test_a_config_map_in_any_style(style: str) -> None:
+def test_config_map_is_patched_in_any_scalar_style(style: str) -> None:
     text = yaml.dump({"kind": "ConfigMap", "data": {"config.yaml": CONFIGURATION, "z": "1"}}, default_style=style)
     changed = CONFIGURATION.replace("5", "300") + "burst: 600\n"
     assert patch(CONFIGURATION, qps=300, burst=600) == changed
@@ -72,12 +72,12 @@ def test_an_injected_sidecar_can_still_be_removed(data: Path, name: str) -> None
     assert remove(patch(inject(text, options).text, qps=300), options).text == patch(text, qps=300)
 
 
-def test_carriage_returns_end_lines(data: Path) -> None:
+def test_carriage_return_line_endings_are_preserved(data: Path) -> None:
     text = (data / "inject" / "configured.yaml").read_text()
     assert patch(text.replace("\n", "\r"), **ALL) == patch(text, **ALL).replace("\n", "\r")
 
 
-def test_steps_that_remain_are_noted(shared: Path) -> None:
+def test_remaining_manual_steps_are_noted(shared: Path) -> None:
     text = inject((shared / "manifests" / "configuration-mode.yaml").read_text(), Options(image="advisor:1")).text
     qps, cpu = Checkout("a", {"a": text}.get).apply(advise(qps=300, cpu_cores=1), None, ())
     assert "restart it" in qps.note
@@ -96,6 +96,6 @@ def test_steps_that_remain_are_noted(shared: Path) -> None:
         (yaml.safe_load(CONFIGURATION), "cpu limit is not set in"),
     ],
 )
-def test_a_change_that_would_be_wrong_or_ignored_is_refused(value: dict, message: str) -> None:
+def test_unsafe_or_ineffective_change_is_refused(value: dict, message: str) -> None:
     with pytest.raises(AdvisorError, match=message):
         patch(yaml.dump(value), **ALL)

@@ -1,4 +1,4 @@
-"""The program in a process of its own, as somebody runs it who has just installed it."""
+"""Run the program in its own process, as a user does."""
 
 import sys
 from typing import Final

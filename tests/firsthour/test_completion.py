@@ -1,4 +1,4 @@
-"""Completion in a real shell: the script is sourced, and bash is asked what it would offer."""
+"""Shell completion in a real bash."""
 
 import os
 import subprocess
@@ -50,25 +50,21 @@ def offered(folder: Path, *words: str) -> list[str]:
     return done.stdout.split("\n")[:-1]
 
 
-def test_subcommands(folder: Path) -> None:
-    """A command that is begun."""
+def test_subcommands_are_completed(folder: Path) -> None:
     assert offered(folder, "co") == ["compare", "completion"]
 
 
-def test_options_and_their_values(folder: Path) -> None:
-    """An option that is begun, and the forms that one can have."""
+def test_options_and_their_values_are_completed(folder: Path) -> None:
     assert offered(folder, "analyze", "--fa") == ["--facts", "--fail-on"]
     assert offered(folder, "analyze", "--output", "") == ["text", "json", "markdown", "html"]
 
 
-def test_finding_codes(folder: Path) -> None:
-    """Behind explain, the codes of the findings."""
+def test_finding_codes_are_completed(folder: Path) -> None:
     assert offered(folder, "explain", "") == [rule.code.value for rule in RULES]
     assert offered(folder, "explain", "hot") == ["hot-key"]
 
 
-def test_metric_names(folder: Path) -> None:
-    """Behind metrics, the names of the catalogue."""
+def test_metric_names_are_completed(folder: Path) -> None:
     assert offered(folder, "metrics", "workqueue_d") == [
         one.name for one in METRICS if one.name.startswith("workqueue_d")
     ]
@@ -77,21 +73,18 @@ def test_metric_names(folder: Path) -> None:
 @pytest.mark.parametrize(
     "words", [("analyze", "--facts", ""), ("analyze", "--recording", "/tmp/x"), ("whatif", "--workload", "")]
 )
-def test_files(folder: Path, words: tuple[str, ...]) -> None:
-    """Where a file is asked for, bash offers files itself."""
+def test_file_options_fall_back_to_file_completion(folder: Path, words: tuple[str, ...]) -> None:
     assert offered(folder, *words) == ["compopt -o default", ""]
 
 
 @pytest.mark.parametrize(("shell", "said"), [("zsh", "#compdef kuberay-advisor"), ("fish", "complete --no-files")])
-def test_other_shells(shell: str, said: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """Their scripts ask the program in their own way."""
+def test_zsh_and_fish_get_their_own_scripts(shell: str, said: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("completion", shell) == 0
     printed = capsys.readouterr().out
     assert said in printed
     assert f"_KUBERAY_ADVISOR_COMPLETE={shell}_complete" in printed
 
 
-def test_another_shell_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
-    """It says which there are."""
+def test_unknown_shell_error_lists_supported_shells(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("completion", "tcsh") == 2
     assert "'bash', 'fish', 'zsh'" in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""How a run ends that does not end by itself: Ctrl-C, SIGTERM, a full disk, a reader that has left, a fault."""
+"""Exits on Ctrl-C, SIGTERM, a full disk, a closed pipe and an internal error."""
 
 import os
 import signal
@@ -58,10 +58,9 @@ def asking(folder: Path, server: socket.socket, *args: str) -> Iterator[subproce
     ],
     ids=["prometheus", "sidecar", "all", "record"],
 )
-def test_a_signal_ends_it_with_nothing_left(
+def test_signal_exits_with_its_code_and_leaves_no_files(
     args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
-    """While a server lets it wait: one word, the usual exit code, and neither a temporary file nor an empty folder."""
     url, server = silent
     with asking(tmp_path, server, *args, url) as process:
         process.send_signal(number)
@@ -70,8 +69,9 @@ def test_a_signal_ends_it_with_nothing_left(
     assert [path.name for path in tmp_path.rglob("*")] == ["tmp"]
 
 
-def test_what_was_not_scraped_is_said(silent: tuple[str, socket.socket], tmp_path: Path) -> None:
-    """A scrape that is ended before it has anything says why nothing came, and leaves no folder behind."""
+def test_interrupt_before_first_scrape_exits_3_and_leaves_no_folder(
+    silent: tuple[str, socket.socket], tmp_path: Path
+) -> None:
     url, server = silent
     with asking(tmp_path, server, "record", "--out", "recording", "--scrape", url) as process:
         process.send_signal(signal.SIGINT)
@@ -81,8 +81,7 @@ def test_what_was_not_scraped_is_said(silent: tuple[str, socket.socket], tmp_pat
     assert [path.name for path in tmp_path.rglob("*")] == ["tmp"]
 
 
-def test_sigterm_is_as_before_afterwards() -> None:
-    """Who calls the command line in a process of their own keeps their handling of signals."""
+def test_sigterm_handler_is_restored() -> None:
     before = signal.getsignal(signal.SIGTERM)
     assert run("--version") == 0
     assert signal.getsignal(signal.SIGTERM) is before
@@ -101,8 +100,7 @@ needs_full = pytest.mark.skipif(not Path(FULL).exists(), reason="no /dev/full he
 
 @needs_full
 @pytest.mark.parametrize("args", ["--help", "explain", f"analyze --recording '{EXAMPLE}' --output json"])
-def test_a_full_disk_is_told(args: str) -> None:
-    """Standard output that takes nothing more is an error with its reason, and no traceback."""
+def test_full_disk_on_stdout_exits_3_without_traceback(args: str) -> None:
     done = shell(f"advisor {args} > {FULL}")
     assert done.returncode == 3
     assert done.stderr == (
@@ -113,22 +111,21 @@ def test_a_full_disk_is_told(args: str) -> None:
 
 @needs_full
 @pytest.mark.parametrize(("args", "code"), [("nonsense", 2), ("analyze --facts nowhere", 3), ("--version", 0)])
-def test_errors_that_nobody_can_read_keep_their_exit_code(args: str, code: int) -> None:
-    """A full disk behind standard error changes nothing of the outcome."""
+def test_full_disk_on_stderr_keeps_the_exit_code(args: str, code: int) -> None:
     assert shell(f"advisor {args} 2> {FULL}").returncode == code
 
 
 @pytest.mark.parametrize("args", ["explain", f"analyze --recording '{EXAMPLE}' --output json"])
-def test_a_reader_that_leaves_is_no_finding(args: str) -> None:
-    """Where head has seen enough nothing is said, and the exit code is not the 1 of --fail-on."""
+def test_closed_pipe_is_silent_and_does_not_exit_1(args: str) -> None:
+    """Exit code 1 is that of --fail-on."""
     done = shell(f"advisor {args} | true; exit ${{PIPESTATUS[0]}}")
     assert done.stderr == ""
     assert done.returncode in (0, 141)
 
 
-def test_a_fault_is_told_as_one(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    """What nobody foresaw ends with 70, with all that a report of it needs: no gate takes it for a finding."""
-
+def test_internal_error_exits_70_with_traceback(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     def broken(*_: object, **__: object) -> None:
         raise ZeroDivisionError
 
@@ -139,10 +136,10 @@ def test_a_fault_is_told_as_one(monkeypatch: pytest.MonkeyPatch, capsys: pytest.
     assert errors.splitlines()[-1].startswith("error: this is a fault of kuberay-advisor ")
 
 
-def test_what_fails_while_it_is_closed_for_an_interrupt_is_no_fault(
+def test_cleanup_error_during_interrupt_is_still_an_interrupt(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """An interrupt may come while a connection is half made, which then cannot be closed."""
+    """An interrupt can leave a half-open connection that fails to close."""
 
     def broken(*_: object) -> None:
         try:
@@ -155,10 +152,10 @@ def test_what_fails_while_it_is_closed_for_an_interrupt_is_no_fault(
     assert capsys.readouterr().err.splitlines()[-1] == "interrupted"
 
 
-def test_a_file_that_is_not_there_is_no_fault_of_the_disk(
+def test_unexpected_os_error_is_an_internal_error(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Only standard output fails without a file's name; any other error of the system is a fault."""
+    """Only errors of standard output lack a file name."""
 
     def broken(*_: object, **__: object) -> None:
         raise FileNotFoundError(2, "No such file or directory", "x")

@@ -1,4 +1,4 @@
-"""Files as Windows leaves them: byte order marks, carriage returns, UTF-16 of a redirection in PowerShell."""
+"""Files from Windows: byte order marks, CRLF, and PowerShell's UTF-16."""
 
 import gzip
 import json
@@ -44,10 +44,9 @@ def report(path: Path, capsys: pytest.CaptureFixture[str]) -> str:
 
 
 @FORMS
-def test_a_recording_loses_nothing(
+def test_recording_gives_the_same_report(
     form: Callable[[str], bytes], small: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Metrics, log, objects and setup give the report of the untouched files."""
     for path in small.iterdir():
         (tmp_path / path.name).write_bytes(form(path.read_text(encoding="utf-8")))
     assert report(tmp_path, capsys) == report(small, capsys)
@@ -57,7 +56,6 @@ def test_a_recording_loses_nothing(
 def test_facts_and_reports_are_read(
     form: Callable[[str], bytes], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A facts file, and a report for compare."""
     facts = tmp_path / "a.yaml"
     facts.write_bytes(form("controllers:\n  raycluster:\n    max_concurrent_reconciles: 1\n    utilisation: 1\n"))
     assert run("analyze", "--facts", str(facts), "--output", "json") == 0
@@ -68,7 +66,6 @@ def test_facts_and_reports_are_read(
 
 
 def test_settings_and_tokens_are_read(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """The service's TOML, and a file that holds a token."""
     settings = tmp_path / "a.toml"
     settings.write_bytes(with_mark("[listen]\nport = 8123\n"))
     assert run("serve", "--config", str(settings), "--print-config") == 0
@@ -82,10 +79,9 @@ def test_settings_and_tokens_are_read(tmp_path: Path, capsys: pytest.CaptureFixt
 
 @pytest.mark.parametrize("chunk_bytes", [2, 3, 5, 4096])
 @FORMS
-def test_marks_are_seen_whatever_is_read_at_once(
+def test_lines_are_decoded_at_any_chunk_size_and_in_gzip(
     form: Callable[[str], bytes], chunk_bytes: int, tmp_path: Path
 ) -> None:
-    """Also packed, and where a chunk ends within a character."""
     lines = ["\u00fcber", "", "\U0001f600 b"]
     for packed in (bytes, gzip.compress):
         path = tmp_path / "text"
@@ -94,8 +90,7 @@ def test_marks_are_seen_whatever_is_read_at_once(
 
 
 @pytest.mark.parametrize("data", [b"", b"a", b"\xef\xbb", b"\xff"])
-def test_what_is_shorter_than_a_mark_is_kept(data: bytes, tmp_path: Path) -> None:
-    """A file of a byte or two is what it is."""
+def test_file_shorter_than_a_bom_is_unchanged(data: bytes, tmp_path: Path) -> None:
     path = tmp_path / "text"
     path.write_bytes(data)
     assert b"".join(LineReader(path)) == data

@@ -1,4 +1,4 @@
-"""Words that are nearly right: what was meant is suggested."""
+"""Suggestions for mistyped commands, options and keys."""
 
 from pathlib import Path
 
@@ -33,14 +33,13 @@ from tests.support import run
     ],
     ids=lambda value: " ".join(value) if isinstance(value, tuple) else "",
 )
-def test_a_slip_gets_a_suggestion(
+def test_typo_gets_a_suggestion_on_stderr(
     args: tuple[str, ...],
     said: str,
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
 ) -> None:
-    """On standard error, with an exit code that says that nothing was done."""
     monkeypatch.chdir(tmp_path)
     assert run(*args) in (2, 3)
     printed = capsys.readouterr()
@@ -48,8 +47,7 @@ def test_a_slip_gets_a_suggestion(
     assert printed.out == ""
 
 
-def test_a_store_with_a_password_is_not_repeated(capsys: pytest.CaptureFixture[str]) -> None:
-    """A suggestion shows an address only where that holds no secret."""
+def test_suggestion_does_not_repeat_a_password(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("analyze", "--prometheus", "user:secret@host:9090") == 2
     assert "secret" not in capsys.readouterr().err
 
@@ -71,7 +69,6 @@ def test_a_store_with_a_password_is_not_repeated(capsys: pytest.CaptureFixture[s
 def test_a_wrong_key_in_a_file_gets_a_suggestion(
     option: str, text: str, said: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The key, its place, and the one that was meant."""
     path = tmp_path / "mit Leerzeichen und \u00fc.yaml"
     path.write_text(text, encoding="utf-8")
     assert run("analyze", option, str(path), "--out", str(tmp_path / "out")) in (2, 3)
@@ -81,15 +78,17 @@ def test_a_wrong_key_in_a_file_gets_a_suggestion(
 
 
 @pytest.mark.parametrize("option", ["--facts", "--fleet"])
-def test_a_folder_in_place_of_a_file_is_told(option: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """It says that it is a folder, and what was to be there."""
+def test_folder_given_as_file_is_reported_as_folder(
+    option: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "d").mkdir()
     assert run("analyze", option, str(tmp_path / "d"), "--out", str(tmp_path / "out")) in (2, 3)
     assert "is a folder, and no f" in capsys.readouterr().err
 
 
-def test_the_list_of_commands_is_whole(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also where the terminal is narrow no sentence is cut off, and the first steps are told."""
+def test_help_is_not_truncated_in_a_narrow_terminal(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("COLUMNS", "40")
     assert run("--help") == 0
     printed = capsys.readouterr().out

@@ -1,4 +1,4 @@
-"""Reads the Dockerfile: the instructions that it uses, and no others, so that a new one is not passed over unseen."""
+"""A Dockerfile parser that rejects every instruction that these tests do not follow."""
 
 import json
 import re

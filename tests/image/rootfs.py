@@ -1,8 +1,7 @@
-"""Follows a Dockerfile where no container engine is: each stage is this machine's root below an overlay of its own.
+"""Run a Dockerfile without a container engine: each stage is an overlay on this machine's root.
 
-Everything is mounted in a private mount namespace that goes with the process, so nothing is left on the machine. The
-overlay at ``/usr/local`` is over a Python installation, which is where the base image has its own. What a real base
-image has otherwise, this cannot show: the rest of the root is this machine's.
+Mounts are in a private namespace that ends with the process. The overlay at ``/usr/local`` holds a Python installation,
+as the base image does. Other differences between the base image and this machine are not tested.
 """
 
 import os

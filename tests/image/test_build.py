@@ -1,7 +1,4 @@
-"""The Dockerfile's steps, followed on this machine, and the program that comes of them.
-
-There is no container engine here: `rootfs` says what takes its place, and docs/install.md what that cannot show.
-"""
+"""The Dockerfile's steps, run on this machine through `rootfs`, and the resulting program."""
 
 import json
 import os
@@ -73,15 +70,13 @@ def built() -> Iterator[Built]:
         shutil.rmtree(folder)
 
 
-def test_the_program_runs_as_its_user_below_a_read_only_root(built: Built) -> None:
-    """It starts with nothing but the image's variables, and tells its version."""
+def test_compiled_program_starts_on_a_read_only_root(built: Built) -> None:
     done = built.run("--version")
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout == f"kuberay-advisor, version {advisor.__version__} (compiled)\n"
 
 
-def test_who_it_runs_as(built: Built) -> None:
-    """The user and group of the Dockerfile and no others, no capability, and a root that takes no writes."""
+def test_process_is_unprivileged_and_writes_only_to_tmp_and_volume(built: Built) -> None:
     look = (
         "import json, os, sys\n"
         "def refused(path):\n"
@@ -101,8 +96,7 @@ def test_who_it_runs_as(built: Built) -> None:
     assert set(environ) - {"PWD", "OLDPWD", "SHLVL", "_"} == set(built.stage.environ)
 
 
-def test_a_command_of_each_kind(built: Built) -> None:
-    """The sidecar's options, with the client of the API server installed, and the analysis of a shipped example."""
+def test_extras_are_installed_and_example_is_analysed(built: Built) -> None:
     assert "--log-pod" in built.run("sidecar", "--help").stdout
     found = built.run("-c", "import lightkube, advisor.mcp.server", entry=("/opt/kuberay-advisor/bin/python",))
     assert found.stderr == ""
@@ -112,8 +106,7 @@ def test_a_command_of_each_kind(built: Built) -> None:
     assert "Set concurrency 1 -> 4" in done.stdout
 
 
-def test_the_service_keeps_its_history_on_the_volume_and_heeds_the_signal(built: Built, tmp_path: Path) -> None:
-    """It scrapes, analyses in processes of its own, answers the probes, and ends when Kubernetes asks."""
+def test_service_answers_probes_and_exits_on_stop_signal(built: Built, tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as operator:
         store = f"{VOLUME}/history.db"
         args = ("--listen-port", "0", "--store-path", store, "--scrape", operator.url, "--schedule-interval", "1s")
@@ -133,8 +126,7 @@ def test_the_service_keeps_its_history_on_the_volume_and_heeds_the_signal(built:
                 process.kill()
 
 
-def test_what_is_in_it(built: Built) -> None:
-    """No installer and no build tools, in the environment or the base's Python; its files and licence."""
+def test_image_has_package_and_licence_but_no_build_tools(built: Built) -> None:
     for module in ("pip", "ensurepip", "setuptools", "hatchling", "build", "mypyc"):
         for python in ("/opt/kuberay-advisor/bin/python", "/usr/local/bin/python3"):
             assert "No module named" in built.run("-I", "-c", f"import {module}", entry=(python,)).stderr, module
@@ -161,8 +153,8 @@ def test_what_is_in_it(built: Built) -> None:
     ]
 
 
-def test_byte_code_is_there_and_names_no_time(built: Built) -> None:
-    """Each module is compiled, by the hash of its source: the next build gives the same bytes."""
+def test_every_module_has_hash_based_bytecode(built: Built) -> None:
+    """Bytecode with a timestamp would differ between builds."""
     (packages,) = built.environment.glob("lib/python3.*/site-packages")
     compiled = list((packages / "advisor").rglob("*.pyc"))
     assert len(compiled) == len(list((packages / "advisor").rglob("*.py")))
@@ -170,8 +162,7 @@ def test_byte_code_is_there_and_names_no_time(built: Built) -> None:
     assert {path.read_bytes()[4:8] for path in compiled} == {(1).to_bytes(4, "little")}
 
 
-def test_only_root_can_change_what_runs(built: Built) -> None:
-    """No file of the environment belongs to the user or is writable for others; the volume's folder is its own."""
+def test_only_root_can_change_the_environment(built: Built) -> None:
     wrong = [
         path
         for path in built.environment.rglob("*")
@@ -182,7 +173,6 @@ def test_only_root_can_change_what_runs(built: Built) -> None:
     assert (volume.st_uid, volume.st_gid, stat.S_IMODE(volume.st_mode)) == (65532, 0, 0o770)
 
 
-def test_nothing_of_this_is_left_mounted(built: Built) -> None:
-    """The mounts were those of processes that have ended."""
+def test_build_leaves_no_mounts(built: Built) -> None:
     assert str(built.machine.layer(built.stage).parent) not in Path("/proc/self/mounts").read_text(encoding="utf-8")
     assert not os.path.ismount(built.machine.layer(built.stage).parent / "mount")

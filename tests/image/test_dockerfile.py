@@ -1,4 +1,4 @@
-"""What the Dockerfile says, read without an engine."""
+"""Static checks of the Dockerfile."""
 
 import os
 import re
@@ -21,8 +21,7 @@ def image(**given: str) -> Stage:
     return read_dockerfile(TEXT, given)[-1]
 
 
-def test_the_base_is_given_from_outside_and_never_invented() -> None:
-    """The bases are arguments, with the same Python; the file names no digest and no registry."""
+def test_base_images_are_arguments_without_registry_or_digest() -> None:
     bases = [stage.base for stage in read_dockerfile(TEXT, {})]
     assert bases == ["python:3.13-bookworm", "python:3.13-slim-bookworm", "python:3.13-slim-bookworm"]
     pinned = f"python:3.13-slim-bookworm@sha256:{'0' * 64}"
@@ -35,16 +34,14 @@ def test_the_base_is_given_from_outside_and_never_invented() -> None:
     assert "syntax=" not in TEXT
 
 
-def test_the_release_of_python_is_one_that_the_package_takes() -> None:
-    """The base's Python is not older than pyproject asks for."""
+def test_base_python_satisfies_requires_python() -> None:
     project = (ROOT / "pyproject.toml").read_text(encoding="utf-8")
     least = re.search(r'requires-python = ">=3\.(\d+)"', project)
     assert least is not None
     assert int(image().base.split(":")[1].split("-")[0].split(".")[1]) >= int(least[1])
 
 
-def test_what_a_container_is_started_with() -> None:
-    """A user by number who is not root, the program itself as the first process, and Kubernetes' own signal."""
+def test_container_starts_the_program_as_non_root() -> None:
     last = image()
     assert last.user == (65532, 65532)
     assert last.entrypoint == ("/opt/kuberay-advisor/bin/kuberay-advisor",)
@@ -55,8 +52,7 @@ def test_what_a_container_is_started_with() -> None:
     assert last.environ["PATH"].startswith("/opt/kuberay-advisor/bin:")
 
 
-def test_labels() -> None:
-    """Version, revision and source come from whoever builds; the licence is the package's."""
+def test_oci_labels_come_from_build_arguments() -> None:
     labels = image(VERSION="1.2.3", REVISION="abc", SOURCE="somewhere", BASE_IMAGE="base").labels
     prefix = "org.opencontainers.image."
     assert {name.removeprefix(prefix): value for name, value in labels.items()} == {
@@ -70,8 +66,7 @@ def test_labels() -> None:
     }
 
 
-def test_everything_that_is_copied_goes_to_the_engine() -> None:
-    """Each source exists and .dockerignore lets it through; what it copies from a stage is of one before."""
+def test_every_copy_source_is_in_the_build_context() -> None:
     stages = read_dockerfile(TEXT, {})
     seen: list[str] = []
     for stage in stages:
@@ -83,8 +78,7 @@ def test_everything_that_is_copied_goes_to_the_engine() -> None:
         seen.append(stage.name)
 
 
-def test_nothing_else_goes_to_the_engine() -> None:
-    """What the Dockerfile does not copy stays behind: tests, environments, history, byte code, keys that lie about."""
+def test_tests_and_secrets_are_outside_the_build_context() -> None:
     kept = {path for path in ("LICENSE", "NOTICE", "pyproject.toml") if not ignored(path, IGNORE)}
     assert kept == {"LICENSE", "NOTICE", "pyproject.toml"}
     for path in (
@@ -106,7 +100,6 @@ def test_nothing_else_goes_to_the_engine() -> None:
 
 
 def test_installs_are_pinned_by_hash() -> None:
-    """Installs from an index take the lock file's wheels and resolve nothing; the project's own needs no index."""
     steps = [step for stage in read_dockerfile(TEXT, {}) for step in stage.steps if isinstance(step, Run)]
     installs = [part for step in steps for part in step.command.split("&&") if " install " in part and "pip" in part]
     assert len(installs) == 4
@@ -115,8 +108,7 @@ def test_installs_are_pinned_by_hash() -> None:
         assert ("--require-hashes" in part and "--only-binary :all:" in part) or "--no-index" in part, part
 
 
-def test_no_secret_has_a_place_in_it() -> None:
-    """No argument or variable is for one, and nothing is fetched but by the installer."""
+def test_dockerfile_has_no_secret_variables_or_downloads() -> None:
     for stage in read_dockerfile(TEXT, {}):
         for name in (*stage.arguments, *stage.environ):
             assert re.search("TOKEN|PASSWORD|SECRET|KEY|CREDENTIAL", name) is None
@@ -125,9 +117,7 @@ def test_no_secret_has_a_place_in_it() -> None:
     )
 
 
-def test_pins_are_those_of_what_is_tested() -> None:
-    """Each distribution in the image has the release that `make unit` tests with, and that a user gets."""
-
+def test_image_pins_match_the_tested_pins() -> None:
     def pins(name: str) -> set[str]:
         text = (ROOT / "requirements" / name).read_text(encoding="utf-8")
         return set(re.findall(r"^([a-z0-9-]+==[^ ;\\]+)", text, re.MULTILINE))
@@ -150,14 +140,12 @@ def test_pins_are_those_of_what_is_tested() -> None:
         ("FROM base\nRUN a \\\n", "line 2: is continued beyond the end"),
     ],
 )
-def test_what_the_reader_does_not_know_is_refused(text: str, said: str) -> None:
-    """An instruction, or a form of one, that these tests do not follow fails, and says in which line."""
+def test_unknown_instruction_is_rejected_with_its_line(text: str, said: str) -> None:
     with pytest.raises(DockerfileError, match=re.escape(said)):
         read_dockerfile(text, {})
 
 
-def test_the_reader_follows_arguments_as_an_engine_does() -> None:
-    """An ARG before FROM is for FROM alone until a stage asks for it; what is given goes before a default."""
+def test_parser_scopes_arguments_like_docker() -> None:
     text = "ARG A=1\nFROM base:${A} AS x\nARG B=${A}\nRUN one\nARG A\nARG C=$A\nENV D=${C}${E}\nRUN two\n"
     (stage,) = read_dockerfile(text, {})
     one, two = (step for step in stage.steps if isinstance(step, Run))
@@ -180,15 +168,13 @@ def made(folder: Path, engine: str, *args: str) -> "subprocess.CompletedProcess[
     return subprocess.run(command, env=environ, capture_output=True, text=True, check=False)
 
 
-def test_make_image_says_where_no_engine_answers(tmp_path: Path) -> None:
-    """A client without an engine behind it is none; nothing is built."""
+def test_make_image_fails_without_a_running_engine(tmp_path: Path) -> None:
     done = made(tmp_path, "exit 1")
     assert done.returncode != 0
     assert "image: neither docker nor podman answers here" in done.stderr
 
 
-def test_make_image_builds_with_the_engine_that_answers(tmp_path: Path) -> None:
-    """Tagged with the package's version, which the label gets too; other arguments are passed on."""
+def test_make_image_passes_version_date_and_arguments(tmp_path: Path) -> None:
     done = made(tmp_path, 'echo "$@" "$SOURCE_DATE_EPOCH"', "IMAGE=x/y", "IMAGE_ARGS=--build-arg BASE_IMAGE=b@sha256:0")
     assert done.returncode == 0, done.stderr
     said = done.stdout.splitlines()[0]

@@ -1,4 +1,4 @@
-"""Manifests in every style in which people and programs write them, for hypothesis."""
+"""Hypothesis strategies for manifests in many YAML styles."""
 
 import json
 from typing import Any, Final

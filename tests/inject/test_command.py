@@ -13,8 +13,9 @@ SHARED: Final = (
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_golden(name: str, data: Path, golden: Golden, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """What comes out and how it is explained; removing gives the input back, byte by byte."""
+def test_output_matches_golden_and_remove_restores_input(
+    name: str, data: Path, golden: Golden, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     source, made, back = data / "inject" / f"{name}.yaml", tmp_path / "made.yaml", tmp_path / "back.yaml"
     assert run("inject", str(source), "--out", str(made), "--image", "advisor:1") == 0
     golden.check(f"inject/{name}.yaml", made.read_text(encoding="utf-8"))
@@ -27,8 +28,9 @@ def test_golden(name: str, data: Path, golden: Golden, tmp_path: Path, capsys: p
 
 
 @pytest.mark.parametrize("name", SHARED)
-def test_what_the_chart_renders(name: str, all_shared: Path, golden: Golden, tmp_path: Path) -> None:
-    """Each of them: the added lines are as agreed, a second time changes nothing, removing gives the input back."""
+def test_chart_output_is_injected_idempotently_and_reversibly(
+    name: str, all_shared: Path, golden: Golden, tmp_path: Path
+) -> None:
     source, made, again, back = all_shared / "manifests" / f"{name}.yaml", *(tmp_path / each for each in "mab")
     assert run("inject", str(source), "--out", str(made), "--image", "advisor:1", "--quiet") == 0
     before, after = (path.read_text(encoding="utf-8").split("\n") for path in (source, made))
@@ -48,8 +50,7 @@ def test_what_the_chart_renders(name: str, all_shared: Path, golden: Golden, tmp
     assert back.read_bytes() == source.read_bytes()
 
 
-def test_pipe(command: Command, data: Path) -> None:
-    """From standard input to standard output, CRLF and a byte order mark included; the explanation goes elsewhere."""
+def test_pipe_preserves_crlf_and_bom_and_explains_on_stderr(command: Command, data: Path) -> None:
     given = b"\xef\xbb\xbf" + (data / "inject" / "configured.yaml").read_bytes().replace(b"\n", b"\r\n")
     made = command("inject", given=given)
     assert made.returncode == 0
@@ -62,14 +63,14 @@ def test_pipe(command: Command, data: Path) -> None:
 
 
 class TestCheck:
-    def test_something_would_change(self, data: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """Exit code 1, and nothing is written."""
+    def test_exit_code_is_1_only_if_something_would_change(
+        self, data: Path, capsys: pytest.CaptureFixture[str]
+    ) -> None:
         assert run("inject", "--check", str(data / "inject" / "configured.yaml")) == 1
         assert run("inject", "--check", "--remove", str(data / "inject" / "configured.yaml")) == 0
         assert capsys.readouterr().out == ""
 
-    def test_with_a_file_to_write(self, data: Path, tmp_path: Path) -> None:
-        """They contradict each other."""
+    def test_check_with_out_is_a_usage_error(self, data: Path, tmp_path: Path) -> None:
         assert run("inject", "--check", "--out", str(tmp_path / "x"), str(data / "inject" / "configured.yaml")) == 2
 
 
@@ -85,10 +86,9 @@ class TestWrongInput:
             (b"kind: Deployment\nmetadata: {name: x}\n", 4, "there are x"),
         ],
     )
-    def test_it_is_said_where(
+    def test_invalid_input_is_rejected_with_reason_and_no_output(
         self, text: bytes, code: int, says: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        """The error names file, line and reason; nothing is written."""
         path = tmp_path / "in.yaml"
         path.write_bytes(text)
         assert run("inject", str(path)) == code
@@ -96,18 +96,15 @@ class TestWrongInput:
         assert received.out == ""
         assert says in received.err
 
-    def test_no_such_file(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-        """It is named."""
+    def test_missing_file_is_named_in_the_error(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         assert run("inject", str(tmp_path / "no")) == 3
         assert f"{tmp_path / 'no'}: cannot be read" in capsys.readouterr().err
 
-    def test_out_is_a_folder(self, data: Path, tmp_path: Path) -> None:
-        """Wrong use."""
+    def test_folder_as_out_is_a_usage_error(self, data: Path, tmp_path: Path) -> None:
         assert run("inject", str(data / "inject" / "configured.yaml"), "--out", str(tmp_path)) == 2
 
 
-def test_terminal(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    """Nobody types a manifest: help is printed."""
+def test_terminal_as_stdin_prints_help(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     assert run("inject") == 0
     assert "Usage:" in capsys.readouterr().out

@@ -35,10 +35,7 @@ def pruned(value: Any) -> Any:
 
 @given(streams())
 @hypothesis.settings(max_examples=20)
-def test_round_trip(text: str) -> None:
-    """Doing it twice changes nothing, with other options it is as if done once with those, and removing gives the very
-    input back.
-    """
+def test_inject_is_idempotent_and_remove_restores_input(text: str) -> None:
     once, native = inject(text, OPTIONS), inject(text, NATIVE)
     assert once.changed
     again = inject(once.text, OPTIONS)
@@ -53,8 +50,7 @@ def test_round_trip(text: str) -> None:
 
 @given(streams())
 @hypothesis.settings(max_examples=15)
-def test_only_that_differs(text: str) -> None:
-    """Read by another loader, the result is the input and the sidecar, with all that it needs."""
+def test_result_differs_only_by_sidecar_and_its_log(text: str) -> None:
     documents = loaded(inject(text, OPTIONS).text)
     template = operator(documents)["spec"]["template"]
     pod, metadata = template["spec"], template["metadata"]
@@ -75,10 +71,7 @@ def test_only_that_differs(text: str) -> None:
 
 @given(streams())
 @hypothesis.settings(max_examples=15)
-def test_live_object(text: str) -> None:
-    """An object that was applied, and is read back sorted and without comments, has nothing to change, and without the
-    sidecar it is what it was.
-    """
+def test_reformatted_live_object_is_unchanged_and_removable(text: str) -> None:
     live = yaml.safe_dump(operator(loaded(inject(text, NATIVE).text)))
     assert not inject(live, NATIVE).changed
     assert pruned(loaded(remove(live, NATIVE).text)) == pruned([operator(loaded(text))])

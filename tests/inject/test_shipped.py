@@ -1,4 +1,4 @@
-"""What is shipped beside the command: the kustomize component, the post-renderer for Helm 3 and 4, the values."""
+"""The shipped kustomize component, Helm post-renderer, GitOps examples and values."""
 
 import os
 import re
@@ -43,15 +43,14 @@ def kustomized(folder: Path, manifest: Path, changes: Mapping[str, object] | Non
 
 
 class TestKustomize:
-    def test_it_does_what_the_command_does(self, data: Path, tmp_path: Path) -> None:
-        """On KubeRay's own manifests; only the record is left out, as it could not say what was there."""
+    def test_component_matches_command_except_annotation(self, data: Path, tmp_path: Path) -> None:
+        """The annotation records what was there before, which a component cannot know."""
         source = data / "inject" / "kustomize-install.yaml"
         commanded = operator(inject(source.read_text(encoding="utf-8"), OPTIONS).text)
         del commanded["spec"]["template"]["metadata"]["annotations"]
         assert operator(kustomized(tmp_path, source)) == commanded
 
-    def test_on_the_chart(self, shared: Path, tmp_path: Path) -> None:
-        """With the values that are shipped: the log is where it was, the container is the command's."""
+    def test_component_on_chart_output_adds_the_commands_sidecar(self, shared: Path, tmp_path: Path) -> None:
         source = shared / "manifests" / "logging.yaml"
         commanded = operator(inject(source.read_text(encoding="utf-8"), OPTIONS).text)["spec"]["template"]["spec"]
         built = operator(kustomized(tmp_path, source))["spec"]["template"]["spec"]
@@ -62,12 +61,10 @@ class TestKustomize:
 
 
 class TestGitOps:
-    """The files for Argo CD and Flux: KubeRay's chart with the log as the sidecar reads it, and the same container."""
-
     VALUES: Final = yaml.safe_load((HELM / "kuberay-operator-values.yaml").read_text(encoding="utf-8"))
 
-    def test_argo_cd(self, shared: Path, tmp_path: Path) -> None:
-        """What is in place of the chart here is what it renders with these values."""
+    def test_argo_cd_example_adds_the_sidecar(self, shared: Path, tmp_path: Path) -> None:
+        """The chart is replaced by what it renders with these values."""
         text = (HELM / "gitops" / "argo-cd" / "kustomization.yaml").read_text(encoding="utf-8")
         kustomization = yaml.safe_load(text)
         (chart,) = kustomization.pop("helmCharts")
@@ -77,8 +74,7 @@ class TestGitOps:
         assert sidecar["name"] == "kuberay-advisor-sidecar"
         assert sidecar["image"] == f"registry.example.com/kuberay-advisor:{__version__}"
 
-    def test_flux(self, shared: Path, tmp_path: Path) -> None:
-        """Its post-renderer is a patch of kustomize, which puts in what the command does."""
+    def test_flux_example_matches_the_command(self, shared: Path, tmp_path: Path) -> None:
         text = (HELM / "gitops" / "flux" / "helmrelease.yaml").read_text(encoding="utf-8")
         (release,) = [one for one in yaml.safe_load_all(text) if one["kind"] == "HelmRelease"]
         assert release["spec"]["values"] == self.VALUES
@@ -118,9 +114,7 @@ def helm(executable: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> s
 
 
 class TestHelm:
-    def test_upgrade(self, helm: str, chart: Path) -> None:
-        """Helm 4: what is rendered before and after a changed value has the same sidecar, and the new value."""
-
+    def test_changed_value_keeps_the_same_sidecar(self, helm: str, chart: Path) -> None:
         def rendered(replicas: int) -> dict[str, Any]:
             command = [
                 *(helm, "template", "x", str(chart), "--set", f"replicas={replicas}"),
@@ -136,8 +130,8 @@ class TestHelm:
         assert before["spec"]["template"]["spec"]["containers"][1]["image"] == "a:1"
         assert ANNOTATION in before["spec"]["template"]["metadata"]["annotations"]
 
-    def test_explanation(self, helm: str, chart: Path) -> None:
-        """Helm 4 discards standard error, so changes and warnings are comments of what it renders."""
+    def test_changes_and_warnings_become_yaml_comments(self, helm: str, chart: Path) -> None:
+        """Helm 4 discards a post-renderer's standard error."""
         template = chart / "templates" / "all.yaml"
         text = template.read_text(encoding="utf-8")
         text, changed = re.subn(r"^( +)containers:$", r"\1hostNetwork: true\n\g<0>", text, flags=re.MULTILINE)
@@ -149,8 +143,7 @@ class TestHelm:
         assert any("kuberay-operator" in line for line in comments if line.startswith("# Deployment "))
         assert any(line.startswith("# warning: ") and "network" in line for line in comments)
 
-    def test_what_is_wrong_stops_it(self, helm: str, chart: Path) -> None:
-        """A chart without the operator is not applied without the sidecar, and Helm shows the reason."""
+    def test_chart_without_operator_fails_with_the_reason(self, helm: str, chart: Path) -> None:
         (chart / "templates" / "all.yaml").write_text("kind: Service\nmetadata: {name: x}\n", encoding="utf-8")
         command = [helm, "template", "x", str(chart), "--post-renderer", "kuberay-advisor-inject"]
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
@@ -160,18 +153,17 @@ class TestHelm:
         assert "no KubeRay operator" in done.stderr
 
     @pytest.mark.parametrize("program", ["/nowhere/kuberay-advisor", "/bin/false"])
-    def test_program_that_cannot_explain(
+    def test_missing_or_silently_failing_program_stops_helm(
         self, helm: str, chart: Path, monkeypatch: pytest.MonkeyPatch, program: str
     ) -> None:
-        """None there, or one that ends without a word: Helm stops, and shows what ended how."""
         monkeypatch.setenv("KUBERAY_ADVISOR", program)
         command = [helm, "template", "x", str(chart), "--post-renderer", "kuberay-advisor-inject"]
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
         assert (done.returncode, done.stdout) == (1, "")
         assert "kuberay-advisor-inject ended with exit code" in done.stderr
 
-    def test_as_helm_3_runs_it(self, executable: Path, data: Path) -> None:
-        """The executable itself, from standard input to standard output; options may stand in the environment."""
+    def test_script_filters_stdin_with_options_from_environment(self, executable: Path, data: Path) -> None:
+        """Helm 3 runs the script directly."""
         text = (data / "inject" / "kustomize-install.yaml").read_text(encoding="utf-8")
         done = subprocess.run(
             [HELM / "postrenderer" / "kuberay-advisor-inject", "--cpu=200m"],
@@ -184,8 +176,7 @@ class TestHelm:
         )
         assert done.stdout == inject(text, Options(image="b:2", cpu="200m")).text
 
-    def test_not_installed(self, data: Path) -> None:
-        """It says what it needs."""
+    def test_missing_program_exits_127_with_its_name(self, data: Path) -> None:
         done = subprocess.run(
             [HELM / "postrenderer" / "kuberay-advisor-inject"],
             env={**os.environ, "KUBERAY_ADVISOR": "/nowhere/kuberay-advisor"},
@@ -198,22 +189,19 @@ class TestHelm:
         assert "no /nowhere/kuberay-advisor on PATH" in done.stderr
 
 
-def test_versions() -> None:
-    """Image and plugin are of this release."""
+def test_plugin_and_image_have_the_package_version() -> None:
     assert yaml.safe_load((HELM / "postrenderer" / "plugin.yaml").read_text(encoding="utf-8"))["version"] == __version__
     sidecar = (HELM / "kustomize" / "sidecar" / "sidecar.yaml").read_text(encoding="utf-8")
     assert f"image: kuberay-advisor:{__version__}\n" in sidecar
     assert os.access(HELM / "postrenderer" / "kuberay-advisor-inject", os.X_OK)
 
 
-def test_values() -> None:
-    """They put the log where the component and the command look for it."""
+def test_values_set_the_default_log_path() -> None:
     values = yaml.safe_load((HELM / "kuberay-operator-values.yaml").read_text(encoding="utf-8"))["logging"]
     assert f"{values['baseDir']}/{values['fileName']}" == OPTIONS.log_path
 
 
-def test_kuberays_own_manifests() -> None:
-    """Those of the operator's Go module, where it is on this machine: in, twice, and out again."""
+def test_upstream_manifests_are_injected_idempotently() -> None:
     go = shutil.which("go")
     if go is None:
         pytest.skip("no go here, so there is no operator's module")

@@ -56,8 +56,7 @@ class TestLog:
             ["--log-file-path", "/x", "--enable-metrics", "--log-file-path=/logs/a/op.log", "", "--log-file-path=/y"],
         ],
     )
-    def test_there_is_one(self, args: list[str]) -> None:
-        """It is followed through the deepest volume in which it lies; the last flag before an empty word counts."""
+    def test_existing_log_is_mounted_through_its_deepest_volume(self, args: list[str]) -> None:
         mounts = [
             {"name": "all", "mountPath": "/"},
             {"name": "l", "mountPath": "/logs/", "subPath": "s"},
@@ -69,14 +68,12 @@ class TestLog:
         assert sidecar["volumeMounts"] == [{"name": "l", "mountPath": "/logs", "readOnly": True, "subPath": "s"}]
         assert pod["containers"][0]["args"] == args
 
-    def test_it_is_on_no_volume(self) -> None:
-        """Its folder becomes one."""
+    def test_log_outside_any_volume_gets_an_empty_dir(self) -> None:
         _, pod = injected(container={"args": ["--log-file-path=/a/b/c.log"]})
         assert pod["containers"][0]["volumeMounts"] == [{"name": "kuberay-logs", "mountPath": "/a/b"}]
         assert pod["volumes"] == [{"name": "kuberay-logs", "emptyDir": {}}]
 
-    def test_where_it_goes(self) -> None:
-        """Options tell; a volume that nobody mounts is used."""
+    def test_log_options_apply_and_unmounted_volume_is_reused(self) -> None:
         options = Options(image="a:1", log_folder="/l", log_name="k.log")
         _, pod = injected(options, pod={"volumes": [{"name": "kuberay-logs", "emptyDir": {"sizeLimit": "8Gi"}}]})
         assert pod["containers"][0]["args"] == ["--log-file-path=/l/k.log"]
@@ -106,8 +103,7 @@ class TestLog:
             ({"after": [{"name": "kuberay-advisor-sidecar"}]}, "did not add"),
         ],
     )
-    def test_in_the_way(self, changes: dict[str, Any], says: str) -> None:
-        """What makes it impossible is said."""
+    def test_unusable_log_setup_is_rejected(self, changes: dict[str, Any], says: str) -> None:
         with pytest.raises(SettingsError, match=says):
             injected(**changes)
 
@@ -120,8 +116,7 @@ class TestLog:
             ({"container": {"securityContext": {"runAsUser": 0}}}, "runs as root"),
         ],
     )
-    def test_warnings(self, changes: dict[str, Any], says: str) -> None:
-        """What may go wrong is said, and done."""
+    def test_risky_setup_is_injected_with_a_warning(self, changes: dict[str, Any], says: str) -> None:
         outcome, pod = injected(**changes)
         assert says in " ".join(outcome.warnings)
         assert pod["containers"][-1]["name"] == "kuberay-advisor-sidecar"
@@ -131,8 +126,8 @@ class TestConfiguration:
     TEXT: Final = "kind: Configuration\nqps: 100\nlogFileEncoder: json\n"
 
     @pytest.mark.parametrize("style", ["|", '"', "json"])
-    def test_the_log_goes_into_the_file(self, style: str) -> None:
-        """As a line before the settings; without it in the input the operator's flags would do nothing."""
+    def test_log_path_is_added_to_the_configuration_file(self, style: str) -> None:
+        """With a configuration file, the operator ignores its flags."""
         text = configured(self.TEXT, style)
         outcome = inject(text, OPTIONS)
         first, second = yaml.safe_load_all(outcome.text)
@@ -141,8 +136,7 @@ class TestConfiguration:
         assert second["spec"]["template"]["spec"]["containers"][0]["args"] == ["--config=/etc/k/c.yaml"]
         assert remove(outcome.text, OPTIONS).text == text
 
-    def test_it_is_there(self) -> None:
-        """The file's path counts, and a flag does not."""
+    def test_log_path_of_the_configuration_file_is_used(self) -> None:
         text = configured("kind: Configuration\nlogFile: /etc/k/a.log\n", "|")
         with pytest.raises(SettingsError, match="which is read-only"):
             inject(text, OPTIONS)
@@ -158,13 +152,11 @@ class TestConfiguration:
             ("- a\n", "|", "not a configuration"),
         ],
     )
-    def test_no_place_for_it(self, text: str, style: str, says: str) -> None:
-        """A file that has no lines cannot get one."""
+    def test_uneditable_configuration_file_is_rejected(self, text: str, style: str, says: str) -> None:
         with pytest.raises(InputFormatError, match=says):
             inject(configured(text, style), OPTIONS)
 
-    def test_the_file_is_not_in_the_input(self) -> None:
-        """What to do is said; whoever knows the path can tell it."""
+    def test_absent_configuration_file_needs_log_options(self) -> None:
         text = yaml.safe_dump(deployment(container=CONFIG, pod=CONFIG_POD))
         with pytest.raises(InputFormatError, match=r"logging\.baseDir"):
             inject(text, OPTIONS)
@@ -172,8 +164,7 @@ class TestConfiguration:
         assert "--log-file=/l/k.log" in outcome.text
         assert "from --log-dir" in outcome.warnings[0]
 
-    def test_only_the_deployment_is_read_back(self) -> None:
-        """Removing from it says that the other half stays; injecting needs both."""
+    def test_deployment_without_its_config_map_warns_on_remove_and_fails_on_inject(self) -> None:
         live = inject(configured(self.TEXT, "|"), OPTIONS).text.partition("---\n")[2]
         assert "keeps it" in remove(live, OPTIONS).warnings[0]
         with pytest.raises(InputFormatError, match="not in the input"):
@@ -214,8 +205,7 @@ spec:
 
 
 class TestByHand:
-    def test_it_goes_in_and_out(self) -> None:
-        """Dashes alone in a line, comments anywhere, texts in lines, a null at the end, four spaces."""
+    def test_irregular_yaml_is_injected_and_restored(self) -> None:
         outcome = inject(BY_HAND, OPTIONS)
         (after,) = yaml.safe_load_all(outcome.text)
         pod = after["spec"]["template"]["spec"]
@@ -225,23 +215,20 @@ class TestByHand:
         assert {"                env:", "            # that was all"} <= set(outcome.text.splitlines())
         assert remove(outcome.text, OPTIONS).text == BY_HAND
 
-    def test_without_libyaml(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """A PyYAML that was built without it gives the same."""
+    def test_result_is_the_same_without_libyaml(self, monkeypatch: pytest.MonkeyPatch) -> None:
         wanted = inject(BY_HAND.replace("\t", " "), OPTIONS).text
         monkeypatch.setattr("advisor.inject.yaml_tree.LOADER", yaml.SafeLoader)
         assert inject(BY_HAND.replace("\t", " "), OPTIONS).text == wanted
 
-    def test_moved_dash(self) -> None:
-        """What was put in is found where somebody has written it otherwise."""
+    def test_reformatted_sidecar_can_be_removed(self) -> None:
         text = inject(BY_HAND, OPTIONS).text
         moved = text.replace("- name: kuberay-advisor-sidecar", "-\n              name: kuberay-advisor-sidecar")
         assert moved != text
         assert remove(moved, OPTIONS).text == BY_HAND
 
 
-class TestWho:
-    def test_options_tell(self) -> None:
-        """Of two, or of one that nothing tells apart."""
+class TestOperatorSelection:
+    def test_name_or_namespace_selects_among_several_deployments(self) -> None:
         one, two = deployment(), deployment()
         two["metadata"] = {"name": "second", "namespace": "n"}
         text = yaml.safe_dump_all([one, two])
@@ -255,14 +242,12 @@ class TestWho:
     @pytest.mark.parametrize(
         "image", ["host:5000/a/kuberay/operator@sha256:0", "b/kuberay-operator", "kuberay/operator:1"]
     )
-    def test_by_the_image(self, image: str) -> None:
-        """Whatever the Deployment and its container are called."""
+    def test_operator_is_recognised_by_image(self, image: str) -> None:
         made = deployment(container={"name": "manager", "image": image}, after=[{"name": "proxy", "image": "proxy"}])
         made["spec"]["template"]["metadata"] = {}
         assert inject(yaml.safe_dump(made), OPTIONS).changed
 
-    def test_container(self) -> None:
-        """Where none is clearly the operator, or the named one is not there."""
+    def test_ambiguous_or_unknown_container_is_rejected(self) -> None:
         changes: dict[str, Any] = {"container": {"name": "a", "image": "x"}, "after": [{"name": "b"}]}
         with pytest.raises(SettingsError, match="clearly the operator; there are a, b"):
             injected(**changes)
@@ -279,15 +264,13 @@ class TestWho:
             ("- command:", "- <<: {a: b}\n        command:", "merges keys"),
         ],
     )
-    def test_no_such_manifest(self, old: str, new: str, says: str) -> None:
-        """What Kubernetes would not take, or cannot be followed, is refused."""
+    def test_malformed_deployment_is_rejected(self, old: str, new: str, says: str) -> None:
         text = yaml.safe_dump(deployment())
         assert old in text
         with pytest.raises(InputFormatError, match=says):
             inject(text.replace(old, new, 1), OPTIONS)
 
-    def test_reference(self) -> None:
-        """What something else refers to is not changed with it."""
+    def test_yaml_anchor_or_alias_in_edited_part_is_rejected(self) -> None:
         text = yaml.safe_dump(deployment(container={"args": ["--qps=1"]})).replace("args:", "args: &a")
         with pytest.raises(InputFormatError, match="would change with it"):
             inject(f"{text}other: *a\n", OPTIONS)
@@ -296,8 +279,7 @@ class TestWho:
                 "command:\n        - /manager", "args: *x"), OPTIONS)  # fmt: skip
 
     @pytest.mark.parametrize("record", ["{", '{"version":2,"container":"kuberay-operator","list":"containers"}'])
-    def test_damaged_record(self, record: str) -> None:
-        """It is not guessed what was added."""
+    def test_damaged_annotation_is_rejected(self, record: str) -> None:
         template = {"metadata": {"annotations": {"kuberay-advisor/sidecar": record}}}
         made = deployment(template=template)
         with pytest.raises(InputFormatError, match="kuberay-advisor/sidecar"):
@@ -305,8 +287,7 @@ class TestWho:
 
 
 class TestSidecar:
-    def test_its_own_options_take_its_arguments(self, asked: list[Settings]) -> None:
-        """All that may be put in, as its own command line reads it."""
+    def test_sidecar_command_accepts_the_injected_arguments(self, asked: list[Settings]) -> None:
         container = {
             "args": ["--metrics-addr", "10.0.0.1:9999", "--watch-namespace=a, b"],
             "resources": {"limits": {"cpu": "1.5"}},
@@ -320,26 +301,22 @@ class TestSidecar:
         assert settings.namespaces == ("a", "b")
         assert (settings.port, settings.memory_limit_bytes, settings.keys) == (9000, 64 << 20, 5)
 
-    def test_metrics_are_off(self) -> None:
-        """Then no address is passed on."""
+    def test_disabled_metrics_pass_no_address(self) -> None:
         assert "--operator-metrics" not in " ".join(arguments(container={"args": ["--metrics-addr=0"]}))
 
-    def test_user(self) -> None:
-        """The operator's own is taken; root is not called anything else."""
+    def test_sidecar_runs_as_the_operators_user(self) -> None:
         context = {"runAsUser": 1000, "runAsGroup": 2000}
         own = injected(container={"securityContext": context})[1]["containers"][-1]["securityContext"]
         assert (own["runAsUser"], own["runAsGroup"], own["runAsNonRoot"]) == (1000, 2000, True)
         root = injected(pod={"securityContext": {"runAsUser": 0}})[1]["containers"][-1]["securityContext"]
         assert "runAsNonRoot" not in root
 
-    def test_native(self) -> None:
-        """An init container that goes on; the operator's containers are as many as before."""
+    def test_native_sidecar_is_a_restartable_init_container(self) -> None:
         _, pod = injected(Options(image="a:1", native=True), pod={"initContainers": [{"name": "i"}]})
         assert [each.get("restartPolicy") for each in pod["initContainers"]] == [None, "Always"]
         assert len(pod["containers"]) == 1
 
-    def test_nothing_judges_the_operator(self) -> None:
-        """No probe and no hook is in it."""
+    def test_sidecar_has_no_probes_and_requests_equal_limits(self) -> None:
         sidecar = injected()[1]["containers"][-1]
         assert not {"readinessProbe", "livenessProbe", "startupProbe", "lifecycle"} & sidecar.keys()
         assert sidecar["resources"]["limits"] == sidecar["resources"]["requests"]
@@ -359,20 +336,17 @@ class TestSidecar:
             {"log_name": "a/b"},
         ],
     )
-    def test_wrong_options(self, wrong: dict[str, Any]) -> None:
-        """They are refused by name."""
+    def test_invalid_option_is_rejected_by_name(self, wrong: dict[str, Any]) -> None:
         with pytest.raises(SettingsError) as caught:
             Options(**{"image": "a:1"} | wrong)
         assert caught.value.where.startswith("--")
 
-    def test_quantities(self) -> None:
-        """As Kubernetes writes them."""
+    def test_kubernetes_quantities_are_parsed(self) -> None:
         assert [parse_cores(text) for text in ("100m", "2", "1e-1", ".5", "x")] == [0.1, 2.0, 0.1, 0.5, None]
         assert [parse_mebibytes(text) for text in ("1Gi", "1048576", "1024Ki", "x")] == [1024.0, 1.0, 1.0, None]
 
 
-def test_error_is_one_of_ours() -> None:
-    """Whatever is wrong with a manifest is an error of this package."""
+def test_malformed_manifest_raises_only_advisor_errors() -> None:
     base = yaml.safe_dump(deployment(container={"args": ["a"], "volumeMounts": [{"name": "a", "mountPath": "/a"}]}))
     for old in ("args:", "volumeMounts:", "containers:", "metadata:", "labels:", "name: kuberay-operator", "spec:"):
         for new in ("x: 1\n", f"{old} 5 #", f"{old} [[]] #", f"{old} {{}} #"):

@@ -28,13 +28,11 @@ def recordings(shared: Path) -> list[Path]:
 
 
 def test_names_are_unique() -> None:
-    """No series is described twice."""
     assert len({metric.name for metric in METRICS}) == len(METRICS)
 
 
 @pytest.mark.parametrize("metric", METRICS, ids=lambda metric: metric.name)
 def test_each_entry_is_complete(metric: Metric) -> None:
-    """Each series says what it means and does not mean, and names releases that exist."""
     assert metric.meaning.endswith(".")
     assert metric.not_meaning.endswith(".")
     assert metric.unit
@@ -45,7 +43,6 @@ def test_each_entry_is_complete(metric: Metric) -> None:
 
 @pytest.mark.parametrize("metric", [metric for metric in METRICS if metric.buckets], ids=lambda metric: metric.name)
 def test_bucket_bounds_ascend(metric: Metric) -> None:
-    """Bounds are finite and strictly ascending."""
     assert all(low < high for low, high in itertools.pairwise(metric.buckets))
     assert math.isfinite(metric.buckets[-1])
 
@@ -67,7 +64,6 @@ def test_bucket_bounds_ascend(metric: Metric) -> None:
     ],
 )
 def test_find_resolves_sample_names(sample: str, name: str) -> None:
-    """Suffixes of histograms and counters lead to the series; an exact name wins."""
     assert catalogued(sample).name == name
 
 
@@ -75,25 +71,21 @@ def test_find_resolves_sample_names(sample: str, name: str) -> None:
     "name",
     ["", "workqueue", "workqueue_depth_count", "workqueue_depth_total", "workqueue_adds_sum", "_total", "up_sum"],
 )
-def test_find_knows_no_suffix_that_a_kind_cannot_have(name: str) -> None:
-    """A gauge has no count, a counter no sum, and unknown names give None."""
+def test_unknown_name_or_impossible_suffix_is_not_found(name: str) -> None:
     assert find_metric(name) is None
 
 
 @pytest.mark.parametrize("name", NEVER_EXPOSED)
-def test_what_is_never_exposed_is_not_catalogued(name: str) -> None:
-    """A series that no operator exposes must not be looked for."""
+def test_unexposed_series_is_not_catalogued(name: str) -> None:
     assert find_metric(name) is None
 
 
 def test_every_recorded_series_is_catalogued(data: Path) -> None:
-    """All sample names of the recordings of real operators are known."""
     names = (data / "knowledge" / "recorded_series.txt").read_text(encoding="utf-8").split()
     assert [name for name in names if find_metric(name) is None] == []
 
 
 def test_the_list_of_recorded_series_is_current(shared: Path, data: Path) -> None:
-    """The list beside the tests holds each sample name of the recordings."""
     names: set[str] = set()
     for path in recordings(shared):
         with gzip.open(path, "rt", encoding="utf-8") as lines:
@@ -102,8 +94,7 @@ def test_the_list_of_recorded_series_is_current(shared: Path, data: Path) -> Non
     assert sorted(names) == listed
 
 
-def test_bucket_bounds_are_those_of_the_recordings(shared: Path) -> None:
-    """The bounds in the catalogue are the ones that real operators expose."""
+def test_bucket_bounds_match_the_recordings(shared: Path) -> None:
     bounds: dict[str, set[float]] = {}
     with gzip.open(recordings(shared)[0], "rt", encoding="utf-8") as lines:
         for line in lines:
@@ -116,6 +107,5 @@ def test_bucket_bounds_are_those_of_the_recordings(shared: Path) -> None:
         assert sorted(found - {math.inf}) == pytest.approx(list(catalogued(name).buckets), rel=1e-9), name
 
 
-def test_limited_requests_can_be_counted() -> None:
-    """The wait above which a request counts as limited is a bound of the limiter's histogram."""
+def test_limited_request_threshold_is_a_bucket_bound() -> None:
     assert LIMITED_REQUEST_SECONDS in catalogued("rest_client_rate_limiter_duration_seconds").buckets

@@ -33,8 +33,7 @@ def inferred(
     return [".".join(map(str, version.first_release)) for version in versions]
 
 
-def test_1_7_and_newer_by_their_features() -> None:
-    """Numbered priorities, time-outs and client histograms are 1.7 or newer, which expose the same."""
+def test_full_feature_set_means_1_7_or_newer() -> None:
     series = (*BASE, PANICS, TIMEOUTS, LATENCIES, CONVERSION, DURATION, LIMITER)
     assert inferred(series, {"0", "-100"}, labelled=True) == FROM_1_7
 
@@ -52,31 +51,27 @@ def test_1_7_and_newer_by_their_features() -> None:
 def test_one_feature_since_1_7_is_enough(
     series: Collection[str], priorities: Collection[str] | None, controllers: Collection[str]
 ) -> None:
-    """Each feature that 1.7 brought proves it alone."""
     assert inferred(series, priorities, controllers=controllers) == FROM_1_7
 
 
 def test_a_limiter_that_is_off_does_not_exclude_1_7() -> None:
-    """Without the limiter there are no samples of its wait, and 1.7 stays."""
     series = (*BASE, PANICS, TIMEOUTS, LATENCIES, CONVERSION, DURATION)
     assert inferred(series, {"0"}, labelled=True) == FROM_1_7
 
 
 @pytest.mark.parametrize("priorities", [{""}, set()], ids=["scraped", "from a store that drops empty labels"])
-def test_1_6_is_told_from_1_7_but_not_from_1_5(priorities: Collection[str]) -> None:
-    """1.5 and 1.6 expose the same; an empty priority label may have been dropped on the way."""
+def test_series_of_1_6_fit_1_5_but_not_1_7(priorities: Collection[str]) -> None:
+    """1.5 and 1.6 expose the same series, and a store may drop the empty priority label."""
     series = (*BASE, PANICS, LATENCIES, CONVERSION)
     assert inferred(series, priorities, labelled=True) == ["1.5.0", "1.6.0"]
 
 
-def test_1_6_by_its_gated_controller() -> None:
-    """RayCronJob exists from 1.6 on, and time-outs that are absent exclude 1.7."""
+def test_raycronjob_without_timeouts_means_1_6() -> None:
     series = (*BASE, PANICS, LATENCIES, CONVERSION)
     assert inferred(series, {""}, labelled=True, controllers=(*CORE, "raycronjob")) == ["1.6.0"]
 
 
-def test_1_8_by_its_gated_controller() -> None:
-    """Only 1.8 forwards events of nodes."""
+def test_node_event_forwarder_means_1_8() -> None:
     assert inferred(BASE, {"0"}, labelled=True, controllers=(*CORE, "node-event-forwarder")) == ["1.8.0"]
 
 
@@ -91,8 +86,7 @@ def test_1_8_by_its_gated_controller() -> None:
         ("1.0", "1.8", None),
     ],
 )
-def test_what_compatible_releases_have_in_common(first: str, last: str, version: str | None) -> None:
-    """A single one has its name; those up to the newest go by the first where they are alike; others by none."""
+def test_common_version_names_one_release_or_an_open_range(first: str, last: str, version: str | None) -> None:
     series = [one.series for one in VERSIONS]
     compatible = VERSIONS[series.index(first) : series.index(last) + 1]
     assert common_version(compatible) == version
@@ -101,58 +95,48 @@ def test_what_compatible_releases_have_in_common(first: str, last: str, version:
 
 
 def test_no_compatible_release_has_no_version() -> None:
-    """Another operator, or a window across an upgrade."""
     assert common_version(()) is None
 
 
-def test_1_3_1_by_what_it_has_and_lacks() -> None:
-    """Panics and the controller label are there, the full Go runtime set is not."""
+def test_panics_without_full_go_metrics_mean_1_3_1() -> None:
     assert inferred((*BASE, PANICS), set(), labelled=True) == ["1.3.1"]
 
 
-def test_1_3_0_lacks_the_controller_label() -> None:
-    """1.3.0 looks like 1.1 and 1.2: no panics, no controller label."""
+def test_missing_controller_label_means_1_1_to_1_3_0() -> None:
     assert inferred(BASE, set(), labelled=False) == ["1.1.0", "1.2.0", "1.3.0"]
 
 
-def test_1_0_by_its_controller_label() -> None:
-    """Only 1.0 calls the RayCluster controller raycluster-controller."""
+def test_old_raycluster_controller_name_means_1_0() -> None:
     assert inferred(BASE, set(), labelled=False, controllers=("raycluster-controller", "rayjob")) == ["1.0.0"]
 
 
-def test_the_old_object_counters_exclude_newer_releases() -> None:
-    """ray_operator_clusters_* is gone in 1.4, kuberay_* begins there."""
+def test_object_metric_names_separate_releases_at_1_4() -> None:
     assert inferred(("ray_operator_clusters_created_total",)) == ["1.1.0", "1.2.0", "1.3.0", "1.3.1"]
     assert inferred(("kuberay_cluster_info",))[0] == "1.4.0"
 
 
-def test_nothing_known_excludes_nothing() -> None:
-    """Without any feature all releases are compatible, and foreign series say nothing."""
+def test_no_known_series_leaves_all_releases() -> None:
     assert infer_releases() == VERSIONS
     assert infer_releases(series=("somebody_elses_series", "up")) == VERSIONS
 
 
-def test_a_standby_replica_is_judged_by_what_it_has() -> None:
-    """No queue and no controller series: the client's histograms still tell 1.7."""
+def test_standby_is_identified_by_client_histograms() -> None:
     series = ("leader_election_master_status", "rest_client_requests_total", DURATION)
     assert inferred(series, controllers=()) == FROM_1_7
 
 
-def test_absences_give_way_to_presence() -> None:
-    """Numbered priorities prove 1.7 even where a store dropped the time-outs that 1.7 exposes."""
+def test_present_feature_outweighs_missing_series() -> None:
+    """A store may have dropped series that the release exposes."""
     assert inferred(BASE, {"0"}, labelled=True) == FROM_1_7
 
 
 def test_another_operator_is_no_kuberay_release() -> None:
-    """Controllers without a single one of KubeRay's are compatible with no release."""
     assert inferred(BASE, {"0"}, labelled=True, controllers=("cronjobset",)) == []
 
 
-def test_controllers_beside_kuberays_are_disregarded() -> None:
-    """Another component's controllers in the same job do not disturb."""
+def test_foreign_controllers_beside_kuberay_are_ignored() -> None:
     assert inferred((TIMEOUTS,), controllers=("advisor-raycluster", "raycluster")) == FROM_1_7
 
 
 def test_a_window_across_an_upgrade_fits_no_release() -> None:
-    """Empty and numbered priorities together come from two releases."""
     assert inferred((), {"", "0"}) == []

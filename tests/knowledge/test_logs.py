@@ -36,7 +36,6 @@ HEAD_CONTAINER_ENDED = (
     ],
 )
 def test_control_flow_errors_are_recognised(text: str, name: str) -> None:
-    """Errors that a healthy operator returns on purpose are recognised, alone or joined with others."""
     for whole in (text, f"FailedReconcile\n{text}"):
         found = control_flow_error(whole)
         assert found is not None
@@ -54,20 +53,17 @@ def test_control_flow_errors_are_recognised(text: str, name: str) -> None:
         f"Operation cannot be fulfilled: {CONFLICT_TEXT}",
     ],
 )
-def test_real_failures_are_no_control_flow(text: str) -> None:
-    """Quota, conflicts and other failures count as errors."""
+def test_real_failures_are_not_control_flow(text: str) -> None:
     assert control_flow_error(text) is None
     assert not is_control_flow_error(text)
 
 
 def test_control_flow_names_are_unique() -> None:
-    """Each pattern has a name and a meaning of its own."""
     assert len({error.name for error in CONTROL_FLOW_ERRORS}) == len(CONTROL_FLOW_ERRORS)
     assert all(error.meaning for error in CONTROL_FLOW_ERRORS)
 
 
 def test_conflicts_are_recognised() -> None:
-    """A write with an old resourceVersion is a conflict; an existing object is not."""
     assert is_conflict(
         'Operation cannot be fulfilled on rayclusters.ray.io "atlas": the object has been modified; please apply your '
         "changes to the latest version and try again"
@@ -86,21 +82,18 @@ def test_conflicts_are_recognised() -> None:
         ("controllers.RayClusterMTLS", "raycluster-mtls", "RayCluster"),
     ],
 )
-def test_loggers_lead_to_controllers(logger: str, controller: str, key_field: str) -> None:
-    """The logger tells the controller and the field that holds the key."""
+def test_logger_maps_to_controller_and_key_field(logger: str, controller: str, key_field: str) -> None:
     spec = LOGGER_TO_CONTROLLER[logger]
     assert (spec.controller, spec.key_field) == (controller, key_field)
 
 
 def test_every_controller_has_a_logger() -> None:
-    """The loggers and the controller labels of the newest release match."""
     assert {spec.controller for spec in LOGGER_TO_CONTROLLER.values()} == {
         label for _, label in latest().controller_labels
     }
 
 
-def test_the_old_throttling_line_is_read_by_its_pattern() -> None:
-    """Delay, verb and address are in the text up to 1.3."""
+def test_old_throttling_line_yields_delay_verb_and_url() -> None:
     old, new = THROTTLE_MESSAGES
     line = (
         "Waited for 1.384s due to client-side throttling, not priority and fairness, request: "

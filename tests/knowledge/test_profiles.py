@@ -1,4 +1,4 @@
-"""Profiles: what is in each, and which one an operator has."""
+"""Built-in profiles, and recognising an operator's profile."""
 
 import string
 
@@ -20,43 +20,36 @@ WORDS = st.one_of(st.sampled_from(KNOWN), st.text(string.ascii_lowercase, min_si
 
 
 @pytest.mark.parametrize("profile", PROFILES, ids=NAMES)
-class TestEach:
-    def test_it_is_valid(self, profile: Profile) -> None:
-        """Written and read again it is the same, so everything in it passes what a file has to pass."""
+class TestEachProfile:
+    def test_profile_round_trips_through_json(self, profile: Profile) -> None:
         assert msgspec.json.decode(msgspec.json.encode(profile), type=Profile) == profile
 
     def test_each_value_has_a_source(self, profile: Profile) -> None:
-        """Defaults and what is said of controllers name where that is from."""
         sources = [default.source for _, knob in profile.knobs() for default in knob.defaults]
         sources += [one.source for one in profile.controllers]
         assert all(map(str.strip, sources))
 
-    def test_defaults_of_one_release_stand_once(self, profile: Profile) -> None:
-        """No two defaults hold for the same."""
+    def test_defaults_are_unique_per_controller_and_release(self, profile: Profile) -> None:
         for _, knob in profile.knobs():
             places = [(one.controller, one.since) for one in knob.defaults]
             assert len(set(places)) == len(places)
 
-    def test_what_cannot_be_set_by_a_known_way_is_said_in_words(self, profile: Profile) -> None:
-        """Where the profile knows a default, it knows a way or has words for it."""
+    def test_setting_with_default_has_a_flag_or_instructions(self, profile: Profile) -> None:
         for _, knob in profile.knobs():
             assert knob.flag or knob.words or not knob.defaults
 
-    def test_it_recognises_its_own(self, profile: Profile) -> None:
-        """Its names and its controllers lead to it."""
+    def test_profile_is_recognised_by_its_names_and_controllers(self, profile: Profile) -> None:
         for name in profile.recognised_by.operators:
             assert recognise_profile(SeenOperator(operator=name.upper())).profile is profile
         if controllers := profile.recognised_by.controllers:
             assert recognise_profile(SeenOperator(controllers=controllers)).profile is profile
 
-    def test_it_is_found_by_name(self, profile: Profile) -> None:
-        """Each has a name of its own."""
+    def test_profile_is_found_by_name(self, profile: Profile) -> None:
         assert get_profile(profile.name) is profile
 
 
 class TestKubeRay:
-    def test_its_values_are_those_of_its_releases(self) -> None:
-        """Flags, fields, chart values, lease and newest defaults are what the rest of the program uses."""
+    def test_profile_matches_the_release_facts(self) -> None:
         values = dict(latest().helm_value_paths)
         for name, knob in KUBERAY.knobs():
             assert (knob.flag, knob.field, knob.helm_value) == (FLAGS[name], CONFIGURATION_FIELDS[name], values[name])
@@ -66,8 +59,7 @@ class TestKubeRay:
         assert KUBERAY.external_callers == EXTERNAL_CALLERS
         assert {KUBERAY.program(one.controller) for one in PROGRAMS} == set(PROGRAMS)
 
-    def test_every_controller_of_every_release_tells_it(self) -> None:
-        """Also under the label that a release had for it."""
+    def test_every_controller_label_of_every_release_is_recognised(self) -> None:
         for version in VERSIONS:
             for _, label in version.controller_labels:
                 assert recognise_profile(SeenOperator(controllers=[label])).profile is KUBERAY
@@ -83,21 +75,18 @@ def test_defaults_that_depend_on_the_release_are_not_assumed() -> None:
 
 
 class TestKnob:
-    def test_a_default_that_depends_on_the_release_is_none(self) -> None:
-        """Of several nobody knows which holds; one for a single controller is none for all."""
+    def test_ambiguous_or_per_controller_default_is_none(self) -> None:
         first, second = Default(value=20, source="a"), Default(value=-1, since="2", source="b")
         assert Knob(defaults=(first,)).default == first
         assert Knob(defaults=(first, second)).default is None
         assert Knob(defaults=(Default(value=5, source="a", controller="x"),)).default is None
         assert GENERIC.qps.default is None
 
-    def test_a_controllers_own_flag_goes_first(self) -> None:
-        """Others have the common one."""
+    def test_controller_flag_overrides_common_flag(self) -> None:
         knob = Knob(flag="--workers", flags={"backup": "--backup-workers"})
         assert (knob.flag_for("backup"), knob.flag_for("database")) == ("--backup-workers", "--workers")
 
-    def test_only_settings_are_knobs(self) -> None:
-        """Anything else is a mistake of the caller."""
+    def test_unknown_setting_raises_key_error(self) -> None:
         with pytest.raises(KeyError):
             KUBERAY.knob("cpu")
 
@@ -109,10 +98,9 @@ class TestRecognise:
         series=st.lists(WORDS, max_size=3),
         labels=st.dictionaries(st.sampled_from(["job", "container"]), st.lists(WORDS, max_size=2)),
     )
-    def test_there_is_always_one_and_always_the_same(
+    def test_recognition_always_succeeds_regardless_of_order(
         self, controllers: list[str], operator: str | None, series: list[str], labels: dict[str, list[str]]
     ) -> None:
-        """Whatever is seen, in whatever order, leads to one profile and one reason."""
         seen = SeenOperator(operator=operator, controllers=controllers, series=series, labels=labels)
         turned = SeenOperator(operator=operator, controllers=controllers[::-1], series=set(series), labels=labels)
         found = recognise_profile(seen)
@@ -120,8 +108,8 @@ class TestRecognise:
         assert found.why
         assert recognise_profile(turned) == found
 
-    def test_more_controllers_win(self) -> None:
-        """Kueue reconciles jobs of Ray's kinds as well, and has controllers of its own beside."""
+    def test_profile_with_more_matching_controllers_wins(self) -> None:
+        """Kueue also reconciles Ray's kinds."""
         seen = SeenOperator(controllers=["rayjob", "raycluster", "workload", "clusterqueue", "localqueue"])
         found = recognise_profile(seen)
         assert (found.profile.name, found.why) == ("kueue", "by its controllers clusterqueue, localqueue, workload")
@@ -136,8 +124,7 @@ class TestRecognise:
             ("argo-workflows", ["workflow_queue", "pod_cleanup_queue"]),
         ],
     )
-    def test_controllers_of_other_releases(self, name: str, controllers: list[str]) -> None:
-        """Operators rename their controllers, and some have a program for each kind."""
+    def test_renamed_or_separate_controllers_are_recognised(self, name: str, controllers: list[str]) -> None:
         assert recognise_profile(SeenOperator(controllers=controllers)).profile.name == name
 
     @pytest.mark.parametrize(
@@ -161,24 +148,20 @@ class TestRecognise:
             (SeenOperator(operator="kueue", controllers=["kustomization"]), "kueue", "it is called kueue"),
         ],
     )
-    def test_what_tells(self, seen: SeenOperator, name: str, why: str) -> None:
-        """A name goes before controllers, those before lease, series and labels; else it is any operator's."""
+    def test_name_precedes_controllers_lease_series_and_labels(self, seen: SeenOperator, name: str, why: str) -> None:
         found = recognise_profile(seen)
         assert (found.profile.name, found.why) == (name, why)
 
-    def test_patterns(self) -> None:
-        """A star at the end stands for any rest, elsewhere for itself."""
+    def test_only_trailing_star_is_a_wildcard(self) -> None:
         assert matches_pattern("a*", "ab")
         assert not matches_pattern("a*b", "aab")
         assert not matches_pattern("a", "ab")
 
-    def test_nothing_is_recognised_of_a_profile_without_ways(self) -> None:
-        """The one for any operator is only what is left."""
+    def test_generic_profile_matches_nothing(self) -> None:
         assert not any(list_matches(GENERIC, SeenOperator(controllers=KNOWN, series=["kuberay_x"])).values())
 
 
-def test_what_is_known_of_controllers() -> None:
-    """Fixed workers, who waits for others, who does not, and who nobody knows of."""
+def test_controller_properties_follow_from_the_profile() -> None:
     profile = Profile(
         name="mine",
         title="mine",

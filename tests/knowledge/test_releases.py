@@ -43,7 +43,6 @@ def known(text: str) -> KubeRayVersion:
     ],
 )
 def test_lookup_reads_versions_tags_charts_and_images(text: str, series: str) -> None:
-    """A release is found by its version, tag, chart name or image reference."""
     assert known(text).series == series
 
 
@@ -65,8 +64,7 @@ def test_lookup_reads_versions_tags_charts_and_images(text: str, series: str) ->
         "99999999999.1.0",
     ],
 )
-def test_lookup_assumes_nothing_about_other_texts(text: str) -> None:
-    """Older series, branches, digests and broken numbers give None."""
+def test_lookup_of_old_or_malformed_version_is_none(text: str) -> None:
     assert lookup(text) is None
     assert treated_as(text) is None
 
@@ -76,19 +74,16 @@ def test_lookup_assumes_nothing_about_other_texts(text: str) -> None:
     ["1.9.0", "2.0", "v1.10.0-rc.1", "kuberay-operator-2.1.0", "quay.io/kuberay/operator:nightly", "latest", "Nightly"],
 )
 def test_a_newer_release_is_treated_as_the_newest_known(text: str) -> None:
-    """What a newer release changed is not known, and most stays; that it is so can be said."""
     assert lookup(text) is latest()
     assert treated_as(text) == latest().series
 
 
 @pytest.mark.parametrize("text", ["1.8.0", "1.8.9", "v1.8.0-rc.1", "1.7.0", "1.7+", None])
 def test_a_known_release_is_treated_as_itself(text: str | None) -> None:
-    """Nothing has to be said of it."""
     assert treated_as(text) is None
 
 
-def test_a_newer_patch_is_taken_as_its_series() -> None:
-    """A patch release that came out later is as the newest one known of its series."""
+def test_newer_patch_release_maps_to_its_series() -> None:
     assert lookup("1.8.9") is latest()
 
 
@@ -103,14 +98,13 @@ def test_a_newer_patch_is_taken_as_its_series() -> None:
     ],
 )
 def test_the_1_3_series_is_split_by_patch(text: str, controller_runtime: str, depth_labels: tuple[str, ...]) -> None:
-    """1.3.1 moved to another controller-runtime than 1.3.0; "1.3" alone means the newest patch."""
+    """1.3.1 moved to another controller-runtime than 1.3.0."""
     version = known(text)
     assert version.controller_runtime == controller_runtime
     assert version.depth_labels == depth_labels
 
 
 def test_versions_are_in_order_and_the_last_is_the_latest() -> None:
-    """The releases ascend without repetition, and the newest one comes last."""
     releases = [version.first_release for version in VERSIONS]
     assert releases == sorted(set(releases))
     assert latest().series == "1.8"
@@ -131,20 +125,17 @@ def test_versions_are_in_order_and_the_last_is_the_latest() -> None:
         ("1.8", 100.0, 200),
     ],
 )
-def test_default_limits_by_series(series: str, qps: float, burst: int) -> None:
-    """1.4 has no client limit at all, between 20/30 before it and 100/200 after it."""
+def test_default_limits_match_the_series(series: str, qps: float, burst: int) -> None:
     version = known(series)
     assert (version.default_qps, version.default_burst) == (qps, burst)
 
 
-def test_the_priority_queue_comes_with_1_7() -> None:
-    """From 1.7 on keys are ordered by priority, and the client's durations are exposed."""
+def test_priority_queue_and_client_histograms_start_with_1_7() -> None:
     assert [version.series for version in VERSIONS if version.has_priority_queue] == ["1.7", "1.8"]
     assert [version.series for version in VERSIONS if version.has_client_histograms] == ["1.7", "1.8"]
 
 
 def test_chart_values_exist_from_1_5_on() -> None:
-    """The chart sets the three settings from 1.5 on, and writes them to its configuration file from 1.6 on."""
     with_values = [version.series for version in VERSIONS if version.helm_value_paths]
     assert with_values == ["1.5", "1.6", "1.7", "1.8"]
     assert dict(latest().helm_value_paths)["qps"] == "kubeClient.qps"
@@ -153,7 +144,6 @@ def test_chart_values_exist_from_1_5_on() -> None:
 
 
 def test_the_concurrency_flag_reaches_only_rayclusters_up_to_1_1() -> None:
-    """RayJob and RayService follow the flag from 1.2 on; the mTLS controller never does."""
     alone = [version.series for version in VERSIONS if version.concurrency_reaches == ("raycluster",)]
     assert alone == ["1.0", "1.1"]
     assert "raycluster-mtls" not in latest().concurrency_reaches
@@ -162,15 +152,13 @@ def test_the_concurrency_flag_reaches_only_rayclusters_up_to_1_1() -> None:
 
 @pytest.mark.parametrize("version", VERSIONS, ids=lambda version: str(version.first_release))
 def test_each_record_is_consistent(version: KubeRayVersion) -> None:
-    """What a record says in one field does not contradict its others."""
     controllers = {controller for controller, _ in version.controller_labels}
     assert set(version.concurrency_reaches) <= controllers
     assert version.has_qps_flags == bool(version.helm_value_paths)
     assert bool(version.depth_priorities) == ("priority" in version.depth_labels)
 
 
-def test_controller_labels_by_release() -> None:
-    """1.0 names the RayCluster controller differently; unknown controllers keep their name."""
+def test_controller_labels_map_both_ways_by_release() -> None:
     assert controller_label(known("1.0.0"), "raycluster") == "raycluster-controller"
     assert controller_label(known("1.7.0"), "raycluster") == "raycluster"
     assert controller_label(known("1.0.0"), "somebody-else") == "somebody-else"
@@ -190,6 +178,8 @@ def test_controller_labels_by_release() -> None:
         ("1.3.0", 50.0, 60, ClientLimits(qps=20.0, burst=30)),
     ],
 )
-def test_effective_limits(version: str, qps: float | None, burst: int | None, expected: ClientLimits) -> None:
-    """0 means client-go's own default, negative means none, and releases without the flags ignore them."""
+def test_effective_limits_follow_flags_and_release(
+    version: str, qps: float | None, burst: int | None, expected: ClientLimits
+) -> None:
+    """0 means client-go's default and negative means no limit; releases without the flags ignore them."""
     assert effective_limits(known(version), qps=qps, burst=burst) == expected

@@ -76,7 +76,7 @@ def save_image(folder: Path, architecture: str) -> None:
 
 
 @pytest.mark.parametrize("path", [WORKFLOW, JOB], ids=lambda path: path.name)
-def test_actionlint_accepts_a_workflow_and_its_actions_are_pinned(path: Path) -> None:
+def test_workflow_passes_actionlint_and_pins_its_actions(path: Path) -> None:
     subprocess.run([find_tool("actionlint"), "-shellcheck", find_tool("shellcheck"), path], check=True)
     assert re.findall(r"uses: (?!\S+@[0-9a-f]{40} # v).*", path.read_text()) == []
 
@@ -88,7 +88,7 @@ def test_each_step_is_a_make_target(shell: Shell) -> None:
     assert {one for one in targets if "release-" in one} < steps < targets
 
 
-def test_a_release_needs_its_tag_its_changes_and_a_registry(shell: Shell) -> None:
+def test_release_check_needs_tag_changelog_and_registry(shell: Shell) -> None:
     check = f"{MAKE} release-check REGISTRY=127.0.0.1/team TAG=v{__version__}"
     assert "ready" in shell(check)
     assert "TAG is 'v9'" in shell(f"{check} TAG=v9", fails=True)
@@ -98,7 +98,7 @@ def test_a_release_needs_its_tag_its_changes_and_a_registry(shell: Shell) -> Non
 
 @pytest.mark.parametrize("build", [" (compiled)", ""])
 def test_only_a_compiled_image_is_saved(shell: Shell, tmp_path: Path, build: str) -> None:
-    """The engine is a script that notes its arguments."""
+    """The engine is a script that records its arguments."""
     answers = {"RepoDigests": "python@sha256:1", "Architecture": "arm64", "analyze": "workers-saturated"}
     answers["--version"] = __version__ + build
     cases = "".join(f"*{word}*) echo '{answer}';; " for word, answer in answers.items())
@@ -109,7 +109,7 @@ def test_only_a_compiled_image_is_saved(shell: Shell, tmp_path: Path, build: str
     assert ("save --output dist/image-arm64.tar" in calls) == bool(build)
 
 
-def test_a_user_can_install_and_verify_what_is_published(shell: Shell, registry: str, tmp_path: Path) -> None:
+def test_published_release_can_be_installed_and_verified(shell: Shell, registry: str, tmp_path: Path) -> None:
     for tool in ("crane", "cosign", "helm"):
         find_tool(tool)
     for architecture in ("amd64", "arm64"):
