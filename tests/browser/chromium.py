@@ -1,4 +1,4 @@
-"""Chromium before a service of our own: what it is started with, and what a page did in it."""
+"""Start Chromium against our service, and record what a page does."""
 
 import os
 import shutil

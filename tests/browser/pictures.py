@@ -1,7 +1,6 @@
-"""Pictures for README and docs: the demo's own pages, as Chromium shows them.
+"""Screenshots of the demo for README and docs.
 
-``make pictures``, or ``python -m tests.browser.pictures`` from the root of the repository, writes them to
-docs/pictures. They differ from run to run, as the demo is live; what they show and how large they are is the same.
+``make pictures`` writes them to docs/pictures. The demo is live, so their details differ between runs.
 """
 
 import subprocess

@@ -1,4 +1,4 @@
-"""What scripts do for a reader, against a service that runs, stops and learns."""
+"""The pages' scripts, against a service that gets new reports and stops."""
 
 import re
 from collections.abc import Iterator
@@ -70,8 +70,7 @@ def is_marked(page: Page) -> bool:
 
 
 class TestTimes:
-    def test_in_the_readers_zone(self, browser: Browser) -> None:
-        """A time is the reader's, and says so; UTC is told on demand."""
+    def test_times_are_local_with_utc_in_the_title(self, browser: Browser) -> None:
         with reading(browser, analysed(), "/operators/one", timezone_id="America/New_York") as page:
             time = page.locator("time").first
             expect(time).to_have_text(re.compile(r"^2026-\d\d-\d\d \d\d:\d\d:\d\d GMT-5$"))
@@ -81,8 +80,7 @@ class TestTimes:
             assert title[:13] != (time.text_content() or "")[:13]
             expect(page.locator(".zone")).to_contain_text("America/New_York")
 
-    def test_without_scripts(self, browser: Browser) -> None:
-        """It is UTC, and says so."""
+    def test_times_are_utc_without_scripts(self, browser: Browser) -> None:
         with (
             served(analysed().app()) as address,
             opened(browser, Watch(), base_url=address, java_script_enabled=False) as page,
@@ -93,8 +91,7 @@ class TestTimes:
 
 
 class TestRefresh:
-    def test_a_new_report_is_shown(self, browser: Browser) -> None:
-        """Without a reload, and what the reader opened, scrolled to and focused stays."""
+    def test_new_report_appears_and_keeps_scroll_focus_and_open_details(self, browser: Browser) -> None:
         world = analysed()
         with reading(browser, world, "/operators/one") as page:
             mark(page)
@@ -114,8 +111,7 @@ class TestRefresh:
             expect(page.locator(".live-chart").first).to_be_visible()
             assert is_marked(page)
 
-    def test_a_page_that_becomes_another(self, browser: Browser) -> None:
-        """The first report of an operator brings sections and charts that were not there."""
+    def test_first_report_adds_sections_without_reload(self, browser: Browser) -> None:
         world = World(targets=[target("one")])
         world.store.add_failure("one", NOW - 5.0, failure())
         with reading(browser, world, "/operators/one") as page:
@@ -129,8 +125,7 @@ class TestRefresh:
             assert page.evaluate("document.body.firstElementChild.className") == "skip"
             assert is_marked(page)
 
-    def test_what_is_being_typed_stays(self, browser: Browser) -> None:
-        """A field with the focus is left alone; one that was changed keeps its text."""
+    def test_refresh_keeps_typed_text(self, browser: Browser) -> None:
         world = analysed()
         with reading(browser, world, "/") as page:
             field = page.locator("input[name=q]")
@@ -145,8 +140,7 @@ class TestRefresh:
             expect(page.locator("#operators tbody tr")).to_have_count(2)
             expect(field).to_have_value("tea")
 
-    def test_paused(self, browser: Browser) -> None:
-        """Nothing is asked while a reader has it paused, also on the next page; then it goes on at once."""
+    def test_pause_stops_requests_across_pages_until_resume(self, browser: Browser) -> None:
         world = analysed()
         with reading(browser, world, "/") as page:
             page.get_by_role("button", name="Pause").click()
@@ -161,8 +155,7 @@ class TestRefresh:
             expect(page.locator("#history tbody tr")).to_have_count(3)
             expect(page.locator(".live-state")).to_contain_text("Live")
 
-    def test_hidden(self, browser: Browser) -> None:
-        """A page that nobody sees asks nothing; seen again, it is brought up to date at once."""
+    def test_hidden_page_stops_requests_until_visible(self, browser: Browser) -> None:
         world = analysed()
         hide = "Object.defineProperty(document, 'hidden', {value: %s, configurable: true});"
         hide += "document.dispatchEvent(new Event('visibilitychange'))"
@@ -176,8 +169,7 @@ class TestRefresh:
             expect(page.locator("#history tbody tr")).to_have_count(3)
             assert fetches
 
-    def test_the_service_stopped(self, browser: Browser) -> None:
-        """The page says that what it shows is old, asks less often, and goes on when the service is back."""
+    def test_stopped_service_shows_notice_until_it_returns(self, browser: Browser) -> None:
         world = analysed()
         with opened(browser, Watch()) as page:
             page.clock.install()
@@ -198,8 +190,7 @@ class TestRefresh:
                 expect(page.locator("#history tbody tr")).to_have_count(3)
                 expect(notice).to_be_hidden()
 
-    def test_an_error(self, browser: Browser) -> None:
-        """A page that is gone at the service stays as it was, and says so."""
+    def test_refresh_with_404_shows_notice_and_keeps_content(self, browser: Browser) -> None:
         world = analysed()
         with opened(browser, Watch()) as page, served(world.app()) as address:
             page.clock.install()
@@ -223,8 +214,7 @@ class TestCharts:
         """The figure of a chart."""
         return page.locator("figure", has=page.locator("figcaption", has_text=title))
 
-    def test_from_the_keyboard(self, charts: Page) -> None:
-        """Arrow keys read one time after the other, + looks closer, Escape shows the whole time again."""
+    def test_keyboard_reads_values_and_zooms(self, charts: Page) -> None:
         figure = self.chart(charts)
         plot, readout, reset = figure.locator(".live-plot"), figure.locator(".readout span"), figure.locator("button")
         plot.focus()
@@ -245,8 +235,7 @@ class TestCharts:
         charts.keyboard.press("Escape")
         expect(reset).to_be_hidden()
 
-    def test_with_the_pointer(self, charts: Page) -> None:
-        """Pointing reads a time in every chart of that time; dragging looks closer in all of them."""
+    def test_pointer_reads_and_zooms_all_charts_together(self, charts: Page) -> None:
         figure, other = self.chart(charts), self.chart(charts, "Queue wait: raycluster")
         over = figure.locator(".u-over")
         over.scroll_into_view_if_needed()
@@ -265,8 +254,7 @@ class TestCharts:
         expect(figure.locator("button")).to_be_hidden()
         expect(other.locator("button")).to_be_hidden()
 
-    def test_they_take_the_theme(self, charts: Page) -> None:
-        """A chart is drawn anew in the colours of the other theme."""
+    def test_charts_redraw_on_theme_change(self, charts: Page) -> None:
         pixels = "(one) => one.toDataURL()"
         canvas = self.chart(charts).locator("canvas")
         before = canvas.evaluate(pixels)
@@ -277,16 +265,14 @@ class TestCharts:
         )
 
 
-def test_copying(browser: Browser) -> None:
-    """A button copies a patch as it is."""
+def test_copy_button_copies_the_patch(browser: Browser) -> None:
     with reading(browser, analysed(), "/operators/one", permissions=["clipboard-read", "clipboard-write"]) as page:
         page.locator("#advice .copy").first.click()
         expect(page.locator("#advice .copy").first).to_have_text("Copied")
         assert page.evaluate("navigator.clipboard.readText()") == page.locator("#advice pre").first.text_content()
 
 
-def test_a_hostile_name_runs_nothing(browser: Browser) -> None:
-    """It is text on every page, in what a refresh brings, and fits a narrow screen."""
+def test_markup_in_operator_name_stays_text(browser: Browser) -> None:
     world = World(targets=[target(name, last_failure=failure(name, name)) for name in HOSTILE])
     for name in HOSTILE:
         world.analysed(name)
@@ -309,8 +295,7 @@ def test_a_hostile_name_runs_nothing(browser: Browser) -> None:
             assert over <= 0, path
 
 
-def test_a_hostile_report_runs_nothing(browser: Browser) -> None:
-    """Also where every text of a report is hostile, the charts' names among them."""
+def test_markup_in_report_stays_text(browser: Browser) -> None:
     bad = hostile(report("one"))
     timeline = bad.timeline
     assert timeline is not None
@@ -328,8 +313,7 @@ def test_a_hostile_report_runs_nothing(browser: Browser) -> None:
         assert page.locator("body script, img").count() == 0
 
 
-def test_a_page_as_a_file(browser: Browser, tmp_path: Path) -> None:
-    """It stands alone: pictures are there, nothing is asked for, and its own policy complains about nothing."""
+def test_exported_page_is_self_contained(browser: Browser, tmp_path: Path) -> None:
     answer = analysed().client().get("/operators/one?export=html")
     file = tmp_path / "page.html"
     file.write_bytes(answer.data)

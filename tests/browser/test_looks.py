@@ -122,8 +122,7 @@ def tabs(browser: Browser) -> Iterator[Tabs]:
 
 @pytest.mark.parametrize("scripts", [True, False], ids=["scripts", "plain"])
 @pytest.mark.parametrize("name", PAGES)
-def test_a_page(tabs: Tabs, name: str, scripts: bool) -> None:
-    """In both themes and on any width it fits, and neither the policy nor a script complains; pictures are kept."""
+def test_page_fits_every_theme_and_width_without_errors(tabs: Tabs, name: str, scripts: bool) -> None:
     page, watch = tabs.at(PAGES[name], scripts=scripts)
     assert page.title().endswith(" - kuberay-advisor")
     assert page.locator("h1").count() == 1
@@ -146,8 +145,7 @@ def test_a_page(tabs: Tabs, name: str, scripts: bool) -> None:
 
 
 @pytest.mark.parametrize("name", PAGES)
-def test_for_everybody(tabs: Tabs, name: str) -> None:
-    """Axe finds nothing moderate or worse, in both themes, narrow or wide; what has the focus is seen."""
+def test_page_passes_axe_and_shows_focus(tabs: Tabs, name: str) -> None:
     axe = needed("axe-core", MODULES / "axe-core" / "axe.min.js")
     page, _ = tabs.at(PAGES[name], scripts=True)
     page.keyboard.press("Tab")
@@ -185,8 +183,7 @@ def test_a_long_name_wraps_between_its_parts(browser: Browser) -> None:
         assert link.evaluate(lines_of_each_part) == [1, 1, 1]
 
 
-def test_paper(tabs: Tabs) -> None:
-    """Printed, a page is light, has the pictures as the server drew them, and nothing that can only be pressed."""
+def test_print_view_is_light_with_static_charts_and_no_controls(tabs: Tabs) -> None:
     page, _ = tabs.at(PAGES["operator"], scripts=True)
     page.emulate_media(media="print", color_scheme="dark")
     try:

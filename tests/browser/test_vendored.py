@@ -20,40 +20,34 @@ LOCK: Final = json.loads((FOLDER / "package-lock.json").read_text(encoding="utf-
         ("LICENSE", "LICENSE"),
     ],
 )
-def test_what_is_shipped_is_what_was_published(ours: str, theirs: str) -> None:
-    """Byte for byte the files of the package that is pinned."""
+def test_vendored_file_equals_the_published_one(ours: str, theirs: str) -> None:
     published = needed("uplot", MODULES / "uplot" / theirs)
     shipped = files("advisor.web").joinpath("static", "vendor", "uplot", ours)
     assert shipped.read_bytes() == Path(published).read_bytes()
 
 
-def test_the_notice_names_its_version() -> None:
-    """NOTICE and the pin agree."""
+def test_notice_names_the_pinned_version() -> None:
     version = LOCK["node_modules/uplot"]["version"]
     assert f"uPlot {version}" in (ROOT / "NOTICE").read_text(encoding="utf-8")
 
 
-def test_the_lock_names_no_address() -> None:
-    """Packages come from whichever registry npm is set up for, and are known by their digests."""
+def test_lock_file_has_digests_and_no_urls() -> None:
     text = (FOLDER / "package-lock.json").read_text(encoding="utf-8")
     assert "://" not in text
     assert "resolved" not in text
     assert all("integrity" in package for name, package in LOCK.items() if name)
 
 
-class TestWhatIsMissing:
-    def test_skips(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """A machine without it leaves these tests out, and says what sets it up."""
+class TestRequiredTool:
+    def test_missing_tool_skips_with_a_hint(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv("CI", raising=False)
         with pytest.raises(pytest.skip.Exception, match="need chromium; `make test` sets it up"):
             needed("chromium", None)
 
-    def test_fails_in_ci(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """No check drops out unseen."""
+    def test_missing_tool_fails_in_ci(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("CI", "true")
         with pytest.raises(pytest.fail.Exception, match="need axe-core"):
             needed("axe-core", "/nowhere/axe.min.js")
 
-    def test_is_there(self, tmp_path: Path) -> None:
-        """What is found is used."""
+    def test_existing_tool_is_returned(self, tmp_path: Path) -> None:
         assert needed("it", tmp_path) == str(tmp_path)

@@ -30,8 +30,7 @@ def asked(page: Page, workers: str) -> None:
     page.wait_for_url("**/what-if/one?*")
 
 
-def test_other_settings_change_the_prediction(browser: Browser, stage: Stage) -> None:
-    """The answer comes by itself once it is simulated, also while the page is paused: else nobody would wait for it."""
+def test_forecast_appears_without_reload_even_when_paused(browser: Browser, stage: Stage) -> None:
     world, begun = stage
     watch = Watch()
     with served(world.app()) as address, opened(browser, watch, base_url=address) as page:
@@ -56,8 +55,7 @@ def test_other_settings_change_the_prediction(browser: Browser, stage: Stage) ->
     assert watch.said == []
 
 
-def test_without_scripts(browser: Browser, stage: Stage) -> None:
-    """The form works as a plain form; the page that it leads to loads itself anew."""
+def test_form_works_without_scripts(browser: Browser, stage: Stage) -> None:
     world, begun = stage
     with served(world.app()) as address, opened(browser, Watch(), base_url=address, java_script_enabled=False) as page:
         page.goto("/what-if/one")
@@ -67,8 +65,7 @@ def test_without_scripts(browser: Browser, stage: Stage) -> None:
         expect(page.locator("svg.heat").first).to_be_visible(timeout=20_000)
 
 
-def test_a_prediction_without_a_click(browser: Browser, stage: Stage) -> None:
-    """The page predicts the advised settings by itself; a click on the map shows a cell's figures; "back" leaves it."""
+def test_advised_forecast_starts_by_itself_and_back_leaves_the_page(browser: Browser, stage: Stage) -> None:
     world, begun = stage
     with served(world.app()) as address, opened(browser, Watch(), base_url=address) as page:
         page.goto("/operators/one")

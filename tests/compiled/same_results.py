@@ -1,6 +1,6 @@
-"""The compiled wheel gives the bytes that the plain one gives.
+"""The compiled wheel gives the same bytes as the plain one.
 
-Only ``make compiled-test`` collects this file: it has the compiled wheel on PYTHONPATH, and the plain one installed.
+Only ``make compiled-test`` collects this file, with the compiled wheel on PYTHONPATH and the plain one installed.
 """
 
 import re
@@ -31,7 +31,7 @@ def run_both(folder: Path, *args: str | Path) -> list[dict[str, bytes]]:
     return results
 
 
-def test_each_build_says_which_it_is(tmp_path: Path) -> None:
+def test_version_says_whether_build_is_compiled(tmp_path: Path) -> None:
     assert simulation.__file__.endswith(".so")
     line = f"kuberay-advisor, version {__version__}"
     assert [one["printed"].decode() for one in run_both(tmp_path, "--version")] == [f"{line}\n", f"{line} (compiled)\n"]

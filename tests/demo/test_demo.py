@@ -1,4 +1,4 @@
-"""`kuberay-advisor demo` as a process: pages with a history soon, and nothing left at the end."""
+"""`kuberay-advisor demo` as a process."""
 
 import json
 import os
@@ -40,8 +40,7 @@ def left_in(folder: Path) -> list[str]:
 
 
 @pytest.mark.timeout(240)
-def test_pages_with_a_history_and_nothing_left(tmp_path: Path) -> None:
-    """A fault is shown as it goes on, with reports and changes from before; the operators are scraped live; Ctrl-C."""
+def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with running(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: "from now on two simulated operators are live" in log.read_text())
         port = port_of(log)
@@ -74,8 +73,7 @@ def test_pages_with_a_history_and_nothing_left(tmp_path: Path) -> None:
     assert left_in(tmp_path / "home") == []
 
 
-def test_an_end_while_the_past_is_played(tmp_path: Path) -> None:
-    """SIGTERM ends it at once, also before everything is there."""
+def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     with running(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: port_of(log))
         process.send_signal(signal.SIGTERM)
@@ -84,8 +82,7 @@ def test_an_end_while_the_past_is_played(tmp_path: Path) -> None:
     assert left_in(tmp_path / "home") == []
 
 
-def test_a_port_that_is_taken(tmp_path: Path) -> None:
-    """One that was asked for is an error."""
+def test_requested_port_in_use_exits_3(tmp_path: Path) -> None:
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         taken.listen()

@@ -1,4 +1,4 @@
-"""For each fault of the story the service's own analysis has the right finding first, whenever its analyses come."""
+"""The demo's story, and the service's findings for each of its faults."""
 
 import importlib
 import socket
@@ -88,8 +88,7 @@ def played() -> tuple[Watching, Store]:
 
 
 @pytest.mark.parametrize("phase", PHASES)
-def test_each_fault_is_named_in_time(played: tuple[Watching, Store], phase: float) -> None:
-    """Of the first two analyses after each fault's begin one has it first, and what is set right is said to be well."""
+def test_each_fault_is_found_within_two_analyses(played: tuple[Watching, Store], phase: float) -> None:
     judged = judge(STORY, played[0].seen[phase])
     assert [(one.chapter.name, one.found) for one in judged if not one.is_right] == []
     assert [one.chapter.name for one in judged if one.after_seconds is None] == []
@@ -98,8 +97,7 @@ def test_each_fault_is_named_in_time(played: tuple[Watching, Store], phase: floa
     )
 
 
-def test_somebody_follows_the_advice(played: tuple[Watching, Store]) -> None:
-    """Settings change as reports advise, and the service notices each change."""
+def test_demo_applies_the_advice_and_service_records_changes(played: tuple[Watching, Store]) -> None:
     store = played[1]
     changes = [(one.setting, one.before, one.after) for one in reversed(store.changes(MAIN))]
     # The first is advised, the second is the fault, the third is advised.
@@ -111,8 +109,7 @@ def test_somebody_follows_the_advice(played: tuple[Watching, Store]) -> None:
     assert raised in {one.qps.value for one in advised}
 
 
-def test_the_story_holds_what_it_should() -> None:
-    """Idle, burst, throttled, a hot key, a slow API server, and set right again; a hundred clusters all the time."""
+def test_story_has_four_faults_between_healthy_chapters() -> None:
     assert [one.expected for one in CHAPTERS if one.is_fault] == [
         FindingCode.WORKERS_SATURATED,
         FindingCode.CLIENT_THROTTLED,
@@ -124,8 +121,7 @@ def test_the_story_holds_what_it_should() -> None:
     assert CLOSING_CHAPTER in {one.name for one in CHAPTERS}
 
 
-def test_places() -> None:
-    """Chapters follow each other, and begin anew after the last."""
+def test_chapters_follow_each_other_and_repeat() -> None:
     first, second = (
         Chapter(name="a", title="", seconds=10.0, expected=FindingCode.HEALTHY, clusters_per_second=1.0),
         CHAPTERS[1],
@@ -138,8 +134,7 @@ def test_places() -> None:
     assert story.get_number(second.name) == 1
 
 
-def test_judgements() -> None:
-    """A fault has to be named in one of two analyses after it; of what is well the last word counts."""
+def test_faults_are_judged_by_first_two_analyses_and_health_by_last() -> None:
     fault = replace(CHAPTERS[1], seconds=60.0, pause_seconds=5.0)
     well = replace(CHAPTERS[0], seconds=40.0)
     story = Story((fault, well))
@@ -169,8 +164,7 @@ def test_judgements() -> None:
     assert [(one.found, one.is_right) for one in judge(story, [])] == [(None, False), (None, False)]
 
 
-def test_what_the_past_keeps_is_what_a_scrape_gives() -> None:
-    """Series of the time before go on as those that are scraped: same names, labels and values."""
+def test_replayed_samples_equal_scraped_samples() -> None:
     operator = make_quiet_operator(BEGIN)
     operator.live(30_000_000_000)
     parser = ExpositionParser(SELECTION, "127.0.0.1:9")
@@ -181,16 +175,14 @@ def test_what_the_past_keeps_is_what_a_scrape_gives() -> None:
     assert len(played.samples) > 100
 
 
-def test_nobody_advises_anything() -> None:
-    """Without a report, and where the history is gone, the story goes its own way."""
+def test_no_advised_settings_without_report_or_store() -> None:
     store = Store.open(None, now=BEGIN)
     assert get_advised_settings(store, MAIN) is None
     store.close()
     assert get_advised_settings(store, MAIN) is None
 
 
-def test_an_analysis_of_nothing() -> None:
-    """What cannot be analysed is kept as a failure, as the service does."""
+def test_analysis_without_scrapes_is_stored_as_failure() -> None:
     with Store.open(None, now=BEGIN) as store:
         actor = DemoOperator(MAIN, make_quiet_operator(BEGIN))
         actor.serve()
@@ -204,8 +196,7 @@ def test_an_analysis_of_nothing() -> None:
         assert "fewer than two scrapes" in status.failure.failure.error
 
 
-def test_where_it_serves(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The usual port, or any other where that one is taken."""
+def test_default_port_in_use_falls_back_to_any_port(monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         monkeypatch.setattr(demo, "_PORT", taken.getsockname()[1])
@@ -214,8 +205,9 @@ def test_where_it_serves(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("is_there", [True, False])
-def test_a_browser(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], *, is_there: bool) -> None:
-    """It is opened where it is asked for; where there is none, the address is enough."""
+def test_browser_opens_only_on_request_and_absence_is_reported(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], *, is_there: bool
+) -> None:
     opened: list[str] = []
 
     def show(url: str) -> bool:
@@ -245,32 +237,29 @@ def short_story() -> Story:
 
 
 class TestCheck:
-    """`demo --check` says of each chapter what was found, and ends."""
+    """`demo --check`."""
 
-    def test_right(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Exit code 0 where all is as expected."""
+    def test_expected_findings_exit_0(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.demo.story.Story", short_story)
         result = CliRunner().invoke(cli, ["demo", "--check"], standalone_mode=False)
         assert result.return_value == 0
         assert result.output.splitlines()[1].split() == ["idle", "healthy", "healthy", "21", "s", "right"]
 
-    def test_wrong(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Exit code 1 where something else was found."""
+    def test_unexpected_finding_exits_1(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.demo.story.Story", wrong_story)
         result = CliRunner().invoke(cli, ["demo", "--check"], standalone_mode=False)
         assert result.return_value == 1
         assert result.output.splitlines()[1].split() == ["idle", "hot-key", "healthy", "WRONG"]
 
     @pytest.mark.parametrize("option", [("--open",), ("--for", "3s"), ("--listen-port", "0")])
-    def test_what_does_not_belong_together(self, option: tuple[str, ...]) -> None:
-        """Options for watching are refused."""
+    def test_serving_options_are_rejected(self, option: tuple[str, ...]) -> None:
         result = CliRunner().invoke(cli, ["demo", "--check", *option])
         assert result.exit_code == 2
         assert f"{option[0]} does not belong to --check" in result.output
 
 
-def test_operator_without_lines() -> None:
-    """An operator of the demo has no log and no object changes, which takes half its time."""
+def test_quiet_operator_keeps_no_log_or_object_lines() -> None:
+    """Writing them would take half of its time."""
     operator = make_quiet_operator(BEGIN)
     operator.live(60_000_000_000)
     assert operator.watcher.log.lines == operator.watcher.objects.lines == []

@@ -1,4 +1,4 @@
-"""This folder's own use of the fixtures that it offers."""
+"""The Prometheus fixtures, for this folder's own tests."""
 
 from tests.prometheusserver.fixtures import prometheus_of, prometheus_tool, system_prometheus_of
 

@@ -1,6 +1,6 @@
-"""Samples and native histograms written into a running Prometheus, which no file that promtool 2.42 reads can hold.
+"""Write samples and native histograms into a running Prometheus; promtool 2.42 cannot import the latter.
 
-Remote write 1.0: a snappy-compressed protobuf ``prometheus.WriteRequest`` (prompb/remote.proto and prompb/types.proto).
+Remote write 1.0 is a snappy-compressed protobuf ``prometheus.WriteRequest`` (prompb/remote.proto, prompb/types.proto).
 """
 
 import struct

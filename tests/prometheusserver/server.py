@@ -1,6 +1,6 @@
-"""Real servers on loopback: Prometheus and VictoriaMetrics with samples from OpenMetrics text, and Alertmanager.
+"""A real Prometheus on loopback, with data from OpenMetrics text.
 
-A server started from a thread dies with that thread: start it from the main one.
+A server dies with the thread that started it, so start it from the main thread.
 """
 
 import gzip

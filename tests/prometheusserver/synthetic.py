@@ -1,9 +1,8 @@
-"""Large histories of KubeRay operators as OpenMetrics text: a week of one, an hour of many.
+"""Large seeded histories of KubeRay operators as OpenMetrics text: a week of one, or an hour of many.
 
-Made by arithmetic alone from a seed: a queue that fills by the difference of what arrives and what workers get done,
-so that counts, sums, buckets, depth and busy workers agree with each other. Series are those of KubeRay 1.7 as
-Prometheus stores them, with the labels of a ServiceMonitor that honours the operator's own, of cAdvisor and of
-kube-state-metrics. No more is held in memory than one text's values.
+All series follow from one queue model, so counts, sums, buckets, depth and busy workers agree. They are those of
+KubeRay 1.7, cAdvisor and kube-state-metrics, with the labels of a ServiceMonitor that sets honorLabels. Only one text's
+values are in memory at a time.
 """
 
 import math

@@ -1,4 +1,4 @@
-"""Labels that a scrape adds to every series, written into OpenMetrics text as it streams by."""
+"""Add a scrape target's labels to streamed OpenMetrics text."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -38,23 +38,20 @@ def stub() -> Stub:
     return Stub()
 
 
-def test_a_server_is_started_once(stub: Stub) -> None:
-    """A path alone and a list of it are the same."""
+def test_same_recording_reuses_its_server(stub: Stub) -> None:
     of = Servers(serving=stub.serving).of(OLD)
     assert of(A) == of(A) == of([A]) == "address 1"
     assert stub.started == [A]
 
 
-def test_what_differs_has_a_server_of_its_own(stub: Stub) -> None:
-    """Another release, recording, target or flag."""
+def test_other_release_recording_target_or_flag_gets_own_server(stub: Stub) -> None:
     servers = Servers(serving=stub.serving)
     of = servers.of(OLD)
     all_of = [of(A), of(B), of(A, target=target({"job": "a"})), of(A, flags=["--x"]), servers.of(NEW)(A)]
     assert len(set(all_of)) == 5
 
 
-def test_the_one_asked_for_longest_ago_makes_place(stub: Stub) -> None:
-    """It starts anew when it is asked for again."""
+def test_least_recently_used_server_is_stopped(stub: Stub) -> None:
     of = Servers(most=2, serving=stub.serving).of(OLD)
     for path in (A, B, A, C):
         of(path)
@@ -64,8 +61,7 @@ def test_the_one_asked_for_longest_ago_makes_place(stub: Stub) -> None:
     assert stub.ended == [B, A]
 
 
-def test_all_end_together(stub: Stub) -> None:
-    """And are forgotten."""
+def test_close_stops_and_forgets_all_servers(stub: Stub) -> None:
     servers = Servers(serving=stub.serving)
     servers.of(OLD)(A)
     servers.of(OLD)(B)
@@ -74,8 +70,7 @@ def test_all_end_together(stub: Stub) -> None:
     assert servers.of(OLD)(A) == "address 3"
 
 
-def test_one_that_does_not_start_is_not_kept(stub: Stub) -> None:
-    """The next test is told the same, and the others go on."""
+def test_failed_start_is_not_cached(stub: Stub) -> None:
     stub.refused = A
     servers = Servers(serving=stub.serving)
     for _ in range(2):
@@ -85,20 +80,17 @@ def test_one_that_does_not_start_is_not_kept(stub: Stub) -> None:
 
 
 def test_folders_share_the_sessions_servers(pytestconfig: pytest.Config) -> None:
-    """Each folder that imports the fixtures has fixtures of its own, but not servers."""
     assert servers_of(pytestconfig) is servers_of(pytestconfig)
 
 
-def test_each_release_keeps_its_server(prometheus_of: PrometheusOf, data: Path) -> None:
-    """A recording's real server is asked for twice, and started once."""
+def test_real_server_is_reused(prometheus_of: PrometheusOf, data: Path) -> None:
     recording = data / "recordings" / "standby-replica"
     assert prometheus_of(recording) == prometheus_of(recording)
 
 
-def test_the_machines_own_alone_can_be_had(
+def test_system_fixture_shares_the_system_server(
     system_prometheus_of: PrometheusOf, prometheus_of: PrometheusOf, prometheus_tool: Tool, data: Path
 ) -> None:
-    """It is the same server as that of the tests with each release."""
     recording = data / "recordings" / "standby-replica"
     same = system_prometheus_of(recording) == prometheus_of(recording)
     assert same == (prometheus_tool.name == "system")

@@ -1,4 +1,4 @@
-"""Recordings in a real Prometheus: whole, labelled as a scrape would, and gone afterwards."""
+"""Serving recordings from a real Prometheus."""
 
 import contextlib
 import gzip
@@ -81,8 +81,7 @@ def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.parametrize("name", RECORDINGS)
-def test_every_sample_of_a_recording_is_there(prometheus_of: PrometheusOf, data: Path, name: str) -> None:
-    """Series by series as many as the file has, with the same times and values, and nothing else."""
+def test_every_sample_of_a_recording_is_stored(prometheus_of: PrometheusOf, data: Path, name: str) -> None:
     lines = lines_of(data / "recordings" / name)
     stored = in_store(prometheus_of(data / "recordings" / name), *times_of(lines))
     wanted = in_file(lines)
@@ -90,8 +89,8 @@ def test_every_sample_of_a_recording_is_there(prometheus_of: PrometheusOf, data:
     assert stored == wanted
 
 
-def test_a_recording_of_types_unknown_is_whole(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """The product's own writer makes buckets, sums and counts families of their own."""
+def test_families_of_unknown_type_are_stored(prometheus_tool: Tool, tmp_path: Path) -> None:
+    """The product writes buckets, sums and counts as separate families."""
     text = (
         '# TYPE w_bucket unknown\nw_bucket{le="1.0",instance="a"} 1 10.5\nw_bucket{le="+Inf",instance="a"} 2 10.5\n'
         '# TYPE w_count unknown\nw_count{instance="a"} 2 10.5\n# TYPE w_sum unknown\nw_sum{instance="a"} 2.5 10.5\n'
@@ -102,8 +101,7 @@ def test_a_recording_of_types_unknown_is_whole(prometheus_tool: Tool, tmp_path: 
         assert in_store(address, 10, 13) == in_file(text.splitlines())
 
 
-def test_a_file_is_as_good_as_its_folder(prometheus_tool: Tool, data: Path, tmp_path: Path) -> None:
-    """Packed or not, alone or in a list, or as text that is just being made."""
+def test_plain_gzip_list_and_stream_give_the_same_data(prometheus_tool: Tool, data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / "standby-replica"
     plain = tmp_path / "metrics.om"
     plain.write_bytes(gzip.decompress(metrics_file(recording).read_bytes()))
@@ -118,8 +116,7 @@ def test_a_file_is_as_good_as_its_folder(prometheus_tool: Tool, data: Path, tmp_
 
 
 @pytest.mark.parametrize("added", [target({"cluster": "eu", "job": 'a"b\\', "pod": "p"}, "replace")])
-def test_labels_of_a_target_are_on_every_series(prometheus_of: PrometheusOf, data: Path, added: Target) -> None:
-    """As a scrape configuration or an external label would put them; samples are the same."""
+def test_target_labels_are_on_every_series(prometheus_of: PrometheusOf, data: Path, added: Target) -> None:
     recording = data / "recordings" / "standby-replica"
     lines = lines_of(recording)
     found = in_store(prometheus_of(recording, target=added), *times_of(lines))
@@ -127,8 +124,7 @@ def test_labels_of_a_target_are_on_every_series(prometheus_of: PrometheusOf, dat
     assert sum(map(len, found.values())) == sum(map(len, in_file(lines).values()))
 
 
-def test_labels_of_a_target_come_to_text_being_made(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """And not to its comments."""
+def test_target_labels_are_added_to_streamed_text(prometheus_tool: Tool, tmp_path: Path) -> None:
     text = ["# TYPE a gauge\n", "a 1 5\na 2 6\n", 'b{job="own"} 1 5\n', "# EOF\n"]
     added = target({"job": "new"})
     create_tsdb(prometheus_tool, [text], tmp_path, target=added)
@@ -137,7 +133,6 @@ def test_labels_of_a_target_come_to_text_being_made(prometheus_tool: Tool, tmp_p
 
 
 def test_samples_of_any_date_are_kept(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """Decades ago or ahead, and in parts of one history."""
     times = [631152000.0, 1795980809.0, 2556144000.0]
     parts = [[f'a{{x="1"}} {number} {time}\n', "# EOF\n"] for number, time in enumerate(times)]
     create_tsdb(prometheus_tool, parts, tmp_path)
@@ -145,8 +140,7 @@ def test_samples_of_any_date_are_kept(prometheus_tool: Tool, tmp_path: Path) -> 
         assert [instant(address, "a", time)[0]["value"][1] for time in times] == ["0", "1", "2"]
 
 
-def test_parts_of_one_history_are_one(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """Files that follow each other."""
+def test_consecutive_files_form_one_history(prometheus_tool: Tool, tmp_path: Path) -> None:
     for number in range(2):
         text = f"a {number} {1000 + number}\n# EOF\n"
         (tmp_path / f"{number}.om").write_text(text, encoding="utf-8")
@@ -154,8 +148,7 @@ def test_parts_of_one_history_are_one(prometheus_tool: Tool, tmp_path: Path) -> 
         assert samples(address, 1000, 1001) == {frozenset({("__name__", "a")}): [[1000, "0"], [1001, "1"]]}
 
 
-def test_a_server_knows_nothing_but_what_it_was_given(prometheus_of: PrometheusOf, data: Path) -> None:
-    """It scrapes nothing, itself included, so there is nothing at its own time."""
+def test_server_scrapes_nothing(prometheus_of: PrometheusOf, data: Path) -> None:
     lines = lines_of(data / "recordings" / "standby-replica")
     address = prometheus_of(data / "recordings" / "standby-replica")
     targets = httpx.get(f"{address}/api/v1/targets", trust_env=False).json()["data"]
@@ -164,8 +157,7 @@ def test_a_server_knows_nothing_but_what_it_was_given(prometheus_of: PrometheusO
     assert set(names) == {dict(labels)["__name__"] for labels in in_file(lines)}
 
 
-def test_nothing_is_left(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
-    """The process ends with the block, and its folder with it."""
+def test_process_and_folder_are_removed_on_exit(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
     with served(prometheus_tool, data / "recordings" / "standby-replica") as address:
         assert of_port(address)
         assert list(temporary.iterdir())
@@ -175,8 +167,7 @@ def test_nothing_is_left(prometheus_tool: Tool, data: Path, temporary: Path) -> 
         httpx.get(f"{address}/-/ready", trust_env=False)
 
 
-def test_nothing_is_left_after_a_failure(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
-    """Whatever ends the block."""
+def test_process_and_folder_are_removed_on_exception(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
     serving = served(prometheus_tool, data / "recordings" / "standby-replica")
     with pytest.raises(KeyboardInterrupt) as raised, serving as address:
         raise KeyboardInterrupt(address)
@@ -184,8 +175,7 @@ def test_nothing_is_left_after_a_failure(prometheus_tool: Tool, data: Path, temp
     assert list(temporary.iterdir()) == []
 
 
-def test_the_server_dies_with_the_tests(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
-    """Even if they are killed."""
+def test_server_dies_when_the_test_process_is_killed(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
     program = (
         "import sys, time; from pathlib import Path; sys.path.insert(0, sys.argv[1]);"
         "from tests.prometheusserver.server import served; from tests.prometheusserver.tools import find\n"
@@ -210,10 +200,9 @@ def test_the_server_dies_with_the_tests(prometheus_tool: Tool, data: Path, tempo
     [("no metric at all\n", "invalid syntax"), ("a 1 5\n", "EOF"), ("a 1\n# EOF\n", "timestamp")],
     ids=["words", "cut", "without time"],
 )
-def test_text_that_is_no_openmetrics_is_refused(
+def test_invalid_openmetrics_is_rejected_with_file_name(
     prometheus_tool: Tool, tmp_path: Path, temporary: Path, text: str, said: str
 ) -> None:
-    """With the file's name and what the program says of it."""
     (tmp_path / "bad.om").write_text(text, encoding="utf-8")
     with pytest.raises(ServerError, match=rf"bad\.om: (?s:.*){said}"), served(prometheus_tool, tmp_path / "bad.om"):
         pytest.fail("it was served")
@@ -223,8 +212,7 @@ def test_text_that_is_no_openmetrics_is_refused(
 @pytest.mark.parametrize(
     "content", [None, b"no gzip", gzip.compress(b"a 1 5\n# EOF\n" * 99, mtime=0)[:-20]], ids=["none", "plain", "cut"]
 )
-def test_a_file_that_cannot_be_read_is_named(prometheus_tool: Tool, tmp_path: Path, content: bytes | None) -> None:
-    """One that is not there, is not packed, or is cut off."""
+def test_unreadable_file_is_named(prometheus_tool: Tool, tmp_path: Path, content: bytes | None) -> None:
     path = tmp_path / "metrics.om.gz"
     if content is not None:
         path.write_bytes(content)
@@ -232,14 +220,12 @@ def test_a_file_that_cannot_be_read_is_named(prometheus_tool: Tool, tmp_path: Pa
         pytest.fail("it was served")
 
 
-def test_a_server_that_does_not_start_says_why(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """With the end of its log."""
+def test_start_failure_includes_the_log(prometheus_tool: Tool, tmp_path: Path) -> None:
     with pytest.raises(ServerError, match=r"(?s)ended with.*--no-such-flag"):
         running(prometheus_tool, tmp_path, flags=["--no-such-flag"]).__enter__()
 
 
 def test_flags_reach_the_server(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """For tests of limits."""
     create_tsdb(prometheus_tool, [["a 1 5\nb 1 5\n", "# EOF\n"]], tmp_path)
     with running(prometheus_tool, tmp_path, flags=["--query.max-samples=1"]) as address:
         answer = httpx.get(f"{address}/api/v1/query", params={"query": '{__name__!=""}', "time": "5"}, trust_env=False)
@@ -260,10 +246,9 @@ def ports(*numbers: int) -> Iterator[list[int]]:
     return iter([[number] for number in numbers])
 
 
-def test_a_port_that_was_taken_is_left_for_another(
+def test_port_in_use_is_retried_with_another(
     prometheus_tool: Tool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, taken: int
 ) -> None:
-    """Somebody else may be faster."""
     offered = ports(taken, *free_ports(1))
     monkeypatch.setattr(module, "free_ports", lambda count: next(offered))
     with running(prometheus_tool, tmp_path) as address:
@@ -271,10 +256,9 @@ def test_a_port_that_was_taken_is_left_for_another(
         assert httpx.get(f"{address}/-/ready", trust_env=False).is_success
 
 
-def test_another_prometheus_is_not_taken_for_ours(
+def test_other_prometheus_on_the_port_is_not_used(
     prometheus_of: PrometheusOf, prometheus_tool: Tool, data: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One that has the port answers too, but about another folder."""
     other = prometheus_of(data / "recordings" / "standby-replica")
     offered = ports(int(other.rpartition(":")[2]), *free_ports(1))
     monkeypatch.setattr(module, "free_ports", lambda count: next(offered))
@@ -282,10 +266,9 @@ def test_another_prometheus_is_not_taken_for_ours(
         assert address != other
 
 
-def test_a_port_that_is_always_taken_ends_the_tries(
+def test_port_retries_are_limited(
     prometheus_tool: Tool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, taken: int
 ) -> None:
-    """With what the server said."""
     monkeypatch.setattr(module, "free_ports", lambda count: [taken])
     with pytest.raises(ServerError, match="address already in use"):
         running(prometheus_tool, tmp_path).__enter__()

@@ -44,8 +44,7 @@ def series(found: dict[str, Points], name: str, controller: str = "raycluster") 
     return points
 
 
-def test_histories_are_the_same_each_time() -> None:
-    """From the same seed the same text, and another seed is another history."""
+def test_seed_determines_the_history() -> None:
     first, again, other = ("".join(next(Fleet(2, seed=seed).texts())) for seed in (1, 1, 2))
     assert first == again != other
     one, same, another = ("".join(next(Week(seed=seed).texts())) for seed in (1, 1, 2))
@@ -53,7 +52,6 @@ def test_histories_are_the_same_each_time() -> None:
 
 
 def test_a_week_has_bursts_restarts_and_a_gap() -> None:
-    """Three bursts a day, and while the backlog goes neither a restart nor the gap."""
     week = Week()
     assert len(week.bursts) == 21
     assert len(week.restarts) == 2
@@ -64,13 +62,11 @@ def test_a_week_has_bursts_restarts_and_a_gap() -> None:
         assert not any(burst.start - 600 < restart < burst.end + 3000 for restart in week.restarts)
 
 
-def test_texts_are_made_as_they_are_asked_for() -> None:
-    """Ten years begin at once."""
+def test_texts_are_generated_lazily() -> None:
     assert next(next(Week(days=3650).texts())).startswith("# TYPE ")
 
 
-def test_a_text_is_a_block_of_whole_lines() -> None:
-    """It spans no two blocks, and families are together, as OpenMetrics asks."""
+def test_each_text_is_one_block_of_valid_lines() -> None:
     numbers: list[float] = []
     for text in DAY.texts():
         pieces = list(text)
@@ -86,7 +82,6 @@ def test_a_text_is_a_block_of_whole_lines() -> None:
 
 
 def test_the_gap_is_empty_and_steps_are_even(day: dict[str, Points]) -> None:
-    """Even an answer that failed is stored, but not in the gap."""
     (up,) = (points for key, points in day.items() if key.startswith("up{"))
     assert len(up) == 24 * 60 - 120
     assert not any(DAY.gap.overlap(time, time + 0.001) for time, _ in up)
@@ -95,8 +90,7 @@ def test_the_gap_is_empty_and_steps_are_even(day: dict[str, Points]) -> None:
     assert [value for _, value in up].count(0) == 2
 
 
-def test_a_restart_starts_counters_anew() -> None:
-    """The process has a later start, and comes to all objects again."""
+def test_restart_resets_counters_and_start_time() -> None:
     week = Week(days=4, step=600.0)
     found = read(week.texts())
     adds = series(found, "workqueue_adds_total")
@@ -111,8 +105,7 @@ def test_a_restart_starts_counters_anew() -> None:
     assert restarts[-1][1] == 2
 
 
-def test_bursts_fill_the_queue_and_the_rest_is_quiet(day: dict[str, Points]) -> None:
-    """The backlog is largest in a burst, and gone some minutes later."""
+def test_queue_is_deep_only_around_bursts_and_restarts(day: dict[str, Points]) -> None:
     depth = series(day, "workqueue_depth")
     assert len(DAY.bursts) == 3
     for burst in DAY.bursts:
@@ -127,8 +120,7 @@ def test_bursts_fill_the_queue_and_the_rest_is_quiet(day: dict[str, Points]) -> 
 
 
 @pytest.mark.parametrize("controller", ["raycluster", "rayjob", "rayservice"])
-def test_figures_of_a_queue_agree(day: dict[str, Points], controller: str) -> None:
-    """Reconciles by result, counts of histograms and what was added; work is no more than the workers' time."""
+def test_queue_series_are_consistent(day: dict[str, Points], controller: str) -> None:
     adds, depth = (series(day, f"workqueue_{name}", controller) for name in ("adds_total", "depth"))
     work = series(day, "workqueue_work_duration_seconds_count", controller)
     busy = series(day, "workqueue_work_duration_seconds_sum", controller)
@@ -142,8 +134,7 @@ def test_figures_of_a_queue_agree(day: dict[str, Points], controller: str) -> No
         assert more - spent <= (after - before) * 1.0 + 1
 
 
-def test_buckets_grow_with_their_bounds(day: dict[str, Points]) -> None:
-    """And with time until a restart; the last is the count."""
+def test_buckets_are_cumulative_and_end_at_the_count(day: dict[str, Points]) -> None:
     histograms: dict[str, dict[float, Points]] = defaultdict(dict)
     for key, points in day.items():
         if bound := LE.search(key):
@@ -158,8 +149,7 @@ def test_buckets_grow_with_their_bounds(day: dict[str, Points]) -> None:
             assert values == sorted(values)
 
 
-def test_series_are_those_of_an_operator(day: dict[str, Points], shared: Path) -> None:
-    """By name all that a real one of the same release has, and its container's limits."""
+def test_series_names_match_a_real_operator(day: dict[str, Points], shared: Path) -> None:
     real = gzip.decompress((shared / "recordings" / "after-ten-workers" / "metrics.om.gz").read_bytes()).decode()
     names = {re.split("[{ ]", line)[0] for line in real.splitlines() if not line.startswith("#")}
     own = {"kube_pod_container_resource_limits", "kube_pod_container_status_restarts_total"}
@@ -167,8 +157,7 @@ def test_series_are_those_of_an_operator(day: dict[str, Points], shared: Path) -
     assert len(day) > 500
 
 
-def test_the_second_restart_may_be_another_pod() -> None:
-    """As a rollout makes it; else the Pod stays."""
+def test_rollout_adds_a_second_pod() -> None:
     pods = [
         {
             key
@@ -180,8 +169,7 @@ def test_the_second_restart_may_be_another_pod() -> None:
     assert [len(found) for found in pods] == [1, 2]
 
 
-def test_a_fleet_is_told_apart_by_cluster() -> None:
-    """Each operator has the same series, at the same steps."""
+def test_fleet_operators_have_equal_series_by_cluster() -> None:
     fleet = Fleet(10)
     found = read(fleet.texts())
     by_cluster: dict[str, list[str]] = defaultdict(list)
@@ -195,15 +183,13 @@ def test_a_fleet_is_told_apart_by_cluster() -> None:
     assert all(fleet.start <= time < fleet.end for points in found.values() for time, _ in points)
 
 
-def test_a_fleet_may_come_in_parts() -> None:
-    """As many operators in each text as said; together they are the same."""
+def test_split_fleet_equals_whole_fleet() -> None:
     parts = list(Fleet(5, per_text=2).texts())
     assert len(parts) == 3
     assert read(parts) == read(Fleet(5).texts())
 
 
-def test_operators_fare_as_their_nature_says() -> None:
-    """One is saturated, one waits in its client, and most are quiet."""
+def test_backlog_and_limiter_wait_follow_each_operators_kind() -> None:
     fleet = Fleet(8)
     found = read(fleet.texts())
     assert {fleet.nature_of(cluster) for cluster in fleet.clusters} == set(NATURES)
@@ -220,8 +206,7 @@ def test_operators_fare_as_their_nature_says() -> None:
         assert (waited > 100) == (nature == "throttled")
 
 
-def test_a_real_server_has_it_all(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """As many samples of each series as were written, and its own arithmetic finds what was meant."""
+def test_real_prometheus_stores_the_whole_history(prometheus_tool: Tool, tmp_path: Path) -> None:
     week = Week(days=2, step=600.0)
     create_tsdb(prometheus_tool, week.texts(), tmp_path)
     wanted = read(week.texts())
@@ -236,8 +221,7 @@ def test_a_real_server_has_it_all(prometheus_tool: Tool, tmp_path: Path) -> None
     assert week.start == START
 
 
-def test_a_real_server_has_a_fleet(prometheus_tool: Tool, tmp_path: Path) -> None:
-    """Each operator is there by the label of its cluster."""
+def test_real_prometheus_lists_every_cluster_of_a_fleet(prometheus_tool: Tool, tmp_path: Path) -> None:
     fleet = Fleet(9)
     create_tsdb(prometheus_tool, fleet.texts(), tmp_path)
     with running(prometheus_tool, tmp_path) as address:

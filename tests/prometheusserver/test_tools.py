@@ -23,54 +23,47 @@ def missing(name: str) -> Tool:
 
 
 @pytest.mark.parametrize("stream", ["1", "2"])
-def test_the_machines_own_says_its_release(tmp_path: Path, stream: str) -> None:
-    """On either stream, and without what Debian adds to it."""
+def test_system_version_is_read_from_either_stream(tmp_path: Path, stream: str) -> None:
     says = f'echo "prometheus, version 2.42.0+ds (branch: debian/sid, revision: 1)" >&{stream}'
     paths = {name: program(tmp_path, name, says) for name in ("prometheus", "promtool")}
     assert system_tool(paths.get) == Tool("system", "2.42.0", tmp_path / "prometheus", tmp_path / "promtool")
 
 
 @pytest.mark.parametrize("there", [[], ["prometheus"], ["promtool"]])
-def test_one_that_is_not_whole_is_missing(there: list[str]) -> None:
-    """Both programs are needed, and the text says how to install them."""
+def test_missing_program_gives_install_hint(there: list[str]) -> None:
     with pytest.raises(MissingToolError, match="make system-deps"):
         system_tool({name: f"/bin/{name}" for name in there}.get)
 
 
-def test_the_labs_has_the_release_of_its_module(tmp_path: Path) -> None:
-    """Its programs say none."""
+def test_lab_version_comes_from_its_module(tmp_path: Path) -> None:
+    """The lab's binaries do not report a version."""
     tool = lab_tool(lambda: Toolbox({name: tmp_path / name for name in ("prometheus", "promtool")}))
     assert tool.version.startswith("3.")
     assert tool.prometheus == tmp_path / "prometheus"
     assert str(tool) == f"Prometheus {tool.version} (lab)"
 
 
-def test_the_labs_is_missing_until_it_is_built() -> None:
-    """The text says what builds it."""
+def test_unbuilt_lab_gives_build_hint() -> None:
     with pytest.raises(MissingToolError, match="make lab-build"):
         lab_tool(lambda: NOT_BUILT)
 
 
-def test_a_missing_tool_skips_the_test_with_its_reason() -> None:
-    """On a machine of a developer."""
+def test_missing_tool_skips_with_its_reason() -> None:
     with pytest.raises(pytest.skip.Exception, match="no system; get it"):
         find_or_leave_out("system", {}, missing)
 
 
-def test_in_ci_the_machines_own_has_to_be_there() -> None:
-    """Else the checks with a real Prometheus would drop out unseen."""
+def test_missing_system_tool_fails_in_ci() -> None:
     with pytest.raises(pytest.fail.Exception, match="no system; get it"):
         find_or_leave_out("system", {"CI": "true"}, missing)
 
 
-def test_the_programs_are_told_apart(prometheus_tool: Tool) -> None:
-    """Each name is one release, and programs that are there are found again."""
+def test_each_tool_has_its_major_version(prometheus_tool: Tool) -> None:
     assert find(prometheus_tool.name) == prometheus_tool
     assert prometheus_tool.version.split(".")[0] in {"system": ("2", "3"), "lab": ("3",)}[prometheus_tool.name]
 
 
-def test_the_first_step_of_all_tests_installs_the_machines_own() -> None:
-    """Debian's package is among the system's tools."""
+def test_makefile_installs_system_prometheus() -> None:
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     (tools,) = (line for line in makefile.splitlines() if line.startswith("SYSTEM_TOOLS"))
     assert {"prometheus:prometheus", "promtool:prometheus"} <= set(tools.split())

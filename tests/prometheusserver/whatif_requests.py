@@ -1,4 +1,4 @@
-"""What tests ask of a Prometheus without the product: plain calls, with explicit times."""
+"""Direct queries to a Prometheus, without the product."""
 
 from typing import Any
 

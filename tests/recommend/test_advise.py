@@ -61,8 +61,7 @@ def verdict(
         FindingCode.HOT_KEY,
     ],
 )
-def test_another_episode_that_asks_for_a_change_is_heard(code: FindingCode) -> None:
-    """A verdict that leaves the settings alone does not silence an episode in which keys waited for workers."""
+def test_saturated_episode_drives_advice_if_verdict_changes_no_setting(code: FindingCode) -> None:
     shown = verdict(code)
     advice, basis = make_advice([shown, SATURATED], shown, POLICY, ARGS)
     assert basis is SATURATED
@@ -72,8 +71,7 @@ def test_another_episode_that_asks_for_a_change_is_heard(code: FindingCode) -> N
 
 
 @pytest.mark.parametrize("code", [FindingCode.INSUFFICIENT_DATA, FindingCode.NOT_LEADER])
-def test_a_refusal_gives_no_number(code: FindingCode) -> None:
-    """For any setting, whatever it is now."""
+def test_refusal_gives_no_number_for_any_setting(code: FindingCode) -> None:
     refusal = diagnosis_of(a_finding(code, refuses=True), of=case(saturated(), process(cpu_limit_cores=0.1)))
     advice, _ = make_advice([refusal], refusal, POLICY, ARGS)
     assert {(knob.direction, knob.value) for _, knob in advice.knobs()} == {(Direction.NO_NUMBER, None)}
@@ -91,8 +89,7 @@ def test_a_refusal_gives_no_number(code: FindingCode) -> None:
         FindingCode.NOT_LEADER,
     ],
 )
-def test_a_verdict_with_a_say_of_its_own_stands(code: FindingCode) -> None:
-    """What must be mended first is not overruled by another episode."""
+def test_blocking_verdict_is_not_overruled_by_another_episode(code: FindingCode) -> None:
     shown = verdict(code)
     _, basis = make_advice([shown, SATURATED], shown, POLICY, ARGS)
     assert basis is shown
@@ -107,23 +104,20 @@ def test_a_verdict_with_a_say_of_its_own_stands(code: FindingCode) -> None:
         verdict(FindingCode.ERROR_RETRIES),
     ],
 )
-def test_notes_start_ups_and_other_findings_ask_for_nothing(other: Diagnosis) -> None:
-    """Only a warning under load about settings is heard."""
+def test_notes_startups_and_other_findings_do_not_drive_advice(other: Diagnosis) -> None:
     shown = verdict(FindingCode.HEALTHY, Severity.INFO)
     _, basis = make_advice([shown, other], shown, POLICY, ARGS)
     assert basis is shown
 
 
-def test_of_several_the_worst_is_heard() -> None:
-    """The one in which most time was lost."""
+def test_episode_with_most_lost_time_drives_advice() -> None:
     mild = diagnosis_of(a_finding(FindingCode.WORKERS_SATURATED), of=case(saturated(backlog_mean=2.0), loaded_client()))
     shown = verdict(FindingCode.HEALTHY, Severity.INFO)
     _, basis = make_advice([shown, mild, SATURATED], shown, POLICY, ARGS)
     assert basis is SATURATED
 
 
-def test_actions_come_once_and_are_few() -> None:
-    """Six at most, each once, in the order of the findings."""
+def test_actions_are_unique_and_at_most_six() -> None:
     steps = tuple(f"step {number}" for number in range(5))
     findings = [a_finding(code, next_steps=(*steps, code.value)) for code in list(FindingCode)[:4]]
     made = diagnosis_of(*findings)
@@ -132,7 +126,6 @@ def test_actions_come_once_and_are_few() -> None:
 
 
 def test_nothing_to_change_gives_no_patch() -> None:
-    """Advice that keeps everything."""
     made = diagnose(case())
     advice, _ = make_advice([made], made, POLICY, ARGS)
     assert {knob.direction for _, knob in advice.knobs()} == {Direction.KEEP}
@@ -140,7 +133,6 @@ def test_nothing_to_change_gives_no_patch() -> None:
 
 
 def test_workers_cpu_and_qps_are_raised_together() -> None:
-    """A saturated operator whose Pods come at QPS and whose CPU limit has no room."""
     made = diagnose(
         case(
             saturated(oldest_wait_seconds_peak=90.0),
@@ -304,8 +296,7 @@ GUARDS: Final = frozenset(
 
 
 @given(sample=cases())
-def test_advice_keeps_its_promises(sample: Sample) -> None:
-    """Whatever the signals: values fit their directions, steps are bounded, guards hold, and it is the same twice."""
+def test_advice_is_consistent_bounded_and_deterministic(sample: Sample) -> None:
     one = sample.case
     diagnosis = diagnose(one)
     assert diagnosis.findings
@@ -342,8 +333,7 @@ def test_advice_keeps_its_promises(sample: Sample) -> None:
 
 
 @given(sample=cases())
-def test_findings_are_sound(sample: Sample) -> None:
-    """Whatever the signals: ratios are ratios, losses are not negative, and no code comes twice."""
+def test_findings_have_unique_codes_and_valid_losses(sample: Sample) -> None:
     findings = diagnose(sample.case).findings
     assert len({made.code for made in findings}) == len(findings)
     for made in findings:
@@ -354,15 +344,13 @@ def test_findings_are_sound(sample: Sample) -> None:
 
 
 @pytest.mark.parametrize("workers", [1.0, 3.0, 50.0])
-def test_four_times_is_the_bound(workers: float) -> None:
-    """Waits of hours do not lead further."""
+def test_concurrency_rises_at_most_fourfold(workers: float) -> None:
     made = diagnose(case(saturated(workers=workers, oldest_wait_seconds_peak=9000.0), loaded_client()))
     advice, _ = make_advice([made], made, POLICY, ARGS)
     assert advice.concurrency.value == 4.0 * workers
 
 
-def test_an_idle_operator_is_left_alone() -> None:
-    """Nothing to do is advice as well."""
+def test_idle_operator_gets_no_actions() -> None:
     made = diagnose(case(controller(), client()))
     advice, _ = make_advice([made], made, POLICY, ARGS)
     assert advice.actions == ()

@@ -52,24 +52,21 @@ def polling(name: str, *, work: float, wait: float, workers: float, rate: float)
 
 
 def test_offered_load_is_the_busy_time_without_a_backlog() -> None:
-    """Workers that nobody waits for do all the work there is."""
     assert offered_workers(controller(busy_workers_mean=1.4)) == 1.4
 
 
 @pytest.mark.parametrize(("backlog", "offered"), [(1.0, 4.0), (0.9, 2.0)])
-def test_with_a_backlog_it_is_at_least_the_workers(backlog: float, offered: float) -> None:
-    """While keys wait all the time every worker would have work."""
+def test_offered_load_with_a_backlog_is_at_least_the_workers(backlog: float, offered: float) -> None:
     assert offered_workers(controller(workers=4.0, busy_workers_mean=2.0, backlog_mean=backlog)) == offered
 
 
-def test_unknown_workers_leave_the_busy_time() -> None:
-    """A backlog without a number of workers adds nothing."""
+def test_offered_load_is_busy_time_if_workers_are_unknown() -> None:
     assert offered_workers(controller(workers=None, busy_workers_mean=2.0, backlog_mean=9.0)) == 2.0
     assert offered_workers(unknown_controller()) is None
     assert needed_workers(unknown_controller(), POLICY) is None
 
 
-def test_a_timer_makes_a_closed_loop() -> None:
+def test_polling_load_is_that_of_a_closed_loop() -> None:
     """20 services, 0.43 s of work, a timer of 2 s: one worker serves 2.3/s, the load is 20 x 0.43 / 2.43 workers."""
     rate = 1.0 / 0.43
     services = polling("rayservice", work=0.43, wait=20.0 / rate - 2.43, workers=1.0, rate=rate)
@@ -78,29 +75,25 @@ def test_a_timer_makes_a_closed_loop() -> None:
     assert needed_workers(services, POLICY) == pytest.approx(20 * 0.43 / 2.43 / 0.7)
 
 
-def test_rayjobs_come_back_after_three_seconds() -> None:
-    """The timer is the controller's own."""
+def test_rayjob_load_uses_its_three_second_timer() -> None:
     jobs = polling("rayjob", work=2.0, wait=35.0, workers=2.0, rate=1.0)
     assert isinstance(jobs, type(controller()))
     assert offered_workers(jobs) == pytest.approx(40.0 * 2.0 / 5.0)
 
 
 @pytest.mark.parametrize("missing", ["reconciles_per_second", "work_seconds_mean"])
-def test_a_loop_without_its_figures_is_taken_as_open(missing: str) -> None:
-    """Unknown rate or work leave the busy time."""
+def test_polling_load_is_busy_time_without_rate_or_work(missing: str) -> None:
     given: Given = {"busy_workers_mean": 0.9, missing: None}
     assert offered_workers(controller("rayservice", workers=1.0, **given)) == 0.9
 
 
-def test_need_is_load_over_target() -> None:
-    """At 70 % busy; the target is a setting."""
+def test_need_is_load_over_target_utilisation() -> None:
     one = controller(busy_workers_mean=1.4)
     assert needed_workers(one, POLICY) == pytest.approx(2.0)
     assert needed_workers(one, policy(target_utilisation=0.5)) == pytest.approx(2.8)
 
 
-def test_need_meets_the_wait_target() -> None:
-    """A wait four times the target needs four times the workers, where a true backlog caused it."""
+def test_need_grows_with_wait_only_if_a_backlog_caused_it() -> None:
     one = controller(workers=2.0, busy_workers_mean=0.5, backlog_peak=3.0, oldest_wait_seconds_peak=20.0)
     assert needed_workers(one, POLICY) == pytest.approx(8.0)
     assert needed_workers(one, policy(wait_target_seconds=20.0)) == pytest.approx(2.0)
@@ -108,14 +101,13 @@ def test_need_meets_the_wait_target() -> None:
     assert needed_workers(itself, POLICY) == pytest.approx(0.5 / 0.7)
 
 
-def test_the_advice_is_the_need_rounded_up() -> None:
+def test_advice_is_the_need_rounded_up() -> None:
     """Four busy workers at 70 % are six."""
     one = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
     assert advised(one) == (Direction.RAISE, 4.0, 6.0)
 
 
-def test_never_more_than_fourfold() -> None:
-    """A wait of minutes still gives four times the workers; the step is a setting."""
+def test_raise_is_bounded_by_largest_step() -> None:
     one = saturated(workers=2.0, oldest_wait_seconds_peak=600.0)
     assert advised(one) == (Direction.RAISE, 2.0, 8.0)
     assert advised(one, policy=policy(largest_step=2.0)) == (Direction.RAISE, 2.0, 4.0)
@@ -123,8 +115,8 @@ def test_never_more_than_fourfold() -> None:
     assert "at most 4 x in one step" in made.reason
 
 
-def test_it_stops_where_one_more_worker_hardly_helps() -> None:
-    """The n-th worker shortens a wait of 2 s at 10 workers by 20 / (n (n - 1)) s; 0.25 s is the least worth having."""
+def test_raise_stops_where_one_more_worker_hardly_helps() -> None:
+    """The n-th worker shortens a wait of 2 s at 10 workers by 20 / (n (n - 1)) s; the minimum gain is 0.25 s."""
     busy = saturated(workers=10.0, oldest_wait_seconds_peak=2.0)
     assert advised(busy, settings(concurrency=10.0)) == (Direction.KEEP, 10.0, 10.0)
     assert advised(busy, settings(concurrency=10.0), policy=policy(smallest_gain_ratio=0.02)) == (
@@ -136,16 +128,14 @@ def test_it_stops_where_one_more_worker_hardly_helps() -> None:
     assert made.reason == "keys of raycluster wait so briefly that one more worker would hardly shorten it"
 
 
-def test_a_stop_below_the_need_is_said() -> None:
-    """The advice names the number beyond which more workers gain little."""
+def test_reason_names_the_point_of_diminishing_returns() -> None:
     busy = saturated(workers=10.0, oldest_wait_seconds_peak=4.0)
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
     assert made.value == 13.0
     assert made.reason.endswith("; beyond 13 one more would hardly shorten the wait")
 
 
-def test_one_flag_serves_the_neediest() -> None:
-    """RayClusters need six workers, RayJobs more."""
+def test_shared_flag_follows_the_neediest_controller() -> None:
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=11.0, reconciles_per_second=None)
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
     assert made.value == 12.0
@@ -156,8 +146,7 @@ def test_one_flag_serves_the_neediest() -> None:
     assert made.reason.startswith("rayjob needs 20 workers")
 
 
-def test_a_controller_of_fixed_workers_neither_drives_nor_bounds_the_flag() -> None:
-    """raycluster-mtls has one worker whatever the flag says."""
+def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
     mtls = saturated("raycluster-mtls", oldest_wait_seconds_peak=90.0)
     calm = controller(workers=4.0, busy_workers_mean=0.5)
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(calm, mtls)), POLICY)
@@ -167,8 +156,7 @@ def test_a_controller_of_fixed_workers_neither_drives_nor_bounds_the_flag() -> N
     assert advised(mtls, busy, settings(concurrency=4.0)) == (Direction.RAISE, 4.0, 6.0)
 
 
-def test_only_controllers_of_fixed_workers_leave_the_flag() -> None:
-    """Where nothing else is known, the flag stays."""
+def test_flag_is_kept_if_all_controllers_have_fixed_workers() -> None:
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated("raycluster-mtls"), settings())), POLICY)
     assert (made.direction, made.value) == (Direction.KEEP, 4.0)
     assert "does not reach" in made.reason
@@ -188,13 +176,11 @@ def test_only_controllers_of_fixed_workers_leave_the_flag() -> None:
         ("1.1.1", "somebody-elses", True),
     ],
 )
-def test_whom_the_flag_reaches(version: str | None, controller_name: str, reached: bool) -> None:
-    """Up to 1.1 RayClusters alone; nothing is assumed about unknown releases and controllers."""
+def test_flag_reach_depends_on_release_and_controller(version: str | None, controller_name: str, reached: bool) -> None:
     assert flag_reaches(signals(settings(version=version)), controller_name) == reached
 
 
-def test_before_1_2_the_flag_is_not_raised_for_rayjobs() -> None:
-    """Their one worker stays one (kuberay case 3)."""
+def test_flag_is_not_raised_for_rayjobs_before_1_2() -> None:
     jobs = saturated("rayjob")
     calm = controller(workers=10.0, busy_workers_mean=1.0)
     known = settings(version="1.1.1", concurrency=1.0)
@@ -203,15 +189,13 @@ def test_before_1_2_the_flag_is_not_raised_for_rayjobs() -> None:
     assert "does not reach rayjob" in made.reason
 
 
-def test_the_neediest_controllers_own_number_counts() -> None:
-    """Where controllers differ, the smallest of them is not what is raised from."""
+def test_raise_starts_from_workers_of_the_neediest_controller() -> None:
     busy = saturated(workers=10.0, oldest_wait_seconds_peak=6.0)
     other = controller("rayjob", workers=1.0)
     assert advised(busy, other, settings(concurrency=1.0)) == (Direction.RAISE, 10.0, 15.0)
 
 
 def test_enough_workers_are_kept() -> None:
-    """Slow dashboards with idle workers beside them need no more."""
     one = case(controller("rayjob", workers=8.0, busy_workers_mean=2.0))
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.WARNING)
     made = concurrency_advice(diagnosis_of(slow, of=one), POLICY)
@@ -220,13 +204,11 @@ def test_enough_workers_are_kept() -> None:
 
 
 def test_an_unknown_number_of_workers_gives_a_direction_only() -> None:
-    """Saturated workers of unknown number."""
     one = saturated(max_concurrent_reconciles=None)
     assert advised(one, settings(concurrency=None)) == (Direction.RAISE, None, None)
 
 
 def test_unknown_busy_time_gives_no_number() -> None:
-    """A number needs the load."""
     assert advised(unknown_controller(), settings(concurrency=2.0)) == (Direction.NO_NUMBER, 2.0, None)
 
 
@@ -252,22 +234,19 @@ def test_unknown_busy_time_gives_no_number() -> None:
         (FindingCode.METRICS_MISREAD, "summary of metrics-misread"),
     ],
 )
-def test_other_findings_keep_it_with_their_reason(code: FindingCode, reason: str) -> None:
-    """Only a lack of workers and slow external calls ask for more."""
+def test_other_findings_keep_concurrency_with_their_reason(code: FindingCode, reason: str) -> None:
     made = concurrency_advice(diagnosis_of(a_finding(code), of=case(saturated())), POLICY)
     assert (made.direction, made.current, made.value) == (Direction.KEEP, 1.0, 1.0)
     assert reason in made.reason
 
 
-def test_a_note_asks_for_nothing() -> None:
-    """Slow external calls that make nobody wait."""
+def test_info_finding_keeps_concurrency() -> None:
     note = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.INFO)
     assert concurrency_advice(diagnosis_of(note, of=case(saturated())), POLICY).direction is Direction.KEEP
 
 
 @pytest.mark.parametrize("code", [FindingCode.CPU_LIMITED, FindingCode.API_SERVER_SLOW, FindingCode.CLIENT_THROTTLED])
-def test_a_guard_forbids_a_raise_though_another_finding_comes_first(code: FindingCode) -> None:
-    """More workers would only share what is short; a note is no guard."""
+def test_warning_of_another_bottleneck_forbids_a_raise(code: FindingCode) -> None:
     first = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
     one = case(saturated("rayjob"))
     held = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.WARNING), of=one), POLICY)
@@ -284,7 +263,6 @@ def lowered(workers: float, peak: float, chosen: Policy = POLICY) -> tuple[Direc
 
 
 def test_lowering_leaves_headroom() -> None:
-    """Four workers for each that was ever busy, never fewer than four; both are settings."""
     assert lowered(64.0, 3.0) == (Direction.LOWER, 12.0)
     assert lowered(64.0, 0.0) == (Direction.LOWER, 4.0)
     assert lowered(64.0, 3.0, policy(lower_headroom=2.0)) == (Direction.LOWER, 6.0)
@@ -293,15 +271,13 @@ def test_lowering_leaves_headroom() -> None:
 
 
 def test_an_unknown_setting_is_not_lowered() -> None:
-    """Without a current value there is nothing to lower."""
     one = case(controller(workers=64.0), settings(concurrency=None))
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
     made = concurrency_advice(diagnosis_of(found, of=one), POLICY)
     assert (made.direction, made.value) == (Direction.KEEP, None)
 
 
-def test_the_diagnosis_of_a_saturated_operator_raises_it() -> None:
-    """From signals to advice without a shortcut."""
+def test_diagnosed_saturation_raises_concurrency() -> None:
     made = concurrency_advice(diagnose(case(saturated(), loaded_client())), POLICY)
     assert (made.direction, made.current, made.value) == (Direction.RAISE, 1.0, 3.0)
 
@@ -310,8 +286,7 @@ CONTENTION = a_finding(FindingCode.CONTENTION, Severity.CRITICAL)
 MEMORY = a_finding(FindingCode.MEMORY_LIMITED, Severity.CRITICAL)
 
 
-def test_contention_goes_back_to_the_best_number() -> None:
-    """The number of workers that got most done, by the measured points."""
+def test_contention_lowers_to_the_best_measured_concurrency() -> None:
     one = case(saturated(workers=8.0, scaling=points(w4=0.3, w8=0.22)))
     made = concurrency_advice(diagnosis_of(CONTENTION, of=one), POLICY)
     assert (made.direction, made.current, made.value) == (Direction.LOWER, 8.0, 4.0)
@@ -329,17 +304,15 @@ def test_contention_goes_back_to_the_best_number() -> None:
         (3.7, 2.0, None, Direction.KEEP, None),
     ],
 )
-def test_killed_for_memory_lowers_to_what_the_load_needs(
+def test_oom_kill_lowers_to_what_the_load_needs(
     busy: float, kills: float | None, current: float | None, direction: Direction, value: float | None
 ) -> None:
-    """Only after a kill, and never below the busy workers at 70%; else the limit is raised first."""
     parts = (controller(workers=10.0, busy_workers_mean=busy), process(oom_kills=kills), settings(concurrency=current))
     made = concurrency_advice(diagnosis_of(MEMORY, of=case(*parts)), POLICY)
     assert (made.direction, made.current, made.value) == (direction, current, value)
 
 
-def test_memory_that_is_nearly_used_up_forbids_a_raise() -> None:
-    """Each worker holds memory of its own: the limit comes first."""
+def test_memory_warning_forbids_a_raise() -> None:
     short = a_finding(FindingCode.MEMORY_LIMITED, Severity.WARNING)
     made = concurrency_advice(diagnosis_of(SATURATED, short, of=case(saturated())), POLICY)
     assert (made.direction, made.value) == (Direction.KEEP, 1.0)
@@ -350,8 +323,7 @@ def test_memory_that_is_nearly_used_up_forbids_a_raise() -> None:
     ("rate", "longest", "direction"),
     [(1.0, 20.0, Direction.KEEP), (1.0, 19.9, Direction.RAISE), (1.1, 20.0, Direction.RAISE)],
 )
-def test_reconciles_that_never_end_hold_the_workers(rate: float, longest: float, direction: Direction) -> None:
-    """Three busy workers of which finished work explains two or fewer, beside a run ten times as long as usual."""
+def test_stuck_reconciles_forbid_a_raise(rate: float, longest: float, direction: Direction) -> None:
     stuck = saturated(
         "rayjob", workers=3.0, work_seconds_mean=2.0, reconciles_per_second=rate, longest_running_seconds=longest
     )
@@ -374,22 +346,20 @@ def test_reconciles_that_never_end_hold_the_workers(rate: float, longest: float,
         ({"reconciles_per_second": 0.0}, 3.0),
     ],
 )
-def test_workers_held_by_reconciles_that_never_end(given: Given, stuck: float) -> None:
-    """Busy time that finished work cannot explain; the longest run refutes it where it is short."""
+def test_stuck_workers_are_busy_time_without_finished_work(given: Given, stuck: float) -> None:
     values: Given = {"work_seconds_mean": 2.0, "reconciles_per_second": 0.1, "longest_running_seconds": 500.0}
     assert stuck_workers(saturated("rayjob", workers=3.0, **(values | given))) == pytest.approx(stuck)
 
 
-def test_offered_load_includes_what_arrives() -> None:
-    """Work that arrives faster than it is done is load too: 10 a second of 0.5 s are five workers."""
+def test_offered_load_includes_unfinished_arrivals() -> None:
     one = controller(workers=4.0, busy_workers_mean=2.0, adds_per_second=10.0, work_seconds_mean=0.5)
     assert offered_workers(one) == 5.0
     assert offered_workers(controller(busy_workers_mean=2.0, adds_per_second=None)) == 2.0
     assert offered_workers(controller(busy_workers_mean=2.0, work_seconds_mean=None)) == 2.0
 
 
-def test_lowering_without_a_seen_peak_guesses_it() -> None:
-    """Two busy on average are eight at a peak, and each of those is left with four."""
+def test_lowering_estimates_an_unknown_peak_from_the_mean() -> None:
+    """Two busy workers on average count as eight at the peak, each with a headroom of four."""
     one = case(controller(workers=64.0, active_workers_peak=None, busy_workers_mean=2.0))
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
     made = concurrency_advice(diagnosis_of(found, of=one), POLICY)
@@ -410,10 +380,9 @@ def test_lowering_without_a_seen_peak_guesses_it() -> None:
         (8.0, (), Direction.RAISE),
     ],
 )
-def test_a_throughput_that_has_levelled_off_asks_for_no_more_workers(
+def test_flat_measured_throughput_forbids_a_raise(
     workers: float, scaling: tuple[ScalingPoint, ...], direction: Direction
 ) -> None:
-    """Half of the workers got as much done: the next ones would get nothing done either."""
     one = case(saturated(workers=workers, scaling=scaling, oldest_wait_seconds_peak=60.0), loaded_client())
     made = concurrency_advice(diagnosis_of(SATURATED, of=one), POLICY)
     assert made.direction is direction

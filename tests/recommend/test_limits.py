@@ -42,8 +42,7 @@ def throttled_qps(
     return qps_advice(diagnosis_of(THROTTLED, of=one), KEPT, options.get("policy", POLICY))
 
 
-def test_the_demand_on_one_bucket() -> None:
-    """Sixteen workers whose writes take 20 ms ask for 800/s; unknown or no time gives no demand."""
+def test_bucket_demand_is_workers_over_write_time() -> None:
     busy = signals(settings(concurrency=16.0), client(write_api_seconds_mean=0.02))
     assert bucket_demand_per_second(busy) == pytest.approx(800.0)
     assert bucket_demand_per_second(signals(settings(concurrency=16.0), classic_client())) is None
@@ -64,34 +63,32 @@ def test_the_demand_on_one_bucket() -> None:
         (60.0, 4.0, None, 240.0),  # unknown time of a write
     ],
 )
-def test_qps_where_the_limiter_binds(current: float, workers: float, seconds: float | None, value: float) -> None:
-    """The demand with headroom, rounded up, within fourfold or KubeRay's own default."""
+def test_throttled_qps_rises_to_demand_within_step_or_default(
+    current: float, workers: float, seconds: float | None, value: float
+) -> None:
     made = throttled_qps(current=current, workers=workers, seconds=seconds)
     assert (made.direction, made.current, made.value) == (Direction.RAISE, current, value)
     assert made.reason
 
 
-def test_its_bounds_are_settings() -> None:
-    """Headroom and step."""
+def test_qps_headroom_and_step_are_configurable() -> None:
     assert throttled_qps(current=5.0, workers=1.0, seconds=0.02, policy=policy(qps_headroom=1.0)).value == 50.0
     assert throttled_qps(current=100.0, workers=99.0, seconds=0.02, policy=policy(largest_step=2.0)).value == 200.0
 
 
-def test_the_reason_tells_what_bounds_it() -> None:
-    """Demand or step."""
+def test_qps_reason_names_demand_or_step() -> None:
     assert "send 50/s to one kind's bucket" in throttled_qps(current=5.0, workers=1.0, seconds=0.02).reason
     assert "in one step" in throttled_qps(current=100.0, workers=99.0, seconds=0.02).reason
 
 
 def test_an_unknown_qps_gives_a_direction_only() -> None:
-    """It is in no metric."""
     made = throttled_qps(current=None, workers=4.0, seconds=0.02)
     assert (made.direction, made.value) == (Direction.RAISE, None)
     assert "arguments" in made.reason
 
 
 def test_a_release_without_the_flag_gives_a_direction_only() -> None:
-    """An operator before 1.5 ends at once when it is given --qps."""
+    """An operator before 1.5 exits when given --qps."""
     made = throttled_qps(current=20.0, workers=4.0, seconds=None, version="1.3.0")
     assert (made.direction, made.value) == (Direction.RAISE, None)
     assert "fixed in KubeRay 1.3.0" in made.reason
@@ -99,8 +96,7 @@ def test_a_release_without_the_flag_gives_a_direction_only() -> None:
 
 
 @pytest.mark.parametrize("version", ["1.7.0", "9.9", "1.4.0"])
-def test_unknown_and_unlimited_releases_go_up_to_the_usual_default(version: str) -> None:
-    """Where the release's own default is no number, KubeRay's usual 100 is."""
+def test_qps_rises_to_100_unless_release_lacks_the_flag(version: str) -> None:
     known = settings(version=version, concurrency=16.0, qps=20.0)
     one = case(controller(), client(write_api_seconds_mean=0.02), known)
     made = qps_advice(diagnosis_of(THROTTLED, of=one), KEPT, POLICY)
@@ -118,7 +114,6 @@ def test_unknown_and_unlimited_releases_go_up_to_the_usual_default(version: str)
     ],
 )
 def test_a_limiter_that_does_not_bind_is_kept(known: object, requests: object, reason: str) -> None:
-    """Off, measured without wait, or not shown."""
     diagnosis = diagnosis_of(a_finding(FindingCode.HOT_KEY), of=case(controller(), known, requests))
     qps = qps_advice(diagnosis, KEPT, POLICY)
     burst = burst_advice(diagnosis, qps, POLICY)
@@ -128,8 +123,7 @@ def test_a_limiter_that_does_not_bind_is_kept(known: object, requests: object, r
         assert reason in knob.reason
 
 
-def test_a_note_about_the_limiter_asks_for_nothing() -> None:
-    """Waits that nobody notices leave the setting."""
+def test_info_finding_keeps_qps() -> None:
     note = a_finding(FindingCode.CLIENT_THROTTLED, Severity.INFO)
     diagnosis = diagnosis_of(a_finding(FindingCode.HEALTHY, Severity.INFO), note)
     assert qps_advice(diagnosis, KEPT, POLICY).direction is Direction.KEEP
@@ -151,7 +145,6 @@ def along(
     [(8.5, 10.0, 45.0), (10.0, 10.0, 55.0), (100.0, 100.0, 400.0), (30.0, 30.0, 120.0)],
 )
 def test_a_full_bucket_is_raised_along_with_the_workers(rate: float, qps: float, value: float) -> None:
-    """Four times the workers need four times the rate, with headroom, within the same bounds."""
     made = along(rate, qps)
     assert (made.direction, made.value) == (Direction.RAISE, value)
     assert "more workers need a higher QPS" in made.reason
@@ -159,19 +152,16 @@ def test_a_full_bucket_is_raised_along_with_the_workers(rate: float, qps: float,
 
 @pytest.mark.parametrize(("rate", "qps"), [(8.4, 10.0), (None, 10.0), (10.0, None), (10.0, -1.0)])
 def test_a_bucket_with_room_is_kept(rate: float | None, qps: float | None) -> None:
-    """Below 85 % of QPS, or where either is not known or there is no limit."""
     assert along(rate, qps).direction is Direction.KEEP
 
 
-def test_how_full_is_a_setting() -> None:
-    """A lower ratio raises earlier."""
+def test_bucket_full_ratio_is_configurable() -> None:
     one = case(controller(), settings(qps=10.0), demand(sustained_pods_per_second=5.0))
     diagnosis = diagnosis_of(SATURATED, of=one)
     assert qps_advice(diagnosis, raised(1.0, 4.0), policy(bucket_full_ratio=0.5)).direction is Direction.RAISE
 
 
-def test_it_is_raised_only_along_with_workers_and_where_it_can_be() -> None:
-    """Workers that stay, an unknown number of them, a rise that needs no more, a release without the flag."""
+def test_qps_is_kept_without_a_known_raise_that_needs_it_or_a_flag() -> None:
     assert along(10.0, 10.0, workers=KEPT).direction is Direction.KEEP
     unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
     assert along(10.0, 10.0, workers=unknown).direction is Direction.KEEP
@@ -198,26 +188,22 @@ def burst_for(qps: float, *, burst: float | None, fanout: float | None, **values
         (9000.0, 1000.0, "largest fan-out"),
     ],
 )
-def test_burst_goes_with_qps(fanout: float | None, value: float, reason: str) -> None:
-    """Twice QPS or the largest fan-out, at most ten seconds of QPS."""
+def test_burst_is_twice_qps_or_largest_fanout_with_a_cap(fanout: float | None, value: float, reason: str) -> None:
     made = burst_for(100.0, burst=30.0, fanout=fanout)
     assert (made.direction, made.value, made.reason) == (Direction.RAISE, value, reason)
 
 
-def test_burst_bounds_are_settings() -> None:
-    """Multiple and largest multiple of QPS."""
+def test_burst_bounds_are_configurable() -> None:
     assert burst_for(100.0, burst=30.0, fanout=None, burst_of_qps=3.0).value == 300.0
     assert burst_for(100.0, burst=30.0, fanout=9000.0, largest_burst_of_qps=5.0).value == 500.0
 
 
-def test_a_burst_that_covers_it_is_kept() -> None:
-    """No smaller than before."""
+def test_sufficient_burst_is_kept() -> None:
     made = burst_for(100.0, burst=500.0, fanout=300.0)
     assert (made.direction, made.value) == (Direction.KEEP, 500.0)
 
 
 def test_unknown_settings_give_a_direction_only() -> None:
-    """An unknown Burst, or an unknown QPS."""
     assert burst_for(100.0, burst=None, fanout=None).value is None
     one = case(controller(), settings(qps=None, burst=30.0))
     unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
@@ -228,8 +214,7 @@ def test_unknown_settings_give_a_direction_only() -> None:
 @pytest.mark.parametrize(
     ("ratio", "direction"), [(0.0, Direction.RAISE), (0.009, Direction.RAISE), (0.01, Direction.KEEP)]
 )
-def test_qps_is_not_raised_where_the_api_server_refuses_already(ratio: float, direction: Direction) -> None:
-    """What the client limiter would let through comes back with 429: neither QPS nor Burst is raised then."""
+def test_qps_and_burst_are_kept_if_api_server_returns_429(ratio: float, direction: Direction) -> None:
     busy = client(write_api_seconds_mean=0.02, requests_per_second=20.0, too_many_requests_ratio=ratio)
     one = diagnosis_of(THROTTLED, of=case(controller(), busy, settings(concurrency=4.0, qps=20.0, burst=40.0)))
     qps = qps_advice(one, KEPT, POLICY)
@@ -238,8 +223,7 @@ def test_qps_is_not_raised_where_the_api_server_refuses_already(ratio: float, di
     assert ("429" in qps.reason) == ("429" in burst.reason) == (direction is Direction.KEEP)
 
 
-def test_a_few_refusals_are_chance() -> None:
-    """Four answers 429 of a hundred say nothing about what the server bears."""
+def test_few_429_responses_do_not_forbid_a_raise() -> None:
     rare = client(write_api_seconds_mean=0.02, requests_per_second=1.0, too_many_requests_ratio=0.04)
     one = case(controller(), rare, settings(concurrency=4.0, qps=20.0))
     assert qps_advice(diagnosis_of(THROTTLED, of=one), KEPT, POLICY).direction is Direction.RAISE

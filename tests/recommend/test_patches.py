@@ -68,36 +68,34 @@ def patches(given: Advice, version: str | None, args: tuple[str, ...] = COMMAND)
         ("odd-values", advice(qps=12.5), "1.7.0", COMMAND),
     ],
 )
-def test_whole_text(golden: Golden, name: str, given: Advice, version: str | None, args: tuple[str, ...]) -> None:
-    """Every patch for one advice, as text."""
+def test_patches_match_golden(
+    golden: Golden, name: str, given: Advice, version: str | None, args: tuple[str, ...]
+) -> None:
     made = render_patches(given, version, args)
     text = "".join(f"# {one.kind}: {one.title}\n{one.text}" for one in made)
     golden.check(f"patches/{name}.txt", text)
 
 
 def test_nothing_to_change_gives_no_patch() -> None:
-    """Kept settings, and raises without a value."""
     assert render_patches(advice(), "1.7.0", COMMAND) == ()
     unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
     open_ended = Advice(concurrency=unknown, qps=unknown, burst=KEPT, cpu_cores=KEPT, memory_bytes=KEPT)
     assert render_patches(open_ended, "1.7.0", COMMAND) == ()
 
 
-def test_a_lower_value_is_a_change_too() -> None:
-    """Lowering is rendered like raising."""
+def test_lowered_value_is_patched() -> None:
     down = KnobAdvice(direction=Direction.LOWER, current=64.0, value=8.0, reason="")
     given = Advice(concurrency=down, qps=KEPT, burst=KEPT, cpu_cores=KEPT, memory_bytes=KEPT)
     assert patches(given, "1.7.0")["helm-values"].text == "reconcileConcurrency: 8\n"
 
 
-def test_charts_before_1_5_have_no_values() -> None:
-    """Only the Deployment can be patched, but resources have always been values."""
+def test_charts_before_1_5_get_values_only_for_resources() -> None:
     assert set(patches(advice(concurrency=4.0), "1.4.0")) == {"deployment-args", "kustomize"}
     assert patches(advice(cpu_cores=0.4), "1.4.0")["helm-values"].text == "resources:\n  limits:\n    cpu: 400m\n"
 
 
-def test_a_configuration_file_is_changed_and_not_the_flags() -> None:
-    """The operator ignores flags then; the chart of 1.5 has no values for the file either."""
+def test_configuration_file_is_patched_instead_of_flags() -> None:
+    """With a configuration file, the operator ignores its flags."""
     args = ("--config", "/etc/kuberay/config.yaml", "--qps=20")
     made = patches(SETTINGS, "1.7.0", args)
     assert set(made) == {"helm-values", "configuration"}
@@ -106,8 +104,8 @@ def test_a_configuration_file_is_changed_and_not_the_flags() -> None:
     assert set(patches(advice(cpu_cores=0.4), "1.7.0", args)) == {"helm-values", "deployment-resources", "kustomize"}
 
 
-def test_unknown_arguments_are_not_patched_blindly() -> None:
-    """A flag put in front of an unseen one would be overruled by it."""
+def test_unknown_arguments_get_a_list_instead_of_a_patch() -> None:
+    """An unseen later flag would override one that is put in front."""
     made = patches(SETTINGS, "1.7.0", ())
     assert set(made) == {"helm-values", "arguments"}
     assert made["arguments"].text.splitlines() == ["--reconcile-concurrency=4", "--qps=100", "--burst=200"]
@@ -128,7 +126,6 @@ def test_unknown_arguments_are_not_patched_blindly() -> None:
     ],
 )
 def test_flags_are_read_as_go_reads_them(args: tuple[str, ...], expected: list[tuple[int, str, bool]]) -> None:
-    """Up to the first word that is no flag; a switch takes no word."""
     assert list(effective_flags(args)) == expected
 
 
@@ -143,10 +140,7 @@ def test_flags_are_read_as_go_reads_them(args: tuple[str, ...], expected: list[t
         (("--some-new-name", "x", "--qps=50"), {"some-new-name": "x", "qps": "50"}),
     ],
 )
-def test_a_flag_of_a_newer_release_does_not_swallow_the_one_after_it(
-    args: tuple[str, ...], expected: dict[str, str]
-) -> None:
-    """A flag that is not known is a switch where another flag follows."""
+def test_unknown_switch_does_not_consume_the_next_flag(args: tuple[str, ...], expected: dict[str, str]) -> None:
     assert flag_values(args) == expected
 
 
@@ -211,8 +205,7 @@ FLAG_MANIFESTS: Final = (
 
 
 @pytest.mark.parametrize("name", FLAG_MANIFESTS)
-def test_a_rendered_deployment_runs_with_the_advised_flags(shared: Path, name: str) -> None:
-    """Applied to what the chart renders, each flag is there once and in force, and the others are as before."""
+def test_patched_deployment_has_each_advised_flag_once(shared: Path, name: str) -> None:
     document = deployment(shared / "manifests" / name)
     before = values_in_force(container(document)["args"])
     made = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
@@ -234,8 +227,7 @@ def test_a_rendered_deployment_runs_with_the_advised_flags(shared: Path, name: s
         ["--enable-metrics", "true", "--qps=5"],
     ],
 )
-def test_other_argument_lists_come_into_force_too(args: list[str]) -> None:
-    """Absent flags go in front, before an empty word; both forms are replaced in place; the last one counts."""
+def test_patched_flags_take_effect_in_any_argument_list(args: list[str]) -> None:
     document = {"spec": {"template": {"spec": {"containers": [{"name": "kuberay-operator", "args": list(args)}]}}}}
     made = patches(SETTINGS, "1.7.0", tuple(args))
     apply(document, json.loads(made["deployment-args"].text))
@@ -243,8 +235,7 @@ def test_other_argument_lists_come_into_force_too(args: list[str]) -> None:
     assert (force["reconcile-concurrency"], force["qps"], force["burst"]) == ("4", "100", "200")
 
 
-def test_a_patch_does_not_fit_another_deployment(shared: Path) -> None:
-    """The tests in it fail where another container comes first or the arguments have changed."""
+def test_patch_fails_on_a_different_deployment(shared: Path) -> None:
     document = deployment(shared / "manifests" / "default.yaml")
     made = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
     operations = json.loads(made["deployment-args"].text)
@@ -270,8 +261,7 @@ def merge(target: Json, patch: Json) -> Json:
 
 
 @pytest.mark.parametrize("resources", [None, {}, {"requests": {"cpu": "50m"}}, {"limits": {"cpu": "100m"}}])
-def test_limits_come_in_whatever_was_there(shared: Path, resources: dict[str, Json] | None) -> None:
-    """With or without limits before, the container has the advised ones and keeps the rest."""
+def test_limits_are_merged_with_existing_resources(shared: Path, resources: dict[str, Json] | None) -> None:
     document = deployment(shared / "manifests" / "default.yaml")
     one = container(document)
     del one["resources"]
@@ -284,7 +274,6 @@ def test_limits_come_in_whatever_was_there(shared: Path, resources: dict[str, Js
 
 
 def test_the_kustomization_holds_both_patches(shared: Path) -> None:
-    """It is YAML whose patches are the two others."""
     args = tuple(container(deployment(shared / "manifests" / "default.yaml"))["args"])
     made = patches(ALL, "1.7.0", args)
     listed = yaml.safe_load(made["kustomize"].text)["patches"]
@@ -294,14 +283,12 @@ def test_the_kustomization_holds_both_patches(shared: Path) -> None:
 
 
 def test_the_configuration_mode_deployment_gets_no_arguments(shared: Path) -> None:
-    """The chart's own rendering with a configuration file."""
     document = deployment(shared / "manifests" / "configuration-mode.yaml")
     made = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
     assert set(made) == {"helm-values", "configuration"}
 
 
-def test_values_are_what_the_chart_takes() -> None:
-    """Nested under kubeClient, QPS with a decimal point, Burst and concurrency whole."""
+def test_helm_values_have_the_charts_structure_and_types() -> None:
     values = yaml.safe_load(patches(ALL, "1.7.0")["helm-values"].text)
     assert values == {
         "reconcileConcurrency": 4,

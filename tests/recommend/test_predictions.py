@@ -36,13 +36,11 @@ def predicted(*parts: object, concurrency: KnobAdvice = KEPT, qps: KnobAdvice = 
     return {one.quantity: one for one in made}
 
 
-def test_nothing_changes_nothing() -> None:
-    """No prediction without a change."""
+def test_no_change_gives_no_prediction() -> None:
     assert predicted(saturated(), loaded_client()) == {}
 
 
 def test_more_workers_shorten_waits_and_raise_the_load() -> None:
-    """Four times the workers: a quarter of the waits, up to four times requests and CPU; the far end is no gain."""
     made = predicted(saturated(), loaded_client(), process(cpu_cores=0.02), concurrency=raised(1.0, 4.0))
     wait = made["queue_wait_seconds_mean"]
     assert (wait.now, wait.then, wait.low, wait.high, wait.unit) == (6.0, 1.5, 1.5, 6.0, "seconds")
@@ -52,8 +50,7 @@ def test_more_workers_shorten_waits_and_raise_the_load() -> None:
     assert made["cpu_cores"].then == pytest.approx(0.08)
 
 
-def test_what_is_not_known_is_not_predicted() -> None:
-    """Missing figures and an unknown number of workers."""
+def test_unknown_figures_are_not_predicted() -> None:
     quiet = controller(queue_wait_seconds_mean=None, oldest_wait_seconds_peak=None, depth_mean=0.0)
     parts = (quiet, client(requests_per_second=None), process(cpu_cores=None))
     assert predicted(*parts, concurrency=raised(1.0, 4.0)) == {}
@@ -74,21 +71,19 @@ THROTTLED = (
 
 @pytest.mark.parametrize(("qps", "then"), [(100.0, 0.14), (400.0, 0.02), (1000.0, 0.0), (22.0, 0.7)])
 def test_more_qps_shortens_the_limiter_wait(qps: float, then: float) -> None:
-    """max(0, workers / QPS - time of a request), never more than now."""
+    """The wait is max(0, workers / QPS - request time), and never more than now."""
     stays = KnobAdvice(direction=Direction.KEEP, current=16.0, value=16.0, reason="")
     made = predicted(*THROTTLED, qps=raised(20.0, qps), concurrency=stays)["limiter_wait_seconds_mean"]
     assert made.then == pytest.approx(then)
     assert (made.low, made.high) == (0.0, 0.7)
 
 
-def test_the_advised_workers_are_those_that_will_ask() -> None:
-    """Where both are raised, the wait is that of the new number of workers."""
+def test_limiter_wait_uses_the_advised_workers() -> None:
     made = predicted(*THROTTLED, qps=raised(20.0, 100.0), concurrency=raised(16.0, 32.0))
     assert made["limiter_wait_seconds_mean"].then == pytest.approx(0.30)
 
 
 def test_unknown_limiter_figures_predict_nothing() -> None:
-    """Unknown wait, workers, time of a write, or value."""
     busy, requests, known = THROTTLED
     unmeasured = loaded_client(limiter_wait_seconds_mean=None)
     assert predicted(busy, unmeasured, known, qps=raised(20.0, 100.0)) == {}

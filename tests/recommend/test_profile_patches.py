@@ -1,4 +1,4 @@
-"""Changes of operators that are not KubeRay's, as their profiles say how they are set."""
+"""Patches for other operators, from their profiles."""
 
 import json
 
@@ -52,19 +52,16 @@ def text_of(made: tuple[Patch, ...]) -> str:
 
 
 @pytest.mark.parametrize("name", ["flux", "argo-workflows", "generic"])
-def test_whole_text(golden: Golden, name: str) -> None:
-    """Flags that are known, and words for the rest."""
+def test_builtin_profile_patches_match_golden(golden: Golden, name: str) -> None:
     golden.check(f"patches/profile-{name}.txt", text_of(profile_patches(ALL, named(name), (), "database")))
 
 
-def test_whole_text_of_ones_own(golden: Golden) -> None:
-    """Chart, Deployment, fields, variables and resources, each as it is set."""
+def test_custom_profile_patches_match_golden(golden: Golden) -> None:
     args = ("--leader-elect", "--workers=1")
     golden.check("patches/profile-own.txt", text_of(profile_patches(ALL, OWN, args, "database")))
 
 
-def test_nothing_to_change_gives_nothing() -> None:
-    """Advice to keep needs no patch."""
+def test_nothing_to_change_gives_no_patch() -> None:
     assert profile_patches(advice(), GENERIC, (), "") == ()
 
 
@@ -76,28 +73,26 @@ def test_nothing_to_change_gives_nothing() -> None:
         (("--other", "--workers"), [("add", "0", "--workers=4")]),
     ],
 )
-def test_arguments_are_replaced_where_they_stand(args: tuple[str, ...], operations: list[tuple[str, str, str]]) -> None:
-    """In either form; one that is not given is put in front."""
+def test_arguments_are_replaced_in_place_or_prepended(
+    args: tuple[str, ...], operations: list[tuple[str, str, str]]
+) -> None:
     made = {one.kind: one for one in profile_patches(advice(concurrency=4.0), OWN, args, "")}
     first, *rest = json.loads(made["deployment-args"].text)
     assert first == {"op": "test", "path": "/spec/template/spec/containers/0/name", "value": "manager"}
     assert [(one["op"], one["path"].rpartition("/")[2], one["value"]) for one in rest] == operations
 
 
-def test_a_controllers_own_flag() -> None:
-    """The advice on workers is for one controller, and so is its flag."""
+def test_controller_specific_flag_is_used() -> None:
     (made,) = profile_patches(advice(concurrency=4.0), OWN, (), "backup")
     assert (made.kind, made.text) == ("arguments", "--backup-workers=4\n")
 
 
 def test_values_are_nested_as_deep_as_their_path() -> None:
-    """The chart's value of QPS stands three levels deep."""
     made = {one.kind: one for one in profile_patches(advice(qps=50.0), OWN, (), "")}
     assert yaml.safe_load(made["helm-values"].text) == {"operator": {"client": {"qps": 50}}}
 
 
-def test_words_name_the_controller() -> None:
-    """Where each controller has its own number of workers, it is said whose."""
+def test_instructions_name_the_controller() -> None:
     (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "workload")
     assert made.kind == "words"
     assert made.text.startswith("workers of workload: 4 (set for each kind in its configuration")

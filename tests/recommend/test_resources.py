@@ -36,13 +36,11 @@ def cpu(
         (0.1, None, 0.2),  # unknown: as if held up half of the time
     ],
 )
-def test_a_throttled_process_gets_what_it_was_held_up_by(limit: float, throttled: float | None, value: float) -> None:
-    """Twice to four times, in steps of a tenth of a core."""
+def test_throttled_cpu_limit_rises_two_to_fourfold(limit: float, throttled: float | None, value: float) -> None:
     assert cpu(limit, limit, throttled) == (Direction.RAISE, value)
 
 
 def test_more_workers_need_more_cpu() -> None:
-    """Four times the workers at 80 % of the limit; enough is kept."""
     fourfold = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")
     assert cpu(0.05, 0.1, 0.0, fourfold) == (Direction.RAISE, 0.3)
     assert cpu(0.05, 1.0, 0.0, fourfold) == (Direction.KEEP, 1.0)
@@ -50,8 +48,7 @@ def test_more_workers_need_more_cpu() -> None:
     assert cpu(0.05, 0.1, 0.0, unknown) == (Direction.KEEP, 0.1)
 
 
-def test_headroom_is_a_setting() -> None:
-    """A larger part of the limit to plan for needs less."""
+def test_cpu_headroom_is_configurable() -> None:
     container = process(cpu_cores=0.05, cpu_limit_cores=0.1, cpu_throttled_ratio=0.0)
     fourfold = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")
     full = msgspec.structs.replace(POLICY, cpu_headroom=1.0)
@@ -61,7 +58,6 @@ def test_headroom_is_a_setting() -> None:
 
 @pytest.mark.parametrize(("used", "limit"), [(0.05, None), (None, 0.1), (None, None), (0.05, 0.0)])
 def test_unknown_cpu_is_kept(used: float | None, limit: float | None) -> None:
-    """No advice on a limit that is not known, absent, or not to be compared with anything."""
     assert cpu(used, limit) == (Direction.KEEP, limit)
 
 
@@ -75,14 +71,12 @@ def memory(used: float | None, limit: float | None, policy: Policy = POLICY) -> 
 
 
 def test_memory_near_its_limit_is_raised() -> None:
-    """From 90 % on, to one and a half times what is used, in steps of 64 MiB."""
     limit = 512 * MEBIBYTE
     assert memory(0.9 * limit, limit) == (Direction.RAISE, 704 * MEBIBYTE)
     assert memory(0.89 * limit, limit) == (Direction.KEEP, limit)
 
 
-def test_memory_bounds_are_settings() -> None:
-    """Ratio and factor."""
+def test_memory_bounds_are_configurable() -> None:
     limit = 512 * MEBIBYTE
     early = msgspec.structs.replace(POLICY, memory_used_ratio=0.5, memory_factor=4.0)
     assert memory(0.5 * limit, limit, early) == (Direction.RAISE, 1024 * MEBIBYTE)
@@ -90,7 +84,6 @@ def test_memory_bounds_are_settings() -> None:
 
 @pytest.mark.parametrize(("used", "limit"), [(1.0, None), (None, 512.0), (1.0, 0.0)])
 def test_unknown_memory_is_kept(used: float | None, limit: float | None) -> None:
-    """No advice on a limit that is not known or absent."""
     assert memory(used, limit) == (Direction.KEEP, limit)
 
 
@@ -103,10 +96,10 @@ def test_unknown_memory_is_kept(used: float | None, limit: float | None) -> None
         (100 * MEBIBYTE, None, (Direction.KEEP, None)),
     ],
 )
-def test_a_kill_raises_the_limit_whatever_is_in_use_now(
+def test_oom_kill_raises_the_limit_regardless_of_current_use(
     used: float | None, limit: float | None, advice: tuple[Direction, float | None]
 ) -> None:
-    """A restarted process uses little; what killed it was the limit. Never below the present limit."""
+    """A restarted process uses little memory."""
     one = case(controller(), process(memory_bytes=used, memory_limit_bytes=limit, oom_kills=2.0))
     made = memory_advice(diagnosis_of(LIMITED, of=one), POLICY)
     assert (made.direction, made.value) == advice

@@ -32,8 +32,7 @@ def seen(at: OperatingPoint, given: Advice) -> SimulatedAdvice:
     return found
 
 
-def test_more_workers() -> None:
-    """Now is what was measured, then what the twin does with four workers, and its interval holds the truth."""
+def test_interval_for_more_workers_contains_the_true_ready_time() -> None:
     found = seen(point(ONE), advice(raised(1.0, 4.0)))
     truth = result_of(replace(ONE, concurrency=4))
     by_name = {one.quantity: one for one in found.predictions}
@@ -48,8 +47,7 @@ def test_more_workers() -> None:
     assert found.advice.concurrency.value == 4.0
 
 
-def test_more_qps() -> None:
-    """A throttled operator: the wait in the limiter goes, and the load drains faster."""
+def test_more_qps_shortens_limiter_wait_and_drain_time() -> None:
     throttled = point(OperatorSettings(concurrency=16, qps=10.0, burst=20))
     found = seen(throttled, advice(qps=raised(10.0, 40.0), burst=raised(20.0, 80.0)))
     by_name = {one.quantity: one for one in found.predictions}
@@ -57,30 +55,26 @@ def test_more_qps() -> None:
     assert by_name["drain_seconds"].then < 0.6 * by_name["drain_seconds"].now
 
 
-def test_no_more_workers_than_do_the_same() -> None:
-    """Two clusters at once have no use for more than two workers, whatever a rule asks for."""
+def test_advice_drops_to_fewest_workers_with_the_same_effect() -> None:
     pair = Workload(arrivals=tuple(Arrival(0.0, f"team/rc-{index}", 20) for index in range(2)))
     found = seen(point(ONE, pair), advice(raised(1.0, 4.0)))
     assert found.advice.concurrency.value == 2.0
     assert found.advice.concurrency.reason == "by rules; in the simulation 2 are as good as 4"
 
 
-def test_nothing_changes_nothing() -> None:
-    """Without a setting to change, or without its value, there is nothing to foresee."""
+def test_no_change_gives_no_forecast() -> None:
     assert simulate_advice(point(ONE), advice(), Policy(), random.Random) is None
     assert simulate_advice(point(ONE), advice(raised(1.0, None)), Policy(), random.Random) is None
 
 
 @pytest.mark.parametrize("figure", ["queue_wait_seconds_mean", "ready_seconds_mean"])
-def test_a_present_that_is_not_repeated_is_no_basis(figure: str) -> None:
-    """Where something is at work that the twin does not know, it says nothing about the future."""
+def test_no_forecast_if_simulator_cannot_reproduce_the_present(figure: str) -> None:
     at = point(ONE)
     strange = replace(at, measured=replace(at.measured, **{figure: 5.0 * getattr(at.measured, figure)}))
     assert simulate_advice(strange, advice(raised(1.0, 4.0)), Policy(), random.Random) is None
 
 
-def test_loads_without_pods_or_with_too_many_are_left_alone() -> None:
-    """An empty load shows nothing, and a huge one would hold an analysis up."""
+def test_empty_or_huge_load_is_not_simulated() -> None:
     at = point(ONE)
     empty = replace(at, workload=Workload(duration_seconds=10.0))
     huge = replace(at, workload=Workload(arrivals=(Arrival(0.0, "a/b", 20_000),)))
@@ -90,6 +84,5 @@ def test_loads_without_pods_or_with_too_many_are_left_alone() -> None:
 
 
 def test_simulation_can_be_turned_off() -> None:
-    """With no Pods to be simulated every effect is a closed form."""
     off = Policy(most_simulated_pods=0.0)
     assert simulate_advice(point(ONE), advice(raised(1.0, 4.0)), off, random.Random) is None

@@ -18,8 +18,7 @@ def drawn(*curves: Curve) -> ET.Element:
     return ET.fromstring(picture)
 
 
-def test_values_and_bounds() -> None:
-    """A dot for each value, a line through them, a bar for each interval; all within the picture."""
+def test_chart_has_dots_line_and_interval_bars_within_bounds() -> None:
     values = [interval(8.0, 6.0, 14.0), interval(4.0, 4.0, 4.0), interval(2.0)]
     root = drawn(Curve("QPS 100", "first", values))
     dots = [one for one in root if one.tag == "circle"]
@@ -34,8 +33,7 @@ def test_values_and_bounds() -> None:
     assert all(14.0 <= y <= 164.0 for y in bars)
 
 
-def test_gaps_and_two_curves() -> None:
-    """Where no value is known the line is broken; two curves stand side by side."""
+def test_missing_value_breaks_the_line_and_curves_are_offset() -> None:
     root = drawn(
         Curve("a", "first", [interval(1.0), None, interval(3.0)]),
         Curve("b", "second", [interval(1.0), interval(1.0), None]),
@@ -46,15 +44,13 @@ def test_gaps_and_two_curves() -> None:
     assert firsts[0] != firsts[1]
 
 
-def test_in_words() -> None:
-    """The values stand beside the picture for those who cannot see it, and no name is markup."""
+def test_chart_has_escaped_title_and_text_description() -> None:
     root = drawn(Curve("QPS <1>", "first", [interval(8.0), None, interval(2.0)]))
     title, words = root[0], root[1]
     assert title.text == "Queue <wait> by workers"
     assert words.text == "QPS <1>, by workers, 1: 8 s, 4: 2 s."
 
 
-def test_nothing_known() -> None:
-    """A picture without values is an empty one."""
+def test_chart_without_values_has_no_dots() -> None:
     root = drawn(Curve("a", "first", [None, None, None]))
     assert not [one for one in root if one.tag == "circle"]

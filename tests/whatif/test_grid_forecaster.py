@@ -1,4 +1,4 @@
-"""Runs are reused only where a new one would give the same."""
+"""Reuse of simulation runs across a grid."""
 
 from dataclasses import replace
 

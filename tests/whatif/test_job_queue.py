@@ -15,8 +15,7 @@ def line(*asked: str, rules: JobQueueRules = RULES) -> JobQueue:
     return made
 
 
-def test_one_after_the_other() -> None:
-    """In the order in which they were asked for; the next begins once the process of the one before is gone."""
+def test_jobs_run_in_submission_order() -> None:
     made = line("a", "b")
     assert made.start_waiting(0.0) == ["a"]
     assert (made.renew("a", 1.0), made.renew("b", 1.0), made.count_ahead("b")) == (Phase.RUNNING, Phase.WAITING, 0)
@@ -26,15 +25,13 @@ def test_one_after_the_other() -> None:
     assert made.ended("b", is_ok=False) is Phase.FAILED
 
 
-def test_as_many_as_there_are_places() -> None:
-    """And how many wait before each."""
+def test_concurrent_jobs_are_limited() -> None:
     made = line("a", "b", "c", "d", rules=JobQueueRules(at_a_time=2))
     assert made.start_waiting(0.0) == ["a", "b"]
     assert [made.count_ahead(one) for one in ("a", "c", "d")] == [0, 0, 1]
 
 
-def test_a_full_line() -> None:
-    """Who comes then is refused; who is in it already is not."""
+def test_full_queue_rejects_only_new_jobs() -> None:
     made = line("a", "b", "c")
     assert made.is_full
     assert not made.submit("d", 0.0)
@@ -47,8 +44,7 @@ def test_a_full_line() -> None:
     assert made.renew("never", 0.0) is None
 
 
-def test_a_question_that_is_known() -> None:
-    """Is not simulated again, unless it came to nothing: then it goes to the end of the line."""
+def test_finished_job_is_reused_and_cancelled_one_requeued() -> None:
     made = line("a", "b")
     made.start_waiting(0.0)
     made.ended("a", is_ok=True)
@@ -61,8 +57,7 @@ def test_a_question_that_is_known() -> None:
     assert made.count_ahead("b") == 0
 
 
-def test_nobody_looks_any_more() -> None:
-    """Whoever leaves loses the place, waiting or running; each look keeps it for as long as a lease."""
+def test_job_is_abandoned_when_its_lease_expires() -> None:
     made = line("a", "b")
     made.start_waiting(0.0)
     assert made.next_deadline() == 15.0
@@ -75,8 +70,7 @@ def test_nobody_looks_any_more() -> None:
     assert made.next_deadline() is None
 
 
-def test_one_that_takes_too_long() -> None:
-    """Is ended, however often somebody looks."""
+def test_job_times_out_despite_renewals() -> None:
     made = line("a")
     made.start_waiting(5.0)
     made.renew("a", 39.0)
@@ -86,8 +80,7 @@ def test_one_that_takes_too_long() -> None:
     assert made.renew("a", 41.0) is Phase.TIMED_OUT
 
 
-def test_cancelling() -> None:
-    """Tells whether there is a process to end; its place is free when that is gone, and what came late is nothing."""
+def test_cancelled_job_frees_its_slot_when_its_process_ends() -> None:
     made = line("a", "b", "c")
     made.start_waiting(0.0)
     assert not made.cancel("b")
@@ -100,8 +93,7 @@ def test_cancelling() -> None:
     assert made.start_waiting(1.0) == ["c"]
 
 
-def test_asked_again_while_its_process_ends() -> None:
-    """It begins anew only when that is gone."""
+def test_resubmitted_job_waits_for_its_old_process() -> None:
     made = line("a", rules=JobQueueRules(at_a_time=2))
     made.start_waiting(0.0)
     made.cancel("a")
@@ -111,8 +103,7 @@ def test_asked_again_while_its_process_ends() -> None:
     assert made.start_waiting(2.0) == ["a"]
 
 
-def test_the_oldest_are_forgotten() -> None:
-    """As far as there are too many; those that go on never are."""
+def test_least_recently_used_finished_job_is_forgotten() -> None:
     made = JobQueue(RULES)
     for index in range(4):
         made.submit(f"r{index}", float(index))
@@ -130,15 +121,13 @@ def test_the_oldest_are_forgotten() -> None:
 @pytest.mark.parametrize(
     "wrong", [{"at_a_time": 0}, {"most_waiting": -1}, {"most_kept": 3}, {"lease_seconds": 0.0}, {"limit_seconds": 0.0}]
 )
-def test_rules_that_cannot_be(wrong: dict[str, float]) -> None:
-    """Are refused."""
+def test_invalid_rules_are_rejected(wrong: dict[str, float]) -> None:
     with pytest.raises(ValueError, match=r"at least 1|greater than 0"):
         JobQueueRules(**{"at_a_time": 2, "most_waiting": 2, **wrong})
 
 
 @given(st.lists(st.tuples(st.sampled_from(["ask", "cancel", "ended", "look", "pass"]), st.integers(0, 7)), max_size=60))
-def test_bounds_hold_whatever_happens(steps: list[tuple[str, int]]) -> None:
-    """Never more processes than places, never more waiting than may, and every process is ended by somebody."""
+def test_limits_hold_under_random_operations(steps: list[tuple[str, int]]) -> None:
     rules = JobQueueRules(at_a_time=2, most_waiting=3, lease_seconds=5.0, limit_seconds=9.0, most_kept=6)
     made, alive, now = JobQueue(rules), set[str](), 0.0
     for what, number in steps:

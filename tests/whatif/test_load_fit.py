@@ -1,4 +1,4 @@
-"""Loads out of rates and means, from facts, samples and recordings whose objects nobody watched."""
+"""Estimating a load from rates and means, without object changes."""
 
 import msgspec
 import pytest
@@ -47,10 +47,9 @@ def samples(name: str, qps: int = 100) -> LoadedInput:
         ("throttled-one-worker", 20, 220, 0.4),
     ],
 )
-def test_samples_tell_how_many_clusters_of_what_size(name: str, clusters: int, pods: int, within: float) -> None:
-    """The number is what the series of objects grew by; Pods follow from time, of which conflicts take some.
-
-    A client that waits in its limiter waits longer for Pods than on average over all buckets.
+def test_cluster_count_and_size_are_estimated_from_samples(name: str, clusters: int, pods: int, within: float) -> None:
+    """Pod counts follow from busy time. Conflicts use some of it, and a throttled client waits longer for Pods than on
+    average, so some tolerances are wide.
     """
     found = fit_point_to_input(name, samples(name)).loaded.point
     assert len(found.workload.arrivals) == clusters
@@ -58,8 +57,7 @@ def test_samples_tell_how_many_clusters_of_what_size(name: str, clusters: int, p
     assert found.workload.existing == ()
 
 
-def test_a_cluster_that_was_scaled_is_one_large_cluster() -> None:
-    """Where the number of clusters did not grow, the reconciles tell it."""
+def test_scaled_cluster_is_estimated_as_one_large_cluster() -> None:
     found = fit_point_to_input("hot", samples("hot-key-big-scale-up"))
     (one,) = found.loaded.point.workload.arrivals
     assert one.workers == pytest.approx(500, rel=0.05)
@@ -67,8 +65,7 @@ def test_a_cluster_that_was_scaled_is_one_large_cluster() -> None:
     assert found.loaded.window.seconds == pytest.approx(20.0, abs=0.5)
 
 
-def test_releases_without_request_times_are_taken_by_the_time_of_workers() -> None:
-    """Nothing says how long a request took, so the calibration takes it from what workers did."""
+def test_write_time_comes_from_busy_time_without_histograms() -> None:
     full = samples("grid-c1-q100")
     signals = full.observed.signals
     gone = {"api_seconds_mean", "write_api_seconds_mean", "request_seconds_mean", "limiter_wait_seconds_mean"}
@@ -91,8 +88,7 @@ def test_releases_without_request_times_are_taken_by_the_time_of_workers() -> No
     assert measured.write_seconds == pytest.approx(0.053, abs=0.001)
 
 
-def test_keys_that_waited_long_came_at_once() -> None:
-    """The longer keys waited, the shorter the time within which clusters are created; without waits it is all of it."""
+def test_longer_queue_wait_gives_a_shorter_arrival_span() -> None:
     spans = []
     for wait in (None, 5.0, 1e6):
         arrivals = made(told(msgspec.structs.replace(BUSY, queue_wait_seconds_mean=wait))).workload.arrivals
@@ -102,28 +98,24 @@ def test_keys_that_waited_long_came_at_once() -> None:
     assert spans[2] < 2.0
 
 
-def test_an_operator_that_only_resyncs_gets_no_new_clusters() -> None:
-    """Where objects at rest make up all reconciles, nothing is created; the run is as long as the rates are taken."""
+def test_resync_only_load_has_no_arrivals() -> None:
     point = made(told(msgspec.structs.replace(BUSY, reconciles_per_second=0.5), objects={"raycluster": 150}))
     assert (point.workload.arrivals, len(point.workload.existing)) == ((), 150)
     assert point.workload.duration_seconds == 1200.0
 
 
-def test_answers_429_count_as_their_share_of_all_answers() -> None:
-    """Rates by code are made a share."""
+def test_share_of_429_comes_from_rates_by_code() -> None:
     codes = {"200": 3.0, "429": 1.0}
     client = msgspec.structs.replace(CLIENT, requests_per_second_by_code=codes)
     assert made(told(client=client)).measured.throttled_ratio == 0.25
 
 
-def test_what_a_flag_asks_for_stands_in_for_the_workers() -> None:
-    """Configured concurrency is taken where that in force is not told."""
+def test_configured_concurrency_replaces_unknown_workers() -> None:
     controller = msgspec.structs.replace(BUSY, max_concurrent_reconciles=None, configured_concurrency=3)
     assert made(told(controller)).settings.concurrency == 3
 
 
-def test_a_release_whose_qps_is_a_flag_does_not_tell_it() -> None:
-    """Nothing is assumed about what somebody may have set."""
+def test_qps_is_assumed_only_for_releases_without_the_flag() -> None:
     facts = told(client=ClientFacts(request_seconds_mean=0.05, limiter_wait_seconds_mean=0.01))
     assert made(msgspec.structs.replace(facts, operator=OperatorFacts(version="1.3.0"))).settings.qps == 20.0
     with pytest.raises(NothingToAnalyseError, match=r"missing client.qps or operator.version"):

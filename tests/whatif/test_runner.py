@@ -71,8 +71,7 @@ def phase(whatifs: WhatIfRunner, name: str) -> Phase | None:
 
 
 class TestRuns:
-    def test_from_question_to_result(self, stage: Stage) -> None:
-        """Steps are seen on the way, the answer before the rest; asked again it is there at once."""
+    def test_run_reports_progress_then_results_and_is_reused(self, stage: Stage) -> None:
         whatifs, begun = stage
         name = ask(whatifs, 4)
         until(lambda: begun)
@@ -93,8 +92,7 @@ class TestRuns:
         assert ask(whatifs, 4) == name
         assert len(begun) == 1
 
-    def test_nobody_looks_any_more(self, stage: Stage, clock: Clocked) -> None:
-        """Its process is ended, and the next one begins."""
+    def test_abandoned_run_is_ended_and_next_one_starts(self, stage: Stage, clock: Clocked) -> None:
         whatifs, begun = stage
         left = ask(whatifs, 4)
         until(lambda: begun)
@@ -106,8 +104,7 @@ class TestRuns:
         assert phase(whatifs, left) is Phase.ABANDONED
         assert phase(whatifs, stays) is Phase.RUNNING
 
-    def test_a_look_keeps_it(self, stage: Stage, clock: Clocked) -> None:
-        """But not beyond its time; what was answered by then stays."""
+    def test_polled_run_times_out_and_keeps_its_partial_result(self, stage: Stage, clock: Clocked) -> None:
         whatifs, begun = stage
         name = ask(whatifs, 4)
         until(lambda: begun)
@@ -121,8 +118,7 @@ class TestRuns:
         assert found is not None
         assert (found.phase, found.answer) == (Phase.TIMED_OUT, results()[0])
 
-    def test_cancelling(self, stage: Stage) -> None:
-        """One that runs is ended, one that waits never begins; asked again it is made again."""
+    def test_cancelled_runs_stop_and_can_be_resubmitted(self, stage: Stage) -> None:
         whatifs, begun = stage
         name = ask(whatifs, 4)
         until(lambda: begun)
@@ -137,8 +133,7 @@ class TestRuns:
         begun[1].finish()
         until(lambda: phase(whatifs, waiting) is Phase.DONE)
 
-    def test_a_full_line(self, stage: Stage) -> None:
-        """Costs the reader nothing."""
+    def test_full_queue_is_not_blamed_on_the_client(self, stage: Stage) -> None:
         whatifs, begun = stage
         ask(whatifs, 2)
         until(lambda: begun)
@@ -147,8 +142,7 @@ class TestRuns:
             ask(whatifs, 4)
         assert not caught.value.is_readers
 
-    def test_a_process_that_dies(self, stage: Stage) -> None:
-        """Is told, and does not stop the next one."""
+    def test_failed_process_is_reported_and_next_run_starts(self, stage: Stage) -> None:
         whatifs, begun = stage
         name = ask(whatifs, 4)
         until(lambda: begun)
@@ -167,8 +161,7 @@ class TestRuns:
         assert found.error == "no load"
 
 
-def test_asked_too_often(clock: Clocked) -> None:
-    """A reader who asks for more than may be is told when to try again; a known question is free, others may ask."""
+def test_rate_limit_applies_per_client_to_new_runs(clock: Clocked) -> None:
     whatifs, _ = played(JobQueueRules(), clock, per_minute=2)
     first = ask(whatifs, 2)
     ask(whatifs, 3)
@@ -182,8 +175,7 @@ def test_asked_too_often(clock: Clocked) -> None:
     ask(whatifs, 5)
 
 
-def test_results_are_forgotten(clock: Clocked) -> None:
-    """The ones that were looked at the longest ago, where there are too many."""
+def test_oldest_result_is_forgotten(clock: Clocked) -> None:
     whatifs, begun = played(JobQueueRules(most_waiting=1, most_kept=2), clock)
     whatifs.start()
     names = []
@@ -197,9 +189,7 @@ def test_results_are_forgotten(clock: Clocked) -> None:
     assert whatifs.stop()
 
 
-def test_no_process_is_to_be_had(clock: Clocked) -> None:
-    """That is told as the reason."""
-
+def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
     def none(_: WhatIfTask) -> Played:
         raise OSError("no more processes")
 
@@ -213,8 +203,7 @@ def test_no_process_is_to_be_had(clock: Clocked) -> None:
     assert whatifs.stop()
 
 
-def test_no_thread_is_to_be_had(clock: Clocked, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nor is a place lost where the system gives no thread."""
+def test_failure_to_start_thread_frees_the_slot(clock: Clocked, monkeypatch: pytest.MonkeyPatch) -> None:
     whatifs, begun = played(RULES, clock)
     whatifs.start()
     start = threading.Thread.start
@@ -233,8 +222,7 @@ def test_no_thread_is_to_be_had(clock: Clocked, monkeypatch: pytest.MonkeyPatch)
     assert whatifs.stop()
 
 
-def test_cancelled_before_its_process_is_there(clock: Clocked) -> None:
-    """The process that comes late is ended at once."""
+def test_process_that_starts_after_cancel_is_ended(clock: Clocked) -> None:
     begins, begun = threading.Event(), list[Played]()
 
     def begin(one: WhatIfTask) -> Played:
@@ -254,8 +242,7 @@ def test_cancelled_before_its_process_is_there(clock: Clocked) -> None:
 
 
 class TestTask:
-    def test_what_it_tells(self) -> None:
-        """Steps, then the settings in force and those asked, then the combinations around, as ``what_if`` has them."""
+    def test_task_sends_progress_then_candidate_then_grid(self) -> None:
         told: list[WorkerMessage] = []
         run(task(), told.append)
         answer, around = (one for one in told if isinstance(one, ResultMessage))
@@ -267,8 +254,7 @@ class TestTask:
         assert (answer.is_around, around.is_around, around.result.is_complete) == (False, True, True)
         assert isinstance(told[0], ProgressMessage)
 
-    def test_no_time(self) -> None:
-        """What is asked is answered; of the rest there is what was finished."""
+    def test_grid_is_partial_when_time_runs_out(self) -> None:
         told: list[WorkerMessage] = []
         moments = iter([0.0, 0.0, 100.0])
         run(task(), told.append, lambda: next(moments))
@@ -276,22 +262,19 @@ class TestTask:
         assert isinstance(around, ResultMessage)
         assert (len(around.result.cells), around.result.cells_wanted) == (1, 2)
 
-    def test_nothing_to_simulate(self) -> None:
-        """Is told as an error."""
+    def test_empty_grid_is_reported_as_failure(self) -> None:
         told: list[WorkerMessage] = []
         run(task(around=GridAxes((), ())), told.append)
         assert told[-1] == FailureMessage(error="concurrency and qps need at least one value each")
 
 
 class TestProcess:
-    def test_a_process_of_its_own(self) -> None:
-        """Tells the same as here, bit for bit, and is gone afterwards."""
+    def test_process_sends_same_messages_as_inline_run(self) -> None:
         here: list[WorkerMessage] = []
         run(task(), here.append)
         assert list(WorkerProcess(task()).read_messages()) == here
 
-    def test_ended_in_the_middle(self) -> None:
-        """Whoever reads what it tells is through at once, and nothing is left of it."""
+    def test_ending_a_process_stops_messages_and_leaves_no_child(self) -> None:
         process = WorkerProcess(task(draws=1000))
         told = process.read_messages()
         assert isinstance(next(told), ProgressMessage)
@@ -300,8 +283,7 @@ class TestProcess:
         assert all(isinstance(one, ProgressMessage) for one in told)
         assert child not in children()
 
-    def test_it_ends_with_its_parent(self, tmp_path: Path) -> None:
-        """Though that is killed."""
+    def test_process_ends_when_its_parent_is_killed(self, tmp_path: Path) -> None:
         program = (
             "import sys; sys.path[:] = sys.argv[2:]\n"
             "from advisor.whatif.process import WorkerProcess, WhatIfTask; import msgspec\n"
@@ -318,7 +300,6 @@ class TestProcess:
 
 
 def test_stopping_ends_real_processes() -> None:
-    """Within the time that there is, also in the middle of a simulation."""
     whatifs = WhatIfRunner(RULES, replace(TINY, draws=1000))
     whatifs.start()
     name = ask(whatifs, 4)

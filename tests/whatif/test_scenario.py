@@ -1,4 +1,4 @@
-"""What an analysis takes down for what-ifs gives the same situation as the data themselves."""
+"""A stored snapshot gives the same scenario as its input."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -36,8 +36,7 @@ def without_objects() -> LoadedInput:
 
 
 @pytest.mark.parametrize("load", [recorded, without_objects])
-def test_the_same_situation(load: Callable[[], LoadedInput]) -> None:
-    """Written and read again, for single objects and for rates alike; and the settings are known without a run."""
+def test_decoded_snapshot_gives_the_same_scenario(load: Callable[[], LoadedInput]) -> None:
     loaded = load()
     basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded)))
     situation = scenario_from_snapshot(basis)
@@ -46,8 +45,7 @@ def test_the_same_situation(load: Callable[[], LoadedInput]) -> None:
     assert basis.window.seconds > 0.0
 
 
-def test_told_figures() -> None:
-    """Facts are a basis as well."""
+def test_snapshot_of_facts_gives_the_same_scenario() -> None:
     facts = msgspec.convert(
         {
             "schema": "kuberay-advisor/facts/v1",
@@ -64,37 +62,32 @@ def test_told_figures() -> None:
     assert scenario_from_snapshot(basis) == scenario_from_inputs([("x", loaded)], None, lambda _: None)
 
 
-def test_a_report_is_the_same_beside_it() -> None:
-    """Taking a basis down changes nothing of the observation."""
+def test_taking_a_snapshot_does_not_change_the_report() -> None:
     loaded = recorded()
     before = make_report(loaded, Options())
     take_snapshot("x", loaded)
     assert make_report(loaded, Options()) == before
 
 
-def test_no_load() -> None:
-    """Where figures are not known, the error names them."""
+def test_input_without_load_is_rejected() -> None:
     facts = msgspec.convert({"schema": "kuberay-advisor/facts/v1", "operator": {"version": "1.7.0"}}, Facts)
     with pytest.raises(NothingToAnalyseError, match="missing"):
         take_snapshot("x", load_facts(facts))
 
 
 @pytest.mark.parametrize("document", [b"", b"[]", b'{"name": "x"}'])
-def test_no_basis(document: bytes) -> None:
-    """A document that is none is refused."""
+def test_malformed_snapshot_is_rejected(document: bytes) -> None:
     with pytest.raises(InputError, match="the stored load cannot be read"):
         decode_snapshot(document)
 
 
-def test_another_version() -> None:
-    """So is one that a later program wrote."""
+def test_snapshot_of_newer_format_is_rejected() -> None:
     document = msgspec.json.decode(encode_snapshot(take_snapshot("x", recorded())))
     with pytest.raises(InputError, match="of another version"):
         decode_snapshot(msgspec.json.encode(document | {"form": 2}))
 
 
-def test_an_analysis_predicts_what_a_whatif_run_does() -> None:
-    """The same load under the advised settings has one forecast."""
+def test_analysis_and_whatif_give_the_same_forecast() -> None:
     loaded = recorded()
     report = make_report(loaded, Options())
     advised = report.advice.concurrency.value

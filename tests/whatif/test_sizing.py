@@ -1,4 +1,4 @@
-"""Settings for a load before there is an operator."""
+"""Settings for a planned load."""
 
 from dataclasses import replace
 from random import Random
@@ -17,21 +17,19 @@ LOAD = PlannedLoad(clusters=100, workers=3, per_second=100.0, pod_start_seconds=
 
 
 def test_a_burst_needs_more_than_the_defaults() -> None:
-    """The advised settings are larger, and the clusters are ready earlier."""
     found = size_operator(LOAD)
     assert found.advised.concurrency > found.defaults.concurrency
     assert (found.advised.makespan_seconds or 0.0) < 0.95 * (found.defaults.makespan_seconds or 0.0)
     assert found.cpu_cores.low < found.cpu_cores.high
 
 
-def test_a_slow_pace_needs_nothing() -> None:
-    """One cluster each two seconds keeps no worker busy."""
+def test_slow_pace_keeps_the_defaults() -> None:
     found = size_operator(replace(LOAD, clusters=20, per_second=0.5))
     assert found.advised == found.defaults
 
 
-def test_a_small_api_server_sets_the_pace() -> None:
-    """Each Pod takes three writes, so more workers or QPS gain nothing beyond the server's capacity."""
+def test_small_api_server_bounds_makespan_and_concurrency() -> None:
+    """Each Pod takes three writes."""
     small = size_operator(replace(LOAD, server_writes_per_second=100.0))
     assert small.advised.makespan_seconds > 3 * LOAD.clusters * (LOAD.workers + 1) / 100.0
     assert small.advised.concurrency < size_operator(LOAD).advised.concurrency
@@ -39,15 +37,13 @@ def test_a_small_api_server_sets_the_pace() -> None:
 
 @pytest.mark.parametrize("option", ["--per-second", "--request-ms", "--api-writes-per-second"])
 @pytest.mark.parametrize("value", ["nan", "0"])
-def test_an_impossible_number_is_refused(option: str, value: str) -> None:
-    """The error names the option."""
+def test_invalid_number_is_rejected_with_option_name(option: str, value: str) -> None:
     refused = CliRunner().invoke(cli, ["size", "--clusters", "1", "--workers", "1", option, value])
     assert refused.exit_code == 2
     assert option in refused.output
 
 
-def test_the_command_prints_the_same() -> None:
-    """As JSON with every figure; too many Pods are refused."""
+def test_command_prints_the_result_and_rejects_huge_loads() -> None:
     arguments = ["size", "--clusters", "100", "--workers", "3", "--pod-start", "1s", "--api-writes-per-second", "500"]
     result = CliRunner().invoke(cli, [*arguments, "--output", "json"])
     assert msgspec.json.decode(result.output, type=Sizing) == size_operator(replace(LOAD, server_writes_per_second=500))
@@ -56,8 +52,7 @@ def test_the_command_prints_the_same() -> None:
 
 
 @pytest.mark.parametrize(("clusters", "published_seconds"), [(100, 84.5), (1000, 268.9)])
-def test_kuberays_benchmark_is_met(clusters: int, published_seconds: float) -> None:
-    """The published times of a throttled operator, within 15 %."""
+def test_kuberay_benchmark_is_reproduced_within_15_percent(clusters: int, published_seconds: float) -> None:
     file = read_workload(ROOT / "advisor" / "examples" / "workloads" / f"kuberay-benchmark-{clusters}-clusters.yaml")
     found = simulate(file.workload, file.settings, file.world, Random(file.seed)).makespan_seconds
     assert found == pytest.approx(published_seconds, rel=0.15)
