@@ -1,137 +1,137 @@
 # Replaces the chart's name in names and in the label app.kubernetes.io/name.
 nameOverride: ""
-# Replaces the whole name of what the chart makes, which is otherwise made of the release's and the chart's name.
+# Replaces the base name of all objects, which defaults to RELEASE-CHART.
 fullnameOverride: ""
-# Namespace of everything that does not have to be with the operator; the release's if empty.
+# Namespace of all objects that need not be in the operator's namespace; defaults to the release's.
 namespaceOverride: ""
 # Labels of every object and Pod. They cannot override selector labels.
 commonLabels: {}
-# Annotations of every object; Pods have their own.
+# Annotations of every object except Pods.
 commonAnnotations: {}
 
 # Values shared by parent charts.
 global:
-  # Registry of the image; wins over image.registry.
+  # Image registry; overrides image.registry.
   imageRegistry: ""
-  # Names of Secrets to pull images with, beside imagePullSecrets.
+  # Names of image pull Secrets, in addition to imagePullSecrets.
   imagePullSecrets: []
 
-# The image, one for all parts. `make image` builds it.
+# The image of all components. `make image` builds it.
 image:
-  # Registry, such as registry.example.com; none is added if empty.
+  # Image registry, such as registry.example.com; none if empty.
   registry: ""
-  # Repository.
+  # Image repository.
   repository: kuberay-advisor
-  # Tag; the chart's appVersion if empty.
+  # Image tag; defaults to the chart's appVersion.
   tag: ""
-  # Digest such as sha256:...; wins over the tag.
+  # Image digest, such as sha256:...; overrides the tag.
   digest: ""
-  # When it is pulled: Always, IfNotPresent or Never.
+  # Image pull policy: Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 
-# Names of Secrets to pull the image with.
+# Names of image pull Secrets.
 imagePullSecrets: []
 
-# The KubeRay operator that is watched.
+# The KubeRay operator to watch.
 operator:
-  # Its namespace; the release's if empty.
+  # The operator's namespace; defaults to the release's.
   namespace: ""
-  # Name of its Deployment and Service.
+  # Name of the operator's Deployment and Service.
   name: kuberay-operator
-  # Its name on pages and in metrics of the service; NAMESPACE/NAME if empty.
+  # The operator's name on the service's pages and in its metrics; defaults to NAMESPACE/NAME.
   title: ""
-  # Labels of its Pods, to find them; app.kubernetes.io/name: kuberay-operator if empty, as KubeRay's chart has it. KubeRay's plain manifests have
-  # app.kubernetes.io/component: kuberay-operator.
+  # Labels of the operator's Pods; defaults to app.kubernetes.io/name: kuberay-operator, as in KubeRay's chart. KubeRay's plain manifests
+  # use app.kubernetes.io/component: kuberay-operator.
   selectorLabels: {}
-  # Its service account; only with sidecar.rbac.create.
+  # The operator's service account; used only by sidecar.rbac.create.
   serviceAccountName: kuberay-operator
-  # Its /metrics; http://NAME.NAMESPACE.svc:8080/metrics if empty.
+  # URL of the operator's metrics; defaults to http://NAME.NAMESPACE.svc:8080/metrics.
   metricsUrl: ""
-  # Namespaces in which it watches Ray objects (watchNamespace of KubeRay's chart); empty for all.
+  # Namespaces that the operator watches (watchNamespace in KubeRay's chart); empty for all.
   watchNamespaces: []
-  # Its CPU limit in cores; the watcher's scrapes take at most 10 % of it.
+  # The operator's CPU limit in cores; the watcher's scrapes use at most 10 % of it.
   cpuLimit: 0.1
-  # Its release, such as 1.7.0, if neither metrics nor log show it.
+  # The operator's version, such as 1.7.0, if neither its metrics nor its log show it.
   version: ""
-  # Its command line, if no source shows it, such as "--qps=100 --burst=200".
+  # The operator's arguments, such as "--qps=100 --burst=200", if no source shows them.
   args: ""
 
-# The service: pages, API and metrics, with the history of what was found.
+# The service: web pages, API, metrics and the history of reports.
 serve:
-  # Whether it is installed.
+  # Whether to install the service.
   enabled: true
-  # 1, or 0 to stop it. Never more: the history is one SQLite file, and two would send every notice twice.
+  # 1, or 0 to stop the service. More are not supported: the history is one SQLite file, and each replica would send every notification.
   replicas: 1
-  # Port of the container.
+  # Container port.
   port: 8095
-  # Address that it listens at; "::" where Pods have IPv6 addresses only.
+  # Listen address; use "::" if Pods have only IPv6 addresses.
   listenAddress: 0.0.0.0
-  # Allowed host names, in addition to those of the Service, of ingress and of httpRoute.
+  # Allowed host names, in addition to those of the Service, the Ingress and the HTTPRoute.
   allowedHosts: []
   # Whether the service reads the operator through the watcher or the sidecar, whichever is enabled.
   readFromSidecar: true
-  # How often it stores their metrics by key and priority, 1s to 10m.
+  # How often the service stores the watcher's or sidecar's metrics by key and priority; 1s to 10m.
   sidecarInterval: 15s
-  # Tables of the service's TOML file by name (schedule, store, whatif, notify, login, defaults), and operators, a list beside what
-  # this chart adds. See docs/service.md. The chart sets listen and store.path, and refuses them here.
+  # Tables of the service's TOML configuration (schedule, store, whatif, notify, login, defaults), and a list of additional operators; see
+  # docs/service.md. The chart sets listen and store.path, and rejects them here.
   config: {}
 
-  # A Prometheus, Thanos, Mimir or VictoriaMetrics to read from, beside or instead of the watcher.
+  # A Prometheus, Thanos, Mimir or VictoriaMetrics to read from, in addition to the watcher or instead of it.
   prometheus:
-    # Its address, up to the path before /api/v1; none is read if empty.
+    # URL of the store, without /api/v1; disabled if empty.
     url: ""
-    # fleet: every KubeRay operator that it has. operator: the one that the keys below select.
+    # fleet analyses every KubeRay operator in the store; operator analyses the one that the values below select.
     mode: fleet
-    # Its name on pages.
+    # Name of this source on the service's pages.
     name: prometheus
-    # Tenant of a Mimir or Cortex.
+    # Tenant in Mimir or Cortex.
     tenant: ""
-    # The cluster, if it has several.
+    # Cluster to select, if the store holds several.
     cluster: ""
-    # Namespace of the operator, as its series have it.
+    # Namespace label of the operator's series.
     namespace: ""
     # Scrape job of the operator.
     job: ""
     # Additional matchers such as env="prod".
     matchers: []
-    # How far back an analysis looks; as far as config.schedule.last says if empty.
+    # Time range of each analysis; defaults to config.schedule.last.
     last: ""
-    # The bearer token, in an existing Secret.
+    # Bearer token, from an existing Secret.
     bearerToken:
       # Name of the Secret; no token if empty.
       existingSecret: ""
-      # Its key.
+      # Key in the Secret.
       key: token
-    # The password of basic authentication, in an existing Secret.
+    # Basic authentication, with the password in an existing Secret.
     basicAuth:
-      # Name of the user; no basic authentication if empty.
+      # User name; no basic authentication if empty.
       user: ""
       # Name of the Secret.
       existingSecret: ""
-      # Its key.
+      # Key in the Secret.
       key: password
     # CA certificates to trust, in an existing ConfigMap.
     ca:
-      # Name of the ConfigMap; those of the image if empty.
+      # Name of the ConfigMap; the image's CA certificates are used if empty.
       existingConfigMap: ""
-      # Its key.
+      # Key in the ConfigMap.
       key: ca.crt
-    # A client certificate, in a Secret of the type kubernetes.io/tls that exists.
+    # Client certificate, from an existing Secret of type kubernetes.io/tls.
     clientCertificate:
       # Name of the Secret; no client certificate if empty.
       existingSecret: ""
-    # Additional keys of the table, as docs/formats.md lists them for prometheus.
+    # Additional keys of the prometheus table; see docs/formats.md.
     extra: {}
 
   # Authentication. Without a token or a proxy, anyone who reaches the service can read it.
   login:
-    # Name of an existing Secret with the token that readers need.
+    # Name of an existing Secret with the login token.
     existingSecret: ""
-    # Its key.
+    # Key in the Secret.
     key: token
-    # Header in which a reverse proxy names the reader.
+    # Header in which a reverse proxy sends the user's name.
     proxyHeader: ""
-    # Addresses or networks of that proxy; the header is ignored from others.
+    # Addresses or networks of that proxy; the header is ignored from other clients.
     proxyTrusted: []
 
   # Notifications about findings.
@@ -140,127 +140,127 @@ serve:
     slack:
       # Name of an existing Secret with its URL.
       existingSecret: ""
-      # Its key.
+      # Key in the Secret.
       key: url
-    # A webhook that gets JSON.
+    # A webhook that receives JSON.
     webhook:
       # Name of an existing Secret with its URL.
       existingSecret: ""
-      # Its key.
+      # Key in the Secret.
       key: url
-    # Findings that are worth a notice: critical, warning, info.
+    # Severities of findings that cause a notification: critical, warning, info.
     severities: [critical]
-    # Minimum time between two notices of the same new finding.
+    # Minimum time between two notifications about the same finding.
     cooldown: 6h
 
-  # Where the history is.
+  # Storage of the history.
   persistence:
-    # Whether it is on a volume claim. Otherwise it is lost with the Pod, including trends, changes and sent notices.
+    # Whether to use a PersistentVolumeClaim. Without one, trends, changes and sent notifications are lost with the Pod.
     enabled: false
     # Name of an existing claim; one is created if empty.
     existingClaim: ""
-    # Storage class of the claim; the cluster's own if empty, none if "-". No network file system: SQLite needs a local one or a block device.
+    # Storage class of the claim; the cluster's default if empty, none if "-". SQLite needs a local disk or a block device, not a network
+    # file system.
     storageClass: ""
     # Access modes of the claim.
     accessModes: [ReadWriteOnce]
     # Size of the claim.
     size: 2Gi
-    # Annotations of the claim; helm.sh/resource-policy: keep leaves it when the release is uninstalled.
+    # Annotations of the claim; helm.sh/resource-policy: keep preserves it when the release is uninstalled.
     annotations: {}
     # Labels of the claim.
     labels: {}
-    # Without a claim: the most that the history may take of the node's disk.
+    # Size limit of the history's emptyDir, which is used without a claim.
     emptyDirSizeLimit: 1Gi
 
-  # Its Service.
+  # The Service in front of the pages.
   service:
-    # ClusterIP, NodePort or LoadBalancer.
+    # Service type: ClusterIP, NodePort or LoadBalancer.
     type: ClusterIP
-    # Its port.
+    # Service port.
     port: 8095
-    # Its port on each node; with type NodePort or LoadBalancer. 0 leaves it to the cluster.
+    # Node port, for type NodePort or LoadBalancer; 0 lets the cluster choose.
     nodePort: 0
-    # Networks that a load balancer lets in.
+    # Source networks that the load balancer accepts.
     loadBalancerSourceRanges: []
-    # SingleStack, PreferDualStack or RequireDualStack; the cluster's own if empty.
+    # SingleStack, PreferDualStack or RequireDualStack; the cluster's default if empty.
     ipFamilyPolicy: ""
-    # Its annotations.
+    # Annotations of the Service.
     annotations: {}
-    # Its labels.
+    # Labels of the Service.
     labels: {}
 
-  # An Ingress to the pages. It serves them at the root of each host.
+  # An Ingress for the pages, at the root path of each host.
   ingress:
-    # Whether to create it.
+    # Whether to create the Ingress.
     enabled: false
-    # Its class; the cluster's own if empty.
+    # Ingress class; the cluster's default if empty.
     className: ""
-    # Its hosts.
+    # Hosts of the Ingress.
     hosts: []
-    # Certificates: secretName and hosts of each.
+    # TLS certificates, each with secretName and hosts.
     tls: []
-    # Its annotations.
+    # Annotations of the Ingress.
     annotations: {}
-    # Its labels.
+    # Labels of the Ingress.
     labels: {}
 
-  # An HTTPRoute of the Gateway API to the pages.
+  # A Gateway API HTTPRoute for the pages.
   httpRoute:
-    # Whether to create it.
+    # Whether to create the HTTPRoute.
     enabled: false
-    # Gateways that it belongs to.
+    # Gateways that the route attaches to.
     parentRefs: []
-    # Its hosts.
+    # Hosts of the HTTPRoute.
     hostnames: []
-    # Filters of its rule.
+    # Filters of the route's rule.
     filters: []
-    # Its annotations.
+    # Annotations of the HTTPRoute.
     annotations: {}
-    # Its labels.
+    # Labels of the HTTPRoute.
     labels: {}
 
-  # The service account of the service. It has no rights: the service does not read Kubernetes.
+  # Service account of the service. It has no RBAC rules, because the service does not call the Kubernetes API.
   serviceAccount:
-    # Whether to create it.
+    # Whether to create the service account.
     create: true
-    # Its name; made from the release's if empty, and "default" if it is not made.
+    # Name of the service account; if empty, derived from the release's name, or "default" if create is false.
     name: ""
-    # Whether its token is put into the Pod.
+    # Whether to mount its token in the Pod.
     automount: false
-    # Its annotations.
+    # Annotations of the service account.
     annotations: {}
 
-  # A PodDisruptionBudget, for clusters whose policy asks for one. It always allows that the one Pod is evicted: else no node could be
-  # drained.
+  # A PodDisruptionBudget, for clusters whose policy requires one. It always allows the eviction of the only Pod, so nodes can be drained.
   podDisruptionBudget:
-    # Whether to create it.
+    # Whether to create the PodDisruptionBudget.
     enabled: false
 
-  # How the Deployment replaces its Pod. If empty: Recreate with a claim, which two Pods cannot share, and with notices, which would be
-  # sent twice; else RollingUpdate, since each Pod then has a history of its own.
+  # Deployment strategy. Defaults to Recreate with a claim (two Pods cannot share it) or with notifications (they would be sent twice), and
+  # otherwise to RollingUpdate.
   strategy: {}
-  # CPU and memory. An analysis runs in a process of its own, four of them at a time (config.schedule.at_a_time).
+  # CPU and memory. Each analysis runs in its own process, up to four at a time (config.schedule.at_a_time).
   resources:
     requests:
       cpu: 100m
       memory: 192Mi
     limits:
       memory: 768Mi
-  # The kubelet restarts the container when /healthz does not answer.
+  # Liveness probe, on /healthz.
   livenessProbe:
     initialDelaySeconds: 0
     periodSeconds: 10
     timeoutSeconds: 5
     failureThreshold: 6
     successThreshold: 1
-  # Ready as soon as its pages answer; a first report needs other services and comes later.
+  # Readiness probe. The Pod is ready when its pages respond; it does not wait for the first report.
   readinessProbe:
     initialDelaySeconds: 0
     periodSeconds: 10
     timeoutSeconds: 5
     failureThreshold: 3
     successThreshold: 1
-  # Time for the history to be opened, or migrated after an upgrade.
+  # Startup probe. It allows time to open the history, or to migrate it after an upgrade.
   startupProbe:
     initialDelaySeconds: 0
     periodSeconds: 2
@@ -269,7 +269,7 @@ serve:
     successThreshold: 1
   # Termination grace period.
   terminationGracePeriodSeconds: 30
-  # How many old ReplicaSets are kept.
+  # Number of old ReplicaSets to keep.
   revisionHistoryLimit: 3
   # Labels of the Deployment.
   labels: {}
@@ -279,25 +279,25 @@ serve:
   podLabels: {}
   # Annotations of the Pod.
   podAnnotations: {}
-  # Nodes that the Pod may run on.
+  # Node selector of the Pod.
   nodeSelector: {}
-  # Taints that it tolerates.
+  # Tolerations of the Pod.
   tolerations: []
-  # Its affinity.
+  # Affinity of the Pod.
   affinity: {}
-  # Its topology spread constraints.
+  # Topology spread constraints of the Pod.
   topologySpreadConstraints: []
-  # Its priority class.
+  # Priority class of the Pod.
   priorityClassName: ""
-  # Its runtime class.
+  # Runtime class of the Pod.
   runtimeClassName: ""
-  # Its scheduler.
+  # Scheduler of the Pod.
   schedulerName: ""
-  # Lines of its /etc/hosts.
+  # Additional entries in the Pod's /etc/hosts.
   hostAliases: []
-  # Its DNS policy.
+  # DNS policy of the Pod.
   dnsPolicy: ""
-  # Its DNS settings.
+  # DNS settings of the Pod.
   dnsConfig: {}
   # Additional arguments of kuberay-advisor serve, each as --name=value.
   extraArgs: []
@@ -307,86 +307,88 @@ serve:
   extraEnvFrom: []
   # Additional volumes of the Pod.
   extraVolumes: []
-  # Their mounts in the container.
+  # Additional volume mounts of the container.
   extraVolumeMounts: []
   # Additional containers of the Pod.
   extraContainers: []
-  # Containers that run before it.
+  # Init containers of the Pod.
   initContainers: []
 
-# The same as serve.ingress, where most charts have it; what is set here wins. hosts may also be maps of host and paths, as `helm create` makes them.
+# Alias of serve.ingress, which it overrides. hosts may also be maps of host and paths, as in charts from `helm create`.
 ingress: {}
 
-# The same as serve.persistence, where most charts have it; what is set here wins.
+# Alias of serve.persistence, which it overrides.
 persistence: {}
 
-# The watcher: the sidecar's program as a Deployment of its own. It reads the operator's log through the API server.
+# The watcher: the sidecar program in its own Deployment. It reads the operator's log through the API server.
 watcher:
-  # Whether it is installed. Not together with sidecar.enabled: both would export the same metrics.
+  # Whether to install the watcher. It excludes sidecar.enabled, because both export the same metrics.
   enabled: true
-  # 1, or 0 to stop it.
+  # 1, or 0 to stop the watcher.
   replicas: 1
-  # Port of the container.
+  # Container port.
   port: 8090
-  # Address that it listens at; "::" where Pods have IPv6 addresses only.
+  # Listen address; use "::" if Pods have only IPv6 addresses.
   listenAddress: 0.0.0.0
   # The operator's log.
   log:
-    # Whether it is followed: list of Pods and get of pods/log in the operator's namespace. Without, nothing is known of keys.
+    # Whether to follow the log, which needs get on pods/log in the operator's namespace. Without it, load by key and the operator's errors
+    # are unknown.
     enabled: true
-  # Objects of Ray.
+  # Ray objects, their Pods and Events, and Kueue's Workloads.
   watch:
-    # Whether they are watched: list and watch, cluster-wide or in operator.watchNamespaces. Without, nothing is known of priorities.
+    # Whether to watch them, which needs list and watch, cluster-wide or in operator.watchNamespaces. Without it, waits by priority and the
+    # reasons of stuck objects are unknown.
     enabled: true
   # Time between scrapes of the operator.
   scrapeInterval: 5s
-  # Requests a second to the API server, for each kind of object.
+  # Requests per second to the API server, for each kind of object.
   qps: 10
   # Burst of those requests.
   burst: 20
-  # Keys that have series of their own.
+  # Number of keys that get their own series.
   keys: 20
-  # Maximum number of series of its /metrics.
+  # Maximum number of series on the watcher's /metrics.
   maxSeries: 500
-  # Average CPU limit in cores; when it is reached, reading the log is delayed, and no line is lost.
+  # Average CPU budget in cores. Above it the log is read later, but no line is lost.
   cpuBudget: 0.05
-  # MiB at which it keeps less history; keep it at two thirds of resources.limits.memory at most.
+  # Memory use in MiB at which the watcher keeps less history; at most two thirds of resources.limits.memory.
   memoryLimit: 128
 
-  # Its Service, from which the service reads.
+  # The watcher's Service, which the service reads from.
   service:
-    # ClusterIP, NodePort or LoadBalancer.
+    # Service type: ClusterIP, NodePort or LoadBalancer.
     type: ClusterIP
-    # Its port.
+    # Service port.
     port: 8090
-    # Its port on each node; with type NodePort or LoadBalancer. 0 leaves it to the cluster.
+    # Node port, for type NodePort or LoadBalancer; 0 lets the cluster choose.
     nodePort: 0
-    # Networks that a load balancer lets in.
+    # Source networks that the load balancer accepts.
     loadBalancerSourceRanges: []
-    # SingleStack, PreferDualStack or RequireDualStack; the cluster's own if empty.
+    # SingleStack, PreferDualStack or RequireDualStack; the cluster's default if empty.
     ipFamilyPolicy: ""
-    # Its annotations.
+    # Annotations of the Service.
     annotations: {}
-    # Its labels.
+    # Labels of the Service.
     labels: {}
 
-  # The service account of the watcher; rbac says what it may read.
+  # Service account of the watcher; see rbac for its rules.
   serviceAccount:
-    # Whether to create it.
+    # Whether to create the service account.
     create: true
-    # Its name; made from the release's if empty, and "default" if it is not made.
+    # Name of the service account; if empty, derived from the release's name, or "default" if create is false.
     name: ""
-    # Whether its token is put into the Pod. The watcher reads Kubernetes with it.
+    # Whether to mount its token in the Pod; the watcher needs it for the Kubernetes API.
     automount: true
-    # Its annotations.
+    # Annotations of the service account.
     annotations: {}
 
-  # A PodDisruptionBudget, for clusters whose policy asks for one. It always allows that the one Pod is evicted.
+  # A PodDisruptionBudget, for clusters whose policy requires one. It always allows the eviction of the only Pod, so nodes can be drained.
   podDisruptionBudget:
-    # Whether to create it.
+    # Whether to create the PodDisruptionBudget.
     enabled: false
 
-  # How the Deployment replaces its Pod; Recreate if empty, since two would export the same metrics.
+  # Deployment strategy; defaults to Recreate, because two Pods would export the same metrics.
   strategy: {}
   # CPU and memory.
   resources:
@@ -395,21 +397,21 @@ watcher:
       memory: 96Mi
     limits:
       memory: 256Mi
-  # The kubelet restarts the container when /healthz does not answer.
+  # Liveness probe, on /healthz.
   livenessProbe:
     initialDelaySeconds: 0
     periodSeconds: 10
     timeoutSeconds: 5
     failureThreshold: 6
     successThreshold: 1
-  # Ready as soon as it runs, whether the operator answers or not.
+  # Readiness probe. The Pod is ready even if the operator does not respond.
   readinessProbe:
     initialDelaySeconds: 0
     periodSeconds: 5
     timeoutSeconds: 5
     failureThreshold: 3
     successThreshold: 1
-  # Time to start on a busy node.
+  # Startup probe. It allows time to start on a busy node.
   startupProbe:
     initialDelaySeconds: 0
     periodSeconds: 2
@@ -418,7 +420,7 @@ watcher:
     successThreshold: 1
   # Termination grace period.
   terminationGracePeriodSeconds: 10
-  # How many old ReplicaSets are kept.
+  # Number of old ReplicaSets to keep.
   revisionHistoryLimit: 3
   # Labels of the Deployment.
   labels: {}
@@ -428,25 +430,25 @@ watcher:
   podLabels: {}
   # Annotations of the Pod.
   podAnnotations: {}
-  # Nodes that the Pod may run on.
+  # Node selector of the Pod.
   nodeSelector: {}
-  # Taints that it tolerates.
+  # Tolerations of the Pod.
   tolerations: []
-  # Its affinity.
+  # Affinity of the Pod.
   affinity: {}
-  # Its topology spread constraints.
+  # Topology spread constraints of the Pod.
   topologySpreadConstraints: []
-  # Its priority class.
+  # Priority class of the Pod.
   priorityClassName: ""
-  # Its runtime class.
+  # Runtime class of the Pod.
   runtimeClassName: ""
-  # Its scheduler.
+  # Scheduler of the Pod.
   schedulerName: ""
-  # Lines of its /etc/hosts.
+  # Additional entries in the Pod's /etc/hosts.
   hostAliases: []
-  # Its DNS policy.
+  # DNS policy of the Pod.
   dnsPolicy: ""
-  # Its DNS settings.
+  # DNS settings of the Pod.
   dnsConfig: {}
   # Additional arguments of kuberay-advisor sidecar, each as --name=value.
   extraArgs: []
@@ -456,45 +458,46 @@ watcher:
   extraEnvFrom: []
   # Additional volumes of the Pod.
   extraVolumes: []
-  # Their mounts in the container.
+  # Additional volume mounts of the container.
   extraVolumeMounts: []
   # Additional containers of the Pod.
   extraContainers: []
-  # Containers that run before it.
+  # Init containers of the Pod.
   initContainers: []
 
-# What is needed beside the container that `kuberay-advisor inject` puts into the operator's Pod; docs/install.md.
+# Supporting objects for the container that `kuberay-advisor inject` adds to the operator's Pod; see docs/install.md.
 sidecar:
-  # Whether it is installed. Not together with watcher.enabled: both would export the same metrics.
+  # Whether to install them. It excludes watcher.enabled, because both export the same metrics.
   enabled: false
-  # Port of that container, which is named advisor; `kuberay-advisor inject` has --port for another one.
+  # The injected container's port, named advisor; it must match --port of `kuberay-advisor inject`.
   port: 8090
-  # Its headless Service, in the operator's namespace.
+  # The sidecar's headless Service, in the operator's namespace.
   service:
-    # Its annotations.
+    # Annotations of the Service.
     annotations: {}
-    # Its labels.
+    # Labels of the Service.
     labels: {}
-  # Rights of the operator's service account to list and watch what the sidecar watches.
+  # RBAC rules that let the operator's service account list and watch what the sidecar needs.
   rbac:
-    # Whether to grant them. KubeRay's own chart does not let the operator read Events, so reasons and image pulls are missing without this.
+    # Whether to create them. KubeRay's chart does not let the operator read Events or Kueue's Workloads, so image pulls and some reasons
+    # are missing without them.
     create: false
 
 # RBAC of the watcher: read verbs only, and no Secrets.
 rbac:
-  # Whether roles and bindings are made.
+  # Whether to create roles and bindings.
   create: true
-  # Whether a ClusterRole may be made where operator.watchNamespaces is empty. An operator that watches all namespaces can only be followed
-  # by reading those of all. With false and no watchNamespaces nothing is watched (--no-watch).
+  # Whether to create a ClusterRole if operator.watchNamespaces is empty. If this is false and that is empty, no Ray objects are watched
+  # (--no-watch).
   clusterWide: true
-  # Name of an existing ClusterRole, bound in place of those of this chart.
+  # Name of an existing ClusterRole to bind instead of the chart's roles.
   useExistingRole: ""
   # Additional rules of the watcher's role, in the namespaces that it watches.
   extraRules: []
   # Annotations of roles and bindings.
   annotations: {}
 
-# Security context of Pods. On OpenShift user and group are left to the namespace.
+# Security context of Pods. On OpenShift the namespace assigns user and group IDs.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -511,136 +514,138 @@ securityContext:
   capabilities:
     drop: [ALL]
 
-# Whether user and group IDs are left out as OpenShift needs it. Also done where its API is seen.
+# Whether to omit user and group IDs, as OpenShift requires. This also happens when Helm detects OpenShift's API.
 openshift: false
 
 # Size limit of each Pod's temporary files.
 tmpSizeLimit: 256Mi
 
-# Whether prometheusRule and dashboards read native histograms beside classic ones: always, never, or auto, which is always unless
-# VictoriaMetrics' operator is in the cluster. Its store refuses queries with histogram_sum.
+# Whether rules and dashboards query native histograms as well as classic ones: always, never or auto. auto means always, unless the
+# VictoriaMetrics operator is installed, whose store rejects histogram_sum.
 nativeHistograms: auto
 
-# Everything for Prometheus and Grafana in one go; docs/install.md.
+# Shortcut for all Prometheus and Grafana objects; see docs/install.md.
 monitoring:
-  # Name of the release of kube-prometheus-stack. It switches on serviceMonitor, prometheusRule with the essential set, dashboards, and a monitor of
-  # KubeRay's operator, all with the labels by which that release finds them. What is set below wins over it.
+  # Release name of kube-prometheus-stack. It enables serviceMonitor, prometheusRule with the essential alerts, dashboards, and a
+  # ServiceMonitor for KubeRay's operator, all with the labels that this release selects. The values below override it.
   kubePrometheusStack: ""
-  # Whether KubeRay's operator gets a ServiceMonitor, which its own chart leaves off by default: true, false, or auto, which is with
-  # kubePrometheusStack and unless there is one. Only Helm sees whether there is: with Argo CD and metrics.serviceMonitor of KubeRay's chart take false.
+  # Whether to create a ServiceMonitor for KubeRay's operator, whose own chart has none by default: true, false or auto. auto creates one if
+  # kubePrometheusStack is set and none exists. Argo CD cannot look that up, so set false there if KubeRay's chart has
+  # metrics.serviceMonitor enabled.
   operatorMonitor: auto
 
-# A ServiceMonitor for each part that is enabled. Needs Prometheus Operator. Not together with podMonitor.
+# A ServiceMonitor for each enabled component. It needs Prometheus Operator, and excludes podMonitor.
 serviceMonitor:
-  # Whether to create them: true, false, or auto, which is with monitoring.kubePrometheusStack.
+  # Whether to create them: true, false or auto (true if monitoring.kubePrometheusStack is set).
   enabled: auto
-  # Their namespace; that of the Service if empty.
+  # Namespace of the ServiceMonitors; defaults to that of each Service.
   namespace: ""
-  # Value of the label release, by which kube-prometheus-stack selects them: the name of its release.
+  # Value of the label release, which kube-prometheus-stack selects by: its release name.
   releaseLabel: ""
-  # Their labels.
+  # Labels of the ServiceMonitors.
   labels: {}
-  # The same, under the name that other charts have for it.
+  # Alias of labels.
   additionalLabels: {}
-  # Their annotations.
+  # Annotations of the ServiceMonitors.
   annotations: {}
-  # Scrape interval; Prometheus' own if empty.
+  # Scrape interval; Prometheus' default if empty.
   interval: ""
-  # How long a scrape may take; Prometheus' own if empty.
+  # Scrape timeout; Prometheus' default if empty.
   scrapeTimeout: ""
   # http or https.
   scheme: http
   # TLS settings.
   tlsConfig: {}
-  # Authorization of each scrape. If empty, and the service has serve.login.existingSecret, that one for the service.
+  # Authorization of each scrape. If empty, scrapes of the service use serve.login.existingSecret, if that is set.
   authorization: {}
-  # A file of Prometheus' own with a bearer token, in place of authorization.
+  # Path of a bearer token file in Prometheus' container, instead of authorization.
   bearerTokenFile: ""
   # Relabelling of targets.
   relabelings: []
   # Relabelling of series.
   metricRelabelings: []
-  # Whether labels of series win over those of the target.
+  # Whether labels of series override those of the target.
   honorLabels: false
-  # Label of the Service whose value becomes the label job; the Service's name if empty. prometheusRule.advisorJob has to match it.
+  # Service label whose value becomes the job label; defaults to the Service's name. prometheusRule.advisorJob must match it.
   jobLabel: ""
-  # Labels of the Service that series get.
+  # Service labels to copy to the series.
   targetLabels: []
-  # Maximum number of series of a scrape; 0 for any number.
+  # Maximum number of series per scrape; 0 for no limit.
   sampleLimit: 0
-  # Maximum number of labels of a series; 0 for any number.
+  # Maximum number of labels per series; 0 for no limit.
   labelLimit: 0
 
-# A PodMonitor for each part that is enabled, for those who select Pods. Not together with serviceMonitor.
+# A PodMonitor for each enabled component, as an alternative to serviceMonitor.
 podMonitor:
-  # Whether to create them.
+  # Whether to create the PodMonitors.
   enabled: false
-  # Their namespace; that of the Pods if empty.
+  # Namespace of the PodMonitors; defaults to that of the Pods.
   namespace: ""
-  # Value of the label release, by which kube-prometheus-stack selects them: the name of its release.
+  # Value of the label release, which kube-prometheus-stack selects by: its release name.
   releaseLabel: ""
-  # Their labels.
+  # Labels of the PodMonitors.
   labels: {}
-  # The same, under the name that other charts have for it.
+  # Alias of labels.
   additionalLabels: {}
-  # Their annotations.
+  # Annotations of the PodMonitors.
   annotations: {}
-  # Scrape interval; Prometheus' own if empty.
+  # Scrape interval; Prometheus' default if empty.
   interval: ""
-  # How long a scrape may take; Prometheus' own if empty.
+  # Scrape timeout; Prometheus' default if empty.
   scrapeTimeout: ""
   # http or https.
   scheme: http
   # TLS settings.
   tlsConfig: {}
-  # Authorization of each scrape. If empty, and the service has serve.login.existingSecret, that one for the service.
+  # Authorization of each scrape. If empty, scrapes of the service use serve.login.existingSecret, if that is set.
   authorization: {}
   # Relabelling of targets.
   relabelings: []
   # Relabelling of series.
   metricRelabelings: []
-  # Whether labels of series win over those of the target.
+  # Whether labels of series override those of the target.
   honorLabels: false
-  # Label of the Pod whose value becomes the label job; NAMESPACE/NAME of the PodMonitor if empty.
+  # Pod label whose value becomes the job label; defaults to NAMESPACE/NAME of the PodMonitor.
   jobLabel: ""
-  # Labels of the Pod that series get.
+  # Pod labels to copy to the series.
   podTargetLabels: []
-  # Maximum number of series of a scrape; 0 for any number.
+  # Maximum number of series per scrape; 0 for no limit.
   sampleLimit: 0
-  # Maximum number of labels of a series; 0 for any number.
+  # Maximum number of labels per series; 0 for no limit.
   labelLimit: 0
 
 # Recording rules and alerts as a PrometheusRule; docs/alerts.md. Needs Prometheus Operator.
 prometheusRule:
-  # Whether to create it: true, false, or auto, which is with monitoring.kubePrometheusStack.
+  # Whether to create it: true, false or auto (true if monitoring.kubePrometheusStack is set).
   enabled: auto
-  # Which alerts: essential for the 12 that are worth waking up for, all, or auto, which is essential with monitoring.kubePrometheusStack and else all.
+  # Alerts to install: essential (see docs/alerts.md), all or auto. auto means essential if monitoring.kubePrometheusStack is set, otherwise
+  # all.
   set: auto
-  # Its namespace; that of the release if empty.
+  # Namespace of the PrometheusRule; defaults to the release's.
   namespace: ""
-  # Value of the label release, by which kube-prometheus-stack selects it: the name of its release.
+  # Value of the label release, which kube-prometheus-stack selects by: its release name.
   releaseLabel: ""
-  # Its labels.
+  # Labels of the PrometheusRule.
   labels: {}
-  # The same, under the name that other charts have for it.
+  # Alias of labels.
   additionalLabels: {}
-  # Its annotations.
+  # Annotations of the PrometheusRule.
   annotations: {}
   # Evaluation interval.
   interval: 1m
-  # A regular expression of the scrape jobs of operators.
+  # Regular expression that matches the scrape jobs of operators.
   operatorJob: .*kuberay-operator.*
   # Name of the operator's container.
   operatorContainer: kuberay-operator
-  # A regular expression of the scrape jobs of the advisor's service and sidecar; made from the release's name if empty.
+  # Regular expression that matches the scrape jobs of the advisor's service and sidecar; derived from the release's name if empty.
   advisorJob: ""
-  # Where the pages of docs/ are served, for runbook_url. If empty: the service's own pages where an Ingress or HTTPRoute leads to them, else KubeRay's
-  # guide.
+  # Base URL of the pages in docs/, for runbook_url. Defaults to the service's pages if it has an Ingress or HTTPRoute, otherwise to
+  # KubeRay's guide.
   runbooks: ""
-  # Names of alerts that are left out.
+  # Names of alerts to omit.
   disabledAlerts: []
-  # Settings by name of an alert: enabled, which wins over set and disabledAlerts, severity, and for. A map, which overlays can add to, such as
-  # {KubeRayHotKey: {severity: critical, for: 30m}}.
+  # Settings by alert name: enabled (overrides set and disabledAlerts), severity and for. Example: {KubeRayHotKey: {severity: critical, for:
+  # 30m}}.
   alerts: {}
   # Additional labels of every alert.
   alertLabels: {}
@@ -649,45 +654,45 @@ prometheusRule:
 
 # Dashboards for Grafana, each in a ConfigMap for the sidecar of Grafana's chart; docs/dashboards.md.
 dashboards:
-  # Whether to create them: true, false, or auto, which is with monitoring.kubePrometheusStack.
+  # Whether to create them: true, false or auto (true if monitoring.kubePrometheusStack is set).
   enabled: auto
-  # Their namespace; that of the release if empty.
+  # Namespace of the ConfigMaps; defaults to the release's.
   namespace: ""
   # Name of the label that Grafana's sidecar looks for.
   label: grafana_dashboard
-  # Its value.
+  # Value of that label.
   labelValue: "1"
   # Annotation that names the folder.
   folderAnnotation: grafana_folder
-  # The folder; none is named if empty. Grafana's chart heeds it with sidecar.dashboards.folderAnnotation=grafana_folder and
+  # Grafana folder; none if empty. Grafana's chart needs sidecar.dashboards.folderAnnotation=grafana_folder and
   # sidecar.dashboards.provider.foldersFromFilesStructure=true, which are not its defaults.
   folder: KubeRay
-  # Their labels.
+  # Labels of the ConfigMaps.
   labels: {}
-  # Their annotations.
+  # Annotations of the ConfigMaps.
   annotations: {}
 
-# NetworkPolicies: who may reach the parts, and what they may reach.
+# NetworkPolicies for the ingress and egress of each component.
 networkPolicy:
-  # Whether to create them.
+  # Whether to create the NetworkPolicies.
   enabled: false
-  # Who may reach the service's port, as a list of from; empty for everybody. The kubelet always can.
+  # Peers that may reach the service's port, as in a policy's from list; empty for all. The kubelet always can.
   serveFrom: []
-  # Who may reach the watcher's port, as a list of from, beside the service; empty for everybody.
+  # Peers that may reach the watcher's port in addition to the service, as in a policy's from list; empty for all.
   watcherFrom: []
-  # What may be reached.
+  # Egress rules.
   egress:
-    # Whether that is limited too: to DNS, the API server, the operator, the watcher or sidecar, and what is below.
+    # Whether to limit egress to DNS, the API server, the operator, the watcher or sidecar, and the targets below.
     enabled: true
-    # Where DNS is, as a list of to; empty for anywhere.
+    # DNS servers, as in a policy's to list; empty for any address.
     dnsTo: []
     # Ports of the API server.
     apiServerPorts: [443, 6443]
-    # Where it is, as a list of to; empty for anywhere.
+    # The API server, as in a policy's to list; empty for any address.
     apiServerTo: []
-    # Where serve.prometheus.url is, as a list of to; empty for anywhere.
+    # The store at serve.prometheus.url, as in a policy's to list; empty for any address.
     prometheusTo: []
-    # Ports of it; the one of its address if empty.
+    # Ports of that store; defaults to the port of its URL.
     prometheusPorts: []
     # Additional egress rules of the service, such as to the webhook for notifications.
     serveExtra: []
@@ -696,8 +701,8 @@ networkPolicy:
 
 # The Pod of `helm test`, which fails unless the watcher or sidecar can read the operator's metrics, log and objects.
 tests:
-  # Whether to create it.
+  # Whether to create the test Pod.
   enabled: true
 
-# Additional manifests, as maps or as text; both are templates.
+# Additional manifests, as maps or strings; both are rendered as templates.
 extraManifests: []

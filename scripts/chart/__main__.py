@@ -25,7 +25,7 @@ _PLACEHOLDERS: Final = Settings(
     job="@OPERATOR_JOB@", container="@OPERATOR_CONTAINER@", advisor_job="@ADVISOR_JOB@", runbooks="@RUNBOOKS@"
 )
 _HEAD: Final = (
-    "# Written by `make chart` from scripts/rules; change those. The template fills in what stands between @.\n"
+    "# Written by `make chart` from scripts/rules; change those. The template replaces each @NAME@.\n"
 )
 _PLACE: Final = re.compile(r"(<!-- values -->\n).*(?=<!-- end of values -->)", re.DOTALL)
 
@@ -41,7 +41,7 @@ def files() -> Iterator[tuple[str, str]]:
 
 
 def _rules() -> str:
-    """Return all rule groups, without the interval, which is a value of the chart, and what the essential set has."""
+    """Return the essential set and all rule groups; the chart adds their interval."""
     groups = (*RECORDING_GROUPS, *ALERT_GROUPS)
     body = plain(groups, _PLACEHOLDERS).partition("\n")[2]
     interval = f"    interval: {_PLACEHOLDERS.interval}\n"
@@ -82,8 +82,8 @@ def _tables(values: list[Value]) -> Iterator[str]:
     comments = {value.path: value.comment for value in values}
     shown = documented(values)
     plain = [value for value in shown if len(value.path) == 1]
-    yield from _table("Everything", "", plain)
-    for section, members in groupby((value for value in shown if len(value.path) > 1), key=lambda one: one.path[0]):
+    yield from _table("General", "", plain)
+    for section, members in groupby((value for value in shown if len(value.path) > 1), key=lambda value: value.path[0]):
         yield ""
         yield from _table(f"`{section}`", comments[(section,)], list(members))
 
@@ -94,7 +94,7 @@ def _table(title: str, comment: str, values: list[Value]) -> Iterator[str]:
     if comment:
         yield comment
         yield ""
-    yield "| value | default | what it is |"
+    yield "| value | default | description |"
     yield "| --- | --- | --- |"
     for value in values:
         yield f"| `{value.name}` | `{json.dumps(value.value)}` | {value.comment.replace('|', chr(92) + '|')} |"

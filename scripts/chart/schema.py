@@ -126,12 +126,12 @@ _POD: Final[Mapping[str, Shape]] = {
 _SECRET: Final = section(existingSecret=NAME, key=TEXT)
 _SEVERITIES: Final = array(choice("critical", "warning", "info"), minItems=1, uniqueItems=True)
 SWITCH: Final[Shape] = {"enum": [True, False, "auto"]}
-"""A boolean, or what follows from other values."""
+"""A boolean, or "auto" to derive it from other values."""
 _PATH: Final[Shape] = {"anyOf": [TEXT, section(path=TEXT, pathType=TEXT)]}
 _HOST: Final[Shape] = {
     "anyOf": [HOSTS["items"], {**section(host=HOSTS["items"], paths=array(_PATH)), "required": ["host"]}]
 }
-"""A host, or the map that charts made by ``helm create`` have for it."""
+"""A host name, or a map of host and paths as in charts from ``helm create``."""
 _INGRESS: Final[Mapping[str, Shape]] = {
     "enabled": BOOLEAN,
     "className": NAME,

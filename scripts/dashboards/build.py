@@ -47,7 +47,7 @@ def files(
 ) -> Iterator[tuple[str, str]]:
     """Yield name and text of each file.
 
-    Keys are sorted, since the builder takes some of them out of sets.
+    Keys are sorted, since the builder reads some of them from unordered sets.
     """
     # The builder is installed in .venv-dashboards only. It finds components among the classes that exist.
     from grafana_dashboards.parser import DefinitionParser
@@ -86,12 +86,12 @@ def _foreign(dashboards: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str
 
 
 def complete(built: Json, name: str, *, shows_cluster: bool = False, reads_native: bool = True) -> Json:
-    """Complete a dashboard of the builder to what Grafana imports.
+    """Turn the builder's output into a dashboard that Grafana can import.
 
     Args:
         built: the builder's result.
         name: name of its file, which becomes part of the uid.
-        shows_cluster: whether to show the variable ``cluster``, which one cluster does not need.
+        shows_cluster: whether to show the variable ``cluster``, which a single cluster does not need.
         reads_native: whether to query native histograms too; not every store has functions for them.
     """
     for panel in (panel for row in built["rows"] for panel in row["panels"]):
@@ -140,7 +140,7 @@ def _dropdown() -> Json:
 def _panels(rows: list[Json]) -> Iterator[Json]:
     """Yield the titles of all rows from the top with number and position, each followed by its panels.
 
-    Those of a collapsed row are in its title, and take no room.
+    The panels of a collapsed row are nested in the row, and take no space.
     """
     top = number = 0
     for row in rows:

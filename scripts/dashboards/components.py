@@ -1,4 +1,4 @@
-"""Components of our own for grafana-dashboard-builder: panels and variables of today's Grafana.
+"""Custom components for grafana-dashboard-builder: panels and variables of current Grafana.
 
 The builder finds a component by its class: ``stat-panel`` in the sources is ``StatPanel``. `build` adds sizes, ids and
 the keys that all panels share. The builder is installed in ``.venv-dashboards`` only.

@@ -1,7 +1,7 @@
 """Draw the dashboards for the docs from recordings of real operators.
 
 ``python -m scripts.dashboards.pictures [FOLDER]`` from the root of the repository, where FOLDER holds the recordings.
-It runs the queries in a Prometheus of its own, so it needs prometheus and promtool.
+It runs the queries in a temporary Prometheus, so it needs prometheus and promtool.
 """
 
 import json

@@ -38,7 +38,7 @@ _KEYS: Final = (
     ),
     Alert(
         name="KubeRayLowPriorityWaits",
-        # KubeRay requeues each object after five minutes, so these keys have missed a turn.
+        # KubeRay requeues each object after five minutes, so these keys have missed a resync.
         expr=(
             f"max by ({_SIDECAR}, priority) "
             '(kuberay_advisor_oldest_ready_age_seconds{priority=~"-.+"}) >= $seconds(5m)'
@@ -159,7 +159,7 @@ _HEALTH: Final = (
     ),
     Alert(
         name="KubeRayAdvisorReportOld",
-        # After failures it pauses for up to an hour, so this is two of the longest pauses.
+        # After failures the service pauses for up to an hour, so this is two of the longest pauses.
         expr=(
             f"time() - max by ({_SERVICE}) (kuberay_advisor_analysis_last_success_timestamp_seconds) >= $seconds(2h)"
         ),

@@ -45,7 +45,7 @@ class Alert:
     Attributes:
         name: its name, which begins with KubeRay.
         expr: PromQL with placeholders.
-        hold: time for which it has to be true, such as ``10m``.
+        hold: how long the condition must be true, such as ``10m``.
         severity: critical for immediate action, warning for the same day, info for later.
         summary: a sentence without values.
         description: a text with labels and value as templates; the finding's page says what to do.
@@ -53,7 +53,7 @@ class Alert:
         labels: the alert's labels, without the severity.
         need: source of its metrics.
         inhibited_by: alerts that explain it, so that one cause sends one page.
-        essential: its severity in the small set of alerts that are worth waking up for; None where it is not one.
+        essential: its severity in the essential set; None if it is not in that set.
     """
 
     name: str

@@ -31,7 +31,7 @@ _WAITS: Final = (
 _CRITICAL_RATIO: Final = 0.5
 """The same threshold as in the finding: most reconciles fail."""
 _GROWS_BY: Final = 0.05
-"""Growth of the queue as a share of the keys that leave it; less is chance."""
+"""Growth of the queue as a share of the keys that leave it; smaller growth is noise."""
 
 
 def _unless(condition: str) -> str:
@@ -257,7 +257,7 @@ _CLIENT: Final = (
         expr=(
             f"operator:controller_runtime_reconcile_failures:ratio15m >= {_CRITICAL_RATIO:g}\n"
             f"and on ({OPERATOR}) {FEW}\n"
-            # Clusters that are refused are retried often and healthy ones rarely looked at, so the share says little.
+            # Refused clusters are retried often and healthy ones are rarely reconciled, so the error ratio misleads.
             f"unless on ({OPERATOR}) sum by ({OPERATOR}) "
             '(increase(controller_runtime_reconcile_total{$client,result!="error"}[10m])) > 0'
         ),

@@ -13,7 +13,7 @@ _DOWN: Final = "KubeRayOperatorDown"
 _GONE: Final = (
     f"group by ({OPERATOR}) (present_over_time(up{{$client}}[6h]))\nunless group by ({OPERATOR}) (up{{$client}})"
 )
-"""An operator that was a target within the last hours and is none now."""
+"""An operator that was a scrape target within the last hours, but is not now."""
 
 _PROCESS: Final = (
     Alert(
@@ -100,7 +100,7 @@ _PROCESS: Final = (
 _LEADER: Final = (
     Alert(
         name="KubeRayOperatorDown",
-        # One that is scaled to zero, or whose Pod is pending, is no target at all. Another job in its namespace is the
+        # An operator that is scaled to zero or Pending has no scrape target. Another job in its namespace is the
         # same operator under another name.
         expr=(
             f"max by ({OPERATOR}) (up{{$client}}) == 0\n"
@@ -135,7 +135,7 @@ _LEADER: Final = (
     ),
     Alert(
         name="KubeRayNoOperatorScraped",
-        # One that was there within these hours is down, which pages.
+        # An operator that was scraped within these hours is down, and has its own alert.
         expr="absent(present_over_time(up{$client}[6h]))",
         hold="10m",
         severity=Severity.WARNING,

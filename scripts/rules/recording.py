@@ -82,7 +82,7 @@ FEW: Final = (
     f"sum by ({OPERATOR}) (increase(controller_runtime_reconcile_errors_total{{$client}}[15m])) "
     f">= {LIMITS.fewest_errors}"
 )
-"""More failures than by chance."""
+"""Enough failures to rule out noise."""
 FAILING: Final = f"operator:controller_runtime_reconcile_failures:ratio15m >= {LIMITS.error_ratio:g}\n{_ON} {FEW}"
 """A relevant share of the reconciles fails, without conflicts."""
 EXTERNAL: Final = (
@@ -115,7 +115,7 @@ def _mean(name: str, matchers: str, by: str) -> str:
 _QUEUE: Final = (
     Record(
         EMBEDDED_RECORD,
-        # For as long as the longest rate of another rule still has their samples.
+        # Kept while their samples are within the longest rate window of any other rule.
         f"group by ({CONTROLLER}, instance) "
         '(max_over_time(controller_runtime_max_concurrent_reconciles{controller=~"advisor-.*"}[15m]))',
         "1 for each of the sidecar's own controllers; rules and panels leave these out.",
@@ -304,10 +304,10 @@ _CLIENT: Final = (
 _FORMER: Final = tuple(
     Record(one.name.replace("kuberay_operator_", ""), one.name, f"Former name of `{one.name}`.") for one in _PROCESS
 )
-"""Names that the rules had before, for queries of users."""
+"""Former rule names, kept for users' queries."""
 
 FORMER_NAMES: Final = "kuberay-advisor.former-names"
-"""The group that the essential set does without."""
+"""The group that the essential set omits."""
 
 GROUPS: Final = (
     Group("kuberay-advisor.queue", _QUEUE),

@@ -30,7 +30,7 @@ _EXAMPLE_HEAD: Final = """\
 # repeat_interval has no effect.
 """
 GUIDE: Final = "https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html"
-"""A public page on how to look at KubeRay, for installations that serve none of ours."""
+"""KubeRay's public guide: the runbook where the advisor's pages are not served."""
 _WITHOUT_NAMESPACE: Final = frozenset({"KubeRayClustersNotProvisioned", "KubeRayNoOperatorScraped"})
 
 

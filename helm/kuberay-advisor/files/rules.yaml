@@ -1,4 +1,4 @@
-# Written by `make chart` from scripts/rules; change those. The template fills in what stands between @.
+# Written by `make chart` from scripts/rules; change those. The template replaces each @NAME@.
 guide: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
 essential:
   KubeRayWorkersSaturated: warning

@@ -65,7 +65,7 @@ files:
 {{- end }}
 {{- end }}
 
-{{/* Every table of the service's file but the operators, as JSON: what this chart decides, under what serve.config says. */}}
+{{/* Every table of the service's file but the operators, as JSON: the chart's settings, overridden by serve.config. */}}
 {{- define "kuberay-advisor.tables" -}}
 {{- $folder := include "kuberay-advisor.secrets" . }}
 {{- $serve := .Values.serve }}
@@ -135,7 +135,7 @@ files:
 {{ end }}
 {{- end }}
 
-{{/* Names by which the service may be asked: its Service's, those of Ingress and HTTPRoute, the user's, and the Pod's own addresses. */}}
+{{/* Host names that the service accepts: its Service's, those of Ingress and HTTPRoute, the user's, and the Pod's own addresses. */}}
 {{- define "kuberay-advisor.allowedHosts" -}}
 {{- $serve := .Values.serve }}
 {{- $name := include "kuberay-advisor.fullname" . }}

@@ -1,4 +1,4 @@
-{{/* Names. None is longer than 63 characters, the most that a Service and a label may have. */}}
+{{/* Names. None is longer than 63 characters, the limit for Services and label values. */}}
 
 {{- define "kuberay-advisor.name" -}}
 {{- default .Chart.Name .Values.nameOverride | trunc 63 | trimSuffix "-" }}
@@ -17,7 +17,7 @@
 {{- end }}
 {{- end }}
 
-{{/* The full name with an ending that is never cut off. Takes a list: the root, the ending. */}}
+{{/* The full name with a suffix that is never truncated. Takes a list: the root, the suffix. */}}
 {{- define "kuberay-advisor.suffixed" -}}
 {{- $root := index . 0 }}
 {{- $ending := index . 1 }}
@@ -34,7 +34,7 @@
 {{- end }}
 {{- end }}
 
-{{/* A name for what is outside of the release's namespace, where a release of the same name may be too. Takes a list: the root, an ending. */}}
+{{/* A name for objects outside the release's namespace, unique among releases of the same name. Takes a list: the root, an ending. */}}
 {{- define "kuberay-advisor.foreignName" -}}
 {{- $root := index . 0 }}
 {{- $plain := include "kuberay-advisor.suffixed" . }}
@@ -54,7 +54,7 @@
 {{- default .Release.Namespace .Values.namespaceOverride }}
 {{- end }}
 
-{{/* Labels. Both take a list: the root, the component; "" for what belongs to no part. */}}
+{{/* Labels. Both take a list: the root, the component; "" for objects of no component. */}}
 
 {{- define "kuberay-advisor.selectorLabels" -}}
 {{- $root := index . 0 -}}
@@ -65,7 +65,7 @@ app.kubernetes.io/component: {{ . }}
 {{- end }}
 {{- end }}
 
-{{/* What selectors rely on wins over commonLabels, and these over the rest. */}}
+{{/* Selector labels override commonLabels, which override the rest. */}}
 {{- define "kuberay-advisor.labels" -}}
 {{- $root := index . 0 }}
 {{- $rest := dict "app.kubernetes.io/version" $root.Chart.AppVersion "app.kubernetes.io/part-of" "kuberay-advisor" }}
@@ -115,7 +115,7 @@ annotations:
 {{- if and .Values.watcher.watch.enabled (or .Values.operator.watchNamespaces .Values.rbac.clusterWide) }}true{{ end }}
 {{- end }}
 
-{{/* Where the service reads what the watcher or the sidecar tells; "" where neither is. */}}
+{{/* URL of the watcher or the sidecar; "" if neither is enabled. */}}
 {{- define "kuberay-advisor.sidecarUrl" -}}
 {{- if .Values.watcher.enabled }}
 {{- printf "http://%s.%s.svc:%v" (include "kuberay-advisor.componentName" (list . "watcher")) (include "kuberay-advisor.namespace" .) .Values.watcher.service.port }}

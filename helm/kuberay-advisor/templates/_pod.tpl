@@ -1,5 +1,5 @@
 {{/*
-What both Deployments have in common. Each takes a dict: root, component (service or watcher), part (its values), and what is said there.
+Templates that both Deployments share. Each takes a dict: root, component (service or watcher), part (its values), and the keys that its comment names.
 */}}
 
 {{/* The spec of a Deployment up to its Pods' spec. annotations: those of the Pod beside the user's. recreate: "true" for that strategy. */}}

@@ -1,6 +1,6 @@
 {{/*
-What the templates read of .Values once values that users know from other charts, and what monitoring.kubePrometheusStack switches on, are in
-their places. Each template begins with it; a second time changes nothing. Renders nothing.
+Copies aliases, and the defaults that monitoring.kubePrometheusStack implies, to their places in .Values. Each template includes it
+first; it is idempotent. Renders nothing.
 */}}
 {{- define "kuberay-advisor.resolve" -}}
 {{- $values := .Values }}
@@ -76,7 +76,7 @@ own chart has made one. Only Helm on a cluster can see that.
 {{- if eq $asked "auto" }}
 {{- if and .Values.monitoring.kubePrometheusStack .Values.serviceMonitor.enabled }}
 {{- $namespace := include "kuberay-advisor.operatorNamespace" . }}
-{{- /* Looks only where Helm has to see monitors itself: without the right to it the installation would fail. */}}
+{{- /* Look up only where Helm needs access to monitors anyway: a refused lookup fails the installation. */}}
 {{- $isSeen := has .Values.serviceMonitor.namespace (list "" $namespace) }}
 {{- if not $isSeen }}true
 {{- else if not (lookup "monitoring.coreos.com/v1" "ServiceMonitor" $namespace .Values.operator.name) }}true

@@ -1,5 +1,5 @@
 {{- include "kuberay-advisor.resolve" . }}
-{{/* What the schema cannot see: values that do not go together. Renders nothing. */}}
+{{/* Rejects combinations of values that the schema cannot check. Renders nothing. */}}
 {{- $serve := .Values.serve }}
 {{- if not (or $serve.enabled .Values.watcher.enabled .Values.sidecar.enabled) }}
 {{- fail "serve.enabled, watcher.enabled and sidecar.enabled are all false: nothing would be installed; enable one" }}
