@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeVar, cast
 
@@ -274,7 +275,7 @@ def fill_with_stated(loaded: LoadedInput, stated: LoadedInput) -> LoadedInput:
     if differences:
         notes = (*notes, disagreement(loaded.info.kind, differences, stated.info.kind))
     info = msgspec.structs.replace(loaded.info, notes=notes)
-    return LoadedInput(loaded.operator, observed, loaded.args, info, loaded.timeline)
+    return replace(loaded, observed=observed, info=info)
 
 
 def _fill(measured: _Value, stated: _Value, name: str, differences: list[str]) -> _Value:

@@ -14,6 +14,7 @@ from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice
 from advisor.laws import Contradiction
 from advisor.model.facts import Facts
+from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason
 from advisor.model.report import SourceInfo, Timeline
 from advisor.model.signal import Window
 from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
@@ -83,6 +84,7 @@ class LoadedInput:
     info: SourceInfo
     timeline: Timeline | None = None
     starts: tuple[ClusterStart, ...] = ()  # the slowest ones
+    reasons: tuple[Reason, ...] = ()
 
 
 def ignore_progress(_: str) -> None:
@@ -102,24 +104,28 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     from advisor.signals.log_signals import LogDigest
     from advisor.signals.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
+    from advisor.signals.reasons import ReasonTracker
 
     chosen = None if overrides is None else select_profile(overrides.profile)
     progress("reading metrics")
     store = source.series(SELECTION)
     progress("reading the log")
-    digest = LogDigest()
+    setup = source.setup()
+    digest, tracker = LogDigest(), ReasonTracker(setup.container)
     for record in source.log():
         digest.add(record)
+        tracker.add_record(record)
     other_time = tuple(_list_other_time(store, digest))
     if other_time:
-        digest = LogDigest()
+        digest, tracker = LogDigest(), ReasonTracker(setup.container)
     progress("reading object changes")
     timeline, traces = ObjectTimeline(), TraceBuilder()
     for change in source.changes():
-        timeline.add(change)
-        traces.add(change)
+        tracker.add_change(change)
+        if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
+            timeline.add(change)
+            traces.add(change)
     progress("computing signals")
-    setup = source.setup()
     if overrides is not None:
         version, args = overrides.version or setup.version, overrides.args or setup.args
         setup = msgspec.structs.replace(setup, version=version, args=args)
@@ -141,7 +147,9 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
         notes=(*source.notes, *other_time, *_list_omissions(observed, store.origin)),
     )
     name, starts = name_of(observed.choice.profile), observed.slowest_starts()
-    return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts)
+    # The scrapes end early where the operator has crashed.
+    reasons = tracker.list_reasons(whole.start, max(whole.end, setup.end or 0.0))
+    return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons)
 
 
 def load_facts(facts: Facts, profile: str | None = None, *, chosen: ProfileChoice | None = None) -> LoadedInput:

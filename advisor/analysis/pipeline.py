@@ -205,6 +205,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         profile=ProfileUsed(name=profile.name, title=profile.title, why=observed.choice.why),
         candidates=verdict.candidates,
         ask=verdict.questions,
+        reasons=loaded.reasons,
     )
 
 

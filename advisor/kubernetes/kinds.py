@@ -10,12 +10,14 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Final
 
+from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Statement
 from advisor.model.source_data import ObjectChange
 from advisor.model.start import PodStart
 from advisor.queueing.informer import Change, ChangeType
 from advisor.queueing.object_store import OwnerReference
 
 RAY_GROUP: Final = "ray.io"
+RAY_KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})
 CREATED_BY_KUBERAY: Final = "app.kubernetes.io/created-by=kuberay-operator"
 _KEPT_LABELS: Final = frozenset({"ray.io/cluster", "ray.io/group", "ray.io/node-type"})
 
@@ -88,6 +90,13 @@ KINDS: Final[Mapping[str, Kind]] = MappingProxyType(
 """All watched kinds by name."""
 
 PULL_EVENTS: Final = Kind(name="Event", group="", plural="events", field_selector="reason=Pulling")
+WARNING_EVENTS: Final = Kind(name="Event", group="", plural="events", field_selector="type=Warning")
+WORKLOADS: Final = tuple(
+    Kind(name=WORKLOAD_KIND, group="kueue.x-k8s.io", version=version, plural="workloads", needs_ray_owner=True)
+    for version in ("v1beta2", "v1beta1")
+)
+"""Kueue's Workloads, in each version that it may serve; the newest first."""
+OPERATOR_PODS: Final = Kind(name=OPERATOR_KIND, group="", plural="pods")
 DEPLOYMENTS: Final = Kind(name="Deployment", group="apps", plural="deployments")
 LEASES: Final = Kind(name="Lease", group="coordination.k8s.io", plural="leases")
 CONFIG_MAPS: Final = Kind(name="ConfigMap", group="", plural="configmaps")
@@ -120,12 +129,13 @@ class ObservedObject:
     deleting_since: float | None = None  # Unix time
     writers: tuple[Writer, ...] = ()  # for Ray kinds only
     phase: str | None = None
-    ready: bool | None = None
+    ready: bool | None = None  # of a RayJob: whether Ray has its job; of a RayService: whether it serves
     state: str | None = None  # a Ray kind's state, jobDeploymentStatus or serviceStatus
     desired_workers: int | None = None
     ready_workers: int | None = None
     observed_generation: int | None = None
     pod_start: PodStart | None = None
+    statements: tuple[Statement, ...] = ()
 
     @property
     def key(self) -> str:
@@ -149,13 +159,19 @@ StartLookup = Callable[[ObservedObject], PodStart | None]
 
 
 def as_object_change(
-    time: float, change: Change[ObservedObject], get_start: StartLookup | None = None
+    time: float,
+    change: Change[ObservedObject],
+    get_start: StartLookup | None = None,
+    get_events: Callable[[ObservedObject], tuple[Statement, ...]] | None = None,
 ) -> ObjectChange | None:
     """Convert a change to a line of a recording, None without an object."""
     one = change.new or change.old
     if one is None:
         return None
     is_pod = one.kind == _POD
+    # The Events of a ready Pod are about its past.
+    events = () if get_events is None or (is_pod and one.ready) else get_events(one)
+    owners = (f"{owner.kind}/{owner.name}" for owner in one.owners if owner.kind in RAY_KINDS)
     return ObjectChange(
         t=round(time, 3),
         event=_event(change),
@@ -173,6 +189,8 @@ def as_object_change(
         node_type=one.labels.get(_NODE_TYPE_LABEL) if is_pod else None,
         pod_start=one.pod_start if get_start is None else get_start(one),
         created_at=one.created,
+        owner=None if is_pod else next(owners, None),
+        statements=(*one.statements, *events),
     )
 
 

@@ -1,7 +1,7 @@
 """Decodes lists and watch events to observed objects."""
 
 import hashlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterator, Mapping
 from datetime import datetime
 from functools import lru_cache
 from types import MappingProxyType
@@ -9,12 +9,12 @@ from typing import Any, Generic, NamedTuple, TypeVar
 
 import msgspec
 
-from advisor.kubernetes.kinds import Kind, ObservedObject, Writer
+from advisor.kubernetes.kinds import RAY_KINDS, Kind, ObservedObject, Writer
 from advisor.kubernetes.reader import KubeError, Status
-from advisor.model.start import PodStart
+from advisor.kubernetes.statuses import PodStatus, RayStatus, WorkloadStatus, cut_message, to_seconds
+from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Statement, StatementSource
 from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
 
-_RAY_KINDS = frozenset({"RayCluster", "RayJob", "RayService"})
 _DIGEST_BYTES = 8
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 _TYPES = {"ADDED": EventType.ADDED, "MODIFIED": EventType.MODIFIED, "DELETED": EventType.DELETED}
@@ -52,97 +52,69 @@ class _OwnedMetadata(msgspec.Struct, rename="camel"):
 class _Metadata(_OwnedMetadata, rename="camel"):
     annotations: dict[str, str] | None = None
     managed_fields: list[_ManagedFields] | None = None
-
-
-class _RayStatus(msgspec.Struct, rename="camel"):
-    state: str | None = None
-    job_deployment_status: str | None = None
-    service_status: str | None = None
-    desired_worker_replicas: int | None = None
-    ready_worker_replicas: int | None = None
-    observed_generation: int | None = None
+    finalizers: list[str] | None = None
 
 
 class _RayObject(msgspec.Struct):
     metadata: _Metadata
-    status: _RayStatus | None = None
+    status: RayStatus | None = None
 
 
-class _Condition(msgspec.Struct, rename="camel"):
-    type: str = ""
-    status: str = ""
-    last_transition_time: datetime | None = None
+class _Gate(msgspec.Struct):
+    name: str = ""
 
 
-class _Run(msgspec.Struct, rename="camel"):
-    started_at: datetime | None = None
-
-
-class _State(msgspec.Struct):
-    running: _Run | None = None
-    terminated: _Run | None = None
-
-
-class _ContainerStatus(msgspec.Struct):
-    state: _State | None = None
-
-
-class PodStatus(msgspec.Struct, rename="camel"):
-    """What is read of a Pod's status."""
-
-    phase: str | None = None
-    conditions: list[_Condition] | None = None
-    container_statuses: list[_ContainerStatus] | None = None
-    init_container_statuses: list[_ContainerStatus] | None = None
-
-    @property
-    def is_ready(self) -> bool:
-        """Whether the Pod is ready."""
-        return any(one.type == "Ready" and one.status == "True" for one in self.conditions or ())
-
-    def times(self, created: float, *, is_head: bool) -> PodStart:
-        """Return when each step was reached, in whole seconds as Kubernetes stores them."""
-        reached = {one.type: one.last_transition_time for one in self.conditions or () if one.status == "True"}
-        containers = list(_list_starts(self.container_statuses))
-        has_all = bool(containers) and None not in containers
-        return PodStart(
-            created=created,
-            scheduled=_seconds(reached.get("PodScheduled")),
-            sandbox=_seconds(reached.get("PodReadyToStartContainers")),
-            init_started=min(filter(None, _list_starts(self.init_container_statuses)), default=None),
-            initialized=_seconds(reached.get("Initialized")),
-            started=max(filter(None, containers)) if has_all else None,
-            ready=_seconds(reached.get("Ready")),
-            is_head=is_head,
-        )
-
-
-def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | None]:
-    """Yield when each container started, None if it has not."""
-    for one in statuses or ():
-        state = one.state or _State()
-        run = state.running or state.terminated
-        yield None if run is None else _seconds(run.started_at)
+class _PodSpec(msgspec.Struct, rename="camel"):
+    scheduling_gates: list[_Gate] | None = None
 
 
 class _Pod(msgspec.Struct):
     metadata: _OwnedMetadata
     status: PodStatus | None = None
+    spec: _PodSpec | None = None
 
 
 class _Other(msgspec.Struct):
     metadata: _OwnedMetadata
 
 
-class _PullEvent(_Other, rename="camel"):
-    """Decoded with its Pod as the owner, and its first occurrence as the creation."""
+class _Workload(_Other):
+    status: WorkloadStatus | None = None
+
+
+class _Series(msgspec.Struct, rename="camel"):
+    count: int = 0
+    last_observed_time: datetime | None = None
+
+
+class _KubeEvent(_Other, rename="camel"):
+    """Decoded with its object as the owner, and its first occurrence as the creation."""
 
     involved_object: _Owner
     first_timestamp: datetime | None = None
+    last_timestamp: datetime | None = None
+    series: _Series | None = None  # instead of count and lastTimestamp, if it was written through events.k8s.io
+    count: int | None = None
+    reason: str = ""
+    message: str = ""
 
     def __post_init__(self) -> None:
         self.metadata.owner_references = [self.involved_object]
         self.metadata.creation_timestamp = self.first_timestamp or self.metadata.creation_timestamp
+
+    def as_statement(self) -> Statement:
+        series, first = self.series or _Series(), self.metadata.creation_timestamp
+        return Statement(
+            source=StatementSource.EVENT,
+            reason=_intern(self.reason),
+            message=_intern(cut_message(self.message)),
+            since=to_seconds(first),
+            at=to_seconds(series.last_observed_time or self.last_timestamp or first),
+            count=series.count or self.count or 1,
+        )
+
+
+_ITEMS = {"Pod": _Pod, OPERATOR_KIND: _Pod, "Event": _KubeEvent, WORKLOAD_KIND: _Workload}
 
 
 class _ListMetadata(msgspec.Struct):
@@ -192,7 +164,7 @@ class ObjectDecoder:
 
     def __init__(self, kind: Kind) -> None:
         self._kind = kind
-        item = _RayObject if kind.is_ray else {"Pod": _Pod, "Event": _PullEvent}.get(kind.name, _Other)
+        item = _RayObject if kind.is_ray else _ITEMS.get(kind.name, _Other)
         self._item: msgspec.json.Decoder[_RayObject | _Pod | _Other] = msgspec.json.Decoder(item)
         self._list: msgspec.json.Decoder[ObjectList[_RayObject | _Pod | _Other]] = msgspec.json.Decoder(
             ObjectList[item]  # type: ignore[valid-type] # chosen above
@@ -246,7 +218,7 @@ class ObjectDecoder:
     def _make_observed(self, item: _RayObject | _Pod | _Other) -> ObservedObject | None:
         metadata = item.metadata
         owners = tuple(_owner(one.kind, one.name, one.uid, one.controller) for one in metadata.owner_references or ())
-        if self._kind.needs_ray_owner and not any(owner.kind in _RAY_KINDS for owner in owners):
+        if self._kind.needs_ray_owner and not any(owner.kind in RAY_KINDS for owner in owners):
             return None
         try:
             version = int(metadata.resource_version)
@@ -254,7 +226,8 @@ class ObjectDecoder:
             self.skipped += 1
             return None
         ray = metadata if isinstance(metadata, _Metadata) else None
-        deleted = _seconds(metadata.deletion_timestamp)
+        deleted = to_seconds(metadata.deletion_timestamp)
+        writers = () if ray is None else _writers(ray.managed_fields)
         return ObservedObject(
             kind=self._kind.name,
             namespace=_intern(metadata.namespace),
@@ -265,15 +238,16 @@ class ObjectDecoder:
             labels=_labels(metadata.labels, self._kind.kept_labels),
             annotations=_NOTHING if ray is None else _digests(ray.annotations),
             owners=owners,
-            created=_seconds(metadata.creation_timestamp),
+            created=to_seconds(metadata.creation_timestamp),
             # The server's field is the end of the grace period.
             deleting_since=None if deleted is None else deleted - metadata.deletion_grace_period_seconds,
-            writers=() if ray is None else _writers(ray.managed_fields),
-            **_read_status(item),
+            writers=writers,
+            statements=tuple(_list_statements(item, writers)),
+            **_read_status(item, self._kind.name),
         )
 
 
-def _read_status(item: _RayObject | _Pod | _Other) -> dict[str, Any]:
+def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
     """Return what is kept of a status, by field of `ObservedObject`."""
     match item:
         case _Pod(status=PodStatus() as pod):
@@ -284,14 +258,46 @@ def _read_status(item: _RayObject | _Pod | _Other) -> dict[str, Any]:
                 "ready": pod.is_ready,
                 "pod_start": None if created is None else pod.times(created.timestamp(), is_head=is_head),
             }
-        case _RayObject(status=_RayStatus() as ray):
+        case _RayObject(status=RayStatus() as ray):
             return {
-                "state": ray.state or ray.job_deployment_status or ray.service_status,
+                "state": ray.any_state,
+                "ready": None if kind == "RayCluster" else ray.is_working,
                 "desired_workers": ray.desired_worker_replicas,
                 "ready_workers": ray.ready_worker_replicas,
                 "observed_generation": ray.observed_generation,
             }
     return {}
+
+
+def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> Iterator[Statement]:
+    """Yield what an object states; of one that is being deleted only that, since its containers are killed."""
+    metadata = item.metadata
+    if metadata.deletion_timestamp is not None:
+        finalizers = ", ".join(metadata.finalizers or ()) if isinstance(metadata, _Metadata) else ""
+        since = to_seconds(metadata.deletion_timestamp)
+        yield Statement(source=StatementSource.FINALIZER, reason="Terminating", message=finalizers, since=since)
+        return
+    match item:
+        case _Pod(status=PodStatus() as pod):
+            if item.spec is not None and item.spec.scheduling_gates:
+                gates = _intern(", ".join(gate.name for gate in item.spec.scheduling_gates))
+                since = to_seconds(metadata.creation_timestamp)
+                yield Statement(source=StatementSource.GATE, reason="SchedulingGated", message=gates, since=since)
+            else:
+                yield from map(_share_message, pod.list_statements())
+        case _RayObject(status=RayStatus() as ray):
+            last_write = max((writer.time for writer in writers), default=to_seconds(metadata.creation_timestamp))
+            yield from ray.list_statements(metadata.labels or {}, last_write)
+        case _Workload(status=WorkloadStatus() as workload):
+            yield from workload.list_statements()
+        case _KubeEvent():
+            yield item.as_statement()
+
+
+def _share_message(statement: Statement) -> Statement:
+    """Return the statement with texts that equal ones share: thousands of Pods may state the same."""
+    texts = {name: _intern(getattr(statement, name)) for name in ("reason", "message", "about")}
+    return msgspec.structs.replace(statement, **texts)
 
 
 @lru_cache(maxsize=4096)
@@ -327,14 +333,10 @@ def _writers(managed: list[_ManagedFields] | None) -> tuple[Writer, ...]:
     """Return each manager once, with its last write; managers without a time are left out."""
     last: dict[str, float] = {}
     for one in managed or ():
-        time = _seconds(one.time)
+        time = to_seconds(one.time)
         if time is not None:
             last[one.manager] = max(time, last.get(one.manager, time))
     return tuple(Writer(_intern(manager), time) for manager, time in last.items())
-
-
-def _seconds(time: datetime | None) -> float | None:
-    return None if time is None else time.timestamp()
 
 
 def _error(body: msgspec.Raw) -> KubeError:

@@ -68,4 +68,5 @@ def _make_observed(change: ObjectChange, version: int, created: float | None, st
         ready_workers=change.ready_workers,
         observed_generation=change.observed,
         pod_start=start,
+        statements=change.statements,
     )

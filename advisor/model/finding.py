@@ -78,7 +78,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
 
     ``refuses`` means that this episode allows no advice on any setting. ``lost_seconds`` is the waiting time (key,
     worker or cluster seconds) that the finding explains, and ``lost_ratio`` its share of all lost time in the episode;
-    findings are ranked by it.
+    findings are ranked by it. ``is_stated`` means that it follows from the report's reasons, not from figures.
     """
 
     code: FindingCode
@@ -93,6 +93,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     refuses: bool = False
     lost_seconds: float = 0.0
     lost_ratio: float = 0.0
+    is_stated: bool = False
 
 
 class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):

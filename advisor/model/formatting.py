@@ -1,6 +1,7 @@
 """Formatting of figures and settings for findings, reports and pages."""
 
 from collections.abc import Callable, Sequence
+from datetime import UTC, datetime
 from typing import Final
 
 from advisor.model.signal import Quality, Signal, Unit
@@ -8,6 +9,7 @@ from advisor.model.signal import Quality, Signal, Unit
 _MILLI, _MICRO = 1e-3, 1e-6
 _LONG_SECONDS, _HOURS_FROM, _DAYS_FROM = 120.0, 2 * 3600.0, 2 * 86400.0
 _MANIFOLD, _BEYOND_COUNTING = 2.0, 1000.0
+_LAST_INSTANT = 253402300799.0  # the end of the year 9999
 _BYTE_STEPS = ((1024.0**3, "GiB"), (1024.0**2, "MiB"), (1024.0, "KiB"))
 
 
@@ -33,6 +35,11 @@ def format_names(names: Sequence[str], most: int) -> str:
     """Format the first ``most`` names and the number of further ones."""
     more = f" and {len(names) - most} more" if len(names) > most else ""
     return f"{', '.join(names[:most])}{more}"
+
+
+def format_instant(time: float) -> str:
+    """Format a Unix time as RFC 3339 in UTC, in whole seconds; one outside of the calendar as its nearest end."""
+    return f"{datetime.fromtimestamp(max(0.0, min(time, _LAST_INSTANT)), UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def format_change(ratio: float) -> str:

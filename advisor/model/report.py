@@ -6,6 +6,7 @@ import msgspec
 
 from advisor.model.advice import Advice, Prediction
 from advisor.model.finding import Finding, PossibleCause, Question
+from advisor.model.reason import Reason, State
 from advisor.model.settings import Settings
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
@@ -111,3 +112,10 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     profile: ProfileUsed | None = None  # None in reports of older versions without profiles, which are about KubeRay
     candidates: tuple[PossibleCause, ...] = ()  # the possible causes if none is proven, the likeliest first
     ask: tuple[Question, ...] = ()  # the figures that would decide between them, the most informative first
+    reasons: tuple[Reason, ...] = ()  # ongoing ones first, and of those the one that holds up most objects
+    state: State | None = None  # None for facts, which have no time, and in reports of older versions
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether the verdict is a stated, ongoing reason, which more observation would not change."""
+        return self.findings[0].is_stated

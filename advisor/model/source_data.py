@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
+from advisor.model.reason import Statement
 from advisor.model.signal import Window
 from advisor.model.start import PodStart
 
@@ -96,6 +97,7 @@ class Subject(enum.StrEnum):
     WORKERS_STARTED = "workers_started"
     LEADER_ACQUIRED = "leader_acquired"
     LEADER_LOST = "leader_lost"
+    FAILURE = "failure"  # an error outside of any reconcile
 
 
 class LogRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -137,13 +139,17 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     pod_start: PodStart | None = None
     created_at: float | None = None
     """Unix time at which the object was created."""
+    owner: str | None = None
+    """``Kind/name`` of the Ray object that owns a RayCluster or a Workload."""
+    statements: tuple[Statement, ...] = ()
+    """Everything that is stated about the object at this time, its Warning Events included."""
 
 
 class Setup(msgspec.Struct, frozen=True, kw_only=True):
     """Stated version, arguments and time range of an operator.
 
     ``profile`` is a profile's name or file. ``configuration`` has the numbers of its configuration file by field, None
-    if that was not read.
+    if that was not read. ``namespace``, ``deployment`` and ``container`` say where it runs.
     """
 
     version: str | None = None
@@ -152,6 +158,9 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     end: float | None = None
     profile: str | None = None
     configuration: dict[str, float] | None = None
+    namespace: str | None = None
+    deployment: str | None = None
+    container: str | None = None
 
     @property
     def is_stated(self) -> bool:

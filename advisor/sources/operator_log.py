@@ -61,6 +61,7 @@ _POD_DELETED_MESSAGES = ("Randomly deleting Pod", "Deleted worker Pod for RayClu
 _THROTTLES = tuple((each, re.compile(each.pattern)) for each in THROTTLE_MESSAGES)
 _THROTTLE_PREFIXES = tuple(each.prefix for each in THROTTLE_MESSAGES)
 _SURROGATES = re.compile("[\ud800-\udfff]")
+_ERROR_LEVELS = ("error", "dpanic", "panic", "fatal")
 _SHOWN_BYTES = 80
 _REMEMBERED, _REMEMBERED_HEADS = 4096, 16
 """Cache sizes for owners and messages, and for the text before the time; a log has few at a time."""
@@ -350,6 +351,9 @@ class LogParser:
         if meaning is None or meaning is _PLAIN:
             meaning = _meaning_by_fields(message, fields)
         owner = _owner(fields.get("logger"), fields)
+        if meaning is _PLAIN and not owner.name and level in _ERROR_LEVELS:
+            parts = (_text(message), _text(fields.get("error") or fields.get("panic")))
+            meaning = _Meaning(Subject.FAILURE, detail=": ".join(filter(None, parts)))
         time = self._clock.seconds(fields.get("ts"))
         return _make_record(time, owner, meaning) if owner.name or meaning is not _PLAIN else None
 
@@ -363,6 +367,8 @@ class LogParser:
         meaning = _meaning_by_message(b"", message.encode())
         if meaning is None:
             meaning = _meaning_by_fields(message, {})
+        if meaning is _PLAIN and text[0] in "EF":
+            meaning = _Meaning(Subject.FAILURE, detail=message)
         if meaning is _PLAIN:
             raise ValueError(text)
         return _make_record(self._clock.seconds_without_year(day, time), _Owner(), meaning)

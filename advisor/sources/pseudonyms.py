@@ -38,6 +38,8 @@ from advisor.knowledge.logs import (
     WORKERS_STARTED_MESSAGE,
     control_flow_error,
 )
+from advisor.knowledge.reason_patterns import PATTERNS
+from advisor.model.reason import Statement
 from advisor.model.source_data import LogRecord, ObjectChange, Series, Subject
 from advisor.sources.exposition_parser import Exposition, Sample
 from advisor.sources.operator_log import BACKOFF
@@ -65,10 +67,13 @@ _OPEN_CONTAINERS = ("", "POD", "kuberay-operator", "manager", "operator")
 _CONTROLLERS = tuple(spec.controller for spec in LOGGERS)
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _WORD = re.compile(r"[^\W_][\w.-]*")
+_NO_WORDS = re.compile(r"\\[a-zA-Z]|P<\w+>|\.[*+]")
+"""Parts of a regular expression that would look like words."""
 _SHORT_NUMBER = re.compile(r"\d{1,5}")
 _CAPITALISED = re.compile(r"[A-Z][A-Za-z]{0,31}")
 """A state or kind, since names in Kubernetes have no capital letters."""
-_OPEN_WORDS = ("", "ready", "suspended", "failed", "unhealthy", "head", "worker")
+_OPEN_WORDS = ("", "ready", "suspended", "failed", "unhealthy", "head", "worker", "wait-gcs-ready")
+_REASON = re.compile(r"[A-Z][A-Za-z_]{0,63}")
 _UNKNOWN = "\N{HORIZONTAL ELLIPSIS}"
 _THROTTLED = re.compile(r"(?P<verb>[A-Z]{1,10}) .*?/(?:api/v1|apis/[^/]+/[^/]+)/(?:namespaces/[^/]+/)?(?P<kind>[a-z]+)")
 _VERBOSE = f"Level({-VERBOSE_LEVEL})"
@@ -120,8 +125,8 @@ _KNOWN_WORDS = frozenset(
     version volume volumes waiting was watch webhook while with within without worker workers write
     rayclusters.ray.io rayjobs.ray.io rayservices.ray.io ray.io
     """.lower().split()
-)
-"""Words that may remain in error texts."""
+) | {word.lower() for pattern in PATTERNS for word in _WORD.findall(_NO_WORDS.sub(" ", pattern.expression))}
+"""Words that may remain in error texts; with those of the patterns, a reason keeps its kind."""
 
 
 class Pseudonyms:
@@ -177,8 +182,24 @@ class Pseudonyms:
             state=None if change.state is None else self._word(change.state),
             phase=None if change.phase is None else self._word(change.phase),
             node_type=None if change.node_type is None else self._word(change.node_type),
+            owner=None if change.owner is None else self._owner(change.owner),
         )
-        return msgspec.json.encode(clean).decode()
+        # After the names above, which are then replaced in messages too.
+        statements = tuple(map(self._statement, change.statements))
+        return msgspec.json.encode(msgspec.structs.replace(clean, statements=statements)).decode()
+
+    def _owner(self, owner: str) -> str:
+        kind, _, name = owner.partition("/")
+        return f"{self._word(kind)}/{self.get(name)}"
+
+    def _statement(self, statement: Statement) -> Statement:
+        return msgspec.structs.replace(
+            statement,
+            reason=statement.reason if _REASON.fullmatch(statement.reason) else self.text(statement.reason),
+            message=self.text(statement.message),
+            about=self._word(statement.about),
+            exit_reason=self._word(statement.exit_reason),
+        )
 
     def _word(self, text: str) -> str:
         return text if text in _OPEN_WORDS or _CAPITALISED.fullmatch(text) else self.get(text)
@@ -209,6 +230,8 @@ class Pseudonyms:
                 return {"msg": WORKERS_STARTED_MESSAGE, **count}
             case Subject.ERROR | Subject.CONFLICT:
                 return {"msg": ERROR_MESSAGE, "error": self.text(record.detail)}
+            case Subject.FAILURE:
+                return {"level": "error", "msg": self.text(record.detail)}
             case Subject.THROTTLED:
                 return self._make_throttle_fields(record)
             case Subject.EXPECTATION:

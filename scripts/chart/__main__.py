@@ -24,9 +24,7 @@ _ROOT: Final = Path(__file__).resolve().parents[2]
 _PLACEHOLDERS: Final = Settings(
     job="@OPERATOR_JOB@", container="@OPERATOR_CONTAINER@", advisor_job="@ADVISOR_JOB@", runbooks="@RUNBOOKS@"
 )
-_HEAD: Final = (
-    "# Written by `make chart` from scripts/rules; change those. The template replaces each @NAME@.\n"
-)
+_HEAD: Final = "# Written by `make chart` from scripts/rules; change those. The template replaces each @NAME@.\n"
 _PLACE: Final = re.compile(r"(<!-- values -->\n).*(?=<!-- end of values -->)", re.DOTALL)
 
 

@@ -42,6 +42,7 @@ from advisor.model.facts import (
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
 from advisor.model.fleet import FleetFinding, FleetForecast
 from advisor.model.gate import AllowedRange, AllowedRanges, CheckedFigure
+from advisor.model.reason import Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,
     Figure,
@@ -251,6 +252,21 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     SIGNALS,
     LOG_RECORD,
     CHANGE,
+    Statement(source=StatementSource.CONTAINER, about="ray-head", exit_reason="OOMKilled", exit_code=137, count=2),
+    Reason(
+        kind=ReasonKind.QUEUED,
+        message="m",
+        objects=("RayJob team/a",),
+        object_count=1,
+        count=1,
+        first_seen="2026-01-01T00:00:00Z",
+        last_seen="2026-01-01T00:01:00Z",
+        next_step="kubectl get rayjobs",
+        fix="f",
+        summary="s",
+        is_ongoing=True,
+    ),
+    State(is_ongoing=True, since="2026-01-01T00:00:00Z", until=None),
     ClusterStart(namespace="team", name="a", seconds=2.0, is_ready=True, phases={StartPhase.SCHEDULING: 2.0}),
     SETUP,
     NOTE,

@@ -116,7 +116,7 @@ RECORDS = st.builds(
     LogRecord,
     time=st.integers(1_700_000_000_000, 1_900_000_000_000).map(lambda number: number / 1000.0)
     | st.just(1_700_000_000.123456),
-    subject=st.sampled_from(Subject),
+    subject=st.sampled_from([subject for subject in Subject if subject is not Subject.FAILURE]),  # has no key
     controller=st.sampled_from([spec.controller for spec in LOGGERS]),
     namespace=st.sampled_from(["team-a", "team-b"]),
     name=st.sampled_from(["rc-000", "rc-001"]),

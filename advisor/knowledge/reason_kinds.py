@@ -1,0 +1,205 @@
+"""What each kind of reason means, what fixes it, and the command that shows more."""
+
+import shlex
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Final, NamedTuple
+
+from advisor.model.finding import FindingCode
+from advisor.model.reason import ReasonKind as Kind
+
+
+class ReasonPage(NamedTuple):
+    """One kind of reason.
+
+    ``finding`` is the finding that it leads to where it holds up Ray objects. Of ``commands``, the first one whose
+    values are all known is the next step. A vague reason does not outrank a cause that the figures prove.
+    """
+
+    finding: FindingCode
+    meaning: str
+    fix: str
+    commands: tuple[str, ...] = ()
+    is_vague: bool = False
+
+
+_FAILS, _WAITS = FindingCode.ERROR_RETRIES, FindingCode.BOTTLENECK_ELSEWHERE
+_LAST_LOG = "kubectl logs {pod} --namespace {namespace} --container {container} --previous"
+_USUAL_COMMANDS = (
+    "kubectl describe pod {pod} --namespace {namespace}",
+    "kubectl describe {kind} {name} --namespace {namespace}",
+    "kubectl get pods --all-namespaces --selector app.kubernetes.io/component=kuberay-operator",
+)
+
+PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
+    {
+        Kind.RBAC_DENIED: ReasonPage(
+            _FAILS,
+            "the operator's service account lacks an RBAC rule",
+            "Add the rule that the message names to the operator's role, or install the chart of the operator's own "
+            "version, which has it.",
+            (
+                "kubectl auth can-i --list --as {user} --namespace {namespace}",
+                "kubectl auth can-i --list --as {user}",
+            ),
+        ),
+        Kind.CRD_MISSING: ReasonPage(
+            _FAILS,
+            "a CustomResourceDefinition is missing or too old",
+            "Apply the CRDs of the operator's version; `helm upgrade` does not update them.",
+            ("kubectl api-resources --api-group ray.io",),
+        ),
+        Kind.OPERATOR_PANIC: ReasonPage(
+            _FAILS,
+            "the operator's code panics",
+            "Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or "
+            "delete the object that causes it.",
+            (_LAST_LOG,),
+        ),
+        Kind.OPERATOR_OOM_KILLED: ReasonPage(
+            _FAILS,
+            "it is killed for exceeding its memory limit",
+            "Raise the operator's memory limit.",
+        ),
+        Kind.OPERATOR_CRASHES: ReasonPage(
+            _FAILS,
+            "its container exits",
+            "Read the end of the last container's log: it says why.",
+            (_LAST_LOG,),
+        ),
+        Kind.LEASE_LOST: ReasonPage(
+            _FAILS,
+            "it loses its leader lease and exits",
+            "Find out why it could not renew the lease in time: a slow or unreachable API server, or its CPU limit.",
+            (_LAST_LOG,),
+        ),
+        Kind.API_UNREACHABLE: ReasonPage(
+            _FAILS,
+            "requests do not reach the API server, or are not authenticated",
+            "Check the API server's health, and the network policies and token of the operator's Pod.",
+            ("kubectl get --raw '/readyz?verbose'",),
+        ),
+        Kind.QUOTA_EXCEEDED: ReasonPage(
+            _FAILS,
+            "a ResourceQuota refuses what the operator creates",
+            "Raise the quota, free some of it, or change the resources in the Pod template as the message says.",
+            ("kubectl describe resourcequota {quota} --namespace {namespace}",),
+        ),
+        Kind.ADMISSION_DENIED: ReasonPage(
+            _FAILS,
+            "an admission check refuses what the operator writes",
+            "Change the object as the message demands, or exempt it from the check.",
+            ("kubectl describe validatingadmissionpolicy {policy}",),
+        ),
+        Kind.WEBHOOK_UNREACHABLE: ReasonPage(
+            _FAILS,
+            "the API server's call to an admission webhook fails",
+            "Bring the webhook's server back, or delete its configuration if it was uninstalled.",
+            (
+                "kubectl describe service {service} --namespace {service_namespace}",
+                "kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations",
+            ),
+        ),
+        Kind.INVALID_SPEC: ReasonPage(_FAILS, "the spec is invalid", "Correct the field that the message names."),
+        Kind.DASHBOARD_UNREACHABLE: ReasonPage(
+            _FAILS,
+            "the operator cannot reach Ray's dashboard",
+            "Check that the dashboard runs, and that network policies let the operator reach its port (8265).",
+            ("kubectl get networkpolicies,pods --namespace {namespace} --output wide",),
+        ),
+        Kind.DASHBOARD_REJECTS: ReasonPage(
+            _FAILS,
+            "Ray's dashboard answers with an error",
+            "Correct what the answer names. A 404 for Serve means that the image lacks ray[serve], or that its Ray "
+            "does not fit this KubeRay.",
+        ),
+        Kind.SERVE_DEPLOY_FAILED: ReasonPage(
+            _WAITS,
+            "a Serve application fails to deploy",
+            "Correct the application's code, import path or runtime environment as the message says.",
+        ),
+        Kind.QUEUED: ReasonPage(
+            _WAITS,
+            "suspended, or waiting for admission by Kueue or a scheduler",
+            "Wait for the queue or raise its quota; without a queue, set spec.suspend to false or remove the gate.",
+            ("kubectl describe workloads.kueue.x-k8s.io {workload} --namespace {namespace}",),
+        ),
+        Kind.UNSCHEDULABLE: ReasonPage(
+            _WAITS,
+            "no node fits a Pod",
+            "Add nodes that fit, or change the requests, node selector or tolerations in the Pod template.",
+        ),
+        Kind.FINALIZER_STAYS: ReasonPage(
+            _WAITS,
+            "a finalizer delays the deletion",
+            "Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its "
+            "clean-up is not needed.",
+        ),
+        Kind.CLUSTER_NOT_READY: ReasonPage(
+            _WAITS,
+            "not ready, and nothing says why",
+            "Look at the Pods of its RayCluster and at their Events.",
+            is_vague=True,
+        ),
+        Kind.IMAGE_PULL_FAILED: ReasonPage(
+            _WAITS,
+            "an image cannot be pulled",
+            "Correct the image's name or tag in the Pod template, or give it an imagePullSecret; then delete the Pod.",
+        ),
+        Kind.CONTAINER_CONFIG: ReasonPage(
+            _WAITS,
+            "a container cannot be started as it is configured",
+            "Create the Secret, ConfigMap or service account that the message names, or correct the Pod template.",
+        ),
+        Kind.VOLUME_FAILED: ReasonPage(
+            _WAITS,
+            "a volume is missing or cannot be mounted",
+            "Create the claim, Secret or ConfigMap that the message names, or check the volume's storage driver.",
+        ),
+        Kind.SANDBOX_FAILED: ReasonPage(
+            _WAITS,
+            "the node cannot set up a Pod's network or sandbox",
+            "Check the node's network plugin, its free addresses and its container runtime.",
+        ),
+        Kind.CONTAINER_CRASHES: ReasonPage(
+            _WAITS,
+            "a container exits",
+            "Read the end of the container's log, and correct the command or the image.",
+            (_LAST_LOG,),
+        ),
+        Kind.CONTAINER_OOM_KILLED: ReasonPage(
+            _WAITS,
+            "a container is killed for exceeding its memory limit",
+            "Raise the container's memory limit in the Pod template; then delete the Pod.",
+        ),
+        Kind.PROBE_FAILS: ReasonPage(
+            _WAITS,
+            "a container runs, but its probe fails",
+            "Read the container's log; if Ray is up, correct the probe, or add what it needs to the image.",
+            ("kubectl logs {pod} --namespace {namespace} --all-containers --tail 50",),
+        ),
+        Kind.WAITS_FOR_HEAD: ReasonPage(
+            _WAITS,
+            "worker Pods cannot reach the head",
+            "Check DNS, and that network policies let the workers reach the head's port 6379.",
+            ("kubectl logs {pod} --namespace {namespace} --container {container} --tail 20",),
+        ),
+        Kind.EVICTED: ReasonPage(
+            _WAITS,
+            "a Pod was evicted from its node",
+            "Request as much of the resource that the message names as the Pod uses, or give it a higher priority.",
+        ),
+        Kind.OTHER: ReasonPage(_FAILS, "an error is reported", "Fix what the message names.", is_vague=True),
+    }
+)
+
+
+def format_command(kind: Kind, values: Mapping[str, str]) -> str:
+    """Return the next step for a reason; each value is quoted, and none can become an option."""
+    quoted = {name: shlex.quote(value) for name, value in values.items() if value and not value.startswith("-")}
+    commands = (*PAGES[kind].commands, *_USUAL_COMMANDS)
+    return next(command for command in commands if _get_fields(command) <= quoted.keys()).format_map(quoted)
+
+
+def _get_fields(command: str) -> set[str]:
+    return {part.partition("}")[0] for part in command.split("{")[1:]}

@@ -1,0 +1,112 @@
+"""Reasons: what Kubernetes, KubeRay or the operator states about a failure."""
+
+import enum
+from typing import Final
+
+import msgspec
+
+OPERATOR_KIND: Final = "Operator"
+"""Kind under which the operator's own Pods are recorded, so that they are not counted as Ray's."""
+WORKLOAD_KIND: Final = "Workload"
+
+
+class ReasonKind(enum.StrEnum):
+    """Every kind that a reason can have."""
+
+    RBAC_DENIED = "rbac-denied"
+    CRD_MISSING = "crd-missing"
+    OPERATOR_PANIC = "operator-panic"
+    OPERATOR_OOM_KILLED = "operator-oom-killed"
+    OPERATOR_CRASHES = "operator-crashes"
+    LEASE_LOST = "lease-lost"
+    API_UNREACHABLE = "api-unreachable"
+    QUOTA_EXCEEDED = "quota-exceeded"
+    ADMISSION_DENIED = "admission-denied"
+    WEBHOOK_UNREACHABLE = "webhook-unreachable"
+    INVALID_SPEC = "invalid-spec"
+    DASHBOARD_UNREACHABLE = "dashboard-unreachable"
+    DASHBOARD_REJECTS = "dashboard-rejects"
+    SERVE_DEPLOY_FAILED = "serve-deploy-failed"
+    QUEUED = "queued"
+    UNSCHEDULABLE = "unschedulable"
+    FINALIZER_STAYS = "finalizer-stays"
+    CLUSTER_NOT_READY = "cluster-not-ready"
+    IMAGE_PULL_FAILED = "image-pull-failed"
+    CONTAINER_CONFIG = "container-config"
+    VOLUME_FAILED = "volume-failed"
+    SANDBOX_FAILED = "sandbox-failed"
+    CONTAINER_CRASHES = "container-crashes"
+    CONTAINER_OOM_KILLED = "container-oom-killed"
+    PROBE_FAILS = "probe-fails"
+    WAITS_FOR_HEAD = "waits-for-head"
+    EVICTED = "evicted"
+    OTHER = "other"
+
+
+class StatementSource(enum.StrEnum):
+    """Where a statement stands."""
+
+    CONTAINER = "container"
+    CONDITION = "condition"
+    GATE = "gate"
+    STATUS = "status"
+    FINALIZER = "finalizer"
+    EVENT = "event"
+    LOG = "log"
+
+
+class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """One thing that is stated about an object, as it was read; times are Unix seconds.
+
+    ``about`` is the container, the condition's type or the Serve application. ``count`` is a container's restarts or
+    an Event's occurrences. ``at`` is when a container last ended, an Event last occurred or a RayJob failed.
+    """
+
+    source: StatementSource
+    reason: str = ""
+    message: str = ""
+    about: str = ""
+    since: float | None = None
+    at: float | None = None
+    count: int = 0
+    exit_reason: str = ""
+    exit_code: int | None = None
+
+    @property
+    def text(self) -> str:
+        """The statement in one piece, with its message unchanged."""
+        said = ": ".join(filter(None, (self.reason, self.message)))
+        if self.exit_code is not None:
+            restarts = f"{self.count} restart{'' if self.count == 1 else 's'}"
+            ended = f"last exit {self.exit_reason or 'Error'} with code {self.exit_code}, {restarts}"
+            said = f"{said}; {ended}" if said else ended
+        return f"container {self.about}: {said}" if self.source is StatementSource.CONTAINER else said
+
+
+class Reason(msgspec.Struct, frozen=True, kw_only=True):
+    """Statements of one kind and pattern, and the objects that they hold up; times are RFC 3339 in UTC.
+
+    ``objects`` has the first few of ``object_count``, as ``Kind namespace/name``; ``message`` and ``next_step`` are
+    about the first. ``next_step`` is a command that changes nothing, and ``fix`` says what to change.
+    """
+
+    kind: ReasonKind
+    message: str
+    objects: tuple[str, ...]
+    object_count: int
+    count: int
+    first_seen: str
+    last_seen: str
+    next_step: str
+    fix: str
+    summary: str
+    is_ongoing: bool
+    is_operator: bool = False  # whether the operator itself is held up, and with it every object
+
+
+class State(msgspec.Struct, frozen=True, kw_only=True):
+    """Whether a verdict still holds at the end of the data; times are RFC 3339 in UTC."""
+
+    is_ongoing: bool
+    since: str
+    until: str | None
