@@ -1,4 +1,4 @@
-"""Helm as tests call it: the lab's real one, on the chart of this tree."""
+"""Run a real Helm on this tree's chart."""
 
 import functools
 import json

@@ -1,4 +1,4 @@
-"""What the chart holds of the rest of the project: up to date, whole, and told to users."""
+"""The chart's generated files: rules, dashboards, schema and README."""
 
 import json
 import re
@@ -20,12 +20,10 @@ SCHEMA: Final = json.loads((CHART / "values.schema.json").read_text(encoding="ut
 
 
 def test_files_are_not_stale(capsys: pytest.CaptureFixture[str]) -> None:
-    """Rules, dashboards, schema and README are what their sources make."""
     assert main(["--check"]) == 0, capsys.readouterr().err
 
 
-def test_check_tells_what_is_stale(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Files that are missing, changed or too many are named, and nothing is written; after writing all is well."""
+def test_check_names_stale_files_without_writing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--check", "--out", str(tmp_path)]) == 1
     assert list(tmp_path.iterdir()) == []
     assert main(["--out", str(tmp_path)]) == 0
@@ -41,21 +39,18 @@ def test_check_tells_what_is_stale(tmp_path: Path, capsys: pytest.CaptureFixture
     assert main(["--check", "--out", str(tmp_path)]) == 0
 
 
-def test_dashboards_are_those_of_the_project() -> None:
-    """Each of them, byte for byte."""
+def test_dashboards_equal_the_projects_files() -> None:
     wanted = {f"files/dashboards/{path.name}": path.read_text() for path in (ROOT / "dashboards").glob("*.json")}
     assert wanted
     assert {name: text for name, text in files() if name.startswith("files/dashboards/")} == wanted
 
 
-def test_versions_agree() -> None:
-    """The chart installs the image of this very package."""
+def test_app_version_is_the_package_version() -> None:
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text(encoding="utf-8"))
     assert chart["appVersion"] == advisor.__version__
 
 
 def test_each_value_has_its_comment() -> None:
-    """Every key has one, or is part of a value that has; no mapping explains some of its keys only."""
     values = read_values()
     commented = {value.path for value in values if value.comment}
     for value in values:
@@ -65,7 +60,6 @@ def test_each_value_has_its_comment() -> None:
 
 
 def test_the_readme_names_each_value() -> None:
-    """With its default and what it is."""
     readme = (CHART / "README.md").read_text(encoding="utf-8")
     rows = re.findall(r"^\| `([\w.]+)` \| `(.*)` \| .+ \|$", readme, re.MULTILINE)
     wanted = [(value.name, json.dumps(value.value)) for value in documented(read_values())]
@@ -100,7 +94,6 @@ WHOLE: Final = {
 
 
 def test_values_and_schema_name_the_same_keys() -> None:
-    """None is in one of them only."""
     assert NOT_IN_VALUES == ("enabled",)
     assert keys_of(SCHEMA, plain_values()) == []
 
@@ -119,27 +112,25 @@ def open_maps(shape: object, path: str = "") -> list[str]:
     return found
 
 
-def test_no_key_is_taken_for_another() -> None:
-    """A key that is not known is refused everywhere, but in `global`, which belongs to other charts too."""
+def test_schema_rejects_unknown_keys_except_in_global() -> None:
+    """`global` is shared with other charts."""
     Draft7Validator.check_schema(SCHEMA)
     assert open_maps(SCHEMA) == [".global"]
 
 
-def test_patterns_are_those_of_re2() -> None:
-    """Helm's validator knows no looking ahead or behind, and no back references."""
+def test_patterns_use_only_re2_syntax() -> None:
+    """Helm's validator has no lookaround and no back references."""
     for pattern in re.findall(r'"pattern": "(.*)"', (CHART / "values.schema.json").read_text(encoding="utf-8")):
         assert not re.search(r"\(\?[=!<]|\\\\[1-9]", pattern), pattern
 
 
 @pytest.mark.parametrize("name", SETS)
 def test_values_sets_fit_the_schema(name: str) -> None:
-    """Also without helm: what it refuses is refused by any validator of JSON Schema."""
     values = merged(plain_values(), yaml.safe_load(values_of(name).read_text(encoding="utf-8")))
     assert [error.message for error in Draft7Validator(SCHEMA).iter_errors(values)] == []
 
 
-def test_each_value_is_in_a_golden_file() -> None:
-    """Each of them is set by some values set to something else than its default, so that its effect is seen."""
+def test_each_value_is_overridden_in_some_values_set() -> None:
     sets = [yaml.safe_load(values_of(name).read_text(encoding="utf-8")) for name in SETS]
     unseen = []
     for value in documented(read_values()):

@@ -1,4 +1,4 @@
-"""Rules and dashboards that the chart installs are those of the project, as far as values do not say otherwise."""
+"""The chart's rules, monitors and dashboards."""
 
 import json
 import re
@@ -22,15 +22,13 @@ def groups_of(settings: Settings) -> Any:
     return yaml.safe_load(plain((*RECORDING_GROUPS, *ALERT_GROUPS), settings))["groups"]
 
 
-def test_rules_are_the_projects(helm: Helm) -> None:
-    """With default values, those of rules/prometheusrule.yaml."""
+def test_default_rules_equal_the_committed_ones(helm: Helm) -> None:
     rule = named(helm.rendered({"prometheusRule.enabled": True}), "PrometheusRule")
     committed = yaml.safe_load((ROOT / "rules" / "prometheusrule.yaml").read_text(encoding="utf-8"))
     assert rule["spec"] == committed["spec"]
 
 
-def test_settings_of_rules(helm: Helm) -> None:
-    """They go where the script puts them; alerts that are switched off are gone, one's own labels and groups there."""
+def test_rule_values_set_selectors_labels_and_groups(helm: Helm) -> None:
     rule = named(helm.manifests("everything"), "PrometheusRule")
     settings = Settings(
         job="kuberay/.*",
@@ -59,8 +57,7 @@ def found_alerts(manifests: tuple[Manifest, ...]) -> dict[str, Manifest]:
     return {one["alert"]: one for group in groups for one in group["rules"] if "alert" in one}
 
 
-def test_one_value_brings_all_monitoring(helm: Helm) -> None:
-    """Monitors of all parts and of KubeRay's operator, essential alerts, dashboards, and the label that is selected."""
+def test_stack_value_enables_monitors_alerts_and_dashboards(helm: Helm) -> None:
     made = helm.rendered({STACK: "prom"})
     monitors = [one for one in made if one["kind"] == "ServiceMonitor"]
     assert {one["metadata"]["name"].rpartition("-")[2] for one in monitors} == {"advisor", "watcher", "operator"}
@@ -79,21 +76,18 @@ def test_one_value_brings_all_monitoring(helm: Helm) -> None:
         ({"prometheusRule.enabled": False}, "PrometheusRule"),
     ],
 )
-def test_explicit_values_win_over_it(helm: Helm, values: dict[str, object], gone: str) -> None:
-    """What is switched off stays off, and nothing is scraped twice."""
+def test_explicit_switches_override_stack_value(helm: Helm, values: dict[str, object], gone: str) -> None:
     assert gone not in {one["kind"] for one in helm.rendered({STACK: "prom", **values})}
 
 
-def test_explicit_labels_and_sets_win_over_it(helm: Helm) -> None:
-    """A release of one's own, and all alerts."""
+def test_explicit_labels_and_set_override_stack_value(helm: Helm) -> None:
     values = {STACK: "prom", "prometheusRule.set": "all", "prometheusRule.labels": {"release": "rules"}}
     made = helm.rendered(values)
     assert set(found_alerts(made)) == set(ALERTS)
     assert named(made, "PrometheusRule")["metadata"]["labels"]["release"] == "rules"
 
 
-def test_alerts_as_overlays_set_them(helm: Helm) -> None:
-    """By name, whatever set and list say."""
+def test_per_alert_values_override_set_and_disabled_list(helm: Helm) -> None:
     alerts = {
         "KubeRayHotKey": {"severity": "page", "for": "1h"},
         "KubeRayNoLeader": {"enabled": True},
@@ -117,7 +111,6 @@ def test_alerts_as_overlays_set_them(helm: Helm) -> None:
     ids=["ingress", "route"],
 )
 def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], address: str) -> None:
-    """Each alert to a page that the service has, and dashboards to the same host."""
     made = helm.rendered({STACK: "prom", "prometheusRule.set": "all", **values})
     service = World().client()
     for alert in found_alerts(made).values():
@@ -128,8 +121,7 @@ def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], addres
     assert all(f'"query": "{address}"' in text for one in boards for text in one["data"].values())
 
 
-def test_links_without_an_address(helm: Helm) -> None:
-    """To KubeRay's public guide, not to this machine or a host that nobody has."""
+def test_links_without_an_address_lead_to_the_public_guide(helm: Helm) -> None:
     made = helm.rendered({STACK: "prom"})
     links = {one["annotations"]["runbook_url"] for one in found_alerts(made).values()}
     assert links == {GUIDE}
@@ -153,10 +145,10 @@ def plainly(expr: str) -> str:
     ],
     ids=["auto", "auto-victoriametrics", "always", "never"],
 )
-def test_stores_without_functions_for_native_histograms(
+def test_native_histogram_functions_follow_store_and_value(
     helm: Helm, values: dict[str, object], more: tuple[str, ...], *, reads_native: bool
 ) -> None:
-    """VictoriaMetrics refuses a whole expression for one function that it lacks, so it gets none of those."""
+    """VictoriaMetrics rejects a whole expression for one function that it lacks."""
     found = helm.rendered({"prometheusRule.enabled": True, "dashboards.enabled": True, **values}, more)
     groups = named(found, "PrometheusRule")["spec"]["groups"]
     wanted = groups_of(Settings(reads_native=reads_native))
@@ -177,22 +169,20 @@ def test_stores_without_functions_for_native_histograms(
         promql_parser.parse(expr.replace("$__rate_interval", "5m").replace("$__range", "1h"))
 
 
-def test_no_alert_at_all(helm: Helm) -> None:
-    """Groups that are empty then are left out; recording rules stay."""
+def test_disabling_all_alerts_leaves_only_recording_groups(helm: Helm) -> None:
     values = {"prometheusRule.enabled": True, "prometheusRule.disabledAlerts": sorted(ALERTS)}
     rule = named(helm.rendered(values), "PrometheusRule")
     assert [group["name"] for group in rule["spec"]["groups"]] == [group.name for group in RECORDING_GROUPS]
 
 
-def test_rules_find_the_jobs_that_the_chart_makes(helm: Helm) -> None:
-    """Whatever the release is called: a ServiceMonitor's job is its Service's name."""
+def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:
+    """A ServiceMonitor's job is the name of its Service."""
     values = {"prometheusRule.enabled": True, "fullnameOverride": "tuning"}
     rule = named(helm.rendered(values), "PrometheusRule")
     assert rule["spec"]["groups"] == groups_of(Settings(advisor_job=".*tuning.*"))
 
 
-def test_dashboards(helm: Helm) -> None:
-    """Each in a ConfigMap of its own, byte for byte, with the label and the folder that Grafana's sidecar looks for."""
+def test_each_dashboard_is_a_labelled_config_map(helm: Helm) -> None:
     maps = [
         one for one in helm.rendered({"dashboards.enabled": True}) if "grafana_dashboard" in one["metadata"]["labels"]
     ]
@@ -212,8 +202,7 @@ def read(path: Path) -> str:
     return path.read_text(encoding="utf-8")
 
 
-def test_a_scrape_brings_the_token(helm: Helm) -> None:
-    """The service asks for one where it has a login; the watcher does not."""
+def test_only_the_services_monitor_sends_the_login_token(helm: Helm) -> None:
     monitors = [
         one
         for one in helm.rendered({"serviceMonitor.enabled": True, "serve.login.existingSecret": "login"})
@@ -224,8 +213,8 @@ def test_a_scrape_brings_the_token(helm: Helm) -> None:
     assert "authorization" not in by_port["metrics"]
 
 
-def test_the_watchers_series_are_of_the_operators_namespace(helm: Helm) -> None:
-    """Alerts compare namespaces, so that of the watcher is replaced where it is another."""
+def test_watcher_series_are_relabelled_to_the_operators_namespace(helm: Helm) -> None:
+    """Alerts join on the namespace."""
     (monitor,) = [one for one in helm.manifests("watcher") if one["kind"] == "ServiceMonitor"]
     (relabeling,) = monitor["spec"]["endpoints"][0]["relabelings"]
     assert relabeling == {"targetLabel": "namespace", "replacement": "ray-system", "action": "replace"}

@@ -1,4 +1,4 @@
-"""The product takes what the chart gives it: arguments, configuration, names."""
+"""The product accepts the arguments and configuration that the chart renders."""
 
 import re
 import subprocess
@@ -63,10 +63,9 @@ def configuration(manifests: tuple[Manifest, ...], folder: Path) -> tuple[list[s
 
 
 @pytest.mark.parametrize("name", [one for one in SETS if one != "watcher"])
-def test_the_service_takes_its_configuration(
+def test_service_accepts_its_rendered_configuration(
     helm: Helm, name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """By the very arguments and variables that its Pod has; it says where each setting is from."""
     arguments, config = configuration(helm.manifests(name), tmp_path)
     (deployment,) = deployments(helm.manifests(name), "service")
     for variable, value in environment_of(container_of(deployment)).items():
@@ -82,7 +81,6 @@ def test_the_service_takes_its_configuration(
 
 @pytest.mark.parametrize("name", SETS)
 def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, tmp_path: Path) -> None:
-    """Each of them by the name that its volume gives it."""
     for deployment in deployments(helm.manifests(name), "service"):
         configuration(helm.manifests(name), tmp_path)
         spec = deployment["spec"]["template"]["spec"]
@@ -107,8 +105,7 @@ def sidecar_settings(container: Manifest) -> Settings:
 
 
 @pytest.mark.parametrize("name", [one for one in SETS if one not in ("prometheus", "sidecar", "other")])
-def test_the_watcher_takes_its_arguments(helm: Helm, name: str) -> None:
-    """They name the operator's Pods, its metrics and the namespaces, and the port that the Pod says."""
+def test_watcher_accepts_its_rendered_arguments(helm: Helm, name: str) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
     container = container_of(deployment)
     settings = sidecar_settings(container)
@@ -122,8 +119,7 @@ def mebibytes(quantity: str) -> int:
     return int(quantity.removesuffix("Mi"))
 
 
-def test_the_watcher_finds_the_operator(helm: Helm) -> None:
-    """In its namespace by its labels, and what it watches where the operator does."""
+def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> None:
     (deployment,) = deployments(helm.manifests("watcher"), "watcher")
     settings = sidecar_settings(container_of(deployment))
     assert settings.log_pod is not None
@@ -142,15 +138,13 @@ def test_the_watcher_finds_the_operator(helm: Helm) -> None:
 @pytest.mark.parametrize(
     ("name", "log", "watch"), [("default", True, True), ("narrow", True, False), ("quiet", False, False)]
 )
-def test_the_watcher_asks_for_nothing_that_it_may_not(helm: Helm, name: str, log: bool, watch: bool) -> None:
-    """Without a role it does not try; and then it needs no token."""
+def test_watcher_reads_only_what_its_roles_allow(helm: Helm, name: str, log: bool, watch: bool) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
     settings = sidecar_settings(container_of(deployment))
     assert (settings.log_pod is not None, settings.watch) == (log, watch)
 
 
 def test_the_service_reads_the_watcher_or_the_sidecar(helm: Helm, tmp_path: Path) -> None:
-    """By the name and the port of a Service that is rendered, under the operator's name."""
     for name, suffix in (("default", "watcher"), ("sidecar", "sidecar")):
         _, config = configuration(helm.manifests(name), tmp_path)
         (operator,) = config.operators
@@ -160,8 +154,7 @@ def test_the_service_reads_the_watcher_or_the_sidecar(helm: Helm, tmp_path: Path
         assert operator.sidecar.url == f"http://{service['name']}.{service['namespace']}.svc:{port}"
 
 
-def test_what_is_known_of_the_operator_is_told_to_the_service(helm: Helm, tmp_path: Path) -> None:
-    """Its name, its release and how it was started."""
+def test_service_gets_operator_name_version_and_arguments(helm: Helm, tmp_path: Path) -> None:
     _, config = configuration(helm.manifests("sidecar"), tmp_path)
     (operator,) = config.operators
     assert operator.name == "ray-system/kuberay-operator"
@@ -169,8 +162,7 @@ def test_what_is_known_of_the_operator_is_told_to_the_service(helm: Helm, tmp_pa
     assert operator.args == ("--qps=100", "--burst=200")
 
 
-def test_everything_of_a_prometheus(helm: Helm, tmp_path: Path) -> None:
-    """Each value has its key, and what the chart has no value for goes as it is."""
+def test_prometheus_values_reach_the_configuration(helm: Helm, tmp_path: Path) -> None:
     _, config = configuration(helm.manifests("prometheus"), tmp_path)
     store, edge = config.operators
     assert store.fleet is not None
@@ -188,8 +180,7 @@ def test_everything_of_a_prometheus(helm: Helm, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", [one for one in SETS if one != "watcher"])
-def test_names_by_which_the_service_is_asked(helm: Helm, name: str, tmp_path: Path) -> None:
-    """Those of its Service, of each Ingress and route, and the Pod's own addresses, by which Prometheus asks."""
+def test_allowed_hosts_include_service_ingress_route_and_pod_addresses(helm: Helm, name: str, tmp_path: Path) -> None:
     manifests = helm.manifests(name)
     _, config = configuration(manifests, tmp_path)
     (deployment,) = deployments(manifests, "service")
@@ -203,8 +194,7 @@ def test_names_by_which_the_service_is_asked(helm: Helm, name: str, tmp_path: Pa
     assert wanted <= set(config.listen.allowed_hosts)
 
 
-def test_texts_of_any_kind(helm: Helm, tmp_path: Path) -> None:
-    """Quotes, backslashes, other alphabets and numbers reach the service as they are."""
+def test_special_characters_and_numbers_survive_toml_rendering(helm: Helm, tmp_path: Path) -> None:
     strange = 'a "quoted" \\ text, <b> & 日本\n\ttab'
     config: dict[str, Any] = {
         "schedule": {"at_a_time": 12, "jitter": 0.25},
@@ -219,8 +209,7 @@ def test_texts_of_any_kind(helm: Helm, tmp_path: Path) -> None:
     assert read["operators"][1] == config["operators"][0]
 
 
-def test_the_pod_of_helm_test_asks_what_is_there(helm: Helm) -> None:
-    """Each part by its Service; its program is Python's own."""
+def test_helm_test_pod_checks_service_and_watcher(helm: Helm) -> None:
     pod = named(helm.manifests("default"), "Pod")
     command = pod["spec"]["containers"][0]["command"]
     compile(command[2], "test", "exec")

@@ -1,4 +1,4 @@
-"""Values that cannot be are refused before anything is installed, and what helm says names the value."""
+"""Invalid values are rejected before installation."""
 
 from typing import Any, Final
 
@@ -179,16 +179,14 @@ def complaints(helm: Helm) -> list[tuple[dict[str, Any], str]]:
 
 
 @pytest.mark.parametrize(("values", "said"), BY_SCHEMA, ids=ids(BY_SCHEMA))
-def test_one_value_that_cannot_be(
+def test_schema_rejects_invalid_value_and_names_it(
     complaints: list[tuple[dict[str, Any], str]], values: dict[str, Any], said: str
 ) -> None:
-    """The schema tells where it is, and what would be right."""
     answer = next(answer for batch, answer in complaints if all(item in batch.items() for item in values.items()))
     assert "values don't meet the specifications of the schema(s)" in answer
     assert said in answer
 
 
 @pytest.mark.parametrize(("values", "said"), BY_TEMPLATE, ids=ids(BY_TEMPLATE))
-def test_values_that_do_not_go_together(helm: Helm, values: dict[str, Any], said: str) -> None:
-    """The chart says which, and what to do."""
+def test_templates_reject_conflicting_values(helm: Helm, values: dict[str, Any], said: str) -> None:
     assert said in helm.refused(values)

@@ -1,4 +1,4 @@
-"""What helm makes of the chart: golden files of each values set, names, notes, and what a package holds."""
+"""Golden files, names, notes and packaging of the chart."""
 
 import json
 import re
@@ -28,8 +28,7 @@ def shortened(text: str) -> str:
 
 
 @pytest.mark.parametrize("name", SETS)
-def test_manifests(helm: Helm, golden: Golden, name: str) -> None:
-    """Everything that is installed, line by line."""
+def test_manifests_match_golden(helm: Helm, golden: Golden, name: str) -> None:
     text = helm.text(name)
     golden.check(f"chart/{name}.yaml", shortened(text))
     assert not re.search(r"[ \t]$", shortened(text), re.MULTILINE), "a line ends in blanks"
@@ -37,21 +36,18 @@ def test_manifests(helm: Helm, golden: Golden, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", SETS)
-def test_notes(helm: Helm, golden: Golden, name: str) -> None:
-    """What a user reads after an installation."""
+def test_notes_match_golden(helm: Helm, golden: Golden, name: str) -> None:
     golden.check(f"chart/{name}.txt", helm.notes(name))
 
 
 @pytest.mark.parametrize("name", SETS)
-def test_lint(helm: Helm, name: str) -> None:
-    """Helm finds nothing wrong, nor worth a warning."""
+def test_strict_lint_passes(helm: Helm, name: str) -> None:
     said = helm.run("lint", "--strict", str(CHART), f"--values={CHART / 'ci' / name}-values.yaml").stdout
     assert "[WARNING]" not in said
     assert "1 chart(s) linted, 0 chart(s) failed" in said
 
 
-def test_the_sets_are_not_shipped(helm: Helm, tmp_path: Path) -> None:
-    """A package holds what is installed and what is read, and no more."""
+def test_package_excludes_ci_values(helm: Helm, tmp_path: Path) -> None:
     said = helm.run("package", str(CHART), "--destination", str(tmp_path)).stdout
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text(encoding="utf-8"))
     package = tmp_path / f"kuberay-advisor-{chart['version']}.tgz"
@@ -65,8 +61,7 @@ def test_the_sets_are_not_shipped(helm: Helm, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["everything", "default", "sidecar"])
-def test_long_names(helm: Helm, name: str) -> None:
-    """No name or label is longer than a Service's may be, and none lost what tells it from the others."""
+def test_long_names_stay_valid_and_unique(helm: Helm, name: str) -> None:
     text = helm.text(name, release=LONG, namespace="n" * 63)
     seen = set()
     for one in yaml.safe_load_all(text):
@@ -83,8 +78,7 @@ def test_long_names(helm: Helm, name: str) -> None:
         seen.add(key)
 
 
-def test_names_are_the_users(helm: Helm) -> None:
-    """The whole name, its part, and the namespace can be given; a release called like the chart is not said twice."""
+def test_name_and_namespace_overrides_apply(helm: Helm) -> None:
     whole = helm.rendered({"fullnameOverride": "tuning", "namespaceOverride": "tools"})
     service = named(whole, "Service", "tuning")
     assert service["metadata"]["namespace"] == "tools"
@@ -94,8 +88,7 @@ def test_names_are_the_users(helm: Helm) -> None:
     assert named(same, "Service", "kuberay-advisor-eu")
 
 
-def test_releases_do_not_meet(helm: Helm) -> None:
-    """Outside of its namespace a release shares no name with another one, nor with its namesake elsewhere."""
+def test_releases_share_no_names_outside_their_namespace(helm: Helm) -> None:
     values = {"operator.namespace": "ray-system", "operator.watchNamespaces": ["team-a"]}
 
     def outside(release: str, namespace: str) -> set[tuple[str, str]]:
@@ -111,15 +104,13 @@ def test_releases_do_not_meet(helm: Helm) -> None:
     assert not first & outside("other", "one")
 
 
-def test_the_kubernetes_that_it_needs(helm: Helm) -> None:
-    """An older one is refused, vendors' versions are not."""
+def test_old_kubernetes_is_rejected_and_vendor_suffix_accepted(helm: Helm) -> None:
     said = helm.run("template", "advisor", str(CHART), "--kube-version=1.24.9", code=1).stderr
     assert "chart requires kubeVersion: >=1.25.0-0" in said
     helm.run("template", "advisor", str(CHART), "--kube-version=v1.25.3-eks-0a21954")
 
 
-def test_chart_above(helm: Helm, tmp_path: Path) -> None:
-    """It can be part of another chart, which switches it off or on and shares its globals."""
+def test_chart_works_as_a_subchart_with_globals(helm: Helm, tmp_path: Path) -> None:
     above = tmp_path / "platform"
     (above / "charts").mkdir(parents=True)
     (above / "charts" / "kuberay-advisor").symlink_to(CHART, target_is_directory=True)

@@ -1,4 +1,4 @@
-"""What hangs together in the rendered manifests: labels and selectors, ports, volumes, contexts, rights."""
+"""Consistency of the rendered manifests: selectors, ports, volumes, security contexts and RBAC."""
 
 import re
 from collections.abc import Iterator
@@ -61,8 +61,7 @@ def port_names(template: Manifest) -> set[str]:
 
 
 @_BY_SET
-def test_every_object_says_what_it_is(helm: Helm, name: str) -> None:
-    """A known kind and version, a namespace unless there is none, a name of its own, the recommended labels."""
+def test_every_object_has_unique_name_namespace_and_standard_labels(helm: Helm, name: str) -> None:
     seen = set()
     for one in helm.manifests(name):
         metadata = one["metadata"]
@@ -80,7 +79,6 @@ def test_every_object_says_what_it_is(helm: Helm, name: str) -> None:
 
 @_BY_SET
 def test_deployments_select_their_own_pods(helm: Helm, name: str) -> None:
-    """And nobody else's; selectors hold nothing that an upgrade changes."""
     deployments = [one for one in helm.manifests(name) if one["kind"] == "Deployment"]
     pods = [template for _, template in templates(helm.manifests(name))]
     for one in deployments:
@@ -91,8 +89,7 @@ def test_deployments_select_their_own_pods(helm: Helm, name: str) -> None:
 
 
 @_BY_SET
-def test_services_lead_to_ports_that_are_there(helm: Helm, name: str) -> None:
-    """Each to one Pod of the chart, or to the operator's by the number of the sidecar's port."""
+def test_services_target_existing_ports(helm: Helm, name: str) -> None:
     for one in helm.manifests(name):
         if one["kind"] != "Service":
             continue
@@ -113,8 +110,7 @@ def test_services_lead_to_ports_that_are_there(helm: Helm, name: str) -> None:
 
 
 @_BY_SET
-def test_monitors_find_what_they_scrape(helm: Helm, name: str) -> None:
-    """A ServiceMonitor one Service with the port of that name, a PodMonitor one kind of Pod."""
+def test_monitors_select_existing_services_or_pods(helm: Helm, name: str) -> None:
     manifests = helm.manifests(name)
     services = [(one["metadata"], one["spec"]["ports"]) for one in manifests if one["kind"] == "Service"]
     for one in manifests:
@@ -140,8 +136,7 @@ def test_monitors_find_what_they_scrape(helm: Helm, name: str) -> None:
 
 
 @_BY_SET
-def test_policies_and_budgets_are_about_pods_that_are_there(helm: Helm, name: str) -> None:
-    """A policy that selects nothing protects nothing; one that names a port that is not there closes it."""
+def test_policies_and_budgets_select_existing_pods(helm: Helm, name: str) -> None:
     manifests = helm.manifests(name)
     pods = [pod for _, pod in templates(manifests)]
     for one in manifests:
@@ -159,8 +154,7 @@ def test_policies_and_budgets_are_about_pods_that_are_there(helm: Helm, name: st
 
 
 @_BY_SET
-def test_volumes_are_there_and_used(helm: Helm, name: str) -> None:
-    """Each mount has its volume, each volume its mount, and each source its object, unless a user brings that."""
+def test_volumes_and_mounts_match(helm: Helm, name: str) -> None:
     manifests = helm.manifests(name)
     theirs = {"advisor-history", "our-ca", "proxies"}
     for namespace, template in templates(manifests):
@@ -179,8 +173,7 @@ def test_volumes_are_there_and_used(helm: Helm, name: str) -> None:
 
 
 @_BY_SET
-def test_containers_are_hardened(helm: Helm, name: str) -> None:
-    """As the restricted profile of Pod Security asks; with a root that is read-only, and bounds."""
+def test_containers_meet_the_restricted_profile(helm: Helm, name: str) -> None:
     for _, template in templates(helm.manifests(name)):
         spec = template["spec"]
         pod = spec["securityContext"]
@@ -204,8 +197,7 @@ def test_containers_are_hardened(helm: Helm, name: str) -> None:
 
 
 @_BY_SET
-def test_probes(helm: Helm, name: str) -> None:
-    """Ready is another question than alive, and each asks by a name that the service knows."""
+def test_probes_use_health_and_ready_paths_with_allowed_host(helm: Helm, name: str) -> None:
     for one in helm.manifests(name):
         if one["kind"] != "Deployment":
             continue
@@ -220,8 +212,7 @@ def test_probes(helm: Helm, name: str) -> None:
 
 
 @_BY_SET
-def test_rights(helm: Helm, name: str) -> None:
-    """Read verbs on resources that are named, nothing of Secrets, and only for whom the chart installs."""
+def test_roles_are_read_only_and_bound_to_known_accounts(helm: Helm, name: str) -> None:
     manifests = helm.manifests(name)
     roles = {}
     for one in manifests:
@@ -248,8 +239,7 @@ def test_rights(helm: Helm, name: str) -> None:
 
 
 @_BY_SET
-def test_no_secret_is_made_or_read(helm: Helm, name: str) -> None:
-    """Secrets are named, and mounted by the kubelet into the service's Pod; nothing of one stands in a manifest."""
+def test_no_secret_is_created_or_put_in_the_environment(helm: Helm, name: str) -> None:
     for one in helm.manifests(name):
         assert one["kind"] != "Secret"
         if one["kind"] == "ConfigMap":
@@ -304,13 +294,13 @@ _LOG: Final = [
     ],
     ids=lambda value: ",".join(f"{key}={one}" for key, one in value.items())[:60] if isinstance(value, dict) else None,
 )
-def test_least_rights(helm: Helm, values: dict[str, object], wanted: dict[tuple[str, str], list[Any]]) -> None:
-    """What is used, where it is used: the log in the operator's namespace, objects where the operator has them."""
+def test_roles_grant_only_what_the_values_need(
+    helm: Helm, values: dict[str, object], wanted: dict[tuple[str, str], list[Any]]
+) -> None:
     assert rules_of(helm.rendered(values)) == wanted
 
 
-def test_a_role_of_somebody_else_is_bound_where_it_is_needed(helm: Helm) -> None:
-    """A ClusterRole, for the whole cluster and for the operator's namespace."""
+def test_existing_cluster_role_is_bound_clusterwide_and_in_namespace(helm: Helm) -> None:
     bindings = [one for one in helm.manifests("role") if one["kind"].endswith("Binding")]
     assert {one["kind"] for one in bindings} == {"ClusterRoleBinding", "RoleBinding"}
     assert {(one["roleRef"]["kind"], one["roleRef"]["name"]) for one in bindings} == {("ClusterRole", "ray-reader")}
@@ -328,15 +318,14 @@ def test_a_role_of_somebody_else_is_bound_where_it_is_needed(helm: Helm) -> None
     ],
     ids=lambda value: ",".join(value) if isinstance(value, dict) else None,
 )
-def test_two_pods_at_a_time_only_where_nothing_is_shared(helm: Helm, values: dict[str, object], strategy: str) -> None:
-    """Not with one claim, and not where both would send notices."""
+def test_persistence_or_notifications_select_recreate_strategy(
+    helm: Helm, values: dict[str, object], strategy: str
+) -> None:
     deployment = named(helm.rendered(values), "Deployment", "advisor-kuberay-advisor")
     assert deployment["spec"]["strategy"]["type"] == strategy
 
 
-def test_a_change_of_settings_replaces_the_pod(helm: Helm) -> None:
-    """Also one that stands in the configuration alone; a change elsewhere leaves it."""
-
+def test_only_service_configuration_changes_the_checksum(helm: Helm) -> None:
     def checksum(values: dict[str, object]) -> str:
         deployment = named(helm.rendered(values), "Deployment", "advisor-kuberay-advisor")
         annotations: dict[str, str] = deployment["spec"]["template"]["metadata"]["annotations"]
@@ -347,8 +336,7 @@ def test_a_change_of_settings_replaces_the_pod(helm: Helm) -> None:
     assert checksum({"watcher.keys": 30}) == before
 
 
-def test_labels_of_users_break_no_selector(helm: Helm) -> None:
-    """Not those of all objects, nor those of one; what nothing relies on can be changed."""
+def test_user_labels_cannot_override_selector_labels(helm: Helm) -> None:
     label = "app.kubernetes.io/component"
     values = {
         "commonLabels": {label: "mine", "app.kubernetes.io/part-of": "platform"},
@@ -369,8 +357,7 @@ def test_labels_of_users_break_no_selector(helm: Helm) -> None:
     )
 
 
-def test_openshift_is_seen(helm: Helm) -> None:
-    """Where its API is there, user and group are left to the namespace."""
+def test_user_and_group_are_omitted_on_openshift(helm: Helm) -> None:
     text = helm.text("default", "--api-versions=security.openshift.io/v1")
     assert "runAsNonRoot: true" in text
     assert "runAsUser" not in text

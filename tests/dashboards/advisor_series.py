@@ -1,6 +1,6 @@
-"""What the advisor's own targets expose while a recording is played, as OpenMetrics with times beside the operator's.
+"""The sidecar's and the service's metrics for a recording, as timestamped OpenMetrics.
 
-The sidecar's core follows the recording; the service has analysed it, or the shipped example, which takes no time.
+The sidecar's core replays the recording. The service analyses it, or the much quicker shipped example.
 """
 
 import gzip

@@ -1,4 +1,4 @@
-"""The real Prometheus that panels are asked of."""
+"""The Prometheus fixtures for panel queries."""
 
 from tests.prometheusserver.fixtures import prometheus_tool, system_prometheus_of
 

@@ -1,6 +1,6 @@
-"""The rules of grafana/dashboard-linter, each as a function from a dashboard to its complaints.
+"""The rules of grafana/dashboard-linter, as functions from a dashboard to its complaints.
 
-The two rules about LogQL are of a data source that no dashboard here has: they complain of any query for it.
+No dashboard uses Loki, so the two LogQL rules reject any such query.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""The dashboards as they are committed: their panels and queries, with Grafana's variables filled in."""
+"""Panels and queries of the committed dashboards, with Grafana's variables filled in."""
 
 import json
 import re

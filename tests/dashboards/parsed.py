@@ -1,4 +1,4 @@
-"""Queries as trees, from the grammar of Prometheus itself."""
+"""PromQL queries as syntax trees."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass

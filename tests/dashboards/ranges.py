@@ -1,4 +1,4 @@
-"""Queries of panels asked of a real Prometheus over the whole of what it holds."""
+"""Run panel queries in a real Prometheus over its whole time range."""
 
 from typing import Any, Final
 

@@ -1,4 +1,4 @@
-"""Modules of the scripts that make the dashboards, which are not installed."""
+"""Import the dashboard scripts, which are not installed."""
 
 import importlib
 import sys

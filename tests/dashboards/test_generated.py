@@ -1,4 +1,4 @@
-"""The committed dashboards are what their sources say."""
+"""The committed dashboards match their sources."""
 
 import os
 import subprocess
@@ -12,7 +12,6 @@ BUILDER = ROOT / ".venv-dashboards" / "bin" / "python"
 
 
 def test_the_dashboards_are_not_stale() -> None:
-    """Where the builder is installed, which `make test` sees to, it makes the files as they are."""
     if not BUILDER.exists():
         leave_out(os.environ, f"no {BUILDER}; make dashboards-check installs the builder")
     # The builder's interpreter has to see the source tree, which the tests' own must not.
@@ -22,15 +21,13 @@ def test_the_dashboards_are_not_stale() -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
-def test_thresholds_are_read_as_they_are() -> None:
-    """What the builder is told is what the product uses."""
+def test_builder_uses_the_products_thresholds() -> None:
     assert script("build").threshold_defaults() == {
         name: getattr(Thresholds(), name) for name in Thresholds.__struct_fields__
     }
 
 
-def test_the_lock_holds_the_builder_without_its_client() -> None:
-    """Two distributions with hashes, and no address of an index."""
+def test_lock_has_only_builder_and_pyyaml_with_hashes() -> None:
     lock = (ROOT / "requirements" / "dashboards.txt").read_text(encoding="utf-8")
     pins = [line.split("==")[0] for line in lock.splitlines() if "==" in line]
     assert pins == ["grafana-dashboard-builder", "pyyaml"]
@@ -39,7 +36,6 @@ def test_the_lock_holds_the_builder_without_its_client() -> None:
 
 
 def test_the_builder_is_not_shipped() -> None:
-    """Nothing of it is a dependency of the product."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     assert "grafana" not in str(project["dependencies"]) + str(project["optional-dependencies"])
 
@@ -59,16 +55,14 @@ def built(*panels: dict[str, object]) -> dict[str, object]:
     return {"title": "T", "refresh": "1m", "time": {}, "rows": rows, "templating": {"list": variables}}
 
 
-def test_panels_are_placed_below_each_other() -> None:
-    """A panel that does not fit beside the others begins a line, below the tallest of the one before."""
+def test_panel_that_does_not_fit_starts_a_new_line() -> None:
     found = script("build").complete(built(panel(6, 4), panel(6, 8), panel(4, 5)), "name")["panels"]
     places = [(one["gridPos"]["x"], one["gridPos"]["y"], one["gridPos"]["w"], one["gridPos"]["h"]) for one in found]
     assert places == [(0, 0, 24, 1), (0, 1, 12, 4), (12, 1, 12, 8), (0, 9, 8, 5), (0, 14, 24, 1), (0, 15, 24, 2)]
     assert [one["id"] for one in found] == [1, 2, 3, 4, 5, 6]
 
 
-def test_queries_get_letters_and_one_line() -> None:
-    """And the panel its data source and the link to its finding."""
+def test_panel_gets_query_ids_data_source_and_finding_link() -> None:
     found = script("build").complete(built(panel(6, 4, "hot-key")), "name")["panels"][1]
     assert [(one["refId"], one["expr"], one["instant"], one["range"]) for one in found["targets"]] == [
         ("A", "a b", False, True),
@@ -78,15 +72,13 @@ def test_queries_get_letters_and_one_line() -> None:
     assert found["datasource"]["uid"] == "${datasource}"
 
 
-def test_the_cluster_is_hidden_unless_asked_for() -> None:
-    """A variant for stores of several clusters shows the choice."""
+def test_cluster_variable_is_hidden_unless_enabled() -> None:
     for shows, hide in ((False, 2), (True, 0)):
         variables = script("build").complete(built(), "name", shows_cluster=shows)["templating"]["list"]
         assert [one["hide"] for one in variables] == [hide, 0]
 
 
-def test_the_file_for_the_outside_linter_has_reasons() -> None:
-    """Queries with a series of another target are left out by their place, and no others."""
+def test_lint_file_excludes_only_foreign_series_with_reasons() -> None:
     targets = [{"expr": 'up{job="a"}'}, {"expr": "container_memory_working_set_bytes{}"}]
     exclusions = script("build")
     text = exclusions.lint_file([{"title": "T", "panels": [{"title": "P", "targets": targets}, {"title": "row"}]}])

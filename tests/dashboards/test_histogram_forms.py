@@ -51,8 +51,7 @@ def figures(found: list[dict[str, Any]]) -> dict[frozenset[tuple[str, str]], flo
 
 
 @pytest.mark.parametrize("query", READING, ids=str)
-def test_a_panel_shows_the_same_in_either_form(address: str, query: Query) -> None:
-    """Curves are the same; a heat map has buckets with bounds, or native histograms, and never both."""
+def test_panel_works_with_classic_native_or_both_histograms(address: str, query: Query) -> None:
     classic, native, both = (results(address, query, form) for form in FORMS)
     assert classic
     if query.panel.type == "heatmap":

@@ -1,4 +1,4 @@
-"""The dashboards keep the rules of grafana/dashboard-linter, and each rule sees what breaks it."""
+"""The dashboards against the rules of grafana/dashboard-linter."""
 
 import copy
 from collections.abc import Callable
@@ -71,16 +71,12 @@ def excluded() -> dict[str, set[str]]:
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
 @pytest.mark.parametrize("rule", [one for one in RULES if one not in MATCHERS])
-def test_each_rule_holds(name: str, rule: str) -> None:
-    """No dashboard breaks a rule."""
+def test_dashboard_passes_the_rule(name: str, rule: str) -> None:
     assert list(RULES[rule](DASHBOARDS[name])) == []
 
 
 @pytest.mark.parametrize("rule", MATCHERS)
-def test_only_series_of_others_have_another_target(rule: str) -> None:
-    """Each selector has the operator's job and instance, but of series that the operator does not expose; just the
-    queries with such a one are left out for the outside linter.
-    """
+def test_only_foreign_series_lack_job_and_instance_matchers(rule: str) -> None:
     complaints = [
         (f"{one['title']}: {complaint.rpartition(': ')[0]}", complaint.rpartition(": ")[2])
         for one in DASHBOARDS.values()
@@ -92,8 +88,7 @@ def test_only_series_of_others_have_another_target(rule: str) -> None:
 
 
 @pytest.mark.parametrize("rule", sorted(RULES))
-def test_each_rule_sees_what_breaks_it(rule: str) -> None:
-    """A dashboard that is changed in one place has one complaint more."""
+def test_each_rule_detects_a_violation(rule: str) -> None:
     before = DASHBOARDS["operator-overview"]
     broken = copy.deepcopy(before)
     BREAKS[rule](broken)

@@ -1,4 +1,4 @@
-"""What dashboards of others get wrong, and what ours promise of each panel."""
+"""Common dashboard mistakes, and the conventions of our panels."""
 
 import re
 from collections import Counter
@@ -37,7 +37,6 @@ def kind_of(name: str) -> str:
 
 @each_query
 def test_each_series_is_known(query: Query) -> None:
-    """Every series is catalogued, or one that the sidecar or the service exposes."""
     service = set(SERVICE.findall((ROOT / "docs" / "service.md").read_text(encoding="utf-8")))
     service.add("kuberay_advisor_analysis_failures_in_a_row")
     for one in selected(query.expr):
@@ -45,8 +44,7 @@ def test_each_series_is_known(query: Query) -> None:
 
 
 @each_query
-def test_functions_fit_the_type(query: Query) -> None:
-    """Counters go through rate or increase and nothing else; gauges through neither."""
+def test_rate_and_increase_are_used_exactly_on_counters(query: Query) -> None:
     for one in selected(query.expr):
         kind = kind_of(one.name)
         # A histogram without a suffix is a native one, which counts too.
@@ -55,22 +53,20 @@ def test_functions_fit_the_type(query: Query) -> None:
 
 
 @each_query
-def test_ranges_follow_the_scrape_interval(query: Query) -> None:
-    """No fixed range anywhere, and no irate, which forgets all but two samples."""
+def test_queries_use_no_fixed_range_or_irate(query: Query) -> None:
+    """irate ignores all but two samples."""
     assert {one.range for one in selected(query.expr)} <= {"", "$__rate_interval", "$__range"}
     assert "irate" not in {call.func.name for call in calls(query.expr)}
 
 
 @each_query
-def test_divisions_are_guarded(query: Query) -> None:
-    """What is divided by is compared with zero first."""
+def test_divisions_are_guarded_against_zero(query: Query) -> None:
     for one in divisions(query.expr):
         assert re.search(r"> 0\)+$", str(one.rhs)), str(one.rhs)
 
 
 @each_query
-def test_depth_is_added_up_over_priorities(query: Query) -> None:
-    """The depth is summed, with its priority only where the legend tells it."""
+def test_depth_is_summed_over_priorities_unless_legend_shows_them(query: Query) -> None:
     if "workqueue_depth{" in query.expr.replace("kuberay_advisor_workqueue_depth", ""):
         legend = query.panel.json["targets"][query.index]["legendFormat"]
         assert re.match(r"(clamp_min\()?sum by", query.expr)
@@ -78,8 +74,7 @@ def test_depth_is_added_up_over_priorities(query: Query) -> None:
 
 
 @each_query
-def test_no_quantile_of_decades(query: Query) -> None:
-    """Quantiles come from fine buckets or native histograms; decades are shown as bands with their bounds."""
+def test_no_quantile_is_taken_of_decade_buckets(query: Query) -> None:
     for call in calls(query.expr):
         if call.func.name == "histogram_quantile":
             for one in selected(str(call)):
@@ -88,8 +83,7 @@ def test_no_quantile_of_decades(query: Query) -> None:
 
 
 @each_query
-def test_buckets_are_a_heat_map_or_a_quantile_or_a_share(query: Query) -> None:
-    """A bucket alone is no figure."""
+def test_buckets_are_used_only_for_heat_maps_quantiles_or_shares(query: Query) -> None:
     for one in selected(query.expr):
         if one.name.endswith("_bucket"):
             quantile = "histogram_quantile" in {call.func.name for call in calls(query.expr)}
@@ -97,8 +91,8 @@ def test_buckets_are_a_heat_map_or_a_quantile_or_a_share(query: Query) -> None:
 
 
 @each_query
-def test_aggregations_say_what_they_keep(query: Query) -> None:
-    """Sums over operators that a reader did not ask for: each is by labels, but for what is one value of all."""
+def test_aggregations_have_a_by_clause(query: Query) -> None:
+    """Without one, they add up different operators."""
     alone = ("min(kube_pod", "min(kuberay_advisor_current", "sum(kuberay_advisor_hot_key", "sum by (le)", "topk(")
     if not query.expr.startswith(alone):
         for found in re.findall(r"\b(?:sum|max|min|avg|count)\b(?! by)\s*\(", query.expr):
@@ -106,16 +100,14 @@ def test_aggregations_say_what_they_keep(query: Query) -> None:
 
 
 @each_panel
-def test_only_what_adds_up_is_stacked(panel: Panel) -> None:
-    """Means and quantiles are never stacked."""
+def test_times_and_quantiles_are_not_stacked(panel: Panel) -> None:
     if panel.json["fieldConfig"]["defaults"]["custom"].get("stacking", {}).get("mode") == "normal":
         assert panel.json["fieldConfig"]["defaults"]["unit"] != "s"
         assert "quantile" not in str(panel.json["targets"])
 
 
 @each_panel
-def test_each_panel_explains_itself(panel: Panel) -> None:
-    """How to read it, when to worry, why it may be empty, thresholds and unit."""
+def test_each_panel_has_description_empty_text_unit_and_thresholds(panel: Panel) -> None:
     reads, _, worry = panel.json["description"].partition("\n\nWorry: ")
     defaults = panel.json["fieldConfig"]["defaults"]
     assert len(reads) > 50
@@ -129,7 +121,6 @@ def test_each_panel_explains_itself(panel: Panel) -> None:
 
 @each_panel
 def test_each_link_leads_to_a_finding(panel: Panel) -> None:
-    """By the address of the advisor's service, to a page that exists."""
     (link,) = panel.json["links"]
     found = re.fullmatch(r"\$\{advisor\}/findings/([a-z0-9-]+)", link["url"])
     assert found is not None
@@ -137,8 +128,7 @@ def test_each_link_leads_to_a_finding(panel: Panel) -> None:
 
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
-def test_each_dashboard_is_todays(name: str) -> None:
-    """No rows of panels, no Angular panel, places that do not overlap, numbers and letters that are unique."""
+def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: str) -> None:
     dashboard = DASHBOARDS[name]
     assert dashboard["schemaVersion"] >= 39
     assert dashboard["uid"] == f"kuberay-advisor-{name}"
@@ -165,8 +155,7 @@ def test_each_dashboard_is_todays(name: str) -> None:
     assert len({one["title"] for one in every}) == len(every)
 
 
-def test_the_overview_begins_with_what_is_now() -> None:
-    """Five figures of the operator's own series, which need nothing of ours; the rest is a click away."""
+def test_overview_starts_with_five_stats_that_need_only_the_operator() -> None:
     first, *rest = [one for one in DASHBOARDS["operator-overview"]["panels"] if one["type"] == "row"]
     figures = [one for one in DASHBOARDS["operator-overview"]["panels"] if one["type"] != "row"]
     assert [one["type"] for one in figures] == ["stat"] * 5
@@ -180,8 +169,7 @@ def test_the_overview_begins_with_what_is_now() -> None:
         assert area == 24 * (max(ends) - shown[0]["gridPos"]["y"])
 
 
-def test_dashboards_lead_to_each_other() -> None:
-    """One tag, by which each links to all with the same choices and times; uids and titles are unique."""
+def test_dashboards_link_to_each_other_keeping_variables_and_time() -> None:
     assert sorted(DASHBOARDS) == ["client-and-api", "keys", "operator-overview", "queue-and-priorities"]
     assert len({one["uid"] for one in DASHBOARDS.values()} | {one["title"] for one in DASHBOARDS.values()}) == 8
     for one in DASHBOARDS.values():
@@ -192,8 +180,7 @@ def test_dashboards_lead_to_each_other() -> None:
 
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
-def test_variables(name: str) -> None:
-    """Those that all have, in the order in which one narrows the next; every variable in a query exists."""
+def test_variables_are_ordered_and_all_defined(name: str) -> None:
     variables = {one["name"]: one for one in DASHBOARDS[name]["templating"]["list"]}
     assert list(variables)[:6] == ["datasource", "cluster", "namespace", "job", "instance", "controller"]
     assert variables["cluster"]["hide"] == 2
@@ -210,8 +197,7 @@ def steps(dashboard: str, title: str) -> list[Any]:
     return [one["value"] for one in panel.json["fieldConfig"]["defaults"]["thresholds"]["steps"]][1:]
 
 
-def test_thresholds_are_the_products() -> None:
-    """The lines in the panels are the defaults of the diagnosis."""
+def test_panel_thresholds_match_the_diagnosis() -> None:
     product = Thresholds()
     assert steps("operator-overview", "Queue wait") == [product.wait_warning_seconds, product.wait_target_seconds]
     assert steps("operator-overview", "Utilisation of the workers") == [product.target_utilisation]
@@ -229,8 +215,8 @@ def test_thresholds_are_the_products() -> None:
     assert steps("queue-and-priorities", "Age of the oldest ready key")[1] == STARVED_SECONDS
 
 
-def test_no_number_of_the_sources_is_a_threshold_of_the_product() -> None:
-    """Thresholds that the product has are named in the sources, so that they follow it."""
+def test_sources_have_no_unexpected_literal_thresholds() -> None:
+    """The product's thresholds must be referred to by name, so that panels follow them."""
     written = set()
     for path in (FOLDER / "sources").glob("*.yaml"):
         written |= {
@@ -239,8 +225,7 @@ def test_no_number_of_the_sources_is_a_threshold_of_the_product() -> None:
     assert written == {1.0, 3.0, 30.0, 60.0, 900.0, 3600.0}
 
 
-def test_the_leader_is_joined_where_replicas_differ() -> None:
-    """Standby replicas do not count as operators: what only the leader should tell is without them."""
+def test_cpu_and_cluster_panels_exclude_standby_replicas() -> None:
     joined = {str(one) for one in QUERIES if "leader_election_master_status" in one.expr and "unless" in one.expr}
     assert joined == {
         "operator-overview: CPU [0]",
@@ -249,7 +234,6 @@ def test_the_leader_is_joined_where_replicas_differ() -> None:
     }
 
 
-def test_parsing_is_of_the_grammar_itself() -> None:
-    """What is no PromQL does not pass."""
+def test_parser_rejects_invalid_promql() -> None:
     with pytest.raises(ValueError, match="parenthesis"):
         promql_parser.parse("sum(")

@@ -1,6 +1,6 @@
-"""Every query of every panel, asked of a real Prometheus that holds a recording of a real operator.
+"""Every panel query in a real Prometheus, over recordings of real operators.
 
-With ADVISOR_DASHBOARDS=all every recording is played and docs/validation/dashboards-data.md is written from it.
+ADVISOR_DASHBOARDS=all uses every recording and writes docs/validation/dashboards-data.md.
 """
 
 import json
@@ -85,18 +85,15 @@ def played(system_prometheus_of: PrometheusOf, shared: Path, tmp_path_factory: p
 
 @pytest.mark.parametrize("name", [*WITH_SIDECAR, *OPERATOR_ALONE])
 def test_no_query_fails(played: Played, name: str) -> None:
-    """No error and no warning, whatever the operator exposes."""
     assert {query: one.complaint for query, one in played.of(name).items() if one.complaint} == {}
 
 
-def test_each_query_has_data_somewhere(played: Played) -> None:
-    """On one of a few recordings at least, but for what no recording has."""
+def test_each_query_has_data_on_some_recording(played: Played) -> None:
     seen = {query for name in (*WITH_SIDECAR, *OPERATOR_ALONE) for query, one in played.of(name).items() if one.curves}
     assert {str(query) for query in queries()} - seen == set(WITHOUT_DATA)
 
 
-def test_a_panel_without_data_says_why_on_the_classic_queue(played: Played) -> None:
-    """KubeRay 1.6 has no limiter and no request times; of what is empty there, each panel names its reason."""
+def test_empty_panels_on_kuberay_1_6_give_a_reason(played: Played) -> None:
     empty = empty_panels(played.of("saturated-classic-queue"))
     told = {str(panel): panel.json["fieldConfig"]["defaults"]["noValue"] for panel in panels() if panel.type != "text"}
     for panel in empty:
@@ -107,16 +104,14 @@ def test_a_panel_without_data_says_why_on_the_classic_queue(played: Played) -> N
     assert {"operator-overview: Utilisation of the workers", "operator-overview: Queue wait"} & empty == set()
 
 
-def test_a_standby_replica_is_seen(played: Played) -> None:
-    """Who leads is told where nothing else is; no controller has a curve."""
+def test_standby_shows_leader_status_but_no_utilisation_or_cpu(played: Played) -> None:
     found = played.of("standby-replica")
     assert found["operator-overview: Leader [0]"].curves == 1
     assert found["operator-overview: Utilisation of the workers [0]"].curves == 0
     assert found["operator-overview: CPU [0]"].curves == 0
 
 
-def test_what_is_shown_is_what_happened(played: Played) -> None:
-    """The figures of a saturated, a limited and a refused operator, and of one with a hot key."""
+def test_panels_show_the_injected_faults(played: Played) -> None:
     saturated = played.of("saturated-classic-queue")
     assert 0.95 <= saturated["operator-overview: Utilisation of the workers [0]"].highest <= 1.15
     assert saturated["operator-overview: Backlog [0]"].highest == 100.0
@@ -165,10 +160,7 @@ def _replicas() -> str:
     return "\n".join([*lines, "# EOF", ""])
 
 
-def test_replicas_and_limits(system_prometheus_of: PrometheusOf, tmp_path: Path) -> None:
-    """Only the leader's CPU counts; long runs count while they run; nothing is divided by zero; depth is of all
-    priorities, and with an idle worker it waits behind its own run. The sidecar's controllers are in no panel.
-    """
+def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of: PrometheusOf, tmp_path: Path) -> None:
     path = tmp_path / "replicas.om"
     path.write_text(_replicas(), encoding="utf-8")
     found = {}
@@ -201,8 +193,8 @@ def _panel(query: str) -> str:
     os.environ.get("ADVISOR_DASHBOARDS") != "all", reason="ADVISOR_DASHBOARDS=all plays every recording"
 )
 @pytest.mark.timeout(1800)
-def test_every_recording(shared: Path, tmp_path: Path) -> None:
-    """No error on any; docs/validation/dashboards-data.md tells which panel has data on which."""
+def test_no_query_fails_on_any_recording(shared: Path, tmp_path: Path) -> None:
+    """This also writes docs/validation/dashboards-data.md."""
     tool = system_tool()
     found: dict[str, Answers] = {}
     with_log = set()
@@ -257,6 +249,5 @@ def _page(found: Mapping[str, Answers], with_log: set[str]) -> str:
     return head + "\n".join(rows) + "\n"
 
 
-def test_the_folder_holds_what_is_asked() -> None:
-    """The queries asked are those of the committed files."""
+def test_every_committed_query_is_tested() -> None:
     assert sum(path.read_text("utf-8").count('"expr"') for path in FOLDER.glob("*.json")) == len(list(queries()))

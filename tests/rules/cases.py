@@ -1,7 +1,7 @@
-"""What each alert is about, as series: quiet for an hour, bad for an hour, quiet again.
+"""Input series for each alert: an hour each of quiet, fault and quiet.
 
-Of a counter the figures are the increase a minute, of a gauge its value; None is a series that is not there. Each case
-is an operator in a namespace of its own, so that all are evaluated together.
+A counter's figures are its increase per minute, a gauge's its value; None is an absent series. Each case has its own
+namespace, so that all are evaluated together.
 """
 
 import re

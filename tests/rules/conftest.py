@@ -1,4 +1,4 @@
-"""The real Prometheus that rules are played in."""
+"""The Prometheus fixtures for replaying rules."""
 
 from tests.prometheusserver.fixtures import prometheus_of, prometheus_tool, system_prometheus_of
 

@@ -1,7 +1,6 @@
-"""Recordings and simulated hours under the rules; ``python -m tests.rules.replayed`` writes their table.
+"""Replay all recordings and simulated hours under the rules.
 
-From the root of the repository: it plays all recordings of ``tests/shared`` and all workloads of this folder,
-and writes scripts/rules/replay.md, which is a part of docs/alerts.md.
+``python -m tests.rules.replayed`` writes the results to scripts/rules/replay.md, which is part of docs/alerts.md.
 """
 
 import gzip

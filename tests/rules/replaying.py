@@ -1,8 +1,7 @@
-"""Alerts over what was recorded: a real Prometheus evaluates, ``for`` is applied here.
+"""Evaluate alerts over recorded data with a real Prometheus.
 
-A rule cannot be evaluated in the past by a running Prometheus, and promtool's backfill knows no alerts. So the names of
-recorded series are replaced by what they record, each alert is asked for at every evaluation of a span, and a label set
-fires once it has been there for as long as ``for`` says: as Prometheus itself does it.
+Prometheus cannot evaluate rules in the past, and promtool's backfill ignores alerts. So recorded series are replaced by
+their expressions, each alert is queried at every evaluation time, and ``for`` is applied here.
 """
 
 import re

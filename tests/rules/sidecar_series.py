@@ -1,4 +1,4 @@
-"""What a sidecar beside a recorded operator would have exposed, as OpenMetrics text beside the operator's own."""
+"""The metrics of a sidecar beside a recorded operator, as OpenMetrics text."""
 
 import gzip
 from collections.abc import Iterator

@@ -48,7 +48,7 @@ def test_severity_selects_the_receiver(client) -> None:
 
 
 def test_alerts_are_muted_by_their_causes_only(client) -> None:
-    """Each pair of alerts fires in a cluster of its own."""
+    """Each pair of alerts fires in its own cluster."""
     alerts = [alert(name, "+".join(pair)) for pair in combinations(sorted(ALERTS), 2) for name in pair]
     pairs = [(name, cause) for name, rule in ALERTS.items() for cause in rule.inhibited_by]
     assert muted_after(client, alerts) == {(pair[0], "+".join(sorted(pair))) for pair in pairs}
@@ -59,13 +59,13 @@ def test_cause_does_not_mute_another_operator(client) -> None:
     assert muted_after(client, alerts) == set()
 
 
-def test_alertmanager_remembers_until_it_repeats() -> None:
-    """An interval above the default of --data.retention, 120h, would be cut short by it."""
+def test_repeat_interval_is_below_alertmanager_retention() -> None:
+    """The default of --data.retention, 120h, would cut a longer interval short."""
     intervals = [route["repeat_interval"] for route in CONFIG["route"]["routes"]]
     assert all(seconds(one) < seconds("120h") for one in intervals)
 
 
-def test_no_circle() -> None:
+def test_inhibitions_have_no_cycle() -> None:
     """Two alerts that mute each other would both be silent."""
     muted_by = {name: set(alert.inhibited_by) for name, alert in ALERTS.items()}
     assert set().union(*muted_by.values()) <= set(ALERTS)
@@ -75,8 +75,7 @@ def test_no_circle() -> None:
         muted_by = {name: sources for name, sources in muted_by.items() if name not in free}
 
 
-def test_what_is_muted_by_what() -> None:
-    """More workers are never asked for while a cause that they would only share is told."""
+def test_other_bottlenecks_mute_the_alerts_for_more_workers() -> None:
     causes = {
         "KubeRayAPIServerOverloaded",
         "KubeRayAPIServerSlow",

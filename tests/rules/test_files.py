@@ -1,4 +1,4 @@
-"""The committed rule files: up to date, valid, alike, and in any time scale."""
+"""The committed rule files."""
 
 import re
 import subprocess
@@ -27,12 +27,10 @@ def loaded(name: str) -> Any:
 
 
 def test_files_are_not_stale(capsys: pytest.CaptureFixture[str]) -> None:
-    """What is committed is what the source makes."""
     assert main(["--check"]) == 0, capsys.readouterr().err
 
 
-def test_check_tells_what_is_stale(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Files that are missing or changed are named, and nothing is written."""
+def test_check_names_stale_files_without_writing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["--check", "--out", str(tmp_path)]) == 1
     assert list(tmp_path.iterdir()) == []
     assert main(["--out", str(tmp_path)]) == 0
@@ -43,8 +41,7 @@ def test_check_tells_what_is_stale(tmp_path: Path, capsys: pytest.CaptureFixture
 
 
 @pytest.mark.parametrize("scale", ["1", "60", "7"])
-def test_promtool_takes_them(tmp_path: Path, scale: str) -> None:
-    """As committed and in other time scales, with other jobs."""
+def test_promtool_accepts_rules_at_any_scale_and_job(tmp_path: Path, scale: str) -> None:
     promtool = find_or_leave_out("system").promtool
     assert main(["--out", str(tmp_path), "--scale", scale, "--job", "a|b", "--runbooks", "https://docs.test/x"]) == 0
     files = [tmp_path / "recording.yaml", tmp_path / "alerts.yaml"]
@@ -56,8 +53,8 @@ def test_promtool_takes_them(tmp_path: Path, scale: str) -> None:
     assert "https://docs.test/x/findings/hot-key.md" in text
 
 
-def test_rules_for_stores_without_functions_for_native_histograms(tmp_path: Path) -> None:
-    """The same rules over classic histograms alone; VictoriaMetrics refuses a file for one function that it lacks."""
+def test_classic_histograms_option_avoids_native_functions(tmp_path: Path) -> None:
+    """VictoriaMetrics rejects a whole file for one function that it lacks."""
     assert main(["--out", str(tmp_path), "--classic-histograms"]) == 0
     text = (tmp_path / "prometheusrule.yaml").read_text(encoding="utf-8")
     assert "histogram_" not in text
@@ -67,15 +64,13 @@ def test_rules_for_stores_without_functions_for_native_histograms(tmp_path: Path
     ]
 
 
-def test_the_manifest_holds_both() -> None:
-    """A PrometheusRule with the groups of the two plain files, in their order."""
+def test_prometheus_rule_has_the_groups_of_both_files() -> None:
     manifest = loaded("prometheusrule.yaml")
     assert (manifest["apiVersion"], manifest["kind"]) == ("monitoring.coreos.com/v1", "PrometheusRule")
     assert manifest["spec"]["groups"] == loaded("recording.yaml")["groups"] + loaded("alerts.yaml")["groups"]
 
 
-def test_time_scale() -> None:
-    """Ranges, offsets and numbers of seconds shrink alike; thresholds and names of series do not."""
+def test_time_scale_changes_durations_but_not_thresholds_or_names() -> None:
     expr = "rate(a_total[5m] offset 1h) / $seconds(10m) > 5 and controller:x:rate5m > 0"
     assert expression(expr, Settings()) == "rate(a_total[5m] offset 1h) / 600 > 5 and controller:x:rate5m > 0"
     assert expression(expr, Settings(scale=60)) == (
@@ -85,13 +80,11 @@ def test_time_scale() -> None:
 
 @pytest.mark.parametrize("rule", FINDINGS, ids=lambda rule: rule.code.value)
 def test_each_finding_has_an_alert_or_a_reason(rule: Any) -> None:
-    """Never both, never neither."""
     assert bool(alerts_of(rule.code)) != (rule.code in WITHOUT)
 
 
 @pytest.mark.parametrize("alert", ALERTS.values(), ids=lambda alert: alert.name)
-def test_links_lead_to_pages(alert: Alert) -> None:
-    """To a finding's page, or to the alert's own place on docs/alerts.md."""
+def test_runbook_links_lead_to_existing_pages(alert: Alert) -> None:
     page, _, place = runbook(alert, Settings(runbooks="docs")).partition("#")
     for code in alert.findings or ("",):
         path = page.replace("{{ $labels.code }}", code)
@@ -99,8 +92,7 @@ def test_links_lead_to_pages(alert: Alert) -> None:
         assert not place or f"\n### {alert.name}\n" in text
 
 
-def test_alerts_say_the_thresholds_of_the_findings() -> None:
-    """A changed threshold changes the rules, which the check for stale files then tells."""
+def test_alert_thresholds_match_the_diagnosis() -> None:
     limits = Thresholds()
     alerts = {rule["alert"]: rule["expr"] for group in loaded("alerts.yaml")["groups"] for rule in group["rules"]}
     assert f">= {limits.limiter_share:g}\n" in alerts["KubeRayClientThrottled"]
@@ -108,8 +100,7 @@ def test_alerts_say_the_thresholds_of_the_findings() -> None:
     assert f"mean5m >= {limits.slow_write_seconds:g}\n" in alerts["KubeRayAPIServerSlow"]
 
 
-def test_what_pages_is_rare() -> None:
-    """Critical is what stands still or will; none of it waits longer than a quarter of an hour."""
+def test_critical_alerts_are_few_quick_and_name_a_first_step() -> None:
     critical = {name for name, alert in ALERTS.items() if alert.severity is Severity.CRITICAL}
     assert critical == {
         "KubeRayErrorStorm",
@@ -122,8 +113,7 @@ def test_what_pages_is_rare() -> None:
     assert all(re.search(r"\bFirst\b", ALERTS[name].description) for name in critical)
 
 
-def test_the_essential_set() -> None:
-    """Twelve, three of which page, and each of those names the first thing to do."""
+def test_essential_set_has_twelve_alerts_and_three_critical() -> None:
     essential = {name: alert.essential for name, alert in ALERTS.items() if alert.essential is not None}
     assert len(essential) == 12
     critical = {name for name, severity in essential.items() if severity is Severity.CRITICAL}

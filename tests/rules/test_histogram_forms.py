@@ -45,8 +45,7 @@ def rules() -> tuple[str, str]:
     return recording, alerts
 
 
-def test_alerts_fire_in_either_form(address: str) -> None:
-    """Each alert that reads a histogram fires, in time, in the same minute in every form."""
+def test_alerts_fire_in_the_same_minute_in_every_form(address: str) -> None:
     found: dict[tuple[str, str], float] = {}
     for one in fired(address, Rules.of(*rules()), START, START + 60 * (MINUTES - 1)):
         found.setdefault((one.alert, one.labels.get("cluster", "")), (one.since - START) / 60 - BAD)
@@ -66,8 +65,7 @@ def recorded() -> Mapping[str, str]:
 
 
 @pytest.mark.parametrize("name", [name for name, expr in recorded().items() if "histogram_" in expr])
-def test_recorded_figures_are_the_same_in_either_form(address: str, name: str) -> None:
-    """A histogram gives one figure however it is stored, and is not counted twice where it is stored twice."""
+def test_recorded_figures_are_the_same_in_every_form(address: str, name: str) -> None:
     figures = {
         form: {
             frozenset(one["metric"].items()) - {("cluster", f"whole-{form}"), ("namespace", f"whole-{form}")}: float(

@@ -1,4 +1,4 @@
-"""Each alert at its production ``for``, by promtool: fires in time, resolves, is silent without its series."""
+"""Each alert with its production ``for``, in promtool's unit tests."""
 
 import shutil
 import subprocess
@@ -54,12 +54,10 @@ def series_of(case: Case, namespace: str) -> list[dict[str, str]]:
 
 
 def test_each_alert_has_a_case() -> None:
-    """None is forgotten, none is made up."""
     assert set(CASES) | APART == set(ALERTS)
 
 
 def test_alerts_fire_in_time_and_resolve(tool: Tool, tmp_path: Path) -> None:
-    """Quiet before; not before its ``for`` is over; fires soon after; quiet once all is well; and has its labels."""
     series, tests = [], []
     for name, case in CASES.items():
         namespace = name.lower()
@@ -86,7 +84,6 @@ def test_alerts_fire_in_time_and_resolve(tool: Tool, tmp_path: Path) -> None:
 
 
 def test_alerts_are_silent_without_their_series(tool: Tool, tmp_path: Path) -> None:
-    """With any one of the series missing an alert does not fire, and an operator that has none but up fires nothing."""
     series, tests = [], []
     for name, case in CASES.items():
         for number, (_, left) in enumerate(without(case)):
@@ -105,8 +102,7 @@ def test_alerts_are_silent_without_their_series(tool: Tool, tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("gone", ["_x60", "0+0x59"], ids=["no target", "no answer"])
-def test_an_operator_that_does_not_run_pages_once(tool: Tool, tmp_path: Path, gone: str) -> None:
-    """Scaled to zero it is no target; beside the one critical alert none says that no operator is scraped."""
+def test_stopped_operator_pages_once(tool: Tool, tmp_path: Path, gone: str) -> None:
     series = [{"series": labelled("up", "one"), "values": f"1+0x59 {gone} 1+0x60"}]
     page = 'count by (alertname) (ALERTS{alertstate="firing",severity="critical"})'
     one = [{"labels": '{alertname="KubeRayOperatorDown"}', "value": 1}]
@@ -118,16 +114,15 @@ def test_an_operator_that_does_not_run_pages_once(tool: Tool, tmp_path: Path, go
     run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": asks}])
 
 
-def test_another_job_is_the_same_operator(tool: Tool, tmp_path: Path) -> None:
-    """Scrapes under a new name after a change of monitors are no outage."""
+def test_renamed_job_is_not_an_outage(tool: Tool, tmp_path: Path) -> None:
     jobs = (("kuberay-operator", "1+0x59"), ("ray/kuberay-operator", "_x60 1+0x60"))
     series = [{"series": labelled(f'up{{job="{job}"}}', "one"), "values": told} for job, told in jobs]
     asks = [asked("KubeRayOperatorDown", "one", 90, fires=False)]
     run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": asks}])
 
 
-def test_some_refused_clusters_do_not_page(tool: Tool, tmp_path: Path) -> None:
-    """Three are retried and fail most of all reconciles; five healthy ones are looked at every five minutes."""
+def test_few_failing_clusters_warn_but_do_not_page(tool: Tool, tmp_path: Path) -> None:
+    """Three retried clusters make up most reconciles; five healthy ones resync every five minutes."""
     counts = {
         "controller_runtime_reconcile_errors_total": "0+3x120",
         'controller_runtime_reconcile_total{result="error"}': "0+3x120",
@@ -141,8 +136,7 @@ def test_some_refused_clusters_do_not_page(tool: Tool, tmp_path: Path) -> None:
     run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": asks}])
 
 
-def test_the_sidecar_s_own_controllers_are_left_out(tool: Tool, tmp_path: Path) -> None:
-    """In the operator's job, their successes hide no error storm and their queue is no backlog."""
+def test_embedded_controllers_are_excluded(tool: Tool, tmp_path: Path) -> None:
     storm, own = CASES["KubeRayErrorStorm"], 'controller="advisor-raycluster"'
     levels = {
         f"controller_runtime_max_concurrent_reconciles{{{own}}}": (1, 1),
@@ -158,8 +152,7 @@ def test_the_sidecar_s_own_controllers_are_left_out(tool: Tool, tmp_path: Path) 
     assert (RULES / "prometheusrule.yaml").read_text(encoding="utf-8").count('"advisor-.*"') == 1
 
 
-def test_no_operator_at_all(tool: Tool, tmp_path: Path) -> None:
-    """Without any target it fires after ten minutes, and ends when one comes."""
+def test_no_target_fires_after_ten_minutes_and_resolves(tool: Tool, tmp_path: Path) -> None:
     name = "KubeRayNoOperatorScraped"
     run(
         tool,
@@ -183,8 +176,7 @@ def filled_in(template: str, values: dict[str, str]) -> str:
     return template
 
 
-def test_advice_that_stays_open(tool: Tool, tmp_path: Path) -> None:
-    """Three days of the same advice fire; advice to keep a setting never does; it ends when the advice does."""
+def test_open_advice_fires_after_three_days_and_resolves(tool: Tool, tmp_path: Path) -> None:
     direction = 'kuberay_advisor_recommended_direction{operator="one",setting="%s"}'
     series = [
         {"series": labelled(direction % "concurrency", "kuberayadviceopen"), "values": "0+0x9 1+0x99 0+0x20"},
@@ -195,8 +187,7 @@ def test_advice_that_stays_open(tool: Tool, tmp_path: Path) -> None:
     run(tool, tmp_path, [{"interval": "1h", "input_series": series, "promql_expr_test": asks}], "1h")
 
 
-def test_what_people_read(tool: Tool, tmp_path: Path) -> None:
-    """Templates become text: labels, values, and a link to the page of what was found."""
+def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path) -> None:
     finding = 'kuberay_advisor_finding{operator="one",code="contention",severity="warning"}'
     saturated = CASES["KubeRayOperatorMemoryNearLimit"]
     memory, advisor = ALERTS["KubeRayOperatorMemoryNearLimit"], ALERTS["KubeRayAdvisorFinding"]

@@ -1,4 +1,4 @@
-"""What pint checks offline, and the mistakes that are common in rules for operators, as tests of the rules."""
+"""Static checks of the rules, including those that pint makes offline."""
 
 import re
 from collections.abc import Callable, Iterator
@@ -43,8 +43,7 @@ def rules(kind: type = object) -> pytest.MarkDecorator:
 
 
 @rules(Record)
-def test_names_say_level_metric_operations(rule: Record) -> None:
-    """A level that exists, and by what is aggregated: all sums keep the labels of the level, so that none is lost."""
+def test_record_name_matches_its_aggregation_level(rule: Record) -> None:
     assert RECORDED.fullmatch(rule.name)
     level = LEVELS[rule.name.partition(":")[0]]
     for node, _ in nodes(rule):
@@ -54,7 +53,6 @@ def test_names_say_level_metric_operations(rule: Record) -> None:
 
 @rules()
 def test_series_exist_with_their_labels(rule: Record | Alert) -> None:
-    """Each series is exposed by somebody or recorded before; each matcher is on a label that it has."""
     recorded = {record.name for record in RECORDS}
     for node, _ in nodes(rule):
         if not is_a(node, promql.VectorSelector):
@@ -70,8 +68,7 @@ def test_series_exist_with_their_labels(rule: Record | Alert) -> None:
 
 
 @rules()
-def test_the_operators_series_are_selected(rule: Record | Alert) -> None:
-    """No series of another program gets in: by job or container, and the sidecar's own controllers are left out."""
+def test_selectors_match_only_the_operators_series(rule: Record | Alert) -> None:
     for node, above in nodes(rule):
         if is_a(node, promql.VectorSelector) and not re.match(r"kuberay_advisor_|\w+:", node.name):
             matchers = {matcher.name: matcher for matcher in node.matchers.matchers}
@@ -88,8 +85,7 @@ def test_the_operators_series_are_selected(rule: Record | Alert) -> None:
 
 
 @rules()
-def test_functions_fit_types(rule: Record | Alert) -> None:
-    """rate() on counters and on nothing else, no counter without it; ranges of twice the slowest usual scrape."""
+def test_functions_and_ranges_fit_the_metric_type(rule: Record | Alert) -> None:
     for node, above in nodes(rule):
         if is_a(node, promql.MatrixSelector):
             assert node.range >= timedelta(minutes=5)
@@ -104,14 +100,13 @@ def test_functions_fit_types(rule: Record | Alert) -> None:
 
 
 @rules()
-def test_no_guesses(rule: Record | Alert) -> None:
-    """No quantile of buckets that are a decade wide, no topk, whose members change, no subquery, no irate."""
+def test_rules_use_no_quantile_topk_irate_or_subquery(rule: Record | Alert) -> None:
+    """The buckets are a decade wide, and the members of topk change."""
     assert not re.search(r"quantile|topk|bottomk|irate|\[\d+[smh]:", rule.expr)
 
 
 @rules()
 def test_aggregations_keep_the_cluster(rule: Record | Alert) -> None:
-    """Each says by what, and never joins clusters."""
     for node, _ in nodes(rule):
         if is_a(node, promql.AggregateExpr):
             assert node.modifier is not None
@@ -121,7 +116,6 @@ def test_aggregations_keep_the_cluster(rule: Record | Alert) -> None:
 
 @rules()
 def test_matching_keeps_the_cluster(rule: Record | Alert) -> None:
-    """Where two sides are joined on labels, the cluster is one of them, and it is never ignored."""
     for node, _ in nodes(rule):
         if is_a(node, promql.BinaryExpr) and node.modifier is not None and node.modifier.matching is not None:
             matching = node.modifier.matching
@@ -129,8 +123,8 @@ def test_matching_keeps_the_cluster(rule: Record | Alert) -> None:
 
 
 @rules()
-def test_divisions_are_guarded(rule: Record | Alert) -> None:
-    """By a number, or by what is above zero; never inside a sum, where one 0/0 spoils all."""
+def test_divisions_are_guarded_and_outside_aggregations(rule: Record | Alert) -> None:
+    """One 0/0 inside a sum makes the whole sum NaN."""
     for node, above in nodes(rule):
         if is_a(node, promql.BinaryExpr) and str(node.op) == "/":
             assert not any(is_a(one, promql.AggregateExpr) for one in above)
@@ -141,8 +135,7 @@ def test_divisions_are_guarded(rule: Record | Alert) -> None:
 
 
 @rules()
-def test_regular_expressions_are_some(rule: Record | Alert) -> None:
-    """A matcher that is a plain word is no regular expression, and none matches everything."""
+def test_regex_matchers_are_neither_literal_nor_match_all(rule: Record | Alert) -> None:
     for node, _ in nodes(rule):
         if is_a(node, promql.VectorSelector):
             for matcher in node.matchers.matchers:
@@ -153,7 +146,7 @@ def test_regular_expressions_are_some(rule: Record | Alert) -> None:
 
 @rules()
 def test_depth_is_summed_over_priorities(rule: Record | Alert) -> None:
-    """Or a priority is asked for: KubeRay 1.7 has two series where older ones have one."""
+    """KubeRay 1.7 has two series where older releases have one."""
     for node, above in nodes(rule):
         if is_a(node, promql.VectorSelector) and node.name == "workqueue_depth":
             sums = [one for one in above if is_a(one, promql.AggregateExpr)]
@@ -162,8 +155,7 @@ def test_depth_is_summed_over_priorities(rule: Record | Alert) -> None:
 
 
 @rules(Alert)
-def test_alerts_compare(rule: Alert) -> None:
-    """Something is above or below something, or missing: no alert fires on the mere existence of a value."""
+def test_every_alert_has_a_comparison_or_absence_check(rule: Alert) -> None:
     top: Any = promql.parse(render_query(rule, Settings()))
     while is_a(top, promql.ParenExpr) or (is_a(top, promql.BinaryExpr) and str(top.op) in {"and", "or", "unless"}):
         if rule.name == "KubeRayOperatorAbsent":
@@ -179,8 +171,7 @@ def test_alerts_compare(rule: Alert) -> None:
 
 
 @rules(Alert)
-def test_alerts_are_worded(rule: Alert) -> None:
-    """A name that says whose it is, sentences, a time to hold, a known severity."""
+def test_alerts_have_name_hold_severity_and_sentences(rule: Alert) -> None:
     assert re.fullmatch(r"KubeRay[A-Z][A-Za-z0-9]+", rule.name)
     assert seconds(rule.hold) >= seconds("1m")
     assert isinstance(rule.severity, Severity)
@@ -192,8 +183,7 @@ def test_alerts_are_worded(rule: Alert) -> None:
 
 
 @rules(Alert)
-def test_templates_use_labels_that_are_there(rule: Alert) -> None:
-    """No label that the expression drops, no function that Prometheus lacks; labels without templates."""
+def test_templates_use_only_available_labels_and_functions(rule: Alert) -> None:
     used = set(re.findall(r"\$labels\.(\w+)", rule.description))
     assert used <= set(rule.labels)
     functions = set(re.findall(r"\| (\w+)", rule.description))
@@ -202,8 +192,7 @@ def test_templates_use_labels_that_are_there(rule: Alert) -> None:
         assert used, "does not say which one"
 
 
-def test_groups() -> None:
-    """Evaluated every minute; no name twice; what is recorded is recorded before it is used."""
+def test_rules_are_unique_ordered_by_dependency_and_run_every_minute() -> None:
     seen: set[str] = set()
     for rule in RULES:
         assert rule.name not in seen
@@ -219,15 +208,13 @@ def test_groups() -> None:
                 assert set(rule.get("labels", {"severity": ""})) == {"severity"}
 
 
-def test_alerts_on_own_series_say_so() -> None:
-    """An alert that needs the sidecar or the service says it, and no other does."""
+def test_alerts_on_advisor_series_declare_that_need() -> None:
     for alert in ALERTS.values():
         own = "kuberay_advisor_" in alert.expr or "$advisor" in alert.expr
         assert (alert.need in {"sidecar", "service"}) == own, alert.name
 
 
-def test_the_operators_alone_are_most() -> None:
-    """KubeRay up to 1.6 with its own series alone: queue, errors, conflicts, 429, leader and process are covered."""
+def test_at_least_15_alerts_need_only_kuberay_1_6_series() -> None:
     plain = {name for name, alert in ALERTS.items() if alert.need == "operator"}
     assert len(plain) >= 15
     for name in plain:
@@ -235,27 +222,26 @@ def test_the_operators_alone_are_most() -> None:
 
 
 WRONG: Final = (
-    (test_names_say_level_metric_operations, "sum by (job) (up)"),
+    (test_record_name_matches_its_aggregation_level, "sum by (job) (up)"),
     (test_series_exist_with_their_labels, 'workqueue_depth{shard="1"}'),
-    (test_the_operators_series_are_selected, "workqueue_depth"),
-    (test_functions_fit_types, "rate(workqueue_depth[5m])"),
-    (test_functions_fit_types, "rate(workqueue_adds_total[1m])"),
-    (test_functions_fit_types, "workqueue_adds_total"),
-    (test_functions_fit_types, "clamp_min(rate(workqueue_work_duration_seconds[5m]), 0)"),
-    (test_no_guesses, "topk(1, up)"),
+    (test_selectors_match_only_the_operators_series, "workqueue_depth"),
+    (test_functions_and_ranges_fit_the_metric_type, "rate(workqueue_depth[5m])"),
+    (test_functions_and_ranges_fit_the_metric_type, "rate(workqueue_adds_total[1m])"),
+    (test_functions_and_ranges_fit_the_metric_type, "workqueue_adds_total"),
+    (test_functions_and_ranges_fit_the_metric_type, "clamp_min(rate(workqueue_work_duration_seconds[5m]), 0)"),
+    (test_rules_use_no_quantile_topk_irate_or_subquery, "topk(1, up)"),
     (test_aggregations_keep_the_cluster, "sum(up)"),
     (test_aggregations_keep_the_cluster, "sum without (pod) (up)"),
     (test_matching_keeps_the_cluster, "up and on (job) up"),
     (test_matching_keeps_the_cluster, "up and ignoring (cluster) up"),
-    (test_divisions_are_guarded, "up / up"),
-    (test_divisions_are_guarded, "sum by (cluster) (up / (up > 0))"),
-    (test_regular_expressions_are_some, 'up{job=~"kuberay"}'),
+    (test_divisions_are_guarded_and_outside_aggregations, "up / up"),
+    (test_divisions_are_guarded_and_outside_aggregations, "sum by (cluster) (up / (up > 0))"),
+    (test_regex_matchers_are_neither_literal_nor_match_all, 'up{job=~"kuberay"}'),
     (test_depth_is_summed_over_priorities, "max by (cluster, priority) (workqueue_depth)"),
 )
 
 
 @pytest.mark.parametrize(("check", "expr"), WRONG)
-def test_checks_find_what_is_wrong(check: Callable[[Record], None], expr: str) -> None:
-    """Each of the checks above fails on the mistake that it is about."""
+def test_each_check_detects_its_mistake(check: Callable[[Record], None], expr: str) -> None:
     with pytest.raises((AssertionError, KeyError)):
         check(Record("controller:wrong:sum", expr, "Wrong."))

@@ -1,7 +1,4 @@
-"""What fires over recordings of a real operator and over simulated hours, by a real Prometheus.
-
-A few by default; ADVISOR_RULES_REPLAY=all plays all of them.
-"""
+"""Alerts over real recordings and simulated hours; ADVISOR_RULES_REPLAY=all uses every one."""
 
 import os
 from pathlib import Path
@@ -57,8 +54,7 @@ def tool() -> Tool:
 
 
 @pytest.mark.parametrize("name", recordings())
-def test_a_recording_fires_what_is_the_matter(name: str, tool: Tool, shared: Path) -> None:
-    """The alert of its expected finding, none of a finding that would be wrong, and what docs/alerts.md says."""
+def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool, shared: Path) -> None:
     folder = shared_recordings(shared)[name]
     found = firings(tool, folder, RECORDED_SCALE, sidecar=has_sidecar(folder))
     answer = expected(folder)
@@ -74,8 +70,7 @@ def test_a_recording_fires_what_is_the_matter(name: str, tool: Tool, shared: Pat
 
 
 @pytest.mark.parametrize("name", sorted(HOURS))
-def test_a_simulated_hour(name: str, tool: Tool) -> None:
-    """The rules as they are, over an hour: those that are meant fire, and none that says something else."""
+def test_simulated_hour_fires_the_expected_alerts(name: str, tool: Tool) -> None:
     with simulated(WORKLOADS / f"{name}.yaml") as folder:
         found = {one.alert for one in firings(tool, folder, 1.0, sidecar=name in WITH_SIDECAR)}
     assert found >= HOURS[name]
@@ -88,7 +83,6 @@ def test_a_simulated_hour(name: str, tool: Tool) -> None:
     assert others == set()
 
 
-def test_each_workload_is_played() -> None:
-    """No file of the folder is forgotten, and each is on the page."""
+def test_each_workload_is_replayed_and_documented() -> None:
     assert {path.stem for path in WORKLOADS.glob("*.yaml")} == set(HOURS)
     assert all(any(line.startswith(f"| `{name}` |") for line in PAGE) for name in HOURS)
