@@ -1,4 +1,4 @@
-"""etcd and an API server that knows the Ray kinds, and nothing else: for tests of what clients may do and see."""
+"""etcd and an API server with the Ray CRDs, for tests of clients' permissions."""
 
 from typing import Final
 

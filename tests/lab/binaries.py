@@ -1,7 +1,6 @@
-"""The lab's programs: built from their Go modules or taken ready-made, kept by the content of what they are built from.
+"""Build or fetch the lab's programs, cached by the hash of their sources.
 
-Each folder in ``go/`` is a module of its own, so that programs that need different releases of the same library do
-not have to agree; a change in one builds that one anew.
+Each folder in ``go/`` is a separate module, so that programs can need different releases of a library.
 """
 
 import hashlib

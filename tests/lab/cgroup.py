@@ -1,7 +1,6 @@
-"""The operator's container, as far as a lab without containers has one: a cgroup with a CPU quota, and its figures.
+"""A cgroup with a CPU quota in place of the operator's container.
 
-The figures come in the names of cAdvisor and kube-state-metrics, over HTTP, so that the product's own ``record``
-takes them as it would take the operator's.
+Its figures are served under the metric names of cAdvisor and kube-state-metrics, so that ``record`` can scrape them.
 """
 
 import http.server

@@ -1,4 +1,4 @@
-"""The API server as the lab's own client sees it: not through the proxy, not limited."""
+"""The lab's own API client, without proxy or rate limit."""
 
 import contextlib
 from collections.abc import Iterator

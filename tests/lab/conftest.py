@@ -1,4 +1,4 @@
-"""What several of the lab's tests need."""
+"""Shared fixtures of the lab's tests."""
 
 from collections.abc import Iterator
 

@@ -1,10 +1,7 @@
-"""The manual's way of installing beside KubeRay, gone in the lab: what was run, and what was seen of it.
+"""Follow the manual's Helm installation in the lab, then inject the sidecar, and record the results.
 
-Then the sidecar in place of the watcher, put into the operator's Pod by `kuberay-advisor inject`.
-
-The operator's Deployment is what KubeRay's own chart renders. Kubernetes' own controllers make Pods of it and of ours,
-kwok's nodes say that they run, and processes of this machine stand for their containers: the lab's operator for the
-operator's, the product for the others, started from their Pods.
+The operator's Deployment is rendered by KubeRay's chart. Kubernetes' controllers create the Pods, kwok reports them as
+running, and local processes replace their containers.
 """
 
 import json

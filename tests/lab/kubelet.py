@@ -1,7 +1,6 @@
-"""What the API server needs of a kubelet to serve Pods' logs: an endpoint over TLS, which every node of the lab names.
+"""A minimal kubelet endpoint over TLS, so that the API server can serve the logs of kwok's Pods.
 
-kwok's nodes have no kubelet. Logs of containers come from files, and each line gets the time that it tells of itself,
-as a real kubelet puts its own before it.
+Logs come from files, and each line is prefixed with its own timestamp.
 """
 
 import contextlib

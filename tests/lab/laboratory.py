@@ -1,4 +1,4 @@
-"""The lab as a whole: a control plane and at most two operators, in a folder that goes when the lab goes."""
+"""A control plane and at most two operators, in a temporary folder."""
 
 import contextlib
 import os

@@ -1,4 +1,4 @@
-"""Manifests on the lab's API server: the chart rendered by helm, objects applied and removed, and what is there."""
+"""Render the chart, and apply, list and remove manifests on the lab's API server."""
 
 import subprocess
 from collections.abc import Iterable, Mapping, Sequence

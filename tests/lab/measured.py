@@ -1,7 +1,4 @@
-"""What happened in a run, from what was recorded, without the product's own arithmetic: the truth to hold it against.
-
-Figures are of the load and what follows it: from the load's start to the recording's end.
-"""
+"""Reference figures of a run, from the load's start to the recording's end, computed without the product."""
 
 import gzip
 import itertools

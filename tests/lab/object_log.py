@@ -1,4 +1,4 @@
-"""What happens to Pods and Ray objects, as JSON lines: the recording format's object changes."""
+"""Record changes of Pods and Ray objects as JSON lines, in the recording format."""
 
 import json
 import threading

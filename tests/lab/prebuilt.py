@@ -1,4 +1,4 @@
-"""Programs that need not be built: a good one on PATH, else the one of conda-forge."""
+"""Programs taken from PATH or conda-forge instead of being built."""
 
 import re
 import shutil

@@ -1,4 +1,4 @@
-"""Processes of the lab: each a part that can be paused, killed and started again, and that never outlives the lab."""
+"""The lab's processes, which can be paused, killed and restarted, and end with the lab."""
 
 import os
 import shutil

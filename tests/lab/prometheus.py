@@ -1,4 +1,4 @@
-"""A Prometheus in the lab: of the operator, for those who look at it by hand, or of whatever a test says."""
+"""A Prometheus in the lab that scrapes the operator or given targets."""
 
 from collections.abc import Sequence
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""The tables of ``docs/validation/lab.md``: what the runs showed, when, and on which machine."""
+"""The tables of ``docs/validation/lab.md``."""
 
 import datetime as dt
 import json

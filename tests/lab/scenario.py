@@ -1,7 +1,4 @@
-"""Scenarios as data: what exists, what is wrong, what arrives, and what the product has to say about it.
-
-A scenario is one YAML file in ``scenarios/``; its name is the file's. ``CONTRIBUTING.md`` describes each key.
-"""
+"""Scenarios: one YAML file each in ``scenarios/``, with the keys that CONTRIBUTING.md describes."""
 
 from collections.abc import Iterator
 from pathlib import Path

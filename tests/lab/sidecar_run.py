@@ -1,7 +1,4 @@
-"""The sidecar beside a real operator: how far its shadow queue and its counts are from the operator's own.
-
-A burst of RayClusters, then a restart of the operator with all of them there. Both are read all the while.
-"""
+"""Compare the sidecar's shadow queue with a real operator's metrics, over a burst and a restart."""
 
 import sys
 import threading

@@ -1,4 +1,4 @@
-"""An API server in memory, on loopback: as much of Kubernetes' own as the lab's client uses, and what tests script."""
+"""A scriptable in-memory API server on loopback, for the lab's own client."""
 
 import copy
 import json

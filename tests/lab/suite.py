@@ -1,4 +1,4 @@
-"""Suites of scenarios: each run analysed with the product and held against the verdict that is to be expected."""
+"""Run scenarios, analyse them, and compare each verdict with the expected one."""
 
 import json
 from collections.abc import Callable

@@ -119,8 +119,7 @@ def quiet(_: str) -> None:
 
 class TestKey:
     @pytest.mark.parametrize("name", ["go.mod", "go.sum", "main.go", "another.go"])
-    def test_a_source_changes_it(self, sources: Path, name: str) -> None:
-        """Also one that is new; and the way back gives the key of before."""
+    def test_key_follows_the_source_files(self, sources: Path, name: str) -> None:
         before = TOOL.key()
         path = sources / "tool" / name
         old = path.read_text(encoding="utf-8") if path.exists() else None
@@ -133,20 +132,17 @@ class TestKey:
         assert TOOL.key() == before
 
     @pytest.mark.parametrize("name", ["main_test.go", "another_test.go", "README.md"])
-    def test_tests_and_other_files_do_not(self, sources: Path, name: str) -> None:
-        """Nothing is built from them."""
+    def test_key_ignores_tests_and_other_files(self, sources: Path, name: str) -> None:
         before = TOOL.key()
         (sources / "tool" / name).write_text("changed\n", encoding="utf-8")
         assert TOOL.key() == before
 
-    def test_what_is_made_changes_it(self) -> None:
-        """Another program, or another folder that is copied, from the same sources."""
+    def test_key_depends_on_programs_and_copies(self) -> None:
         other_programs = Module(TOOL.name, {"tool": "./cmd"}, TOOL.copies)
         other_copies = Module(TOOL.name, TOOL.programs, {})
         assert len({TOOL.key(), other_programs.key(), other_copies.key()}) == 3
 
-    def test_text_that_moves_between_files_changes_it(self, sources: Path) -> None:
-        """Sources are told apart by name."""
+    def test_key_changes_when_text_moves_between_files(self, sources: Path) -> None:
         write(sources / "tool", {"a.go": "1", "b.go": "2"})
         before = TOOL.key()
         write(sources / "tool", {"a.go": "12", "b.go": ""})
@@ -154,16 +150,14 @@ class TestKey:
 
 
 class TestToolbox:
-    def test_nothing_is_built_yet(self, cache: Path) -> None:
-        """Every program is missing, and asking for one says how to build it."""
+    def test_unbuilt_program_gives_build_hint(self, cache: Path) -> None:
         tools = toolbox(cache)
         assert tools.missing() == ["tool", "helper", "other"]
         for name in ("tool", "files"):
             with pytest.raises(BuildError, match=f"^{name} is not built; run: make lab-build$"):
                 tools.path(name)
 
-    def test_what_is_built_has_its_place(self, cache: Path) -> None:
-        """Programs and copied folders of a module that is built; the others are missing."""
+    def test_built_module_provides_its_paths(self, cache: Path) -> None:
         place = cache / f"tool-{TOOL.key()}"
         place.mkdir(parents=True)
         tools = toolbox(cache)
@@ -171,16 +165,14 @@ class TestToolbox:
         assert tools.path("files") == place / "files"
         assert tools.missing() == ["other"]
 
-    def test_other_sources_are_not_built(self, cache: Path, sources: Path) -> None:
-        """A program of yesterday's sources is as good as none, and so is one that was not finished."""
+    def test_stale_or_partial_build_counts_as_missing(self, cache: Path, sources: Path) -> None:
         (cache / f"tool-{TOOL.key()}.part").mkdir(parents=True)
         assert "tool" in toolbox(cache).missing()
         (cache / f"tool-{TOOL.key()}").mkdir()
         (sources / "tool" / "main.go").write_text("package main // changed\n", encoding="utf-8")
         assert "tool" in toolbox(cache).missing()
 
-    def test_where_it_looks(self, monkeypatch: pytest.MonkeyPatch, cache: Path) -> None:
-        """KUBERAY_LAB_CACHE names the folder; without it, it is one of the user's cache."""
+    def test_cache_folder_follows_the_environment(self, monkeypatch: pytest.MonkeyPatch, cache: Path) -> None:
         assert cache_folder({"KUBERAY_LAB_CACHE": "/some/where", "XDG_CACHE_HOME": "/cache"}) == Path("/some/where")
         assert cache_folder({"XDG_CACHE_HOME": "/cache"}) == Path("/cache/kuberay-lab")
         assert cache_folder({}) == Path.home() / ".cache" / "kuberay-lab"
@@ -188,8 +180,7 @@ class TestToolbox:
         monkeypatch.setenv("KUBERAY_LAB_CACHE", str(cache))
         assert toolbox().missing() == ["tool", "helper"]
 
-    def test_the_labs_programs(self, monkeypatch: pytest.MonkeyPatch, cache: Path) -> None:
-        """Each name is one program's or folder's only, so that a name is enough to find it."""
+    def test_program_and_folder_names_are_unique(self, monkeypatch: pytest.MonkeyPatch, cache: Path) -> None:
         monkeypatch.setattr(binaries, "MODULES", MODULES)
         made = [name for module in MODULES for name in (*module.programs, *module.copies)]
         assert len(set(made)) == len(made)
@@ -198,15 +189,15 @@ class TestToolbox:
 
 
 class TestBuild:
-    def test_without_go(self, cache: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """It says what is needed, and touches nothing."""
+    def test_build_without_go_fails_and_writes_nothing(
+        self, cache: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         monkeypatch.setenv("PATH", str(tmp_path))
         with pytest.raises(BuildError, match="there is no go on PATH"):
             build(quiet, cache)
         assert not cache.exists()
 
-    def test_every_program_and_folder_is_made(self, cache: Path, go: FakeGo, sources: Path) -> None:
-        """From the module's own folder and without C, into a folder named by what it is built from."""
+    def test_every_program_is_built_without_cgo(self, cache: Path, go: FakeGo, sources: Path) -> None:
         tools = build(quiet, cache)
         assert tools.missing() == []
         assert tools.path("tool").read_text(encoding="utf-8") == "built from .\n"
@@ -221,13 +212,13 @@ class TestBuild:
         ]
 
     def test_files_of_a_dependency_are_copied(self, cache: Path, go: FakeGo) -> None:
-        """Those of the pattern, with their path as their name, and not what only lists them."""
         folder = build(quiet, cache).path("files")
         found = {path.name: path.read_text(encoding="utf-8") for path in folder.iterdir()}
         assert found == {"a-a.yaml": "kind: a\n", "a-b.yaml": "kind: b\n"}
 
-    def test_some_modules_only(self, cache: Path, go: FakeGo, sources: Path) -> None:
-        """Those that are named; a name that is none is told, and nothing is built."""
+    def test_only_named_modules_are_built_and_unknown_names_rejected(
+        self, cache: Path, go: FakeGo, sources: Path
+    ) -> None:
         assert build(quiet, cache, ["other"]).missing() == ["tool", "helper"]
         assert [call.split()[0] for call in go.calls()] == [str(sources / "other")]
         with pytest.raises(BuildError, match=r"^there is no module nothing, tol; known are tool, other$"):
@@ -235,7 +226,6 @@ class TestBuild:
         assert go.calls() == []
 
     def test_nothing_is_built_twice(self, cache: Path, go: FakeGo) -> None:
-        """A second call says so and asks go for nothing."""
         said: list[str] = []
         build(said.append, cache)
         go.calls()
@@ -249,8 +239,7 @@ class TestBuild:
             f"other: built before, in {cache / f'other-{OTHER.key()}'}",
         ]
 
-    def test_a_change_builds_that_module_and_removes_the_older(self, cache: Path, go: FakeGo, sources: Path) -> None:
-        """Other modules, and what lies there under other names, stay."""
+    def test_changed_module_is_rebuilt_and_its_old_build_removed(self, cache: Path, go: FakeGo, sources: Path) -> None:
         build(quiet, cache)
         old, other = cache / f"tool-{TOOL.key()}", cache / f"other-{OTHER.key()}"
         foreign = cache / "tool-of-somebody-else"
@@ -263,8 +252,7 @@ class TestBuild:
         assert not old.exists()
         assert tools.missing() == []
 
-    def test_a_failure_tells_what_go_said(self, cache: Path, go: FakeGo) -> None:
-        """Module, command and errors; what was made so far does not count as built, and what was built stays."""
+    def test_failed_build_reports_go_error_and_keeps_earlier_builds(self, cache: Path, go: FakeGo) -> None:
         build(quiet, cache)
         built = sorted(cache.iterdir())
         (binaries._GO / "other" / "main.go").write_text("package main // changed\n", encoding="utf-8")
@@ -274,8 +262,7 @@ class TestBuild:
         assert toolbox(cache).missing() == ["other"]
         assert set(built) <= set(cache.iterdir())
 
-    def test_after_a_failure_it_begins_anew(self, cache: Path, go: FakeGo) -> None:
-        """Whatever lies there of the attempt before, and nothing of it is left."""
+    def test_partial_build_is_discarded_on_retry(self, cache: Path, go: FakeGo) -> None:
         go.fail("no")
         with pytest.raises(BuildError):
             build(quiet, cache)
@@ -287,8 +274,7 @@ class TestBuild:
         assert not part.exists()
         assert sorted(path.name for path in tools.path("tool").parent.iterdir()) == ["files", "helper", "tool"]
 
-    def test_long_errors_are_cut(self, cache: Path, go: FakeGo) -> None:
-        """Their end is kept: go says last what failed."""
+    def test_long_error_keeps_its_end(self, cache: Path, go: FakeGo) -> None:
         go.fail(f"{'x' * 5000} the end")
         with pytest.raises(BuildError) as failed:
             build(quiet, cache)
@@ -304,8 +290,7 @@ class TestShipped:
         monkeypatch.setattr(binaries, "_GO", Path(binaries.__file__).parent / "go")
 
     @ALL_MODULES
-    def test_each_has_its_sources(self, module: Module) -> None:
-        """A go.mod with the checksums of what it needs, and a main package or a tool for each program."""
+    def test_module_has_go_mod_checksums_and_packages(self, module: Module) -> None:
         text = (module.folder / "go.mod").read_text(encoding="utf-8")
         words = text.split()
         for package in module.programs.values():
@@ -315,12 +300,10 @@ class TestShipped:
         assert ("require" not in words) or (module.folder / "go.sum").is_file()
 
     @pytest.mark.parametrize("kuberay", KUBERAY_RELEASES)
-    def test_an_operator_is_of_the_release_that_it_is_named_by(self, kuberay: str) -> None:
-        """The module pins it."""
+    def test_operator_module_pins_its_named_release(self, kuberay: str) -> None:
         assert release(f"operator-{kuberay}", "github.com/ray-project/kuberay/ray-operator") == f"v{kuberay}"
 
-    def test_each_part_has_a_version(self) -> None:
-        """For reports of runs: a release for each part."""
+    def test_each_component_has_a_version(self) -> None:
         found = dict(versions())
         runtimes = {f"KubeRay {one} with controller-runtime" for one in KUBERAY_RELEASES}
         assert set(found) == {"Kubernetes", "etcd", "kwok"} | runtimes
@@ -331,8 +314,7 @@ class TestShipped:
         assert len({found[name] for name in runtimes}) == len(runtimes)
 
 
-def test_a_toolbox_is_only_where_things_are() -> None:
-    """It can be made of any places."""
+def test_toolbox_accepts_arbitrary_paths() -> None:
     tools = Toolbox({"tool": Path("/a/tool")})
     assert tools.path("tool") == Path("/a/tool")
     assert tools.missing() == ["helper", "other"]

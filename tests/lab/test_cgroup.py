@@ -122,20 +122,17 @@ def values(container: Container) -> dict[str, float]:
 
 class TestVersion1:
     def test_processes_enter_each_hierarchy(self, first: Container, root: Path) -> None:
-        """CPU time, its limit and memory are counted in hierarchies of their own."""
         assert first.entrances() == tuple(root / kind / NAME / "cgroup.procs" for kind in FIRST)
 
     @pytest.mark.parametrize(("cores", "quota"), [(2.5, "250000"), (0.08, "8000"), (None, "-1")])
-    def test_a_limit_is_a_quota_of_each_period(
+    def test_cpu_limit_is_written_as_quota_per_period(
         self, first: Container, root: Path, cores: float | None, quota: str
     ) -> None:
-        """Microseconds of CPU time in 100 ms; -1 takes the limit away."""
         first.limit_cpu(0.5)
         first.limit_cpu(cores)
         assert (root / "cpu" / NAME / "cpu.cfs_quota_us").read_text(encoding="utf-8") == quota
 
-    def test_figures(self, first: Container, root: Path) -> None:
-        """In cAdvisor's names and units: seconds, and the working set without files that nobody uses."""
+    def test_figures_have_cadvisor_names_and_units(self, first: Container, root: Path) -> None:
         (root / "cpu" / NAME / "cpu.stat").write_text("nr_periods 200\nnr_throttled 50\nthrottled_time 1250000000\n")
         (root / "cpuacct" / NAME / "cpuacct.usage").write_text("31500000000\n")
         (root / "memory" / NAME / "memory.usage_in_bytes").write_text("70000000\n")
@@ -150,21 +147,19 @@ class TestVersion1:
             "kube_pod_container_resource_limits": 0.3,
         }
 
-    def test_without_a_limit_none_is_told(self, first: Container) -> None:
-        """Neither before one is set nor after it is taken away."""
+    def test_limit_series_is_absent_without_limit(self, first: Container) -> None:
         assert "kube_pod_container_resource_limits" not in values(first)
         first.limit_cpu(1.0)
         assert values(first)["kube_pod_container_resource_limits"] == 1.0
         first.limit_cpu(None)
         assert "kube_pod_container_resource_limits" not in values(first)
 
-    def test_it_can_be_removed(self, first: Container, root: Path) -> None:
-        """Nothing of it is left in any hierarchy."""
+    def test_remove_clears_every_hierarchy(self, first: Container, root: Path) -> None:
         first.remove()
         assert list(root.rglob(NAME)) == []
 
-    def test_hierarchies_may_be_one(self, root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Where cpu and cpuacct are mounted together, as systemd does, they share one folder."""
+    def test_cpu_and_cpuacct_may_share_a_mount(self, root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        """systemd mounts them together."""
         (root / "cpu,cpuacct").mkdir()
         (root / "memory").mkdir()
         for kind in ("cpu", "cpuacct"):
@@ -182,20 +177,17 @@ class TestVersion1:
 
 class TestVersion2:
     def test_processes_enter_one_folder(self, second: Container, root: Path) -> None:
-        """All controllers share it."""
         assert second.entrances() == (root / NAME / "cgroup.procs",)
 
     @pytest.mark.parametrize(("cores", "quota"), [(2.5, "250000 100000"), (0.08, "8000 100000"), (None, "max 100000")])
-    def test_a_limit_is_a_quota_of_each_period(
+    def test_cpu_limit_is_written_as_quota_per_period(
         self, second: Container, root: Path, cores: float | None, quota: str
     ) -> None:
-        """Microseconds of CPU time in 100 ms; max takes the limit away."""
         second.limit_cpu(0.5)
         second.limit_cpu(cores)
         assert (root / NAME / "cpu.max").read_text(encoding="utf-8") == quota
 
-    def test_figures(self, second: Container, root: Path) -> None:
-        """In cAdvisor's names and units: seconds, and the working set without files that nobody uses."""
+    def test_figures_have_cadvisor_names_and_units(self, second: Container, root: Path) -> None:
         stat = (
             "usage_usec 31500000\nuser_usec 1\nsystem_usec 1\nnr_periods 200\nnr_throttled 50\nthrottled_usec 1250000\n"
         )
@@ -212,21 +204,18 @@ class TestVersion2:
             "kube_pod_container_resource_limits": 0.3,
         }
 
-    def test_without_a_limit_none_is_told(self, second: Container) -> None:
-        """The kernel then counts no periods, which is none so far."""
+    def test_limit_series_is_absent_without_limit(self, second: Container) -> None:
         found = values(second)
         assert "kube_pod_container_resource_limits" not in found
         assert found["container_cpu_cfs_periods_total"] == 0.0
 
-    def test_it_can_be_removed(self, second: Container, root: Path) -> None:
-        """Nothing of it is left."""
+    def test_remove_deletes_the_folder(self, second: Container, root: Path) -> None:
         second.remove()
         assert [path.name for path in root.iterdir()] == ["cgroup.controllers"]
 
     def test_without_the_cpu_controller_there_is_no_container(
         self, root: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """Where it is not passed on to children a limit cannot be set; the folder made to see that is removed."""
         (root / "cgroup.controllers").write_text("memory pids\n", encoding="utf-8")
         files = {name: text for name, text in SECOND.items() if not name.startswith("cpu.max")}
         with kernel(monkeypatch, root, lambda path: write(path, files)):
@@ -234,8 +223,7 @@ class TestVersion2:
         assert [path.name for path in root.iterdir()] == ["cgroup.controllers"]
 
 
-def test_figures_are_those_of_each_scrape(second: Container, root: Path) -> None:
-    """They are read anew each time; the limit has its unit, and counters are told as such."""
+def test_each_scrape_reads_current_figures(second: Container, root: Path) -> None:
     server = serve_container(second)
     try:
         for usec in (1_000_000, 2_500_000):
@@ -260,15 +248,13 @@ def _labels() -> str:
 
 
 class TestNoContainer:
-    def test_a_limit_is_refused(self) -> None:
-        """It says what is needed; to have no limit needs nothing."""
+    def test_cpu_limit_is_refused(self) -> None:
         container = NoContainer()
         container.limit_cpu(None)
         with pytest.raises(OSError, match="a CPU limit needs a writable cgroup: run the lab as root"):
             container.limit_cpu(0.3)
 
-    def test_there_is_nothing_to_enter_or_to_read(self) -> None:
-        """The product is told that there is no sample, not that all are zero."""
+    def test_no_container_has_no_entrances_or_samples(self) -> None:
         container = NoContainer()
         assert container.entrances() == ()
         assert list(container.samples()) == []
@@ -277,10 +263,9 @@ class TestNoContainer:
         container.remove()
 
     @pytest.mark.parametrize("version", [1, 2])
-    def test_it_is_what_there_is_where_none_may_be_made(
+    def test_unwritable_cgroups_give_no_container(
         self, root: Path, monkeypatch: pytest.MonkeyPatch, version: int
     ) -> None:
-        """As for anybody but root, or in a container whose cgroups are read-only."""
         for kind in FIRST:
             (root / kind).mkdir()
         if version == 2:
@@ -292,7 +277,6 @@ class TestNoContainer:
         monkeypatch.setattr(Path, "mkdir", refuse)
         assert isinstance(make_container(NAME, root), NoContainer)
 
-    def test_it_is_what_there_is_without_cgroups(self, root: Path) -> None:
-        """Nothing is mounted there, or not even the folder is."""
+    def test_missing_cgroups_give_no_container(self, root: Path) -> None:
         assert isinstance(make_container(NAME, root), NoContainer)
         assert isinstance(make_container(NAME, root / "missing"), NoContainer)

@@ -1,7 +1,4 @@
-"""What the chart renders, on a real API server: taken as it is, the same the second time, and removed without a rest.
-
-Only etcd and the API server run. Where the lab is not built these tests are left out.
-"""
+"""The chart's manifests on a real API server; skipped if the lab is not built."""
 
 import subprocess
 from collections.abc import Iterator
@@ -63,10 +60,9 @@ def _content(manifests: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
 
 class TestEachMode:
     @pytest.mark.parametrize("mode", [None, *modes()], ids=lambda mode: "default" if mode is None else mode.name)
-    def test_a_mode_is_taken_and_goes_without_a_rest(
+    def test_mode_applies_idempotently_and_removes_cleanly(
         self, objects: Objects, foreign_kinds: None, mode: Path | None
     ) -> None:
-        """Each object is valid to the server, in a trial and in earnest; twice is as once; then all goes."""
         manifests = rendered(toolbox(), *_given(mode), namespace=OPERATOR_NAMESPACE)
         assert manifests
         objects.ensure_namespaces(manifests)
@@ -81,9 +77,9 @@ class TestEachMode:
             objects.remove(manifests)
         assert objects.everything() == before
 
-    def test_the_operator_is_scraped_once(self, plane: ApiOnly, objects: Objects, foreign_kinds: None) -> None:
-        """The chart brings a monitor of KubeRay's operator only where KubeRay's own chart has made none."""
-
+    def test_operator_monitor_is_rendered_only_if_kuberay_has_none(
+        self, plane: ApiOnly, objects: Objects, foreign_kinds: None
+    ) -> None:
         def monitors() -> set[str]:
             command = [toolbox().path("helm"), "install", "advisor", CHART, f"--namespace={OPERATOR_NAMESPACE}"]
             more = ["--dry-run=server", "--set=monitoring.kubePrometheusStack=prom", f"--kubeconfig={plane.kubeconfig}"]
@@ -106,14 +102,12 @@ class TestEachMode:
             objects.remove([theirs])
 
 
-def test_nothing_of_other_products_is_needed(objects: Objects) -> None:
-    """By default every kind is one that any cluster has."""
+def test_default_values_need_no_crds(objects: Objects) -> None:
     manifests = rendered(toolbox(), namespace=OPERATOR_NAMESPACE)
     assert [one["kind"] for one in manifests if not objects.knows(one)] == []
 
 
-def test_what_needs_other_products_is_asked_for(objects: Objects) -> None:
-    """Monitors and rules are rendered where they are asked for, and no others are unknown to a cluster without them."""
+def test_monitoring_needs_only_service_monitor_and_rule_crds(objects: Objects) -> None:
     switches = ("serviceMonitor", "prometheusRule", "dashboards", "networkPolicy")
     asked = [word for name in switches for word in ("--set", f"{name}.enabled=true")]
     manifests = rendered(toolbox(), *asked, namespace=OPERATOR_NAMESPACE)
@@ -121,8 +115,7 @@ def test_what_needs_other_products_is_asked_for(objects: Objects) -> None:
     assert unknown == {"ServiceMonitor", "PrometheusRule"}
 
 
-def test_each_mode_is_among_them() -> None:
-    """The chart's own values for checks have the three modes, and the service alone."""
+def test_ci_values_cover_each_mode() -> None:
     installed = set()
     for mode in modes():
         values = yaml.safe_load(mode.read_text(encoding="utf-8")) or {}

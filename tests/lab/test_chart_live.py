@@ -1,7 +1,4 @@
-"""The Helm installation of docs/install.md, run in the lab, with the product's processes started from their Pods.
-
-What that cannot show is in CONTRIBUTING.md. Where the lab is not built these tests are left out.
-"""
+"""The Helm installation of docs/install.md in the lab; skipped if the lab is not built."""
 
 import json
 from collections.abc import Iterator
@@ -29,7 +26,6 @@ def seen(shared: Path) -> Iterator[Seen]:
 
 
 def test_the_commands_of_the_manual_work(seen: Seen) -> None:
-    """Each was run as written and ended well, but for those that need a container engine or a kubelet."""
     told = commands()
     assert [command for command in told if not command.startswith((*NOT_SHOWN, "namespace="))] == list(seen.ran)
     assert sum(command.startswith(NOT_SHOWN) for command in told) == len(NOT_SHOWN)
@@ -39,13 +35,11 @@ def test_the_commands_of_the_manual_work(seen: Seen) -> None:
     assert forwarded.replace('"$namespace"', "kuberay").removesuffix(" 8095") in installation
 
 
-def test_ready_without_anybody_else(seen: Seen) -> None:
-    """Within half a minute of its start, before there is a report."""
+def test_service_is_ready_before_its_first_report(seen: Seen) -> None:
     assert [one for one in json.loads(seen.first)["operators"] if one["report"] is not None] == []
 
 
 def test_the_watcher_follows_the_log_through_the_api_server(seen: Seen) -> None:
-    """The operator's Pod is found by its labels, and its log comes from its node's kubelet as it grows."""
     (asked, *_) = [path for path in seen.asked if "/containerLogs/" in path]
     assert asked.startswith("/containerLogs/kuberay/kuberay-operator-")
     assert "follow=true" in asked
@@ -55,8 +49,7 @@ def test_the_watcher_follows_the_log_through_the_api_server(seen: Seen) -> None:
 
 
 @pytest.mark.parametrize("part", ["watcher", "sidecar"])
-def test_there_are_waits_by_priority(seen: Seen, part: str) -> None:
-    """What only log, scrapes and watches together can tell is there, of each part run with its Pod's arguments."""
+def test_watcher_and_sidecar_export_waits_by_priority(seen: Seen, part: str) -> None:
     series = getattr(seen, part)
     for name in ("workqueue_queue_duration_seconds_count", "reconcile_total", "workqueue_adds_total"):
         found = {labels["priority"]: value for labels, value in series[f"kuberay_advisor_{name}"] if value > 0}
@@ -71,7 +64,6 @@ def test_there_are_waits_by_priority(seen: Seen, part: str) -> None:
 
 @pytest.mark.parametrize("reads", ["watcher", "sidecar"])
 def test_the_service_shows_the_operator(seen: Seen, reads: str) -> None:
-    """It is ready, and its pages and API name the operator and have its report, whichever it reads from."""
     page, operators = seen.pages[reads]
     assert "kuberay/kuberay-operator" in page
     (one,) = json.loads(operators)["operators"]
@@ -80,7 +72,6 @@ def test_the_service_shows_the_operator(seen: Seen, reads: str) -> None:
 
 
 def test_prometheus_scrapes_by_the_service_monitors(seen: Seen) -> None:
-    """Selector, port and path lead through the cluster's own endpoints to the series of each part and the operator."""
     assert {job["job_name"] for job in seen.jobs} == {"kuberay-advisor", "kuberay-advisor-watcher", "kuberay-operator"}
     assert "workqueue_depth" in seen.scraped["kuberay-operator"]
     assert all(job["metrics_path"] == "/metrics" for job in seen.jobs)
@@ -88,13 +79,11 @@ def test_prometheus_scrapes_by_the_service_monitors(seen: Seen) -> None:
     assert any(name.startswith("kuberay_advisor_") for name in seen.scraped["kuberay-advisor"])
 
 
-def test_the_server_takes_the_operator_with_the_sidecar(seen: Seen) -> None:
-    """In a trial, and then by the manual's command: the container is in the Pod, beside the operator's own."""
+def test_api_server_accepts_the_injected_deployment(seen: Seen) -> None:
     containers = [one["name"] for one in seen.trial["spec"]["template"]["spec"]["containers"]]
     assert containers == seen.injected == ["kuberay-operator", "kuberay-advisor-sidecar"]
     assert seen.restored
 
 
 def test_uninstalling_leaves_nothing(seen: Seen) -> None:
-    """No object of the chart is left; the sidecar in the operator's Deployment is the operator's."""
     assert seen.left == set()

@@ -1,7 +1,6 @@
-"""What the watcher's service account may do on a real API server: all that the product reads, and nothing else.
+"""The watcher's RBAC on a real API server; skipped if the lab is not built.
 
-Only etcd and the API server run, so no log can be had: its request gets as far as the Pod, which is not there. Where
-the lab is not built these tests are left out.
+No Pod exists, so an allowed log request ends with 404.
 """
 
 import threading
@@ -113,8 +112,7 @@ def everything(plane: ApiOnly) -> list[Right]:
     return found
 
 
-def test_it_has_the_rights_that_it_needs_and_no_others(installed: Installed) -> None:
-    """Every verb on everything that the server has: beyond what anybody may, the list of docs/sidecar.md is allowed."""
+def test_account_has_exactly_the_needed_permissions(installed: Installed) -> None:
     rights = everything(installed.plane)
     assert len(rights) > 1000
 
@@ -153,7 +151,6 @@ def client(installed: Installed, token: str, tmp_path: Path) -> Iterator[KubeCli
 
 
 def test_all_that_the_product_reads_is_allowed(installed: Installed, client: KubeClient) -> None:
-    """Lists and watches of each kind where the operator watches, the search for its Pod, and the request for a log."""
     for namespace in installed.watched or ("",):
         for kind in KINDS.values():
             client.list_page(Selection(kind, namespace))
@@ -166,7 +163,6 @@ def test_all_that_the_product_reads_is_allowed(installed: Installed, client: Kub
 
 
 def test_other_namespaces_are_refused(installed: Installed, client: KubeClient) -> None:
-    """No log of another namespace; and where the operator watches some namespaces, no object of others, nor of all."""
     with pytest.raises(KubeError) as refused:
         client.pod_log("team-c", "nobody")
     assert refused.value.status == _REFUSED
@@ -180,7 +176,6 @@ def test_other_namespaces_are_refused(installed: Installed, client: KubeClient) 
 
 
 def test_writes_and_secrets_are_refused(installed: Installed, token: str) -> None:
-    """With the token itself: each write, Secrets, commands in Pods, tunnels to them, tokens, and rights."""
     core, pod = "/api/v1/namespaces/team-a", "/api/v1/namespaces/kuberay/pods/operator"
     calls: list[tuple[str, str]] = []
     for kind in KINDS.values():

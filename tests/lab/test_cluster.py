@@ -26,15 +26,13 @@ def cluster(server: ApiServer) -> Iterator[Cluster]:
 
 
 def test_the_token_is_sent(server: ApiServer, cluster: Cluster) -> None:
-    """Each request carries it; with another one the API server's refusal is told."""
     cluster.ray_clusters()
     assert server.requests[-1].headers["Authorization"] == f"Bearer {TOKEN}"
     with connected(server, "wrong") as stranger, pytest.raises(LabError, match=r"401 .*Unauthorized"):
         stranger.ray_clusters()
 
 
-def test_an_error_tells_what_the_server_said(server: ApiServer, cluster: Cluster) -> None:
-    """Method, path, status and text are in it, the text not at any length."""
+def test_error_has_method_path_status_and_truncated_text(server: ApiServer, cluster: Cluster) -> None:
     with pytest.raises(LabError) as failed:
         cluster.get(A)
     assert str(failed.value).startswith(f"GET {A}: 404 ")
@@ -45,8 +43,7 @@ def test_an_error_tells_what_the_server_said(server: ApiServer, cluster: Cluster
     assert len(str(failed.value)) < 500
 
 
-def test_no_server_is_an_error_too() -> None:
-    """Where nobody answers, the call says so, and the server counts as not up."""
+def test_unreachable_server_is_down_and_requests_fail() -> None:
     with api_server() as server:
         pass
     with connected(server) as cluster:
@@ -55,15 +52,13 @@ def test_no_server_is_an_error_too() -> None:
             cluster.ray_clusters()
 
 
-def test_up_is_what_the_server_says(server: ApiServer, cluster: Cluster) -> None:
-    """A server that answers but is not ready is not up."""
+def test_unready_server_is_not_up(server: ApiServer, cluster: Cluster) -> None:
     assert cluster.is_up()
     server.ready = False
     assert not cluster.is_up()
 
 
-def test_what_exists_may_be_created_again_only_where_it_may(server: ApiServer, cluster: Cluster) -> None:
-    """409 is an error, unless ``may_exist``, which leaves what is there as it is."""
+def test_creating_existing_object_fails_unless_may_exist(server: ApiServer, cluster: Cluster) -> None:
     body = {"kind": "Namespace", "metadata": {"name": "team-a"}}
     cluster.post("/api/v1/namespaces", body)
     with pytest.raises(LabError, match=r"409 .*already exists"):
@@ -79,16 +74,16 @@ def test_what_exists_may_be_created_again_only_where_it_may(server: ApiServer, c
 @pytest.mark.parametrize(
     ("kind", "plural"), [("RayCluster", "rayclusters"), ("RayJob", "rayjobs"), ("RayService", "rayservices")]
 )
-def test_ray_objects_go_where_their_kind_belongs(server: ApiServer, cluster: Cluster, kind: str, plural: str) -> None:
-    """The path follows from kind and namespace."""
+def test_ray_object_path_follows_kind_and_namespace(
+    server: ApiServer, cluster: Cluster, kind: str, plural: str
+) -> None:
     cluster.create_ray(ray_object(kind, "team-b", "one", 3))
     assert server.requests[-1].path == f"/apis/ray.io/v1/namespaces/team-b/{plural}"
     (kept,) = server.objects(f"apis/ray.io/v1/{plural}")
     assert (kept["kind"], kept["metadata"]["name"]) == (kind, "one")
 
 
-def test_a_patch_merges(server: ApiServer, cluster: Cluster) -> None:
-    """It is sent as a merge patch, so that what it does not name stays and null removes."""
+def test_patch_is_a_merge_patch(server: ApiServer, cluster: Cluster) -> None:
     cluster.create_ray(raycluster("team-a", "rc-000"))
     cluster.patch(A, {"metadata": {"annotations": {"a": "1", "b": "2"}}})
     cluster.patch(A, {"metadata": {"annotations": {"a": None}}})
@@ -98,8 +93,7 @@ def test_a_patch_merges(server: ApiServer, cluster: Cluster) -> None:
     assert found["spec"] == raycluster("team-a", "rc-000")["spec"]
 
 
-def test_a_patch_may_fail_only_where_it_may(server: ApiServer, cluster: Cluster) -> None:
-    """``may_fail`` is for what is gone or has changed; anything else stays an error."""
+def test_may_fail_ignores_only_404_and_409(server: ApiServer, cluster: Cluster) -> None:
     with pytest.raises(LabError, match="404"):
         cluster.patch(A, {})
     cluster.patch(A, {}, may_fail=True)
@@ -110,8 +104,7 @@ def test_a_patch_may_fail_only_where_it_may(server: ApiServer, cluster: Cluster)
         cluster.patch(A, {}, may_fail=True)
 
 
-def test_deleting_what_is_gone_is_fine(server: ApiServer, cluster: Cluster) -> None:
-    """One object or a collection; other errors are told."""
+def test_deleting_missing_object_is_no_error(server: ApiServer, cluster: Cluster) -> None:
     cluster.create_ray(raycluster("team-a", "rc-000"))
     cluster.delete(A, propagationPolicy="Background")
     assert server.requests[-1].query == {"propagationPolicy": "Background"}
@@ -123,7 +116,6 @@ def test_deleting_what_is_gone_is_fine(server: ApiServer, cluster: Cluster) -> N
 
 
 def test_lists_take_selectors(server: ApiServer, cluster: Cluster) -> None:
-    """Parameters go to the server, and a list of nothing is empty."""
     server.put(PODS, pod("team-a", "head", node_type="head"))
     server.put(PODS, pod("team-a", "worker", node_type="worker"))
     server.put(PODS, pod("team-b", "worker", node_type="worker"))
@@ -136,7 +128,6 @@ def test_lists_take_selectors(server: ApiServer, cluster: Cluster) -> None:
 
 
 def test_scaling_writes_one_group(server: ApiServer, cluster: Cluster) -> None:
-    """The workers are the number asked for, and the rest of the group is as it was."""
     cluster.create_ray(raycluster("team-a", "rc-000", 2))
     cluster.scale("team-a/rc-000", 7)
     wanted = raycluster("team-a", "rc-000", 7)["spec"]
@@ -144,8 +135,7 @@ def test_scaling_writes_one_group(server: ApiServer, cluster: Cluster) -> None:
     assert set(server.requests[-2].body["spec"]) == {"workerGroupSpecs"}
 
 
-def test_all_are_ready_once_each_has_its_workers(server: ApiServer, cluster: Cluster) -> None:
-    """None at all is not ready; a state of ready with workers missing is not either."""
+def test_all_ready_needs_clusters_with_all_their_workers(server: ApiServer, cluster: Cluster) -> None:
     assert not cluster.all_ready()
     server.admit = make_ready
     server.put(RAYCLUSTERS, raycluster("team-a", "rc-000", 0))
@@ -161,7 +151,6 @@ def test_all_are_ready_once_each_has_its_workers(server: ApiServer, cluster: Clu
 
 
 def test_clusters_are_not_listed_while_one_is_known_to_be_unready(server: ApiServer, cluster: Cluster) -> None:
-    """Only that one is read, until it is ready or gone."""
     cluster.create_ray(raycluster("team-a", "slow"))
     server.admit = make_ready
     cluster.create_ray(raycluster("team-a", "quick"))
@@ -173,8 +162,7 @@ def test_clusters_are_not_listed_while_one_is_known_to_be_unready(server: ApiSer
 
 
 class TestWipe:
-    def test_nothing_is_left(self, server: ApiServer, cluster: Cluster) -> None:
-        """Ray objects of each kind, Pods and services go from every namespace, those held by finalizers too."""
+    def test_wipe_removes_all_objects_despite_finalizers(self, server: ApiServer, cluster: Cluster) -> None:
         for namespace in NAMESPACES:
             for kind in ("RayCluster", "RayJob", "RayService"):
                 held = ray_object(kind, namespace, f"held-{kind.lower()}", 1)
@@ -193,14 +181,13 @@ class TestWipe:
         assert server.objects(PODS) == []
         assert [one["metadata"]["namespace"] for one in server.objects("api/v1/services")] == ["default"]
 
-    def test_owners_go_before_what_they_own(self, server: ApiServer, cluster: Cluster) -> None:
-        """A RayService or RayJob deleted after its RayCluster might have made another one."""
+    def test_owners_are_deleted_first(self, server: ApiServer, cluster: Cluster) -> None:
+        """A RayService or RayJob would recreate its deleted RayCluster."""
         cluster.wipe()
         plurals = [one.path.rpartition("/")[2] for one in server.sent("DELETE")]
         assert list(dict.fromkeys(plurals)) == ["rayservices", "rayjobs", "rayclusters", "pods"]
 
-    def test_it_waits_until_all_is_gone(self, server: ApiServer, cluster: Cluster) -> None:
-        """What is deleted may stay for a while, Terminating."""
+    def test_wipe_waits_for_terminating_objects(self, server: ApiServer, cluster: Cluster) -> None:
         server.put(PODS, pod("team-a", "slow"))
         server.put(RAYCLUSTERS, raycluster("team-a", "rc-000"))
         server.linger = 1
@@ -208,18 +195,16 @@ class TestWipe:
         assert server.linger == 0
         assert (server.objects(PODS), server.objects(RAYCLUSTERS)) == ([], [])
 
-    def test_what_does_not_go_is_an_error(
+    def test_wipe_times_out_on_lingering_objects(
         self, server: ApiServer, cluster: Cluster, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """It says what it waited for."""
         monkeypatch.setattr(module, "_WIPE_SECONDS", 0.0)
         server.put(PODS, pod("team-a", "for-ever"))
         server.linger = 1000
         with pytest.raises(LabError, match="removing what a scenario made: not within 0 s"):
             cluster.wipe()
 
-    def test_an_object_that_goes_meanwhile_is_fine(self, server: ApiServer, cluster: Cluster) -> None:
-        """Between the list and the patch of its finalizers it may end."""
+    def test_object_vanishing_during_wipe_is_no_error(self, server: ApiServer, cluster: Cluster) -> None:
         held = raycluster("team-a", "rc-000")
         held["metadata"]["finalizers"] = ["ray.io/gcs"]
         cluster.create_ray(held)

@@ -1,8 +1,6 @@
-"""KubeRay's chart upgraded beside an injected sidecar: what survives, as docs/install.md says.
+"""Upgrades of KubeRay's chart with an injected sidecar; skipped if the lab is not built.
 
-Helm 3 compares manifests itself, which Helm 4 does too where it is told not to apply on the server's side. Argo CD and
-Flux are stood for by the way in which they apply manifests. Only etcd and the API server run. Where the lab is not
-built these tests are left out.
+Helm 4 with client-side apply behaves like Helm 3. Argo CD and Flux are imitated by how they apply manifests.
 """
 
 import json
@@ -185,10 +183,9 @@ GONE: Final = (False, False)
     ],
     ids=["helm 3", "helm 4 forced, flux helmrelease", "argo cd", "argo cd on the server", "flux kustomization"],
 )
-def test_what_survives_an_upgrade(
+def test_sidecar_and_log_flag_survive_upgrade_as_documented(
     make: Callable[[str], Installed], way: Way, survives: tuple[bool, bool], with_log: tuple[bool, bool]
 ) -> None:
-    """The operator's log argument and the sidecar, without and with the log of KubeRay's own values."""
     for values, wanted in (("default", survives), ("logging", with_log)):
         installed = make(values)
         done = way(installed, "install", "1.7.0")
@@ -200,8 +197,7 @@ def test_what_survives_an_upgrade(
         assert installed.seen() == ("1.8.0", *wanted), values
 
 
-def test_helm_4_refuses_to_overwrite(make: Callable[[str], Installed]) -> None:
-    """It names the conflict and changes nothing; with the log of KubeRay's own values there is none."""
+def test_helm_4_reports_conflict_unless_log_is_in_values(make: Callable[[str], Installed]) -> None:
     for values, code in (("default", 1), ("logging", 0)):
         installed = make(values)
         assert installed.helm("install", "1.7.0").returncode == 0
@@ -214,7 +210,6 @@ def test_helm_4_refuses_to_overwrite(make: Callable[[str], Installed]) -> None:
 
 @pytest.mark.parametrize("options", [CLIENT, SERVER], ids=["helm 3", "helm 4"])
 def test_a_post_renderer_keeps_the_sidecar(make: Callable[[str], Installed], options: tuple[str, ...]) -> None:
-    """Each upgrade has it, and one without takes it out."""
     installed = make("default")
     shutil.copytree(ROOT / "helm" / "postrenderer", installed.folder / "plugins" / "kuberay-advisor-inject")
     rendered = (*options, "--post-renderer=kuberay-advisor-inject")

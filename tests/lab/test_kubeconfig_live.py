@@ -1,4 +1,4 @@
-"""`analyze --kubernetes` beside a real KubeRay operator; left out where the lab is not built."""
+"""`analyze --kubernetes` beside a real KubeRay operator; skipped if the lab is not built."""
 
 import json
 import subprocess
@@ -108,7 +108,6 @@ def user(tmp_path_factory: pytest.TempPathFactory) -> Iterator[User]:
 
 
 def test_a_slow_image_pull_is_named(user: User) -> None:
-    """The phases of a start are within a second of what was injected."""
     with pod_starts(user.lab):
         # The start is under way when the analysis begins.
         take_step(user.lab, Step(create=Create(count=8, workers=1, namespaces=("team-a",))))

@@ -66,28 +66,24 @@ def fill(server: ApiServer, count: int) -> None:
 
 
 class TestCreate:
-    def test_names_count_and_namespaces_take_turns(self, lab: Laboratory, server: ApiServer) -> None:
-        """Three namespaces unless others are given; each object has the workers asked for."""
+    def test_clusters_are_numbered_and_spread_over_namespaces(self, lab: Laboratory, server: ApiServer) -> None:
         take(lab, create={"count": 5, "workers": 4})
         assert names(server) == ["team-a/rc-000", "team-a/rc-003", "team-b/rc-001", "team-b/rc-004", "team-c/rc-002"]
         assert workers(server) == [4] * 5
         created = [one.body["metadata"]["name"] for one in server.sent("POST")]
         assert created == [f"rc-{number:03d}" for number in range(5)]
 
-    def test_kind_prefix_and_namespaces(self, lab: Laboratory, server: ApiServer) -> None:
-        """Each can be chosen."""
+    def test_kind_prefix_and_namespaces_are_configurable(self, lab: Laboratory, server: ApiServer) -> None:
         given = {"count": 3, "workers": 1, "kind": "RayJob", "prefix": "job", "namespaces": ["team-c", "team-a"]}
         take(lab, create=given)
         assert names(server, "apis/ray.io/v1/rayjobs") == ["team-a/job-001", "team-c/job-000", "team-c/job-002"]
 
-    def test_what_exists_is_an_error(self, lab: Laboratory, server: ApiServer) -> None:
-        """A load that cannot be made as described is none."""
+    def test_existing_name_is_an_error(self, lab: Laboratory, server: ApiServer) -> None:
         server.put(RAYCLUSTERS, raycluster("team-b", "rc-001"))
         with pytest.raises(LabError, match="409"):
             take(lab, create={"count": 3, "workers": 1})
 
-    def test_pauses_lie_between(self, lab: Laboratory, monkeypatch: pytest.MonkeyPatch) -> None:
-        """One every so many seconds."""
+    def test_creations_are_paced_by_every_seconds(self, lab: Laboratory, monkeypatch: pytest.MonkeyPatch) -> None:
         pauses: list[float] = []
         monkeypatch.setattr(time, "sleep", pauses.append)
         take(lab, create={"count": 3, "workers": 1, "every_seconds": 30.0})
@@ -95,35 +91,31 @@ class TestCreate:
 
 
 class TestExisting:
-    def test_it_waits_until_all_are_ready(
+    def test_existing_clusters_are_created_and_ready(
         self, lab: Laboratory, server: ApiServer, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """Clusters of the namespaces given, all of them ready."""
         monkeypatch.setattr(load, "_SETTLE_SECONDS", 0.0)
         server.admit = make_ready
         make_existing(lab, Existing(clusters=4, workers=2))
         assert names(server) == ["team-a/rc-000", "team-a/rc-002", "team-b/rc-001", "team-b/rc-003"]
         assert lab.cluster.all_ready()
 
-    def test_without_them_nothing_can_begin(
+    def test_unready_existing_clusters_time_out(
         self, lab: Laboratory, server: ApiServer, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """Clusters that do not become ready are an error of the lab."""
         monkeypatch.setattr(load, "_EXISTING_SECONDS", 0.0)
         with pytest.raises(LabError, match="the existing clusters: not within 0 s"):
             make_existing(lab, Existing(clusters=1, workers=1))
 
 
 class TestWaitReady:
-    def test_ready_clusters_end_it(self, lab: Laboratory, server: ApiServer, said: list[str]) -> None:
-        """Nothing is said of a load that became ready in time."""
+    def test_ready_clusters_end_the_wait_silently(self, lab: Laboratory, server: ApiServer, said: list[str]) -> None:
         server.admit = make_ready
         fill(server, 2)
         take(lab, wait_ready_seconds=600.0)
         assert said == []
 
-    def test_one_that_never_is_ready_is_a_result(self, lab: Laboratory, server: ApiServer, said: list[str]) -> None:
-        """It is said, and the run goes on."""
+    def test_timeout_is_reported_but_is_no_error(self, lab: Laboratory, server: ApiServer, said: list[str]) -> None:
         fill(server, 1)
         take(lab, wait_ready_seconds=0.0)
         assert said == ["all clusters ready: not within 0 s"]
@@ -131,7 +123,6 @@ class TestWaitReady:
 
 class TestScaleAndNudge:
     def test_only_the_clusters_named_are_scaled(self, lab: Laboratory, server: ApiServer) -> None:
-        """To the number given, up or down."""
         fill(server, 4)
         take(lab, scale={"clusters": ["team-a/rc-000", "team-b/rc-003"], "workers": 9})
         assert dict(zip(names(server), workers(server), strict=True)) == {
@@ -143,13 +134,11 @@ class TestScaleAndNudge:
         take(lab, scale={"clusters": ["team-b/rc-003"], "workers": 0})
         assert workers(server) == [9, 2, 2, 0]
 
-    def test_a_cluster_that_is_not_there(self, lab: Laboratory) -> None:
-        """It is an error that names it."""
+    def test_scaling_missing_cluster_fails_with_its_name(self, lab: Laboratory) -> None:
         with pytest.raises(LabError, match=r"rayclusters/rc-007: 404"):
             take(lab, scale={"clusters": ["team-a/rc-007"], "workers": 9})
 
-    def test_a_nudge_goes_round(self, lab: Laboratory, server: ApiServer) -> None:
-        """Each write is of the next cluster, every second one with a worker more."""
+    def test_nudge_writes_clusters_in_turn(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 3)
         take(lab, nudge={"seconds": 0.3, "every_seconds": 0.001})
         sent = server.sent("PATCH")
@@ -169,8 +158,7 @@ class TestWrite:
         """The writes."""
         return server.sent("PATCH", "/rayclusters/")
 
-    def test_an_annotation_of_the_clusters_named(self, lab: Laboratory, server: ApiServer) -> None:
-        """Each write has another value, and nothing but the annotation is written."""
+    def test_annotation_writes_touch_only_the_named_cluster(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 3)
         take(lab, write={"field": "annotations", "clusters": ["team-b/rc-001"], "per_second": 50.0, "seconds": 0.2})
         writes = self.of(server)
@@ -180,8 +168,7 @@ class TestWrite:
         generations = [one["metadata"]["generation"] for one in server.objects(RAYCLUSTERS)]
         assert generations == [1, 1, 1]
 
-    def test_labels_of_any_by_several_writers(self, lab: Laboratory, server: ApiServer) -> None:
-        """Without names the existing clusters are written, by each writer with values of its own."""
+    def test_several_writers_write_labels_of_existing_clusters(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 4)
         take(lab, write={"field": "labels", "per_second": 200.0, "writers": 2, "seconds": 0.3})
         numbers = [int(one.body["metadata"]["labels"]["example.com/heartbeat"]) for one in self.of(server)]
@@ -189,8 +176,7 @@ class TestWrite:
         assert max(numbers.count(number) for number in numbers) <= 2
         assert {one.path for one in self.of(server)} <= {lab.cluster.ray_path(name) for name in names(server)}
 
-    def test_clusters_that_go_or_change_meanwhile(self, lab: Laboratory, server: ApiServer) -> None:
-        """A conflict or a missing cluster is no error."""
+    def test_conflict_or_missing_cluster_is_no_error(self, lab: Laboratory, server: ApiServer) -> None:
         server.put(RAYCLUSTERS, raycluster("team-a", "rc-000"))
         server.refuse("PATCH", "rc-000", 409, "{}", times=1)
         given = ["team-a/rc-000"]
@@ -199,8 +185,7 @@ class TestWrite:
         take(lab, write={"field": "labels", "clusters": given, "per_second": 100.0, "seconds": 0.1})
         assert {one.path for one in self.of(server)} == {lab.cluster.ray_path(given[0])}
 
-    def test_any_other_refusal_ends_the_step(self, lab: Laboratory, server: ApiServer) -> None:
-        """A writer that cannot write makes the step an error, once all writers have ended."""
+    def test_other_refusal_fails_the_step(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 1)
         server.refuse("PATCH", "rc-000", 403, "not allowed")
         with pytest.raises(LabError, match=r"PATCH .*rc-000: 403 not allowed"):
@@ -209,7 +194,6 @@ class TestWrite:
 
 class TestHold:
     def test_worker_pods_are_held_and_released(self, lab: Laboratory, server: ApiServer) -> None:
-        """Those of the namespace, neither heads nor Pods of others; deleted ones stay until the release."""
         for namespace in ("team-a", "team-b"):
             for kind in ("head", "worker"):
                 server.put(PODS, pod(namespace, kind, node_type=kind))
@@ -222,8 +206,7 @@ class TestHold:
         take(lab, hold={"namespace": "team-a", "release": True})
         assert names(server, PODS) == []
 
-    def test_a_pod_that_goes_meanwhile_is_fine(self, lab: Laboratory, server: ApiServer) -> None:
-        """It needs no finalizer any more."""
+    def test_pod_vanishing_during_hold_is_no_error(self, lab: Laboratory, server: ApiServer) -> None:
         server.put(PODS, pod("team-a", "worker", node_type="worker"))
         server.refuse("PATCH", "/pods/worker", 404, "{}", then=lambda: server.remove(PODS, "team-a", "worker"))
         take(lab, hold={"namespace": "team-a"})
@@ -231,8 +214,7 @@ class TestHold:
 
 
 class TestPartsAndFaults:
-    def test_a_part_is_done_something_to(self, lab: Laboratory, tmp_path: Path) -> None:
-        """A part is killed and started again by its name; one that the lab has not is an error."""
+    def test_component_is_killed_and_restarted_by_name(self, lab: Laboratory, tmp_path: Path) -> None:
         part = lab.plane.processes.start(Process("kwok", ("sleep", "600"), tmp_path / "kwok.log"))
         first = part.pid
         take(lab, part={"name": "kwok", "do": "kill"})
@@ -242,8 +224,7 @@ class TestPartsAndFaults:
         with pytest.raises(LabError, match="no part scheduler; there are: kwok"):
             take(lab, part={"name": "scheduler", "do": "pause"})
 
-    def test_faults_replace_those_before(self, lab: Laboratory, server: ApiServer) -> None:
-        """The proxy gets all of them, with each key that it knows."""
+    def test_faults_replace_the_previous_ones(self, lab: Laboratory, server: ApiServer) -> None:
         faults = Faults(rules=(Rule(methods=("POST",), path="/pods", status=429, probability=0.5),))
         take(lab, faults=msgspec.to_builtins(faults))
         assert msgspec.convert(server.faults, Faults) == faults
@@ -251,20 +232,17 @@ class TestPartsAndFaults:
         take(lab, faults={})
         assert server.faults == {"rules": [], "dashboard": {"delay_ms": 0.0, "job_status": "RUNNING"}}
 
-    def test_faults_that_the_proxy_refuses(self, lab: Laboratory, server: ApiServer) -> None:
-        """What it says about them is told."""
+    def test_faults_refused_by_proxy_report_its_reason(self, lab: Laboratory, server: ApiServer) -> None:
         server.refuse("PUT", "/faults", 400, "rule 1: error parsing regexp\n")
         with pytest.raises(LabError, match=r"the proxy refuses the faults: rule 1: error parsing regexp$"):
             take(lab, faults={"rules": [{"path": "("}]})
 
-    def test_faults_without_a_proxy(self, lab: Laboratory) -> None:
-        """Where it does not answer, that is told."""
+    def test_unreachable_proxy_is_an_error(self, lab: Laboratory) -> None:
         lab.plane._ports = dataclasses.replace(lab.plane._ports, proxy_admin=free_ports(1)[0])
         with pytest.raises(LabError, match="the proxy does not take the faults: "):
             take(lab, faults={})
 
-    def test_a_sleep_only_waits(self, lab: Laboratory, server: ApiServer, monkeypatch: pytest.MonkeyPatch) -> None:
-        """So many seconds, without a request."""
+    def test_sleep_sends_no_request(self, lab: Laboratory, server: ApiServer, monkeypatch: pytest.MonkeyPatch) -> None:
         pauses: list[float] = []
         monkeypatch.setattr(time, "sleep", pauses.append)
         take(lab, sleep_seconds=90.0)

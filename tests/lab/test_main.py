@@ -18,15 +18,13 @@ def lab(cache: Path, *args: str) -> subprocess.CompletedProcess[str]:
 
 
 def test_scenarios_are_listed(tmp_path: Path) -> None:
-    """All of them, one a line, with what they are."""
     done = lab(tmp_path, "list")
     assert (done.returncode, done.stderr) == (0, "")
     lines = [line.split(maxsplit=1) for line in done.stdout.splitlines()]
     assert lines == [[name, load_scenario(name).description] for name in names()]
 
 
-def test_what_is_not_built_leaves_the_smoke_run_out(tmp_path: Path) -> None:
-    """It says which programs, and that is no failure: `make test` works without them."""
+def test_smoke_run_is_skipped_if_lab_is_not_built(tmp_path: Path) -> None:
     done = lab(tmp_path, "smoke")
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith("lab: left out, ")
@@ -38,14 +36,12 @@ def test_what_is_not_built_leaves_the_smoke_run_out(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_programs_that_no_scenario_needs_may_be_missing() -> None:
-    """They are of modules of their own, so that a lab without them is whole."""
+def test_optional_programs_have_their_own_modules() -> None:
     extra = [set(module.programs) for module in MODULES if module.name in ("helm", "prometheus")]
     assert set.union(*extra) == {"helm", "prometheus", "promtool"}
 
 
-def test_a_scenario_that_is_not_there(tmp_path: Path) -> None:
-    """It is told before anything is started, also for others, with the names of those that are."""
+def test_unknown_scenario_fails_before_any_run(tmp_path: Path) -> None:
     done = lab(tmp_path, "run", "smoke", "nosuch")
     assert done.returncode == 1
     assert done.stdout == ""
@@ -53,21 +49,18 @@ def test_a_scenario_that_is_not_there(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["classic", "priority", "1.8.0"])
-def test_an_operator_is_named_by_its_release_or_its_queue(tmp_path: Path, name: str) -> None:
-    """Each is taken, and what is missing then is the lab's first program."""
+def test_build_option_accepts_release_or_queue_name(tmp_path: Path, name: str) -> None:
     done = lab(tmp_path, "up", "--build", name)
     assert (done.returncode, done.stderr) == (1, "lab: etcd is not built; run: make lab-build\n")
 
 
-def test_a_release_that_the_lab_has_not(tmp_path: Path) -> None:
-    """Those that it has are told."""
+def test_unknown_release_lists_the_known_ones(tmp_path: Path) -> None:
     done = lab(tmp_path, "up", "--build", "1.5.0")
     assert done.returncode == 2
     assert all(release in done.stderr for release in KUBERAY_RELEASES)
 
 
-def test_a_report_of_nothing(tmp_path: Path) -> None:
-    """The tables of before stay."""
+def test_report_without_runs_fails_and_keeps_the_page(tmp_path: Path) -> None:
     document = ROOT / "docs" / "validation" / "lab.md"
     before = document.read_bytes()
     done = lab(tmp_path, "report", "--out", "missing")
@@ -76,8 +69,7 @@ def test_a_report_of_nothing(tmp_path: Path) -> None:
     assert document.read_bytes() == before
 
 
-def test_building_without_go(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It says what is needed."""
+def test_build_without_go_fails_in_one_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     done = lab(tmp_path, "build")
     assert done.returncode == 1

@@ -47,8 +47,7 @@ def samples(key: str, *points: tuple[float, float]) -> str:
 
 
 class TestReadyTimes:
-    def test_makespan_and_percentiles(self, tmp_path: Path) -> None:
-        """From creation to ready of each cluster; the makespan from the first creation until all are ready."""
+    def test_makespan_and_percentiles_follow_from_ready_times(self, tmp_path: Path) -> None:
         lives = [life(f"rc-{number:03d}", START + number, START + 2 * number + 1) for number in range(20)]
         changes = sorted(itertools.chain(*lives), key=lambda one: one["t"])
         assert measure(record(tmp_path, changes=changes), START, END) == {
@@ -65,14 +64,12 @@ class TestReadyTimes:
             "cpu_seconds": 0,
         }
 
-    def test_a_single_cluster(self, tmp_path: Path) -> None:
-        """All percentiles are its time."""
+    def test_single_cluster_gives_equal_percentiles(self, tmp_path: Path) -> None:
         found = measure(record(tmp_path, changes=life("rc-000", START + 0.25, START + 5.5)), START, END)
         assert {value for name, value in found.items() if name.startswith("ready_seconds")} == {5.25}
         assert found["makespan_seconds"] == 5.25
 
-    def test_what_was_there_before_does_not_count(self, tmp_path: Path) -> None:
-        """Clusters that exist when the recording starts, and those made before the load, though changed in it."""
+    def test_clusters_from_before_the_load_are_ignored(self, tmp_path: Path) -> None:
         changes = [
             cluster(START - 6.0, "old", "EXISTING", "ready", 2, 2),
             *life("early", START - 5.0, START - 2.0),
@@ -83,14 +80,13 @@ class TestReadyTimes:
         assert (found["clusters_created"], found["clusters_ready"]) == (1, 1)
         assert (found["makespan_seconds"], found["ready_seconds_mean"]) == (2.0, 2.0)
 
-    def test_a_creation_may_be_seen_just_before_the_load(self, tmp_path: Path) -> None:
-        """Two clocks never agree: half a second early is in the load."""
+    def test_creation_just_before_the_load_counts(self, tmp_path: Path) -> None:
+        """Up to half a second is allowed for the difference between two clocks."""
         changes = [*life("new", START - 0.4, START + 1.6), *life("early", START - 0.6, START + 1.0)]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert (found["clusters_created"], found["makespan_seconds"]) == (1, 2.0)
 
-    def test_ready_means_with_all_workers(self, tmp_path: Path) -> None:
-        """A state of ready with workers missing, or without any asked for, is not it."""
+    def test_ready_needs_all_workers(self, tmp_path: Path) -> None:
         changes = [
             cluster(START, "rc-000", "ADDED"),
             cluster(START + 1.0, "rc-000", "MODIFIED", "ready", None, None),
@@ -103,23 +99,20 @@ class TestReadyTimes:
         assert measure(record(tmp_path, changes=changes), START, END)["ready_seconds_mean"] == 7.0
 
     def test_without_all_ready_there_is_no_makespan(self, tmp_path: Path) -> None:
-        """Those that became ready are measured all the same."""
         changes = [*life("rc-000", START, START + 3.0), cluster(START, "rc-001", "ADDED")]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert (found["clusters_created"], found["clusters_ready"]) == (2, 1)
         assert found["ready_seconds_p100"] == 3.0
         assert "makespan_seconds" not in found
 
-    def test_other_kinds_are_none(self, tmp_path: Path) -> None:
-        """Pods and jobs are not clusters, whatever they are called."""
+    def test_other_kinds_are_ignored(self, tmp_path: Path) -> None:
         changes = [{**one, "kind": kind} for kind in ("Pod", "RayJob") for one in life("rc-000", START, START + 3.0)]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert found == {"load_start": START, "clusters_created": 0, "clusters_ready": 0, "cpu_seconds": 0}
 
 
 class TestCounters:
-    def test_means_and_counts_are_of_the_load(self, tmp_path: Path) -> None:
-        """From the last sample before the load to the last one until the end, summed over series."""
+    def test_means_and_counts_cover_only_the_load(self, tmp_path: Path) -> None:
         text = (
             samples(f'{WORK}_count{{controller="raycluster",name="raycluster"}}', (996, 7), (998, 10), (1002, 15))
             + samples(f'{WORK}_count{{controller="raycluster",name="raycluster"}}', (1100, 30), (1102, 99))
@@ -146,8 +139,7 @@ class TestCounters:
             "cpu_seconds": 3.12,
         }
 
-    def test_a_series_that_begins_in_the_load_had_counted_nothing(self, tmp_path: Path) -> None:
-        """Its first value counts in full, as for the first key of a priority or the first code of a verb."""
+    def test_series_that_appears_during_load_counts_from_zero(self, tmp_path: Path) -> None:
         text = (
             samples(f'{WORK}_count{{name="raycluster"}}', (1010, 5), (1100, 8))
             + samples(f'{WORK}_sum{{name="raycluster"}}', (1010, 1), (1100, 4))
@@ -162,14 +154,12 @@ class TestCounters:
         }
 
     def test_a_series_that_ended_before_counts_nothing(self, tmp_path: Path) -> None:
-        """As that of the operator which made what exists."""
         text = samples('process_cpu_seconds_total{instance="a"}', (990, 50.0)) + samples(
             'process_cpu_seconds_total{instance="b"}', (998, 1.0), (1100, 3.0)
         )
         assert measure(record(tmp_path, samples=text), START, END)["cpu_seconds"] == 2.0
 
-    def test_a_restart_begins_from_nothing(self, tmp_path: Path) -> None:
-        """What was counted before the operator ended and what it counted since are both there."""
+    def test_counts_add_up_across_restarts(self, tmp_path: Path) -> None:
         text = (
             samples(f'{WORK}_count{{name="raycluster"}}', (998, 10), (1010, 25), (1020, 4), (1030, 6), (1040, 1))
             + samples(f'{WORK}_sum{{name="raycluster"}}', (998, 1), (1010, 4), (1020, 1), (1030, 2), (1040, 0.5))
@@ -179,8 +169,7 @@ class TestCounters:
         assert (found["raycluster"]["reconciles"], found["cpu_seconds"]) == (22.0, 1.0)
         assert found["raycluster"]["work_seconds_mean"] == 0.25
 
-    def test_the_client(self, tmp_path: Path) -> None:
-        """Requests with the mean of their wait in the limiter and of all their time, over verbs and hosts."""
+    def test_client_means_are_summed_over_verbs(self, tmp_path: Path) -> None:
         text = "".join(
             samples(f'{name}_count{{host="a:1",verb="{verb}"}}', (998, 0), (1100, count))
             + samples(f'{name}_sum{{host="a:1",verb="{verb}"}}', (998, 0), (1100, total))
@@ -197,8 +186,7 @@ class TestCounters:
             "request_seconds_mean": 0.5,
         }
 
-    def test_all_three_controllers(self, tmp_path: Path) -> None:
-        """Those that worked are there, under their names."""
+    def test_three_main_controllers_are_measured(self, tmp_path: Path) -> None:
         text = "".join(
             samples(f'{WORK}_count{{name="{name}"}}', (998, 0), (1100, count))
             for name, count in (("raycluster", 1), ("rayjob", 2), ("rayservice", 3), ("networkpolicy", 4))
@@ -207,8 +195,7 @@ class TestCounters:
         reconciles = {name: one["reconciles"] for name, one in found.items() if isinstance(one, dict)}
         assert reconciles == {"raycluster": 1.0, "rayjob": 2.0, "rayservice": 3.0}
 
-    def test_comments_and_labels_with_quotes(self, tmp_path: Path) -> None:
-        """Lines without a time are none, and a label's text may hold anything."""
+    def test_untimed_lines_are_skipped_and_quoted_labels_parsed(self, tmp_path: Path) -> None:
         text = (
             "# TYPE process_cpu_seconds counter\nprocess_cpu_seconds_total 5\n"
             'process_cpu_seconds_total{pod="a\\"} 1,b"} 1.5 998\n'
@@ -217,15 +204,13 @@ class TestCounters:
         assert measure(record(tmp_path, samples=text), START, END)["cpu_seconds"] == 0.5
 
 
-def test_files_may_be_absent(tmp_path: Path) -> None:
-    """Nothing was seen then."""
+def test_missing_files_give_zero_counts(tmp_path: Path) -> None:
     found = measure(tmp_path, 1000.12345, END)
     assert found == {"load_start": 1000.123, "clusters_created": 0, "clusters_ready": 0, "cpu_seconds": 0}
 
 
 @pytest.mark.parametrize("name", ["saturated-one-worker", "throttled-client", "api-server-slow"])
-def test_the_shared_recordings_measure_as_they_did(shared: Path, name: str) -> None:
-    """The figures that were published with recordings come out of the recordings, by this arithmetic too."""
+def test_stored_measurements_are_reproduced_from_recordings(shared: Path, name: str) -> None:
     folder = shared / "recordings" / name
     wanted: dict[str, Any] = json.loads((folder / "expected.json").read_text(encoding="utf-8"))["measured"]
     setup = json.loads((folder / "setup.json").read_text(encoding="utf-8"))

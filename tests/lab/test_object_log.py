@@ -64,8 +64,7 @@ def has_lines(path: Path, count: int) -> None:
     assert len(lines(path)) == count
 
 
-def test_what_is_there_comes_first_and_then_every_change_in_order(server: ApiServer, tmp_path: Path) -> None:
-    """What existed is told as EXISTING, and each change with the version that it made."""
+def test_existing_objects_come_first_then_changes_in_order(server: ApiServer, tmp_path: Path) -> None:
     path = tmp_path / "objects.jsonl"
     versions = [server.put(RAYCLUSTERS, raycluster("team-a", "rc-000"))]
     with logging(server, path):
@@ -85,7 +84,6 @@ def test_what_is_there_comes_first_and_then_every_change_in_order(server: ApiSer
 
 
 def test_all_four_kinds_are_followed(server: ApiServer, tmp_path: Path) -> None:
-    """Pods and Ray objects of every namespace are in one file; other kinds are not."""
     path = tmp_path / "objects.jsonl"
     with logging(server, path):
         server.put("api/v1/services", {"metadata": {"namespace": "team-a", "name": "head"}})
@@ -103,8 +101,7 @@ def test_all_four_kinds_are_followed(server: ApiServer, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("how", ["end", "break"])
-def test_a_watch_that_is_over_goes_on_where_it_was(server: ApiServer, tmp_path: Path, how: Order) -> None:
-    """Whether the server ends it or the connection breaks: no change is missed or told twice, and none listed anew."""
+def test_ended_watch_resumes_from_last_version(server: ApiServer, tmp_path: Path, how: Order) -> None:
     path = tmp_path / "objects.jsonl"
     with logging(server, path):
         server.put(PODS, pod("team-a", "one"))
@@ -120,8 +117,9 @@ def test_a_watch_that_is_over_goes_on_where_it_was(server: ApiServer, tmp_path: 
     assert len(server.sent("GET", "/pods")) == 1
 
 
-def test_a_silent_server_is_asked_again(server: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A watch that says nothing may be dead, so it is given up, and the next one goes on from the same version."""
+def test_silent_watch_is_reopened_from_last_version(
+    server: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(object_log, "_SILENCE_SECONDS", 0.3)
     path = tmp_path / "objects.jsonl"
     with logging(server, path):
@@ -135,8 +133,7 @@ def test_a_silent_server_is_asked_again(server: ApiServer, tmp_path: Path, monke
     assert len(server.sent("GET", "/pods")) == 1
 
 
-def test_a_version_that_has_expired_makes_a_new_list(server: ApiServer, tmp_path: Path) -> None:
-    """After the server's ERROR everything there is told as it now is, and watched from there."""
+def test_expired_version_causes_a_relist(server: ApiServer, tmp_path: Path) -> None:
     path = tmp_path / "objects.jsonl"
     with logging(server, path):
         server.put(PODS, pod("team-a", "one"))
@@ -149,8 +146,7 @@ def test_a_version_that_has_expired_makes_a_new_list(server: ApiServer, tmp_path
 
 
 @pytest.mark.parametrize(("status", "text"), [(410, '{"kind": "Status", "code": 410}'), (429, "too many requests")])
-def test_a_watch_that_is_refused_makes_a_new_list(server: ApiServer, tmp_path: Path, status: int, text: str) -> None:
-    """An error in place of a watch, JSON or not, ends nothing: the objects are listed and followed again."""
+def test_refused_watch_causes_a_relist(server: ApiServer, tmp_path: Path, status: int, text: str) -> None:
     path = tmp_path / "objects.jsonl"
     server.put(PODS, pod("team-a", "one"))
     with logging(server, path):
@@ -164,8 +160,7 @@ def test_a_watch_that_is_refused_makes_a_new_list(server: ApiServer, tmp_path: P
     assert seen(path, "event", "name") == [("EXISTING", "one"), ("EXISTING", "one"), ("ADDED", "two")]
 
 
-def test_a_server_that_is_not_up_yet_is_asked_again(server: ApiServer, tmp_path: Path) -> None:
-    """A list that fails is tried again until it comes."""
+def test_failed_list_is_retried(server: ApiServer, tmp_path: Path) -> None:
     path = tmp_path / "objects.jsonl"
     server.refuse("GET", "/pods", 503, "starting", times=2)
     server.put(PODS, pod("team-a", "one"))
@@ -175,8 +170,7 @@ def test_a_server_that_is_not_up_yet_is_asked_again(server: ApiServer, tmp_path:
     assert seen(path, "event") == [("EXISTING",)]
 
 
-def test_the_file_is_whole_at_every_time(server: ApiServer, tmp_path: Path) -> None:
-    """Lines are there as soon as the change is seen, and after the end none is added; a second end is fine."""
+def test_nothing_is_written_after_stop(server: ApiServer, tmp_path: Path) -> None:
     path = tmp_path / "objects.jsonl"
     with logging(server, path) as log:
         server.put(PODS, pod("team-a", "one"))
@@ -208,8 +202,7 @@ class TestLines:
             has_lines(path, 5)
         return path
 
-    def test_what_they_say(self, path: Path) -> None:
-        """Phase and readiness of Pods, state and generations of clusters, the state of what owns clusters."""
+    def test_lines_have_the_state_of_pods_clusters_and_jobs(self, path: Path) -> None:
         cluster, waiting, running, ready, job = lines(path)
         of_clusters = ("state", "desired", "ready_workers", "generation", "observed")
         assert [cluster[key] for key in of_clusters] == [None, None, None, 1, None]
@@ -219,8 +212,7 @@ class TestLines:
         assert [running[key] for key in of_pods] == ["Running", True, "rc-000", "head"]
         assert job["state"] == "Running"
 
-    def test_they_have_the_fields_of_the_recordings(self, path: Path, shared: Path) -> None:
-        """The same, in the same order, as in the recordings that the format describes."""
+    def test_fields_match_the_reference_recordings(self, path: Path, shared: Path) -> None:
         wanted = {}
         for name in ("saturated-one-worker", "slow-dashboard"):
             with gzip.open(shared / "recordings" / name / "objects.jsonl.gz", "rt", encoding="utf-8") as text:
@@ -229,8 +221,7 @@ class TestLines:
                     wanted[one["kind"]] = list(one)
         assert {line["kind"]: list(line) for line in lines(path)} == wanted
 
-    def test_the_product_reads_them(self, path: Path) -> None:
-        """Every line is one change of a recording, with nothing to note."""
+    def test_product_reads_lines_without_notes(self, path: Path) -> None:
         (path.parent / "metrics.om").write_text("# EOF\n", encoding="utf-8")
         source = RecordingSource(path.parent)
         changes = list(source.changes())
@@ -238,8 +229,7 @@ class TestLines:
         assert [(one.event, one.kind, one.name) for one in changes] == seen(path, "event", "kind", "name")
         assert (changes[3].state, changes[3].ready_workers, changes[2].ready) == ("ready", 3, True)
 
-    def test_an_object_may_lack_nearly_everything(self) -> None:
-        """A Pod that nobody has looked at has no status and no labels; it is not ready."""
+    def test_pod_without_status_or_labels_is_not_ready(self) -> None:
         metadata = {"namespace": "team-a", "name": "one", "resourceVersion": "7", "creationTimestamp": "now"}
         line = object_log.change("ADDED", "Pod", 1.23456, {"metadata": metadata})
         assert line["t"] == 1.235

@@ -47,8 +47,7 @@ def put(path: Path, text: str) -> None:
 
 
 @pytest.mark.parametrize("version", ["v4.2.0", "v4.2.7+g12ab", "v4.11.0"])
-def test_a_good_one_on_path_is_taken(path: Path, target: Path, version: str) -> None:
-    """The pinned release or a later one of the same major release; nothing is installed."""
+def test_compatible_version_on_path_is_used(path: Path, target: Path, version: str) -> None:
     put(path / "tool", VERSION.format(version=version))
     assert PACKAGE.fetch("tool", target) == str(path / "tool")
     assert (target / "tool").read_text(encoding="utf-8") == VERSION.format(version=version)
@@ -58,16 +57,16 @@ def test_a_good_one_on_path_is_taken(path: Path, target: Path, version: str) -> 
 @pytest.mark.parametrize(
     "text", ["#!/bin/sh\necho v3.18.0\n", "#!/bin/sh\necho v4.1.9\n", "#!/bin/sh\nexit 1\n", "\x7fELF"]
 )
-def test_another_on_path_is_not(path: Path, target: Path, text: str) -> None:
-    """An older one, one of another major release or one that does not run: the pinned package is installed."""
+def test_unusable_version_on_path_is_replaced_by_the_package(path: Path, target: Path, text: str) -> None:
     put(path / "tool", text)
     assert PACKAGE.fetch("tool", target) == "conda-forge, release 4.2.0"
     assert (target / "tool").read_text(encoding="utf-8") == "packaged\n"
     assert (path.parent / "calls").read_text(encoding="utf-8") == "kubernetes-tool[version=4.2.0,sha256=abc]\n"
 
 
-def test_where_neither_is_there_it_is_built(path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """With Go; without, the build says what is missing."""
+def test_unavailable_package_falls_back_to_building(
+    path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     put(path / "tool", VERSION.format(version="v3.18.0"))
     monkeypatch.setenv("FAKE_FAILS", "1")
     monkeypatch.setattr(binaries, "MODULES", (Module("tool", {"tool": "."}, {}, prebuilt={"tool": PACKAGE}),))
@@ -81,6 +80,5 @@ def test_where_neither_is_there_it_is_built(path: Path, tmp_path: Path, monkeypa
     assert build(print, tmp_path / "cache").path("tool").read_text(encoding="utf-8") == "built\n"
 
 
-def test_each_stands_for_a_program_of_its_module() -> None:
-    """A name without a program would never be fetched."""
+def test_each_prebuilt_name_is_a_program_of_its_module() -> None:
     assert all(module.prebuilt.keys() <= module.programs.keys() for module in MODULES)

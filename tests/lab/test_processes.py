@@ -54,8 +54,7 @@ def shell(name: str, text: str, log: Path) -> Process:
     return Process(name, ("sh", "-c", text), log)
 
 
-def test_a_part_runs_until_it_is_stopped(parts: Processes, tmp_path: Path) -> None:
-    """Its id is known while it runs, and afterwards it is forgotten."""
+def test_process_runs_until_stopped(parts: Processes, tmp_path: Path) -> None:
     part = parts.start(Process("one", SLEEP, tmp_path / "one.log"))
     pid = part.pid
     soon("the program", lambda: is_running(pid))
@@ -68,8 +67,7 @@ def test_a_part_runs_until_it_is_stopped(parts: Processes, tmp_path: Path) -> No
         parts.get("one")
 
 
-def test_what_it_prints_is_in_its_log(parts: Processes, tmp_path: Path) -> None:
-    """Output and errors, each start after the one before; it reads nothing and sees the variables given."""
+def test_output_of_each_start_is_appended_to_the_log(parts: Processes, tmp_path: Path) -> None:
     log = tmp_path / "one.log"
     log.write_text("before\n", encoding="utf-8")
     part = shell("one", 'echo "$GREETING"; cat; echo error >&2; echo end', log)
@@ -81,16 +79,14 @@ def test_what_it_prints_is_in_its_log(parts: Processes, tmp_path: Path) -> None:
     assert "GREETING" not in os.environ
 
 
-def test_arguments_reach_the_program_as_they_are(parts: Processes, tmp_path: Path) -> None:
-    """Whatever a shell would do with them."""
+def test_arguments_are_passed_without_shell_expansion(parts: Processes, tmp_path: Path) -> None:
     log = tmp_path / "one.log"
     part = parts.start(Process("one", ("printf", "%s\\n", "a b", "$HOME", "'", "*"), log))
     soon("its end", lambda: part.pid is None)
     assert log.read_text(encoding="utf-8").splitlines() == ["a b", "$HOME", "'", "*"]
 
 
-def test_it_enters_before_it_starts(parts: Processes, tmp_path: Path) -> None:
-    """Each file has the id of the process that becomes the program, already when the program begins."""
+def test_process_enters_cgroups_before_it_starts(parts: Processes, tmp_path: Path) -> None:
     files = (tmp_path / "cpu.procs", tmp_path / "memory.procs")
     part = shell("one", f"cat {files[0]} {files[1]}; echo $$; sleep 600", tmp_path / "one.log")
     part.enter = files
@@ -99,8 +95,7 @@ def test_it_enters_before_it_starts(parts: Processes, tmp_path: Path) -> None:
     assert part.log.read_text(encoding="utf-8").split() == [str(part.pid)] * 3
 
 
-def test_pause_and_resume(parts: Processes, tmp_path: Path) -> None:
-    """A paused part stands still but is there; resumed, it goes on as the same process."""
+def test_paused_process_resumes_with_the_same_pid(parts: Processes, tmp_path: Path) -> None:
     part = parts.start(Process("one", SLEEP, tmp_path / "one.log"))
     pid = part.pid
     soon("the program", lambda: is_running(pid))
@@ -112,8 +107,7 @@ def test_pause_and_resume(parts: Processes, tmp_path: Path) -> None:
     assert part.pid == pid
 
 
-def test_a_paused_part_can_be_stopped(parts: Processes, tmp_path: Path) -> None:
-    """It is woken to end by itself."""
+def test_paused_process_can_be_stopped_gracefully(parts: Processes, tmp_path: Path) -> None:
     part = shell("one", 'trap "echo told; exit 0" TERM; echo ready; while :; do sleep 0.02; done', tmp_path / "one.log")
     parts.start(part)
     until_said(part, "ready\n")
@@ -124,8 +118,7 @@ def test_a_paused_part_can_be_stopped(parts: Processes, tmp_path: Path) -> None:
     assert part.log.read_text(encoding="utf-8") == "ready\ntold\n"
 
 
-def test_a_kill_leaves_no_time(parts: Processes, tmp_path: Path) -> None:
-    """The part cannot do anything more, but it is no failure, since it was wanted; it can be started again."""
+def test_killed_process_is_no_failure_and_can_restart(parts: Processes, tmp_path: Path) -> None:
     part = shell(
         "one", 'trap "echo told; exit 0" TERM INT HUP; echo ready; while :; do sleep 0.02; done', tmp_path / "one.log"
     )
@@ -141,8 +134,7 @@ def test_a_kill_leaves_no_time(parts: Processes, tmp_path: Path) -> None:
     until_said(part, "ready\nready\n")
 
 
-def test_a_restart_is_another_process(parts: Processes, tmp_path: Path) -> None:
-    """The one before has ended when the next one starts."""
+def test_restart_replaces_the_process(parts: Processes, tmp_path: Path) -> None:
     part = parts.start(Process("one", SLEEP, tmp_path / "one.log"))
     first = part.pid
     parts.do("one", "restart")
@@ -151,8 +143,9 @@ def test_a_restart_is_another_process(parts: Processes, tmp_path: Path) -> None:
     soon("the program", lambda: is_running(part.pid))
 
 
-def test_one_that_does_not_heed_is_killed(parts: Processes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A stop always comes to an end."""
+def test_process_that_ignores_sigterm_is_killed(
+    parts: Processes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(module, "_TERMINATION_SECONDS", 0.1)
     part = shell("one", 'trap "" TERM; echo ready; exec sleep 600', tmp_path / "one.log")
     parts.start(part)
@@ -162,8 +155,7 @@ def test_one_that_does_not_heed_is_killed(parts: Processes, tmp_path: Path, monk
     assert not is_running(pid)
 
 
-def test_the_end_of_a_part_is_told_with_the_end_of_its_log(parts: Processes, tmp_path: Path) -> None:
-    """Its exit code, where the log is, and the last of it only; other parts are not blamed."""
+def test_unexpected_exit_reports_code_and_log_tail(parts: Processes, tmp_path: Path) -> None:
     parts.start(Process("healthy", SLEEP, tmp_path / "healthy.log"))
     text = "i=0; while [ $i -lt 500 ]; do echo line $i; i=$((i+1)); done; echo 'cannot listen'; exit 3"
     part = parts.start(shell("one", text, tmp_path / "one.log"))
@@ -176,8 +168,7 @@ def test_the_end_of_a_part_is_told_with_the_end_of_its_log(parts: Processes, tmp
     assert "line 100\n" not in told
 
 
-def test_signals_to_a_part_that_ended_do_nothing(parts: Processes, tmp_path: Path) -> None:
-    """It may end at any time, also between a look and a signal."""
+def test_signals_to_an_ended_process_do_nothing(parts: Processes, tmp_path: Path) -> None:
     part = parts.start(shell("one", "exit 0", tmp_path / "one.log"))
     soon("its end", lambda: part.pid is None)
     parts.do("one", "pause")
@@ -187,8 +178,7 @@ def test_signals_to_a_part_that_ended_do_nothing(parts: Processes, tmp_path: Pat
     parts.check()
 
 
-def test_a_part_that_is_not_there(parts: Processes, tmp_path: Path) -> None:
-    """The message names those that are."""
+def test_unknown_name_lists_the_known_processes(parts: Processes, tmp_path: Path) -> None:
     for name in ("etcd", "kwok"):
         parts.start(Process(name, SLEEP, tmp_path / f"{name}.log"))
     for act in (
@@ -201,7 +191,6 @@ def test_a_part_that_is_not_there(parts: Processes, tmp_path: Path) -> None:
 
 
 def test_all_stop_in_reverse_order(parts: Processes, tmp_path: Path) -> None:
-    """What was started last and needs the others ends first, and each has ended before the next is told to."""
     order = tmp_path / "order"
     for name in ("etcd", "api", "operator"):
         end = f"sleep 0.05; echo {name} >> {order}; exit 0"
@@ -213,8 +202,7 @@ def test_all_stop_in_reverse_order(parts: Processes, tmp_path: Path) -> None:
     assert parts.pids() == {}
 
 
-def test_a_part_dies_with_the_lab(tmp_path: Path) -> None:
-    """However the lab ends, even killed, nothing of it goes on running."""
+def test_process_dies_when_the_lab_is_killed(tmp_path: Path) -> None:
     program = f"""
 import time
 from pathlib import Path
@@ -235,8 +223,8 @@ time.sleep(600)
     soon("its death", lambda: not is_running(pid))
 
 
-def test_an_interrupt_of_the_lab_reaches_no_part(parts: Processes, tmp_path: Path) -> None:
-    """A Ctrl-C goes to the terminal's group of processes, and parts are not in it: the lab ends them itself."""
+def test_process_has_its_own_session(parts: Processes, tmp_path: Path) -> None:
+    """Ctrl-C goes to the terminal's process group, and the lab must stop its processes itself."""
     part = parts.start(Process("one", SLEEP, tmp_path / "one.log"))
     assert part.pid is not None
     assert os.getpgid(part.pid) == os.getsid(part.pid) == part.pid
@@ -244,23 +232,19 @@ def test_an_interrupt_of_the_lab_reaches_no_part(parts: Processes, tmp_path: Pat
 
 
 class TestWaitUntil:
-    def test_it_asks_until_it_is_so(self) -> None:
-        """And not again."""
+    def test_condition_is_polled_until_true(self) -> None:
         answers = iter([False, False, True])
         wait_until("it", lambda: next(answers), 60.0, pause=0.0)
         assert list(answers) == []
 
-    def test_it_asks_once_at_least(self) -> None:
-        """What is so already needs no time."""
+    def test_condition_is_checked_even_with_zero_timeout(self) -> None:
         wait_until("it", lambda: True, 0.0)
 
-    def test_what_did_not_come_is_named(self) -> None:
-        """With the seconds that were waited."""
+    def test_timeout_names_what_was_awaited(self) -> None:
         with pytest.raises(LabError, match=r"^the proxy: not within 0 s$"):
             wait_until("the proxy", lambda: False, 0.0, pause=0.0)
 
-    def test_an_error_ends_it(self, parts: Processes, tmp_path: Path) -> None:
-        """A part that ends while something is waited for is told at once."""
+    def test_exception_ends_the_wait(self, parts: Processes, tmp_path: Path) -> None:
         parts.start(shell("one", "kill -KILL $$", tmp_path / "one.log"))
 
         def check() -> bool:

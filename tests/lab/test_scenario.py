@@ -58,14 +58,12 @@ def refused(folder: Path, content: object) -> str:
 
 
 class TestShipped:
-    def test_there_are_some(self) -> None:
-        """Each file of the folder is a scenario of its name."""
+    def test_each_file_is_a_scenario(self) -> None:
         assert {path.name.removesuffix(".yaml") for path in FOLDER.iterdir()} <= set(names())
         assert {"smoke", "saturated-one-worker", "restart-resync"} <= set(names())
 
     @pytest.mark.parametrize("name", names())
-    def test_each_loads(self, name: str) -> None:
-        """It does something, is described, and its verdict names findings that exist."""
+    def test_scenario_has_load_description_and_valid_findings(self, name: str) -> None:
         scenario = load_scenario(name)
         assert scenario.load != ()
         assert scenario.description != ""
@@ -77,8 +75,7 @@ class TestShipped:
             assert {expected.primary, *expected.also_accept} & set(expected.must_not) == set()
 
     @pytest.mark.parametrize("name", names())
-    def test_each_works_on_parts_that_there_are(self, name: str) -> None:
-        """A part that is paused or acted on is one that the lab starts, and what is paused is resumed."""
+    def test_scenario_acts_on_known_components_and_resumes_them(self, name: str) -> None:
         scenario = load_scenario(name)
         acted = [(step.part.name, step.part.do) for step in scenario.load if step.part is not None]
         assert {*scenario.paused, *(part for part, _ in acted)} <= PARTS
@@ -87,8 +84,7 @@ class TestShipped:
             assert last in ("resume", "restart")
 
     @pytest.mark.parametrize("name", names())
-    def test_each_works_on_clusters_that_there_are(self, name: str) -> None:
-        """Clusters that a step names exist by then."""
+    def test_steps_name_only_existing_clusters(self, name: str) -> None:
         scenario = load_scenario(name)
         there: set[str] = set()
         if scenario.existing is not None:
@@ -102,8 +98,7 @@ class TestShipped:
             assert there or not (step.nudge or step.write)
 
     @pytest.mark.parametrize("name", sorted(set(names()) - UNRECORDED))
-    def test_the_verdict_is_that_of_the_shared_recording(self, name: str, shared: Path) -> None:
-        """The same has to be said of a run as of the recording of its name; what may be anything need not stand."""
+    def test_expected_verdict_matches_the_reference_recording(self, name: str, shared: Path) -> None:
         path = shared_recordings(shared)[name] / "expected.json"
         key: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
         expected = load_scenario(name).expected
@@ -113,14 +108,12 @@ class TestShipped:
         assert list(expected.must_not) == key["must_not"]
         assert _decided(expected.answer().advice) == _decided(key["advice"])
 
-    def test_every_verdict_of_the_shared_recordings_has_its_scenario(self, shared: Path) -> None:
-        """What was recorded once can be recorded again."""
+    def test_every_recording_with_a_verdict_has_a_scenario(self, shared: Path) -> None:
         paths = {name: folder / "expected.json" for name, folder in shared_recordings(shared).items()}
         judged = {name for name, path in paths.items() if "primary" in json.loads(path.read_text(encoding="utf-8"))}
         assert judged <= set(names())
 
-    def test_the_release_is_that_of_the_shared_recording(self, shared: Path) -> None:
-        """A scenario runs the KubeRay that was recorded under its name."""
+    def test_release_matches_the_reference_recording(self, shared: Path) -> None:
         for name in set(names()) - UNRECORDED:
             setup = json.loads((shared_recordings(shared)[name] / "setup.json").read_text(encoding="utf-8"))
             assert load_scenario(name).operator.release == setup["version"], name
@@ -136,10 +129,7 @@ def _decided(advice: Mapping[str, str]) -> dict[str, str]:
 
 
 class TestReleases:
-    """One load on several releases of KubeRay."""
-
-    def test_each_is_a_scenario(self, tmp_path: Path) -> None:
-        """Of the file's name and the release's, and nothing else differs."""
+    def test_each_extra_release_is_a_scenario(self, tmp_path: Path) -> None:
         first = read(tmp_path, operator={"release": "1.6.1", "concurrency": 3}, more_releases=["1.7.0", "1.8.0"])
         assert names(tmp_path) == ["one", "one-1.7.0", "one-1.8.0"]
         for release in ("1.7.0", "1.8.0"):
@@ -147,15 +137,13 @@ class TestReleases:
             assert other.operator == OperatorSettings(release=release, concurrency=3)
             assert msgspec.structs.replace(other, operator=first.operator) == first
 
-    def test_other_settings_are_scenarios_too(self, tmp_path: Path) -> None:
-        """Named by workers and QPS, on the file's release."""
+    def test_each_extra_setting_is_a_scenario(self, tmp_path: Path) -> None:
         read(tmp_path, operator={"release": "1.6.1"}, more_settings=[[4, 20, 30]])
         assert names(tmp_path) == ["one", "one-c4-q20"]
         wanted = OperatorSettings(release="1.6.1", concurrency=4, qps=20.0, burst=30)
         assert load_scenario("one-c4-q20", tmp_path).operator == wanted
 
-    def test_others_are_none(self, tmp_path: Path) -> None:
-        """A release that the file does not name, and the file's own, which has the plain name."""
+    def test_unlisted_release_is_not_a_scenario(self, tmp_path: Path) -> None:
         read(tmp_path, operator={"release": "1.7.0"}, more_releases=["1.8.0"])
         for name in ("one-1.6.1", "one-1.7.0", "one-", "two-1.8.0"):
             with pytest.raises(ScenarioError, match=rf"^no scenario {name}; there are: one, one-1\.8\.0$"):
@@ -163,8 +151,7 @@ class TestReleases:
 
 
 class TestDefaults:
-    def test_of_a_scenario(self, tmp_path: Path) -> None:
-        """What a file does not say is what most scenarios have."""
+    def test_minimal_scenario_gets_defaults(self, tmp_path: Path) -> None:
         scenario = read(tmp_path)
         assert scenario.operator == OperatorSettings(release=KUBERAY_RELEASES[-1], concurrency=1, qps=100.0, burst=200)
         assert (scenario.operator.cpu_limit_cores, scenario.operator.log_level) == (None, None)
@@ -173,8 +160,7 @@ class TestDefaults:
         assert (scenario.existing, scenario.paused, scenario.expected) == (None, (), None)
         assert (scenario.before_seconds, scenario.after_seconds, scenario.interval_seconds) == (6.0, 4.0, 2.0)
 
-    def test_of_steps(self, tmp_path: Path) -> None:
-        """RayClusters, all at once, in three namespaces; one writer; a hold that is put on."""
+    def test_minimal_steps_get_defaults(self, tmp_path: Path) -> None:
         (create, hold, write) = read(
             tmp_path,
             load=[
@@ -196,22 +182,19 @@ class TestDefaults:
         assert write.write is not None
         assert (write.write.clusters, write.write.writers) == ((), 1)
 
-    def test_of_a_rule(self, tmp_path: Path) -> None:
-        """It matches every request, does nothing, and always does it."""
+    def test_empty_fault_rule_matches_all_and_does_nothing(self, tmp_path: Path) -> None:
         (rule,) = read(tmp_path, faults={"rules": [{}]}).faults.rules
         assert rule == Rule(
             methods=(), path="", delay_ms=0.0, jitter_ms=0.0, status=0, probability=1.0, retry_after_seconds=0
         )
 
-    def test_of_a_verdict(self, tmp_path: Path) -> None:
-        """Nothing else is accepted, nothing forbidden, any advice right."""
+    def test_minimal_verdict_constrains_only_the_primary_finding(self, tmp_path: Path) -> None:
         expected = read(tmp_path, expected={"primary": "healthy"}).expected
         assert expected == Expected(primary="healthy", also_accept=(), must_not=(), advice={})
         answer = expected.answer()
         assert (answer.primary, answer.accepted, answer.must_not, answer.advice) == ("healthy", (), (), {})
 
-    def test_a_verdict_keeps_all_that_it_says(self) -> None:
-        """In the form that reports are compared with."""
+    def test_answer_keeps_all_fields_of_the_verdict(self) -> None:
         expected = Expected(
             primary="hot-key", also_accept=("healthy",), must_not=("cpu-limited",), advice={"qps": "keep"}
         )
@@ -235,16 +218,15 @@ class TestSteps:
             ("sleep_seconds", 0.0),
         ],
     )
-    def test_the_action_is_the_one_key(self, key: str, given: object) -> None:
-        """With what it holds, also where that is nothing or zero."""
+    def test_action_is_the_steps_only_key(self, key: str, given: object) -> None:
         step = msgspec.convert({key: given}, Step)
         kind, what = step.action()
         assert kind == key
         assert what is getattr(step, key)
         assert what is not None
 
-    def test_every_key_was_tried(self) -> None:
-        """A new kind of step has to be added above."""
+    def test_every_step_kind_is_covered(self) -> None:
+        """A new kind of step must be added to the test above."""
         assert len(Step.__struct_fields__) == 9
 
     @pytest.mark.parametrize(
@@ -255,8 +237,7 @@ class TestSteps:
             ({"sleep_seconds": 1.0, "wait_ready_seconds": 2.0}, "not 2: wait_ready_seconds, sleep_seconds"),
         ],
     )
-    def test_none_or_several_are_refused(self, tmp_path: Path, step: dict[str, object], told: str) -> None:
-        """The message counts and names them, and says which step it is."""
+    def test_step_without_exactly_one_key_is_rejected(self, tmp_path: Path, step: dict[str, object], told: str) -> None:
         text = refused(tmp_path, {**SMALL, "load": [{"sleep_seconds": 1.0}, step]})
         assert told in text
         assert "$.load" in text
@@ -281,28 +262,25 @@ class TestRefused:
             ({"expected": {"primary": "healthy", "advice": {"cpu": "keep"}}}, "Invalid enum value 'cpu'"),
         ],
     )
-    def test_a_key_or_value_that_does_not_belong(self, tmp_path: Path, changes: dict[str, object], told: str) -> None:
-        """File, place and fault are told."""
+    def test_unknown_key_or_invalid_value_is_rejected(
+        self, tmp_path: Path, changes: dict[str, object], told: str
+    ) -> None:
         assert told in refused(tmp_path, {**SMALL, **changes})
 
     @pytest.mark.parametrize("key", ["description", "injected", "load"])
-    def test_what_has_to_be_said(self, tmp_path: Path, key: str) -> None:
-        """A scenario without a load or a description is none."""
+    def test_missing_required_key_is_rejected(self, tmp_path: Path, key: str) -> None:
         told = refused(tmp_path, {name: value for name, value in SMALL.items() if name != key})
         assert told == f"Object missing required field `{key}`"
 
     @pytest.mark.parametrize("text", ["", "- a\n- b\n", "just words\n"])
-    def test_what_is_no_mapping(self, tmp_path: Path, text: str) -> None:
-        """An empty file, a list or a word."""
+    def test_non_mapping_is_rejected(self, tmp_path: Path, text: str) -> None:
         assert refused(tmp_path, text).startswith("Expected `object`, got ")
 
     @pytest.mark.parametrize("text", ["load: [", "a: b: c\n", "load: !!python/object:os.system {}\n", "\tload: 1\n"])
-    def test_what_is_no_yaml(self, tmp_path: Path, text: str) -> None:
-        """The parser's message says where."""
+    def test_invalid_yaml_is_rejected_with_position(self, tmp_path: Path, text: str) -> None:
         assert "line 1, column " in refused(tmp_path, text)
 
-    def test_a_name_that_is_not_there(self, tmp_path: Path) -> None:
-        """The message names those that are."""
+    def test_unknown_name_lists_the_known_scenarios(self, tmp_path: Path) -> None:
         write(tmp_path, SMALL, "two")
         write(tmp_path, SMALL, "one")
         with pytest.raises(ScenarioError, match=r"^no scenario three; there are: one, two$"):

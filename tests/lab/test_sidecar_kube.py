@@ -1,7 +1,4 @@
-"""The sidecar's client and informers against a real API server: rights, restarts, lost versions.
-
-Only etcd and the API server run. Where the lab is not built these tests are left out.
-"""
+"""The sidecar's client and informers against a real API server; skipped if the lab is not built."""
 
 import threading
 from collections.abc import Iterator
@@ -84,8 +81,8 @@ def client(plane: ApiOnly, token: str, tmp_path: Path) -> Iterator[KubeClient]:
     client.close()
 
 
-def test_the_charts_rights_allow_all_that_is_read(plane: ApiOnly, client: KubeClient) -> None:
-    """Lists, watches and gets of each kind, and a Pod's log, of which there is none here: no kubelet answers."""
+def test_chart_role_allows_all_reads(plane: ApiOnly, client: KubeClient) -> None:
+    """No Pod exists, so the allowed log request ends with 404."""
     plane.cluster.create_ray(ray_object("RayCluster", "team-a", "rbac", 0))
     for kind in KINDS.values():
         client.list_page(Selection(kind))
@@ -97,7 +94,6 @@ def test_the_charts_rights_allow_all_that_is_read(plane: ApiOnly, client: KubeCl
 
 
 def test_every_write_is_refused(plane: ApiOnly, token: str) -> None:
-    """Each write verb on each kind, and any access to Secrets, with the token of the chart's rights."""
     expected: list[tuple[str, str]] = []
     refused: list[tuple[str, str]] = []
     allowed: list[tuple[str, str, int]] = []
@@ -126,10 +122,9 @@ def test_every_write_is_refused(plane: ApiOnly, token: str) -> None:
     assert refused == expected
 
 
-def test_a_restart_and_lost_versions_are_survived(
+def test_caches_recover_from_api_server_restart_and_expired_versions(
     plane: ApiOnly, client: KubeClient, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """After each the caches show what the server has, without a restart of anything here."""
     caplog.set_level("INFO", "advisor.sidecar")
     looked: dict[str, bool] = {}
     operator = EmbeddedOperator(

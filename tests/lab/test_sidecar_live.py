@@ -1,7 +1,4 @@
-"""The sidecar as a process beside a real operator on a real API server: a burst, and a restart of the operator.
-
-Where the lab is not built this test is left out.
-"""
+"""The sidecar beside a real operator; skipped if the lab is not built."""
 
 import os
 
@@ -20,8 +17,7 @@ pytestmark = [
 ]
 
 
-def test_the_shadow_is_what_the_operator_has() -> None:
-    """In a burst and over a restart: depth, number of reconciles and queue wait are those that the operator tells."""
+def test_shadow_queue_matches_the_operators_metrics() -> None:
     with laboratory(toolbox(), print) as lab:
         phases = run_sidecar(lab, print)
     for phase in phases:
@@ -38,7 +34,7 @@ def test_the_shadow_is_what_the_operator_has() -> None:
 
 @pytest.mark.skipif(os.environ.get("ADVISOR_LAB_SIZE") != "1", reason="takes many minutes; ADVISOR_LAB_SIZE=1 runs it")
 @pytest.mark.timeout(3600)
-def test_ten_thousand_pods_fit_into_its_memory() -> None:
-    """With its default options; `pytest -s` shows its CPU too."""
+def test_ten_thousand_pods_fit_the_memory_limit() -> None:
+    """`pytest -s` also shows the CPU use."""
     with laboratory(toolbox(), print) as lab:
         assert measure_size(lab) <= 120.0

@@ -80,16 +80,14 @@ def expecting(**expected: Any) -> Scenario:
 
 
 class TestRun:
-    def test_a_recording_is_judged_by_its_scenario(self, throttled: Run) -> None:
-        """What the product says of it is in the run, and nothing is wrong where that is expected."""
+    def test_run_with_expected_verdict_has_no_faults(self, throttled: Run) -> None:
         assert throttled.faults == ()
         assert throttled.finding == "client-throttled"
         assert throttled.advice == "concurrency keep, qps raise, burst raise"
         assert throttled.workers == 1
         assert throttled.wait == 1.5
 
-    def test_what_is_wrong_is_told(self) -> None:
-        """Another finding first, a warning that must not be, and other advice, each in words."""
+    def test_wrong_finding_warning_and_advice_are_each_a_fault(self) -> None:
         scenario = expecting(primary="hot-key", must_not=["client-throttled"], advice={"qps": "keep", "burst": "any"})
         run = judge("x", scenario, RECORDINGS / "throttled-one-worker", {})
         assert run.faults == (
@@ -98,18 +96,15 @@ class TestRun:
             "advises qps raise, not keep",
         )
 
-    def test_as_defensible_is_right_too(self) -> None:
-        """A finding that is accepted beside the first choice."""
+    def test_accepted_alternative_is_no_fault(self) -> None:
         scenario = expecting(primary="hot-key", also_accept=["client-throttled"])
         assert judge("x", scenario, RECORDINGS / "throttled-one-worker", {}).faults == ()
 
-    def test_where_nothing_is_expected_nothing_is_wrong(self) -> None:
-        """As in a run that only shows that the lab works."""
+    def test_scenario_without_expectation_has_no_faults(self) -> None:
         assert load_scenario("smoke").expected is None
         assert judge("smoke", load_scenario("smoke"), RECORDINGS / "standby-replica", {}).faults == ()
 
-    def test_the_suite_is_of_scenarios(self) -> None:
-        """Each exists and has a verdict, and the load of the closed loop comes before it."""
+    def test_suite_has_only_scenarios_with_verdicts(self) -> None:
         assert set(SUITE) <= set(names())
         assert [name for name in SUITE if load_scenario(name).expected is None] == []
         assert SATURATED in SUITE
@@ -117,35 +112,30 @@ class TestRun:
 
 
 class TestLoop:
-    def test_its_text(self) -> None:
-        """What was changed, what came of it, and whether it was predicted, in one line."""
+    def test_successful_loop_is_summarised_without_faults(self) -> None:
         assert LOOP.text == (
             "1 -> 4 workers: better; mean wait 8.00 -> 2.50 s in the load; "
             "predicted 2.00 (1.50 to 3.00) s, measured 2.25 s: inside"
         )
         assert LOOP.faults == []
 
-    def test_a_change_that_did_not_help(self) -> None:
-        """The comparison's own outcome counts."""
+    def test_outcome_other_than_better_is_a_fault(self) -> None:
         loop = dataclasses.replace(LOOP, outcome=Outcome.NO_CLEAR_CHANGE)
         assert loop.faults == ["the comparison says no clear change, not better"]
 
     @pytest.mark.parametrize("result", [PredictionResult.ABOVE, PredictionResult.BELOW, PredictionResult.NOT_CHECKED])
-    def test_a_prediction_that_did_not_come_true(self, result: PredictionResult) -> None:
-        """Above, below or not to be told: in each case the interval and what came are told."""
+    def test_unconfirmed_forecast_is_a_fault(self, result: PredictionResult) -> None:
         loop = dataclasses.replace(LOOP, check=msgspec.structs.replace(CHECK, measured=None, result=result))
         (fault,) = loop.faults
         assert fault == f"the wait was predicted as 1.50 to 3.00 s; {loop.text}"
         assert f"measured None s: {result.value}" in fault
 
     @pytest.mark.parametrize("after", [8.0, 9.5])
-    def test_a_wait_that_did_not_fall(self, after: float) -> None:
-        """Whatever the comparison says."""
+    def test_wait_that_did_not_fall_is_a_fault(self, after: float) -> None:
         loop = dataclasses.replace(LOOP, wait_after=after)
         assert loop.faults == [f"the wait did not fall; {loop.text}"]
 
-    def test_from_two_runs(self, runs: list[Run]) -> None:
-        """Workers and waits are those of the runs, outcome and prediction those of the product's comparison."""
+    def test_loop_is_built_from_two_runs(self, runs: list[Run]) -> None:
         before, after = (next(run for run in runs if run.scenario == name) for name in (SATURATED, ADVISED))
         loop = Loop.of(before, after)
         assert (loop.workers_before, loop.workers_after) == (1, 10)
@@ -165,8 +155,7 @@ class TestClosedLoop:
         plane.cluster.close()
         return Laboratory(Toolbox({}), tmp_path, plane, NoContainer(), print)
 
-    def test_without_advice_there_is_nothing_to_take(self, lab: Laboratory, tmp_path: Path) -> None:
-        """The reason that the product gives is told."""
+    def test_missing_advice_is_a_fault_with_its_reason(self, lab: Laboratory, tmp_path: Path) -> None:
         _left(tmp_path / SATURATED, RECORDINGS / "standby-replica", 1.0, 1.0)
         said: list[str] = []
         (fault,) = closed_loop(lab, tmp_path, said.append)
@@ -175,15 +164,13 @@ class TestClosedLoop:
         assert len(fault) > len(start)
         assert said == []
 
-    def test_without_a_run_there_is_nothing_to_advise_on(self, lab: Laboratory, tmp_path: Path) -> None:
-        """Where the run before failed, that is told, and further scenarios can run."""
+    def test_missing_first_run_is_an_error(self, lab: Laboratory, tmp_path: Path) -> None:
         with pytest.raises(LabError, match=f"{SATURATED} left no recording"):
             closed_loop(lab, tmp_path, print)
 
 
 class TestReports:
-    def test_runs_are_read_again(self, runs: list[Run], out: Path) -> None:
-        """Each folder with an ``expected.json``, run by run; the one under advice has no verdict."""
+    def test_runs_are_read_from_their_folders(self, runs: list[Run], out: Path) -> None:
         assert [str(run.folder.relative_to(out)) for run in runs] == [
             f"run-1/{SATURATED}",
             f"run-1/{ADVISED}",
@@ -195,8 +182,7 @@ class TestReports:
         assert [run.faults for run in runs] == [()] * 5
         assert runs[-1].measured["makespan_seconds"] == 33.0
 
-    def test_of_nothing(self, tmp_path: Path) -> None:
-        """A folder that is empty or not there holds no runs."""
+    def test_empty_or_missing_folder_has_no_runs(self, tmp_path: Path) -> None:
         assert read_runs(tmp_path) == []
         assert read_runs(tmp_path / "missing") == []
 
@@ -209,8 +195,7 @@ class TestReports:
         path.write_text(json.dumps(key), encoding="utf-8")
         return tables(runs, {path.parent.name: path.parent})
 
-    def test_tables_are_whole(self, text: str) -> None:
-        """Each follows an empty line, and each of its rows has as many cells as its head."""
+    def test_tables_are_well_formed(self, text: str) -> None:
         found = []
         for block in text.split("\n\n"):
             lines = block.splitlines()
@@ -227,8 +212,7 @@ class TestReports:
         ]
         assert text.endswith("\n")
 
-    def test_what_they_say(self, text: str) -> None:
-        """When, where and with what it ran; verdicts here and of the shared recordings; the loop."""
+    def test_tables_show_date_versions_verdicts_and_loop(self, text: str) -> None:
         lines = text.splitlines()
         assert lines[0] == "Runs of 2026-11-29: 5."
         assert lines[2].startswith("Machine: ")
@@ -240,8 +224,7 @@ class TestReports:
         assert f"| standby-replica | 1.7.0 | 1 | {standby} | 1 of 1 | no such recording |  |" in lines
         assert any(line.startswith("| run-1 | 1 -> 10 | 8.25 -> 1.75 | ") for line in lines)
 
-    def test_they_stand_between_the_marks(self, tmp_path: Path) -> None:
-        """The text around stays as it is, and a second time replaces the first."""
+    def test_rewrite_replaces_only_text_between_marks(self, tmp_path: Path) -> None:
         path = tmp_path / "lab.md"
         before, after = "# The lab\n\n<!-- runs: begin -->\n", "<!-- runs: end -->\n\nMore — of it.\n"
         path.write_text(f"{before}old\n{after}", encoding="utf-8")
@@ -249,8 +232,7 @@ class TestReports:
             rewrite(path, text)
             assert path.read_text(encoding="utf-8") == f"{before}{text}{after}"
 
-    def test_the_document_has_the_marks(self) -> None:
-        """Once each, in order, so that tables have a place."""
+    def test_page_has_each_mark_once_in_order(self) -> None:
         text = (ROOT / "docs" / "validation" / "lab.md").read_text(encoding="utf-8")
         assert text.count("<!-- runs: begin -->\n") == text.count("<!-- runs: end -->\n") == 1
         assert text.index("<!-- runs: begin -->") < text.index("<!-- runs: end -->")
