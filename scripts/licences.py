@@ -50,6 +50,7 @@ _READ = {
     "pyproject-hooks": "MIT",
     "python-dateutil": "Apache-2.0 OR BSD-3-Clause",
     "pywin32": "PSF-2.0",
+    "socksio": "MIT",
     "tomlkit": "MIT",
     "trove-classifiers": "Apache-2.0",
     "tzdata": "Apache-2.0",

@@ -164,7 +164,7 @@ def log_to_stderr() -> None:
     handler = logging.StreamHandler()
     handler.setFormatter(formatter)
     logging.basicConfig(level=logging.INFO, handlers=[handler])
-    for library in ("httpx", "httpx2", "httpcore", "lightkube", "mcp"):
+    for library in ("httpx", "httpx2", "httpcore", "mcp"):
         # These log each request at level info.
         logging.getLogger(library).setLevel(logging.WARNING)
     # A full disk or a closed pipe behind standard error must not raise.

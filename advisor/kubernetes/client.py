@@ -1,10 +1,11 @@
-"""Client of the API server, on lightkube; it sends GET requests only.
+"""Client of the API server; it sends GET requests only.
 
 Responses are returned undecoded, since decoding what is not kept would cost most of the sidecar's CPU budget.
 """
 
 import contextlib
 import importlib
+import logging
 import math
 import os
 import threading
@@ -13,15 +14,15 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any, Final
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, Final
 
-from advisor.errors import InputFormatError, InputNotFoundError, SettingsError, make_install_hint
+from advisor.errors import SettingsError, make_install_hint
 from advisor.kubernetes.kinds import Selection
-from advisor.kubernetes.kubeconfig import adapt_exec_plugin, list_files, merge_files
+from advisor.kubernetes.kubeconfig import load_access
 from advisor.kubernetes.reader import (
     AnswerStream,
     KubeError,
-    failure,
     get_retry_pause_seconds,
     make_error,
     read_bounded,
@@ -30,6 +31,11 @@ from advisor.kubernetes.server_clock import ServerClock
 from advisor.queueing.rate_limiters import DEFAULT_CLIENT_BURST, DEFAULT_CLIENT_QPS, ClientBuckets
 from advisor.queueing.types import NANOSECONDS_PER_SECOND
 
+if TYPE_CHECKING:
+    from advisor.kubernetes.credentials import Credential
+    from advisor.kubernetes.transport import Transport
+
+_LOG: Final = logging.getLogger(__name__)
 PAGE_OBJECTS: Final = 500
 PORT_FORWARD_VERBS: Final = ("get", "create")
 """RBAC verbs on pods/portforward. A WebSocket starts as a GET; since Kubernetes 1.35 it needs `create` as well.
@@ -57,7 +63,7 @@ A watch gets a bookmark about every minute, so its silence is an error. A log ma
 class ClientSettings:
     """Address, credentials and rate limit of a client."""
 
-    kubeconfig: Path | None = None  # None: the Pod's service account, else $KUBECONFIG, else ~/.kube/config
+    kubeconfig: Path | None = None  # None: $KUBECONFIG, else ~/.kube/config, else the Pod's service account
     context: str = ""
     qps: float = DEFAULT_CLIENT_QPS  # for each kind; negative for no limit
     burst: int = DEFAULT_CLIENT_BURST
@@ -125,7 +131,7 @@ class KubeClient:
 
     def __init__(
         self,
-        http: Any,
+        http: "Transport",
         failures: tuple[type[Exception], ...],
         limiter: ClientLimiter,
         cancellation: threading.Event,
@@ -256,10 +262,12 @@ class KubeClient:
     def _open(self, request: _Request) -> Iterator[tuple[AnswerStream, float]]:
         """Yield the accepted response and its monotonic deadline; the request counts until the block ends."""
         self._wait_for_limiter(request)
+        # A login does not count towards the timeout.
+        credential = self._authenticate(request)
         began = time.monotonic()
         deadline = math.inf if request.timeout_seconds is None else began + request.timeout_seconds
         try:
-            yield self._send_with_retries(request, deadline), deadline
+            yield self._send_with_retries(request, credential, deadline), deadline
         finally:
             identity = (request.kind, request.verb)
             with self._lock:
@@ -271,10 +279,17 @@ class KubeClient:
         if seconds and self._cancellation.wait(seconds):
             raise KubeError("not sent: the client is being stopped", where=request.where)
 
-    def _send_with_retries(self, request: _Request, deadline: float) -> AnswerStream:
+    def _authenticate(self, request: _Request) -> "Credential":
+        self._enter(request.where)
+        try:
+            return self._http.authenticate()
+        finally:
+            self._leave()
+
+    def _send_with_retries(self, request: _Request, credential: "Credential", deadline: float) -> AnswerStream:
         retries = 0
         while True:
-            answer, stream = self._send(request, deadline)
+            answer, stream = self._send(request, credential, deadline)
             if answer.is_success or (stream.status == HTTPStatus.SWITCHING_PROTOCOLS and "Upgrade" in request.headers):
                 return stream
             with stream:
@@ -286,7 +301,7 @@ class KubeClient:
             retries += 1
             self._wait_for_limiter(request)
 
-    def _send(self, request: _Request, deadline: float) -> tuple[Any, AnswerStream]:
+    def _send(self, request: _Request, credential: "Credential", deadline: float) -> tuple[Any, AnswerStream]:
         """Send a GET request and return the response once it starts."""
         where = request.where
         # Compression would cost both ends more CPU than it saves on a cluster's own network.
@@ -298,14 +313,10 @@ class KubeClient:
         timeout = (min(_CONNECT_SECONDS, left), silence, min(_READ_SECONDS, left), min(_CONNECT_SECONDS, left))
         self._enter(where)
         try:
-            built = self._http.build_request("GET", request.path, params=given, headers=headers, timeout=timeout)
-            answer = self._http.send(built, stream=True)
-        except self._failures as error:
+            answer = self._http.send(credential, request.path, given, headers, timeout)
+        except BaseException:
             self._leave()
-            raise failure("no response", error, where) from error
-        except (KeyError, TypeError, ValueError) as error:
-            self._leave()
-            raise KubeError("not sent: the kubeconfig's exec plugin returned no token", where=where) from error
+            raise
         if not request.kind.endswith(_RELAYED_SUBRESOURCES):
             self._clock.observe(answer.headers.get("Date"), sent_at)
         stream = AnswerStream(answer, self._failures, where, self._forget)
@@ -341,53 +352,25 @@ class KubeClient:
 
 def check_client(settings: ClientSettings) -> None:
     """Import what a client needs and read its configuration, so that missing parts are errors at the start."""
-    for name in (
-        "lightkube.core.exceptions",
-        "lightkube.config.client_adapter",
-        "lightkube.config.kubeconfig",
-        "httpx2",
-    ):
-        _module(name)
-    _configuration(settings, _module("lightkube.core.exceptions"))
+    _import_transport()
+    load_access(settings.kubeconfig, settings.context, os.environ)
 
 
 def connect(settings: ClientSettings, cancellation: threading.Event) -> KubeClient:
     """Return a client of the API server, without a request yet; errors as for `check_client`."""
-    exceptions = _module("lightkube.core.exceptions")
-    config = _configuration(settings, exceptions)
-    adapter, httpx = _module("lightkube.config.client_adapter"), _module("httpx2")
-    try:
-        http = adapter.Client(config, adapter.ConnectionParams(timeout=_READ_SECONDS))
-    except (exceptions.ConfigError, AssertionError, OSError, TypeError, AttributeError, ValueError) as error:
-        raise InputFormatError(
-            f"credentials cannot be used: {error}", where=str(settings.kubeconfig or "kubeconfig")
-        ) from error
-    failures = (httpx.HTTPError, httpx.StreamError, httpx.InvalidURL, exceptions.ConfigError, OSError, RuntimeError)
+    transport = _import_transport()
+    access = load_access(settings.kubeconfig, settings.context, os.environ)
+    if access.unknown_keys:
+        _LOG.warning("%s: unknown keys have no effect: %s", access.where, ascii(", ".join(access.unknown_keys)))
     limiter = ClientLimiter(ClientBuckets(settings.qps, settings.burst))
-    return KubeClient(http, failures, limiter, cancellation, config.namespace)
+    http = transport.Transport(access, os.environ, cancellation)
+    return KubeClient(http, transport.FAILURES, limiter, cancellation, access.namespace)
 
 
-def _configuration(settings: ClientSettings, exceptions: Any) -> Any:
-    source = _module("lightkube.config.kubeconfig").KubeConfig
-    if settings.kubeconfig is None and not settings.context:
-        with contextlib.suppress(exceptions.ConfigError, KeyError):
-            return source.from_service_account().get()
-    files = list_files(os.environ) if settings.kubeconfig is None else [settings.kubeconfig]
-    merged = merge_files(files)
-    where = os.pathsep.join(map(str, files))
+def _import_transport() -> ModuleType:
     try:
-        adapt_exec_plugin(merged, settings.context)
-        config = source.from_dict(merged).get(settings.context or None)
-    except exceptions.ConfigError as error:
-        raise InputNotFoundError(str(error), where=where) from error
-    except (OSError, KeyError, TypeError, AttributeError, ValueError) as error:
-        raise InputFormatError(f"cannot be used: {type(error).__name__}: {error}", where=where) from error
-    # A context may do without a user, as that of `kubectl proxy` does.
-    return config._replace(user=config.user or _module("lightkube.config.models").User())
-
-
-def _module(name: str) -> Any:
-    try:
-        return importlib.import_module(name)
+        for name in ("httpx2", "wsproto"):
+            importlib.import_module(name)
     except ImportError as error:
-        raise SettingsError(f"watching a cluster needs lightkube: {error}", hint=_HINT) from error
+        raise SettingsError(f"watching a cluster needs the extra `kubernetes`: {error}", hint=_HINT) from error
+    return importlib.import_module("advisor.kubernetes.transport")

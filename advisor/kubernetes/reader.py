@@ -151,7 +151,9 @@ def failure(what: str, error: Exception, where: str) -> KubeError:
     # Imported here, as it is optional; a failure shows that it is installed.
     is_silent = isinstance(error, importlib.import_module("httpx2").ReadTimeout)
     kind = SilenceError if is_silent else KubeError
-    return kind(f"{what}: {str(error) or type(error).__name__}", where=where)
+    reason = str(error) or type(error).__name__
+    hint = "check certificate-authority and tls-server-name in the kubeconfig" if "VERIFY_FAILED" in reason else ""
+    return kind(f"{what}: {reason}", where=where, hint=hint)
 
 
 def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
@@ -164,10 +166,16 @@ def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
                 break
     status: int = answer.status_code
     message = _message(text) or answer.reason_phrase or "no reason is given"
+    hint = _HINTS.get(status, "")
+    if status == HTTPStatus.FORBIDDEN and "cannot impersonate" in message:
+        # No request can succeed, and no rule for the requested resource would help: it counts as refused credentials.
+        status, hint = HTTPStatus.UNAUTHORIZED, "your user needs the verb impersonate, or a kubeconfig without `as`"
+    elif status == HTTPStatus.FORBIDDEN and where.endswith("/portforward"):
+        hint = "a port-forward needs get and create on pods/portforward"
     return KubeError(
-        f"{status}: {message}",
+        f"{answer.status_code}: {message}",
         where=where,
-        hint=_HINTS.get(status, ""),
+        hint=hint,
         status=status,
         retry_after_seconds=retry_after_seconds(answer.headers.get("Retry-After")) or 0.0,
     )

@@ -74,7 +74,7 @@ class Settings:
     namespaces: tuple[str, ...] = ()
     """Namespaces to watch; none for all."""
     kubeconfig: Path | None = None
-    """Kubeconfig; None for the Pod's service account, or the default file outside of a cluster."""
+    """Kubeconfig; None for $KUBECONFIG, else the default file, else the Pod's service account."""
     qps: float = 10.0
     """Requests a second to the API server for each kind; a tenth of KubeRay's default."""
     burst: int = 20

@@ -123,7 +123,7 @@ def test_image_pins_match_the_tested_pins() -> None:
         return set(re.findall(r"^([a-z0-9-]+==[^ ;\\]+)", text, re.MULTILINE))
 
     assert pins("runtime.txt") <= pins("image.txt") <= pins("dev.txt")
-    assert any(pin.startswith("lightkube==") for pin in pins("image.txt"))
+    assert any(pin.startswith("wsproto==") for pin in pins("image.txt"))
 
 
 @pytest.mark.parametrize(

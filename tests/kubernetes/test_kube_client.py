@@ -185,9 +185,8 @@ def test_close_wakes_readers_and_fails_later_requests(client: KubeClient) -> Non
     client.close()
 
 
-def test_missing_lightkube_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("lightkube", "lightkube.core", "lightkube.core.exceptions"):
-        monkeypatch.setitem(sys.modules, name, None)
+def test_missing_extra_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "httpx2", None)
     with pytest.raises(SettingsError, match=r"pip install '\.\[kubernetes\]'"):
         connect(ClientSettings(), threading.Event())
 
@@ -211,7 +210,7 @@ def test_a_kubeconfig_that_is_missing_or_broken_is_named(tmp_path: Path) -> None
 
 def test_unusable_credentials_are_an_error(tmp_path: Path) -> None:
     path = write_kubeconfig(tmp_path / "kubeconfig", "https://127.0.0.1:9")
-    path.write_text(path.read_text().replace(f'"token": "{TOKEN}"', '"client-certificate": "/nowhere"'))
+    path.write_text(path.read_text().replace(f'"token": "{TOKEN}"', '"client-certificate": "/no", "client-key": "/no"'))
     with pytest.raises(InputFormatError, match="credentials cannot be used"):
         connect(ClientSettings(kubeconfig=path), threading.Event())
 

@@ -1,6 +1,5 @@
 """Kubeconfigs with several files and exec plugins, against a server on loopback."""
 
-import base64
 import json
 import os
 import stat
@@ -12,9 +11,10 @@ from typing import Any, Final
 import pytest
 
 from advisor.errors import InputFormatError, InputNotFoundError
+from advisor.kubernetes import kubeconfig
 from advisor.kubernetes.client import ClientSettings, connect
 from advisor.kubernetes.kinds import KINDS, Selection
-from advisor.kubernetes.kubeconfig import adapt_exec_plugin, list_files, merge_files
+from advisor.kubernetes.kubeconfig import list_files, load_access, merge_files
 from advisor.kubernetes.reader import KubeError
 from tests.kubernetes.fake_api_server import TOKEN, ApiServer, served
 
@@ -142,27 +142,6 @@ class TestExecPlugin:
             "spec": {"interactive": False, "cluster": cluster},
         }
 
-    def test_exec_plugin_gets_ca_file_as_data(self, tmp_path: Path) -> None:
-        (tmp_path / "ca.crt").write_text("made up", encoding="utf-8")
-        plugin = {"apiVersion": "client.authentication.k8s.io/v1", "command": "plugin", "provideClusterInfo": True}
-        config = merge_files(
-            [
-                write(
-                    tmp_path / "config",
-                    clusters={"c": {"server": "https://api", "certificate-authority": "ca.crt"}},
-                    users={"u": {"exec": plugin}},
-                    contexts={"x": {"cluster": "c", "user": "u"}},
-                    current="x",
-                )
-            ]
-        )
-        adapt_exec_plugin(config, "")
-        (variable,) = config["users"][0]["user"]["exec"]["env"]
-        assert json.loads(variable["value"])["spec"]["cluster"] == {
-            "server": "https://api",
-            "certificate-authority-data": base64.b64encode(b"made up").decode(),
-        }
-
     @pytest.mark.parametrize(
         ("script", "message"),
         [
@@ -191,3 +170,94 @@ def test_context_without_user_sends_no_credentials(address: str, tmp_path: Path)
     )
     with pytest.raises(KubeError, match="401"):
         ask(kubeconfig=config)
+
+
+def write_context(path, cluster=None, user=None):
+    return write(
+        path,
+        clusters={"c": {"server": "https://127.0.0.1:9"} | (cluster or {})},
+        users={"u": user or {}},
+        contexts={"x": {"cluster": "c", "user": "u"}},
+        current="x",
+    )
+
+
+class TestServiceAccount:
+    @pytest.fixture
+    def environ(self, tmp_path, monkeypatch):
+        (tmp_path / "token").write_text(TOKEN)
+        (tmp_path / "namespace").write_text("ray-system\n")
+        monkeypatch.setattr(kubeconfig, "SERVICE_ACCOUNT_FOLDER", tmp_path)
+        return {
+            "KUBERNETES_SERVICE_HOST": "::1",
+            "KUBERNETES_SERVICE_PORT": "9",
+            "KUBECONFIG": str(tmp_path / "config"),
+        }
+
+    @pytest.mark.parametrize("has_empty_file", [False, True])
+    def test_is_used_without_current_context(self, environ, tmp_path, has_empty_file):
+        if has_empty_file:
+            (tmp_path / "config").touch()
+        access = load_access(None, "", environ)
+        assert (access.cluster.server, access.namespace) == ("https://[::1]:9", "ray-system")
+        assert access.cluster.certificate_authority == str(tmp_path / "ca.crt")
+        assert access.user.token_file == str(tmp_path / "token")
+
+    def test_kubeconfig_takes_precedence(self, environ, tmp_path):
+        write_context(tmp_path / "config")
+        assert load_access(None, "", environ).cluster.server == "https://127.0.0.1:9"
+
+    def test_does_not_replace_broken_or_requested_context(self, environ, tmp_path):
+        with pytest.raises(InputNotFoundError):
+            load_access(None, "staging", environ)
+        write(tmp_path / "config", contexts={"x": {"cluster": "gone"}}, current="x")
+        with pytest.raises(InputNotFoundError, match="cluster 'gone' not found"):
+            load_access(None, "", environ)
+
+
+@pytest.mark.parametrize(
+    ("cluster", "user", "named"),
+    [
+        ({}, {"auth-provider": {"name": "gcp"}}, "auth-provider gcp"),
+        ({}, {"auth-provider": {"name": "oidc", "config": {"refresh-token": "r"}}}, "auth-provider oidc"),
+        ({}, {"as-groups": ["admins"]}, "as-groups"),
+        ({}, {"token": "t", "username": "u"}, "token and username"),
+        ({}, {"tokenFile": "missing"}, "tokenFile"),
+        ({}, {"token": "SECRET\nSECRET"}, "line break"),
+        ({}, {"client-certificate-data": "YQ==", "client-key-data": "YQ=="}, "client certificate"),
+        ({}, {"client-certificate-data": "YQ==", "client-key": "missing"}, "client-key"),
+        ({}, {"exec": {"command": "p", "apiVersion": "v9"}}, "apiVersion v9"),
+        ({}, {"exec": {"command": "p", "apiVersion": "v9", "interactiveMode": "Often"}}, "interactiveMode"),
+        ({"proxy-url": "socks4://user:SECRET@127.0.0.1:9"}, {}, "proxy-url"),
+        ({"server": "ftp://127.0.0.1:9"}, {}, "server"),
+        ({"server": ""}, {}, "server"),
+        ({"certificate-authority-data": "YQ=="}, {}, "certificate-authority"),
+        ({"certificate-authority-data": "Y"}, {}, "certificate-authority-data"),
+        ({"certificate-authority": "ca", "insecure-skip-tls-verify": True}, {}, "insecure-skip-tls-verify"),
+    ],
+)
+def test_unusable_key_is_refused_by_name(tmp_path, cluster, user, named):
+    with pytest.raises(InputFormatError) as refused:
+        ask(kubeconfig=write_context(tmp_path / "config", cluster, user))
+    assert named in refused.value.message
+    assert "SECRET" not in str(refused.value)
+
+
+def test_unknown_key_is_named_in_warning(address, tmp_path, caplog):
+    plugin = {"command": "unused", "apiVersion": "unused", "timeout": 3}
+    cluster = {"server": address, "tls-servername": "api"}
+    ask(kubeconfig=write_context(tmp_path / "config", cluster, {"token": TOKEN, "exec": plugin}))
+    assert "cluster.tls-servername, user.exec.timeout" in caplog.text
+
+
+def test_syntax_error_does_not_quote_token(tmp_path):
+    (tmp_path / "config").write_text("users:\n- user: {token: SECRET: x: [}\n")
+    with pytest.raises(InputFormatError, match="line 2") as refused:
+        merge_files([tmp_path / "config"])
+    assert "SECRET" not in str(refused.value)
+
+
+@pytest.mark.parametrize("text", ['{\n\t"current-context": "2026-01-01"\n}', "current-context: 2026-01-01"])
+def test_tabs_in_json_and_dates_in_yaml_are_read_as_in_go(tmp_path, text):
+    (tmp_path / "config").write_text(text)
+    assert merge_files([tmp_path / "config"])["current-context"] == "2026-01-01"

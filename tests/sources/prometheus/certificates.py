@@ -49,9 +49,11 @@ class Pair:
 class Authority:
     """Signs certificates in a folder."""
 
-    def __init__(self, folder: Path, name: str) -> None:
+    def __init__(self, folder: Path, name: str, *, has_key_identifiers: bool = True) -> None:
         self._folder = folder
-        (folder / "ca.cnf").write_text(_CONFIG, encoding="utf-8")
+        none = "subjectKeyIdentifier = none\nauthorityKeyIdentifier = none\n"
+        old = _CONFIG.replace("subjectKeyIdentifier = hash\n", none).replace("[leaf]\n", f"[leaf]\n{none}")
+        (folder / "ca.cnf").write_text(_CONFIG if has_key_identifiers else old, encoding="utf-8")
         (folder / "index.txt").touch()
         (folder / "serial").write_text("01\n", encoding="utf-8")
         self.cert = folder / "ca.pem"

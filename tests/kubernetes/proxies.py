@@ -1,0 +1,50 @@
+"""HTTP and SOCKS5 proxies on loopback; each reaches one port of loopback only."""
+
+import contextlib
+import select
+import socket
+import socketserver
+import threading
+
+from tests.sources.servers import lasting
+
+
+def _accept_connect(handler):
+    lines = iter(handler.rfile.readline, b"\r\n")
+    handler.server.requests.append(b"".join(lines))
+    handler.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
+
+
+def _accept_socks(handler):
+    read = handler.rfile.read
+    read(read(2)[1])
+    handler.wfile.write(b"\x05\x00")
+    is_name = read(4)[3] == 3
+    handler.server.requests.append(read(read(1)[0] if is_name else 4))
+    read(2)
+    handler.wfile.write(b"\x05\x00\x00\x01" + bytes(6))
+
+
+class _Handler(socketserver.StreamRequestHandler):
+    def handle(self):
+        self.server.accept(self)
+        with socket.create_connection(("127.0.0.1", self.server.target_port)) as target, contextlib.suppress(OSError):
+            peers = {self.connection: target, target: self.connection}
+            while True:
+                for source in select.select(list(peers), [], [])[0]:
+                    if not (data := source.recv(65536)):
+                        return
+                    peers[source].sendall(data)
+
+
+@contextlib.contextmanager
+def proxying(scheme, target_port, tls_context=None):
+    """Yield a proxy's URL, and the list of its requests."""
+    server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), _Handler)
+    server.daemon_threads = True
+    server.requests, server.target_port = [], target_port
+    server.accept = _accept_socks if scheme == "socks5" else _accept_connect
+    if scheme == "https":
+        server.socket = tls_context.wrap_socket(server.socket, server_side=True)
+    with lasting(server, threading.Event()):
+        yield f"{scheme}://127.0.0.1:{server.server_address[1]}", server.requests
