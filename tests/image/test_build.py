@@ -98,7 +98,11 @@ def test_process_is_unprivileged_and_writes_only_to_tmp_and_volume(built: Built)
 
 def test_extras_are_installed_and_example_is_analysed(built: Built) -> None:
     assert "--log-pod" in built.run("sidecar", "--help").stdout
-    found = built.run("-c", "import advisor.kubernetes.transport, socksio, wsproto, advisor.mcp.server", entry=("/opt/kuberay-advisor/bin/python",))
+    found = built.run(
+        "-c",
+        "import advisor.kubernetes.transport, socksio, wsproto, advisor.mcp.server",
+        entry=("/opt/kuberay-advisor/bin/python",),
+    )
     assert found.stderr == ""
     (example,) = built.environment.glob("lib/python3.*/site-packages/advisor/examples/saturated-one-worker")
     done = built.run("analyze", "--recording", f"/{example.relative_to(built.machine.layer(built.stage))}")

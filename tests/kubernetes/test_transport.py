@@ -85,7 +85,9 @@ def encode(path):
 def make_plugin(folder, *statuses, before="", **keys):
     """Return a user whose plugin returns one status after another, and counts its runs in `plugin.runs`."""
     for number, status in enumerate(statuses, 1):
-        (folder / f"plugin.{number}").write_text(json.dumps({"apiVersion": V1, "kind": "ExecCredential", "status": status}))
+        (folder / f"plugin.{number}").write_text(
+            json.dumps({"apiVersion": V1, "kind": "ExecCredential", "status": status})
+        )
     write_plugin(folder / "plugin", f'#!/bin/sh\n{before}\necho >>"$0.runs"\ncat "$0.$(($(wc -l <"$0.runs")))"\n')
     return {"exec": {"apiVersion": V1, "command": "./plugin", **keys}}
 

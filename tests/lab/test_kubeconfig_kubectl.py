@@ -44,7 +44,11 @@ class TlsApi(ApiOnly):
 
     def make_cluster(self):
         authority = encode(self.authority.cert)
-        return {"server": self.api_address, "tls-server-name": "elsewhere.example", "certificate-authority-data": authority}
+        return {
+            "server": self.api_address,
+            "tls-server-name": "elsewhere.example",
+            "certificate-authority-data": authority,
+        }
 
 
 @pytest.fixture(scope="module")
