@@ -200,7 +200,7 @@ class _Loader(yaml.SafeLoader):
     """Leaves dates as text, as Go's reader does."""
 
 
-_Loader.add_constructor("tag:yaml.org,2002:timestamp", _Loader.construct_scalar)
+_Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda _, node: node.value)
 
 
 def _parse(text: bytes) -> Any:
