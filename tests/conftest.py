@@ -1,5 +1,6 @@
 """Fixtures and settings that all tests share."""
 
+import importlib
 import os
 import signal
 import sys
@@ -10,7 +11,8 @@ from typing import Final
 import hypothesis
 import pytest
 
-from tests.support import EXTERNAL, MISSING_PROGRAM, ROOT, SHARED, Golden, golden_from, link_entries
+from tests.sources.servers import FastClock
+from tests.support import EXTERNAL, MISSING_PROGRAM, PATIENT_SCRAPES, ROOT, SHARED, Golden, golden_from, link_entries
 
 # Variables of the caller's shell that change what commands print or whom they ask.
 _LEAKING: Final = frozenset(
@@ -55,9 +57,12 @@ _LONGEST: Final = (
     "test_reproducible.py",
 )
 
-# Times vary under coverage and on busy machines; pytest-timeout stops what hangs.
-hypothesis.settings.register_profile("advisor", deadline=None, print_blob=True)
-hypothesis.settings.load_profile("advisor")
+# Property tests try the same examples in each run; `make fuzz` tries new ones. Times vary on busy machines.
+hypothesis.settings.register_profile(
+    "random", deadline=None, print_blob=True, derandomize=False, suppress_health_check=[hypothesis.HealthCheck.too_slow]
+)
+hypothesis.settings.register_profile("seeded", hypothesis.settings.get_profile("random"), derandomize=True)
+hypothesis.settings.load_profile("seeded")
 
 
 @pytest.hookimpl(trylast=True)
@@ -84,6 +89,20 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
             monkeypatch.delenv(name)
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("LINES", "25")
+
+
+@pytest.fixture
+def patient_scrapes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a command's scrapes even if they start late or take longer than their interval."""
+    for name, value in PATIENT_SCRAPES.items():
+        monkeypatch.setattr(f"advisor.sources.scraping.{name}", value)
+
+
+@pytest.fixture
+def instant_scrapes(patient_scrapes: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run a command's scrapes in virtual time."""
+    for module in ("advisor.sources.scraping", "advisor.cli.record"):
+        monkeypatch.setattr(importlib.import_module(module), "Clock", FastClock)
 
 
 @pytest.fixture(scope="session")

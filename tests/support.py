@@ -20,6 +20,13 @@ SHARED: Final = ROOT / "tests" / "shared"
 EXTERNAL: Final = Path(os.environ.get("ADVISOR_SHARED") or ROOT.parent / "shared")
 """Optional data outside the repository; see tests/shared/README.md."""
 MISSING_PROGRAM: Final = "missing program"
+PATIENT_SCRAPES: Final = {"_LATE_SECONDS": 60.0, "_TIMEOUT_SHARE": 1000.0}
+"""Limits of advisor.sources.scraping under which a busy machine loses no scrape, even at short intervals."""
+PATIENT_MAIN: Final = (
+    f"from advisor.sources import scraping; vars(scraping).update({PATIENT_SCRAPES}); "
+    "from advisor.cli import main; main()"
+)
+"""The command with those limits, for `python -c`."""
 
 
 def run(*args: str) -> int:
@@ -31,11 +38,11 @@ def run(*args: str) -> int:
     return code
 
 
-def until(holds: Callable[[], object], seconds: float = 60.0) -> None:
-    """Wait for something that another thread or process does."""
+def until(holds: Callable[[], object], seconds: float = 240.0) -> None:
+    """Wait for another thread or process. The limit only ends a hang, so it allows for a very busy machine."""
     end = time.monotonic() + seconds
     while not holds():
-        assert time.monotonic() < end, "it does not come to hold"
+        assert time.monotonic() < end, f"the condition is still false after {seconds:g} s"
         time.sleep(0.01)
 
 

@@ -112,21 +112,18 @@ class TestAgainstTheRealOperator:
         assert median(errors) <= 0.15
         assert max(errors) <= 0.30
 
-    @pytest.mark.timeout(400)
     def test_one_recording_predicts_up_to_four_times_the_workers(self, shared: Path) -> None:
         names = [
             path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c*")) if "-c16-" not in path.name
         ]
         self.check(self.rows(shared, ["grid-1.7.0-c1-q100"], names))
 
-    @pytest.mark.timeout(400)
     def test_intervals_hold_at_sixteen_times_the_workers(self, shared: Path) -> None:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c16-*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100"], names, draws=10)
         self.check(rows)
         assert sum(one.holds for one in rows) >= 0.8 * len(rows)
 
-    @pytest.mark.timeout(400)
     def test_two_recordings_predict_the_whole_grid(self, shared: Path) -> None:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100", "grid-1.7.0-c16-q100"], names, draws=6)

@@ -1,5 +1,6 @@
 """Diagnoses of public incidents, against their model-labelled answers."""
 
+import functools
 import re
 import sys
 from collections.abc import Iterator
@@ -22,9 +23,10 @@ EVALUATION_KEYS = ("id", "title", "source", "stated", "expected")
 def cases(shared: Path) -> Iterator[tuple[Path, dict[str, Any]]]:
     """Each case with its evaluation."""
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
-        yield path, yaml.safe_load(path.read_text(encoding="utf-8"))["expected"]
+        yield path.resolve(), yaml.safe_load(path.read_text(encoding="utf-8"))["expected"]
 
 
+@functools.cache
 def report(path: Path) -> Report:
     """The report on one facts file."""
     return make_report(load_facts(read_facts(path)), Options())
@@ -62,9 +64,9 @@ def test_no_forbidden_warning_is_given(all_shared: Path) -> None:
             assert wrong == [], path.name
 
 
-def test_renaming_a_case_keeps_findings_and_advice(shared: Path, tmp_path: Path) -> None:
+def test_renaming_a_case_keeps_findings_and_advice(all_shared: Path, tmp_path: Path) -> None:
     """KubeRay's controllers keep their names, because the analysis knows what they do."""
-    for number, (path, _) in enumerate(cases(shared)):
+    for number, (path, _) in enumerate(cases(all_shared)):
         document = yaml.safe_load(path.read_text(encoding="utf-8"))
         for key in EVALUATION_KEYS:
             document.pop(key, None)
@@ -83,8 +85,8 @@ def test_renaming_a_case_keeps_findings_and_advice(shared: Path, tmp_path: Path)
         ]
 
 
-def test_evaluation_keys_do_not_change_the_report(shared: Path, tmp_path: Path) -> None:
-    path, _ = next(cases(shared))
+def test_evaluation_keys_do_not_change_the_report(all_shared: Path, tmp_path: Path) -> None:
+    path, _ = next(cases(all_shared))
     document = yaml.safe_load(path.read_text(encoding="utf-8"))
     bare = tmp_path / "bare.yaml"
     bare.write_text(yaml.safe_dump({k: v for k, v in document.items() if k not in EVALUATION_KEYS}), encoding="utf-8")
@@ -94,9 +96,9 @@ def test_evaluation_keys_do_not_change_the_report(shared: Path, tmp_path: Path) 
 OF_KUBERAY = re.compile(r"Ray|--qps|--burst|--reconcile-concurrency|kuberay-operator|kuberay_")
 
 
-def test_reports_on_other_operators_have_no_kuberay_terms(shared: Path) -> None:
+def test_reports_on_other_operators_have_no_kuberay_terms(all_shared: Path) -> None:
     others = 0
-    for path, _ in cases(shared):
+    for path, _ in cases(all_shared):
         made = report(path)
         assert made.profile is not None
         if made.profile.name != "kuberay":

@@ -116,7 +116,6 @@ def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before
     assert words in result.reasons[0]
 
 
-@pytest.mark.timeout(400)
 def test_no_pair_of_settings_gets_an_outcome_against_its_makespan(shared: Path) -> None:
     """Makespans of identical runs differ by 8 %. Within that no change may be claimed; from 25 % on it must be."""
     took = {

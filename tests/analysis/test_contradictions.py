@@ -4,8 +4,6 @@ import os
 from pathlib import Path
 from typing import Final
 
-import pytest
-
 from advisor.analysis import Options, analyse, override
 from advisor.sources.recording import RecordingSource
 from tests.analysis.contradictions import find_contradictions
@@ -26,7 +24,6 @@ _USUAL: Final = frozenset(
 """Recordings with different findings."""
 
 
-@pytest.mark.timeout(400)
 def test_reports_do_not_contradict_themselves(shared: Path) -> None:
     recordings = shared_recordings(shared)
     options = override(Options(), ("policy.most_simulated_pods=0",))

@@ -147,7 +147,6 @@ def test_negative_durations_in_the_log_are_skipped(tmp_path: Path) -> None:
     assert findings_of(report(folder))[0] == "workers-saturated"
 
 
-@pytest.mark.timeout(400)
 def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_path: Path) -> None:
     path = tmp_path / "metrics.om.gz"
     with gzip.open(path, "wb", compresslevel=1) as file:
@@ -162,7 +161,6 @@ def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_pa
         assert any(note.startswith(said) for note in notes), notes
 
 
-@pytest.mark.timeout(400)
 def test_a_line_of_a_gigabyte_is_skipped(lines: list[bytes], tmp_path: Path) -> None:
     path = tmp_path / "metrics.om.gz"
     piece = gzip.compress(b"x" * (1 << 24), compresslevel=1)

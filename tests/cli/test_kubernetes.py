@@ -17,7 +17,7 @@ import yaml
 from tests.docs.pages import read_example
 from tests.kubernetes.fake_api_server import ApiServer, Asked, raw, served, write_kubeconfig
 from tests.kubernetes.operator_cluster import POD, install_operator, put_pulled_pod, simulated_metrics
-from tests.support import ROOT
+from tests.support import PATIENT_MAIN, ROOT
 
 WORKLOADS = ROOT / "advisor" / "examples" / "workloads"
 
@@ -32,7 +32,7 @@ class Cluster:
 
     def run(self, *args: str, program: str = "kuberay-advisor") -> "subprocess.CompletedProcess[str]":
         """Run a command with the cluster's kubeconfig."""
-        start = f"import sys; sys.argv[0] = {program!r}; from advisor.cli import main; main()"
+        start = f"import sys; sys.argv[0] = {program!r}; {PATIENT_MAIN}"
         command = [sys.executable, "-c", start, *args, "--kubeconfig", str(self._kubeconfig)]
         return subprocess.run(command, capture_output=True, text=True, check=False, timeout=60, cwd=self._folder)
 

@@ -136,6 +136,7 @@ class TestReports:
         assert (figure["value"], figure["origin"].startswith("--max-concurrent-reconciles")) == (2, True)
         assert "controllers.restore.configured_concurrency" not in found["figures"]
 
+    @pytest.mark.usefixtures("instant_scrapes")
     def test_scraped_unknown_operator_gets_generic_profile(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(sequence(snapshots(EXAMPLE)[4:])) as server:
             args = ("--scrape", server.url, "--for", "1s", "--interval", "200ms")
@@ -185,6 +186,7 @@ class TestOtherCommands:
         assert run("compare", facts(tmp_path), facts(tmp_path), "--profile", "kueue", "--output", "markdown") == 0
         assert capsys.readouterr().out.startswith("## kustomize-controller operator before and after: ")
 
+    @pytest.mark.usefixtures("instant_scrapes")
     def test_recording_stores_the_chosen_profile(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(sequence(snapshots(EXAMPLE)[4:])) as server:
             scrape = ("record", "--scrape", server.url, "--for", "1s", "--interval", "200ms")

@@ -16,11 +16,13 @@ import pytest
 from advisor.cli import entry
 from advisor.sources.recording import RecordingSource
 from tests.sources.servers import TLS, answer, hang, sequence, serving, snapshots
-from tests.support import run
+from tests.support import PATIENT_MAIN, run, until
 
 UP = b"workqueue_depth 1\nleader_election_master_status 0\n"
-PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()")
+PROGRAM = (sys.executable, "-c", PATIENT_MAIN)
 SHORT = ("--for", "0.3s", "--interval", "0.1s")
+
+pytestmark = pytest.mark.usefixtures("instant_scrapes")
 
 
 def start(args: Sequence[str]) -> subprocess.Popen[str]:
@@ -31,16 +33,6 @@ def start(args: Sequence[str]) -> subprocess.Popen[str]:
         stderr=subprocess.PIPE,
         text=True,
     )
-
-
-def wait_for(condition: object) -> None:
-    """Wait, for ten seconds at most, until a callable says yes."""
-    assert callable(condition)
-    for _ in range(1000):
-        if condition():
-            return
-        time.sleep(0.01)
-    pytest.fail("waited in vain")
 
 
 class TestAnalyzeScrape:
@@ -112,7 +104,7 @@ class TestInterrupts:
     def test_first_ctrl_c_ends_scraping_and_analyses(self) -> None:
         with serving(answer(UP)) as server:
             process = start(["analyze", "--scrape", server.url, "--for", "10m", "--interval", "0.1s"])
-            wait_for(lambda: len(server.requests) >= 4)
+            until(lambda: len(server.requests) >= 4)
             process.send_signal(signal.SIGINT)
             out, err = process.communicate(timeout=20.0)
         assert process.returncode == 0
@@ -123,7 +115,7 @@ class TestInterrupts:
     def test_second_ctrl_c_interrupts(self) -> None:
         with serving(hang) as server:
             process = start(["analyze", "--scrape", server.url, "--for", "10m", "--interval", "1m"])
-            wait_for(lambda: server.requests)
+            until(lambda: server.requests)
             process.send_signal(signal.SIGINT)
             time.sleep(0.25)
             process.send_signal(signal.SIGINT)
@@ -135,7 +127,7 @@ class TestInterrupts:
         out = tmp_path / "out"
         with serving(answer(UP)) as server:
             process = start(["record", "--scrape", server.url, "--for", "10m", "--interval", "0.1s", "--out", str(out)])
-            wait_for(lambda: len(server.requests) >= 4)
+            until(lambda: len(server.requests) >= 4)
             process.send_signal(signal.SIGINT)
             _, err = process.communicate(timeout=20.0)
         assert process.returncode == 0
@@ -147,7 +139,7 @@ class TestInterrupts:
         out = tmp_path / "out"
         with serving(answer(UP)) as server:
             process = start(["record", "--scrape", server.url, "--for", "10m", "--interval", "0.1s", "--out", str(out)])
-            wait_for(lambda: len(server.requests) >= 6)
+            until(lambda: len(server.requests) >= 6)
             process.kill()
             process.communicate(timeout=20.0)
         assert run("analyze", "--recording", str(out), "--output", "json") == 0

@@ -121,6 +121,7 @@ class TestServe:
         _keep_up(lambda: 9.0, lambda: False, threading.Event(), 0.2)
         assert capsys.readouterr().err == "this machine is too slow for that pace: 9 s behind\n"
 
+    @pytest.mark.usefixtures("patient_scrapes")
     def test_live_simulation_is_diagnosed_by_scraping(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(str(workload), "--serve", "127.0.0.1:0") as (process, port):
             url = f"http://127.0.0.1:{port}"

@@ -180,6 +180,7 @@ def test_samples_without_load_name_what_is_missing(path: str, message: str, caps
     assert ("--version and --args" in printed) == ("QPS" in message)
 
 
+@pytest.mark.usefixtures("patient_scrapes")
 def test_scraped_operator_supplies_load_and_settings(printed: Printed, tmp_path: Path) -> None:
     load = tmp_path / "burst.yaml"
     load.write_text("clusters: {rc: {count: 400, workers: 4, over_seconds: 1}}\n", encoding="utf-8")

@@ -10,8 +10,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import pytest
-
 from tests.served import get, port_of
 from tests.support import until
 
@@ -39,7 +37,6 @@ def left_in(folder: Path) -> list[str]:
     return [one.name for one in folder.iterdir() if not one.name.startswith(".coverage")]
 
 
-@pytest.mark.timeout(240)
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with running(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: "from now on two simulated operators are live" in log.read_text())

@@ -67,7 +67,6 @@ def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
     assert tally["right"] + tally["narrowed"] >= 0.85 * tally.total()
 
 
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("tool", "folders"), [("partial.py", ["cases"]), ("thinned.py", ["recordings", "recordings-1.8.0"])]
 )

@@ -34,8 +34,6 @@ PROGRAM: Final = f'kuberay-advisor() {{ "{sys.executable}" -Pc "from advisor.cli
 PORTS: Final = (8080, 8090, 8095, 9090)
 TIMEOUT_SECONDS: Final = 120.0
 
-pytestmark = pytest.mark.timeout(400)
-
 
 def matches(shown: str, printed: str, mark: str) -> bool:
     """Whether the output has exactly the lines shown, where ``...`` stands for any lines."""

@@ -22,13 +22,13 @@ from advisor.sources.scraping import Clock
 from advisor.store.store import Store
 from advisor.web.configuration.settings import load_config
 from advisor.web.service import Advisor
-from tests.support import ROOT
+from tests.support import PATIENT_MAIN, ROOT
 from tests.web.running_service import NOW
 from tests.web.whatif_requests import Asking
 
 SATURATED = ROOT / "advisor" / "examples" / "saturated-one-worker"
 RECORDINGS = ROOT / "tests" / "data" / "recordings"
-PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()")
+PROGRAM = (sys.executable, "-c", PATIENT_MAIN)
 
 
 @dataclass

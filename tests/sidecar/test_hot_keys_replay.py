@@ -122,7 +122,6 @@ def is_hot(expected: dict[str, Any]) -> bool:
     return "hot-key" in (expected.get("primary"), *expected.get("also_accept", ()))
 
 
-@pytest.mark.timeout(400)
 def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
     found = 0
     for folder, expected in recordings(shared):
@@ -143,7 +142,6 @@ def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
     assert found >= 2
 
 
-@pytest.mark.timeout(400)
 def test_no_key_is_hot_in_other_recordings(shared: Path) -> None:
     wrong = {
         f"{folder.name}: {one.controller} {one.key}"

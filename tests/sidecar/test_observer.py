@@ -291,7 +291,6 @@ def test_owned_pod_enqueues_its_cluster() -> None:
     assert view.oldest_ready_seconds == pytest.approx(6.5, abs=0.1)
 
 
-@pytest.mark.timeout(400)
 @pytest.mark.parametrize(
     ("name", "key"), [("hot-key-annotation-writer", "team-b/rc-001"), ("hot-key-big-scale-up", "team-a/rc-000")]
 )

@@ -150,7 +150,7 @@ class TestBesideAnOperator:
                 assert source.log_lines >= 2
                 assert ("RayCluster", "MODIFIED") in changes
                 process.send_signal(signal.SIGTERM)
-                assert process.wait(3.0) == 0
+                assert process.wait(20.0) == 0
         assert api.verbs == {"GET"}
 
     def test_no_watch_omits_queue_and_api_metrics(self, tmp_path: Path) -> None:
@@ -200,7 +200,7 @@ class TestBesideAnOperator:
                     api.say("team-a/operator-0", json.loads(text)["ts"], text)
                 until(lambda: value(address, "kuberay_advisor_sidecar_log_lines_total", outcome="parsed") == 2.0)
                 process.send_signal(signal.SIGTERM)
-                assert process.wait(3.0) == 0
+                assert process.wait(20.0) == 0
 
     @pytest.mark.parametrize("options", [(), ("--no-watch", "--log-pod", "team-a/operator-0")])
     def test_missing_kubeconfig_exits_with_3(self, tmp_path: Path, options: tuple[str, ...]) -> None:
@@ -221,7 +221,7 @@ class TestBesideAnOperator:
                 )
                 assert process.poll() is None
                 process.send_signal(signal.SIGTERM)
-                assert process.wait(3.0) == 0
+                assert process.wait(20.0) == 0
 
 
 def test_check_names_unreadable_inputs_until_operator_appears(tmp_path):

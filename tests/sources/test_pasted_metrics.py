@@ -3,8 +3,6 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from advisor.errors import InputFormatError
 from advisor.signals.series_names import SELECTION
@@ -65,13 +63,13 @@ def test_text_around_a_scrape_is_skipped_and_counted(tmp_path: Path) -> None:
     assert scrape.answered == 1798137005.0
 
 
-@given(st.randoms(use_true_random=False))
-def test_noise_between_lines_changes_no_figure(tmp_path_factory: pytest.TempPathFactory, chance: random.Random) -> None:
-    folder = tmp_path_factory.mktemp("noise")
+@pytest.mark.parametrize("seed", range(20))
+def test_noise_between_lines_changes_no_figure(tmp_path: Path, seed: int) -> None:
+    chance = random.Random(seed)
     noise = ("", "# a comment", "user@host:~$ ", "(END)", "  % Total    % Received", "-- more --")
     lines = [part for line in BUSY.splitlines() for part in (*chance.sample(noise, chance.randrange(2)), line)]
-    ((scrape,), _) = read(folder, "\n".join(lines))
-    assert figures(scrape) == wanted(folder, BUSY)
+    ((scrape,), _) = read(tmp_path, "\n".join(lines))
+    assert figures(scrape) == wanted(tmp_path, BUSY)
 
 
 def test_repeated_series_starts_a_new_scrape(tmp_path: Path) -> None:

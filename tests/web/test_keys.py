@@ -262,7 +262,6 @@ class TestHostile:
         assert page(world, link).has_row(name, "raycluster", "100%")
 
 
-@pytest.mark.timeout(120)
 def test_recorded_hot_key_appears_on_the_page(shared: Path) -> None:
     world, last = World(kind=SIDECAR), 0.0
     history = SampleHistory(world.store)

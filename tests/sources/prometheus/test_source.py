@@ -84,13 +84,11 @@ def test_findings_and_figures_are_those_of_the_recording(tool: Tool, data: Path,
     assert compared(tool, data / "recordings" / name, tmp_path) == []
 
 
-@pytest.mark.timeout(400)
 def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared: Path, tmp_path: Path) -> None:
     wrong = [one for folder in shared_recordings(shared).values() for one in compared(tool, folder, tmp_path)]
     assert wrong == []
 
 
-@pytest.mark.timeout(400)
 def test_days_are_read_coarsely_and_bursts_as_scraped(tool: Tool, tmp_path: Path) -> None:
     days = Week(days=2, step=60.0)
     create_tsdb(tool, days.texts(), tmp_path / "tsdb")
