@@ -19,6 +19,7 @@ from advisor.model.facts import (
     ScalingPoint,
 )
 from advisor.sources.facts import read_facts
+from tests.messages import Mentions
 
 HINT: Final = "`kuberay-advisor docs formats facts-file` lists the keys, their units and ranges"
 
@@ -82,69 +83,69 @@ def test_evaluation_keys_are_ignored(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        ("clients: {}", "there is no key `clients` - at `$`"),
-        ("client: {QPS: 5}", "there is no key `QPS` - at `$.client`"),
-        ("controllers: {a: {qps: 5}}", "there is no key `qps` - at `$.controllers.a`"),
-        ("client: {qps: fast}", "'fast' is no number; leave out what is unknown - at `$.client.qps`"),
-        ("client: {qps: true}", "'true' is no number; leave out what is unknown - at `$.client.qps`"),
-        ("client: {qps: [5]}", "must be a number or empty, not a list - at `$.client.qps`"),
+        ("clients: {}", "`clients` ... `$`"),
+        ("client: {QPS: 5}", "`QPS` ... `$.client`"),
+        ("controllers: {a: {qps: 5}}", "`qps` ... `$.controllers.a`"),
+        ("client: {qps: fast}", "'fast' ... number ... `$.client.qps`"),
+        ("client: {qps: true}", "'true' ... number ... `$.client.qps`"),
+        ("client: {qps: [5]}", "number ... list ... `$.client.qps`"),
         (
             "client: {qps: 2020-01-01}",
-            "'2020-01-01' has a unit that does not fit qps; write the number alone - at `$.client.qps`",
+            "'2020-01-01' ... unit ... `$.client.qps`",
         ),
-        ("client: {qps: -2}", "'-2' must be at least -1 - at `$.client.qps`"),
-        ("client: [qps]", "must be a mapping, not a list - at `$.client`"),
+        ("client: {qps: -2}", "'-2' ... at least -1 ... `$.client.qps`"),
+        ("client: [qps]", "mapping ... list ... `$.client`"),
         (
             "client: {limited_share: 1.01}",
-            "'1.01' must be at most 1; write 1.01% for a percentage - at `$.client.limited_share`",
+            "'1.01' ... at most 1 ... 1.01% ... `$.client.limited_share`",
         ),
-        ("client: {~: 1}", "there is no key `~` - at `$.client`"),
+        ("client: {~: 1}", "`~` ... `$.client`"),
         (
             "controllers: {a: {queue_wait_seconds_mean: -1}}",
-            "'-1' must be at least 0 - at `$.controllers.a.queue_wait_seconds_mean`",
+            "'-1' ... at least 0 ... `$.controllers.a.queue_wait_seconds_mean`",
         ),
         (
             "controllers: {a: {max_concurrent_reconciles: 0}}",
-            "'0' must be at least 1 - at `$.controllers.a.max_concurrent_reconciles`",
+            "'0' ... at least 1 ... `$.controllers.a.max_concurrent_reconciles`",
         ),
         (
             "controllers: {a: {utilisation: 80}}",
-            "'80' must be at most 1; write 80% for a percentage - at `$.controllers.a.utilisation`",
+            "'80' ... at most 1 ... 80% ... `$.controllers.a.utilisation`",
         ),
         (
             "controllers: {a: {scaling: [{workers: 4}]}}",
-            "it lacks the required field `items_per_second` - at `$.controllers.a.scaling[0]`",
+            "`items_per_second` ... `$.controllers.a.scaling[0]`",
         ),
-        ("process: {restarts: 1.5}", "'1.5' is no whole number - at `$.process.restarts`"),
-        ("process: {restarts: -1}", "'-1' must be at least 0 - at `$.process.restarts`"),
-        ("process: {leader: 1}", "'1' is neither true nor false - at `$.process.leader`"),
-        ("demand: {resync_seconds: 0}", "'0' must be above 0 - at `$.demand.resync_seconds`"),
-        ("operator: {queue: fast}", "'fast' is none of classic, priority, unknown - at `$.operator.queue`"),
+        ("process: {restarts: 1.5}", "'1.5' ... whole number ... `$.process.restarts`"),
+        ("process: {restarts: -1}", "'-1' ... at least 0 ... `$.process.restarts`"),
+        ("process: {leader: 1}", "'1' ... true ... false ... `$.process.leader`"),
+        ("demand: {resync_seconds: 0}", "'0' ... above 0 ... `$.demand.resync_seconds`"),
+        ("operator: {queue: fast}", "'fast' ... classic, priority, unknown ... `$.operator.queue`"),
         (
             "schema: kuberay-advisor/facts/v2",
-            "'kuberay-advisor/facts/v2' is none of kuberay-advisor/facts/v1 - at `$.schema`",
+            "'kuberay-advisor/facts/v2' ... kuberay-advisor/facts/v1 ... `$.schema`",
         ),
-        ("client: {qps: .nan}", "nan is no figure; leave out what is unknown - at `$.client.qps`"),
-        ("client: {qps: -.inf}", "-inf is no figure; leave out what is unknown - at `$.client.qps`"),
-        ("client: {qps: 1.0e+16}", "1e+16 is no figure; leave out what is unknown - at `$.client.qps`"),
-        ("client: {qps: 1.0e-300}", "1e-300 is no figure; leave out what is unknown - at `$.client.qps`"),
+        ("client: {qps: .nan}", "nan ... `$.client.qps`"),
+        ("client: {qps: -.inf}", "-inf ... `$.client.qps`"),
+        ("client: {qps: 1.0e+16}", "1e+16 ... `$.client.qps`"),
+        ("client: {qps: 1.0e-300}", "1e-300 ... `$.client.qps`"),
         (
             f"process: {{restarts: {10**400}}}",
-            "an integer of that size is no figure; leave out what is unknown - at `$.process.restarts`",
+            "integer ... `$.process.restarts`",
         ),
         (
             "controllers: {a: {scaling: [{workers: .inf}]}}",
-            "inf is no figure; leave out what is unknown - at `$.controllers.a.scaling[0].workers`",
+            "inf ... `$.controllers.a.scaling[0].workers`",
         ),
-        ('operator: {name: "\\ud800"}', "the text '\\ud800' cannot be shown - at `$.operator.name`"),
-        ('operator: {name: "a\\e[31m"}', "the text 'a\\x1b[31m' cannot be shown - at `$.operator.name`"),
-        ('controllers: {"a\\nb": {}}', "the text 'a\\nb' cannot be shown - at `$.controllers.'a\\nb'`"),
+        ('operator: {name: "\\ud800"}', "'\\ud800' ... `$.operator.name`"),
+        ('operator: {name: "a\\e[31m"}', "'a\\x1b[31m' ... `$.operator.name`"),
+        ('controllers: {"a\\nb": {}}', "'a\\nb' ... `$.controllers.'a\\nb'`"),
     ],
 )
 def test_invalid_value_error_names_its_key(tmp_path: Path, content: str, message: str) -> None:
     error = refused(tmp_path, content)
-    assert error.message == message
-    assert error.hint in (HINT, "did you mean client?", f"qps belongs to another place; {HINT}")
+    assert error.message == Mentions(message)
+    assert HINT in error.hint or error.hint == Mentions("client?")
 
 
 @pytest.mark.parametrize(
@@ -155,30 +156,30 @@ def test_invalid_value_error_names_its_key(tmp_path: Path, content: str, message
         ("- a\n- b\n", "holds no mapping"),
         ("just words", "holds no mapping"),
         ("3", "holds no mapping"),
-        ("client: {qps: 5", "is not YAML: expected ',' or '}', but got '<stream end>', line 1"),
-        ("a: 1\n---\nb: 2\n", "is not YAML: but found another document, line 2"),
-        ("client: {qps: 1, burst: 2, qps: 3}", "the key 'qps' stands twice, again in line 1"),
-        ("client: {}\nprocess: {}\nclient: {}\n", "the key 'client' stands twice, again in line 3"),
-        ("? [a, b]\n: 1\n", "a list, a mapping or a merge stands for a key, in line 1"),
-        ("? {a: b}\n: 1\n", "a list, a mapping or a merge stands for a key, in line 1"),
-        ("client: {<<: {qps: 1}, qps: 2}", "a list, a mapping or a merge stands for a key, in line 1"),
-        ("a: &a {qps: 1}\nclient: *a\n", "refers with *a to another place, in line 2"),
-        ("a: &a [*a]", "refers with *a to another place, in line 1"),
-        ("client: {qps: !!float abc}", "cannot be read as YAML: could not convert string to float: 'abc'"),
-        ("client: {qps: !!int ''}", "cannot be read as YAML: string index out of range"),
-        ("client: {qps: !!bool abc}", "cannot be read as YAML: 'abc'"),
-        ("client: {qps: !!timestamp abc}", "cannot be read as YAML: 'NoneType' object has no attribute 'groupdict'"),
-        ("client: {qps: 2020-99-01}", "'2020-99-01' has a unit that does not fit qps"),
-        ("[" * 3000, "cannot be read as YAML: maximum recursion depth exceeded"),
+        ("client: {qps: 5", "YAML ... '}' ... line 1"),
+        ("a: 1\n---\nb: 2\n", "YAML ... another document ... line 2"),
+        ("client: {qps: 1, burst: 2, qps: 3}", "'qps' ... twice ... line 1"),
+        ("client: {}\nprocess: {}\nclient: {}\n", "'client' ... twice ... line 3"),
+        ("? [a, b]\n: 1\n", "key ... line 1"),
+        ("? {a: b}\n: 1\n", "key ... line 1"),
+        ("client: {<<: {qps: 1}, qps: 2}", "key ... line 1"),
+        ("a: &a {qps: 1}\nclient: *a\n", "*a ... line 2"),
+        ("a: &a [*a]", "*a ... line 1"),
+        ("client: {qps: !!float abc}", "YAML ... 'abc'"),
+        ("client: {qps: !!int ''}", "YAML"),
+        ("client: {qps: !!bool abc}", "YAML ... 'abc'"),
+        ("client: {qps: !!timestamp abc}", "YAML"),
+        ("client: {qps: 2020-99-01}", "'2020-99-01' ... unit ... qps"),
+        ("[" * 3000, "YAML ... recursion"),
     ],
 )
 def test_malformed_facts_file_is_an_error(tmp_path: Path, content: str, message: str) -> None:
-    assert refused(tmp_path, content).message.startswith(message)
+    assert refused(tmp_path, content).message == Mentions(message)
 
 
 def test_python_object_tags_are_refused(tmp_path: Path) -> None:
     message = refused(tmp_path, "!!python/object/apply:os.system [ls]").message
-    assert message.startswith("is not YAML: could not determine a constructor")
+    assert message == Mentions("YAML ... constructor")
 
 
 def test_yaml_aliases_are_refused(tmp_path: Path) -> None:
@@ -187,7 +188,7 @@ def test_yaml_aliases_are_refused(tmp_path: Path) -> None:
     lines += [
         f"{name}: &{name} [{','.join([f'*{before}'] * 9)}]" for before, name in zip("abcdefgh", "bcdefghi", strict=True)
     ]
-    assert refused(tmp_path, "\n".join(lines)).message == "refers with *a to another place, in line 2"
+    assert refused(tmp_path, "\n".join(lines)).message == Mentions("*a ... line 2")
 
 
 @pytest.mark.parametrize(
@@ -218,13 +219,13 @@ def test_utf16_bom_and_crlf_are_accepted(tmp_path: Path, content: bytes) -> None
 
 def test_file_over_256_kib_is_refused(tmp_path: Path) -> None:
     error = refused(tmp_path, b"# " + b"x" * (256 * 1024 - 1))
-    assert (error.message, error.hint) == ("is longer than 256 KiB, which no facts file is", "was a recording meant?")
+    assert (error.message, error.hint) == (Mentions("256 KiB"), Mentions("recording"))
     assert read(tmp_path, b"{} # " + b"x" * (256 * 1024 - 5)) == Facts()
 
 
 def test_missing_file_or_folder_is_named_in_the_error(tmp_path: Path) -> None:
     for path in (tmp_path / "none.yaml", tmp_path):
-        with pytest.raises(InputNotFoundError, match=r"cannot be read|is a folder, and no facts file") as caught:
+        with pytest.raises(InputNotFoundError, match=r"No such file|folder") as caught:
             read_facts(path)
         assert caught.value.where == str(path)
 

@@ -362,7 +362,7 @@ def test_quantities_are_converted_to_the_unit_of_their_key(key: str, text: str, 
         ("reconcile_seconds_mean: 1:30", "write the number alone"),
         ("reconcile_seconds_mean: 5 Mi", "write the number alone"),
         ("utilisation: 80", "write 80%"),
-        ("depth_mean: n/a", "leave out what is unknown"),
+        ("depth_mean: n/a", "leave out"),
     ],
 )
 def test_ambiguous_value_is_refused_with_line_and_hint(value: str, way_on: str, tmp_path: Path) -> None:

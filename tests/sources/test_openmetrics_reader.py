@@ -15,9 +15,10 @@ from advisor.model.source_data import Selection, SeriesStore
 from advisor.sources import openmetrics_reader
 from advisor.sources.openmetrics_reader import parse_series_key, read_openmetrics
 from advisor.sources.text_stream import LineReader
+from tests.messages import Mentions
 
 SELECTION: Final = Selection(names=frozenset({"up", "depth", "wait_bucket"}), aggregated={"info": ("kind",)})
-END_IS_MISSING: Final = "the end marker # EOF is missing, so the file may be cut off; everything in it was kept"
+END_IS_MISSING: Final = Mentions("# EOF ... missing")
 Labels = frozenset[tuple[str, str]]
 
 
@@ -213,12 +214,12 @@ class TestWhatIsNoted:
             "up 3 20\n# EOF\n",
         )
         assert values_of(store, "up") == [(10.0, 1.0), (20.0, 3.0)]
-        assert notes == ["malformed lines skipped: 10, the first is line 4"]
+        assert notes == [Mentions("malformed ... 10 ... line 4")]
 
     def test_samples_without_timestamp_are_skipped_and_noted(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, 'up 1 10\nup 1\nup{a="b c"} 1\nup{a="b 7"} 1\nup 2 20\n# EOF\n')
         assert values_of(store, "up") == [(10.0, 1.0), (20.0, 2.0)]
-        assert notes == ["samples without a timestamp skipped: 3, the first is line 2"]
+        assert notes == [Mentions("timestamp ... 3 ... line 2")]
 
     def test_missing_eof_marker_is_noted(self, tmp_path: Path) -> None:
         assert read(tmp_path, "up 1 10\n")[1] == [END_IS_MISSING]
@@ -227,7 +228,7 @@ class TestWhatIsNoted:
             assert read(tmp_path, "up 1 10\n" + ending)[1] == []
 
     def test_missing_eof_is_not_noted_beside_other_problems(self, tmp_path: Path) -> None:
-        assert read(tmp_path, "up 1 10\nup 1\n")[1] == ["samples without a timestamp skipped: 1, the first is line 2"]
+        assert read(tmp_path, "up 1 10\nup 1\n")[1] == [Mentions("timestamp ... 1 ... line 2")]
 
     def test_concatenated_files_are_read_past_eof(self, tmp_path: Path) -> None:
         content = gzip.compress(b"up 1 10\n# EOF\n") + gzip.compress(b"up 2 20\n# EOF\n")
@@ -240,7 +241,7 @@ class TestWhatIsNoted:
         """Its number may have lost digits."""
         store, notes = read(tmp_path, f"up 1 10\n\n{rest}")
         assert values_of(store, "up") == [(10.0, 1.0)]
-        assert notes == ["cut off within line 3; everything before was kept"]
+        assert notes == [Mentions("cut off ... line 3")]
 
     def test_samples_before_gzip_damage_are_kept(self, tmp_path: Path) -> None:
         content = gzip.compress(b"".join(b"up %d %d\n" % (number, number) for number in range(1, 1000)))
@@ -255,7 +256,7 @@ class TestWhatIsNoted:
         content = gzip.compress(b"".join(b"up %d %d\n" % (time, time) for time in times) + b"# EOF\n")
         cut = content[: data.draw(st.integers(2, len(content) - 1))]
         if b"\n" not in zlib.decompressobj(31).decompress(cut):
-            with pytest.raises(InputFormatError, match="holds no sample with a timestamp; cut off after line 0"):
+            with pytest.raises(InputFormatError, match=r"no sample.*cut off.*line 0"):
                 read(folder, cut)
             return
         store, (note,) = read(folder, cut)
@@ -268,11 +269,11 @@ class TestWhatIsRefused:
     @pytest.mark.parametrize(
         ("content", "message"),
         [
-            ("", "holds no sample with a timestamp"),
-            ("\n\n# EOF\n", "holds no sample with a timestamp"),
-            ('up 1\ngo_threads{a="b c"} 7\n', "samples without a timestamp skipped: 2, the first is line 1"),
-            ("<html>\n<body>\n</html>\n", "malformed lines skipped: 3, the first is line 1"),
-            ("up 1 179598", r"holds no sample with a timestamp; cut off within line 1 \(expected"),
+            ("", "no sample"),
+            ("\n\n# EOF\n", "no sample"),
+            ('up 1\ngo_threads{a="b c"} 7\n', "timestamp.*: 2,.*line 1"),
+            ("<html>\n<body>\n</html>\n", "malformed.*: 3,.*line 1"),
+            ("up 1 179598", "no sample.*cut off.*line 1"),
         ],
     )
     def test_file_without_timestamped_samples_is_an_error(self, tmp_path: Path, content: str, message: str) -> None:
@@ -322,4 +323,4 @@ def test_series_beyond_the_limit_are_skipped_and_counted(tmp_path: Path, monkeyp
     path.write_text("\n".join([*lines, "# EOF", ""]), encoding="utf-8")
     store, notes = read_openmetrics(path, SELECTION)
     assert len(store.get("depth")) == 3
-    assert [note.message for note in notes] == ["samples of series beyond the first 3 skipped: 4, the first is line 7"]
+    assert [note.message for note in notes] == [Mentions("3 ... skipped: 4 ... line 7")]

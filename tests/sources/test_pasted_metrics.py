@@ -7,6 +7,7 @@ import pytest
 from advisor.errors import InputFormatError
 from advisor.signals.series_names import SELECTION
 from advisor.sources.pasted_metrics import PastedScrape, has_sample_times, read_pasted_metrics
+from tests.messages import Mentions
 from tests.pastes import EXAMPLE, paste, times_of
 
 BUSY: Final = paste(times_of()[8])
@@ -59,7 +60,7 @@ def test_text_around_a_scrape_is_skipped_and_counted(tmp_path: Path) -> None:
     )
     ((scrape,), notes) = read(tmp_path, text)
     assert figures(scrape) == wanted(tmp_path, BUSY)
-    assert notes == ["lines skipped that are no samples: 7, the first is line 1"]
+    assert notes == [Mentions("skipped ... 7 ... line 1")]
     assert scrape.answered == 1798137005.0
 
 

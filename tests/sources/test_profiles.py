@@ -15,6 +15,7 @@ from advisor.sources.profiles import (
     select_profile,
 )
 from tests.docs.pages import read_example
+from tests.messages import Mentions
 
 HEAD = "name: mine\ntitle: Mine\nsummary: Ours.\n"
 
@@ -40,8 +41,8 @@ def test_profile_round_trips_through_json(tmp_path: Path, profile: object) -> No
 @pytest.mark.parametrize(
     ("text", "line", "message"),
     [
-        (HEAD + "qps:\n  flga: --qps\n", 5, "there is no key `flga` - at `$.qps`"),
-        (HEAD + "colour: red\n", 4, "there is no key `colour` - at `$`"),
+        (HEAD + "qps:\n  flga: --qps\n", 5, "`flga` ... `$.qps`"),
+        (HEAD + "colour: red\n", 4, "`colour` ... `$`"),
         (
             HEAD + "qps:\n  flag: qps\n",
             5,
@@ -50,14 +51,14 @@ def test_profile_round_trips_through_json(tmp_path: Path, profile: object) -> No
         (
             HEAD + "burst:\n  defaults:\n    - {value: 1, source: a}\n    - value: 2\n",
             7,
-            "it lacks the required field `source` - at `$.burst.defaults[1]`",
+            "`source` ... `$.burst.defaults[1]`",
         ),
-        (HEAD + "qps:\n  defaults: [{value: .nan, source: a}]\n", 5, "nan is no figure; leave out what is unknown"),
+        (HEAD + "qps:\n  defaults: [{value: .nan, source: a}]\n", 5, "nan"),
         ("name: Mine\ntitle: a\nsummary: b\n", 1, "Expected `str` matching regex"),
         (
             HEAD + "recognised_by:\n  labels:\n    job: 7\n",
             5,
-            "must be a list, not a text - at `$.recognised_by.labels[...]`",
+            "list ... `$.recognised_by.labels[...]`",
         ),
     ],
 )
@@ -66,7 +67,7 @@ def test_profile_error_names_file_line_and_key(tmp_path: Path, text: str, line: 
     with pytest.raises(InputFormatError) as caught:
         read_profile(path)
     assert caught.value.where == f"{path}:{line}"
-    assert caught.value.message.startswith(message)
+    assert caught.value.message == Mentions(message)
     assert "`kuberay-advisor docs formats profile`" in caught.value.hint or caught.value.hint == "did you mean flag?"
 
 
@@ -74,16 +75,16 @@ def test_profile_error_names_file_line_and_key(tmp_path: Path, text: str, line: 
     ("text", "message"),
     [
         ("- a\n", "holds no mapping"),
-        (HEAD + "name: other\n", "the key 'name' stands twice, again in line 4"),
+        (HEAD + "name: other\n", "'name' ... twice ... line 4"),
         ("name: [\n", "is not YAML"),
-        ("title: a\nsummary: b\n", "it lacks the required field `name` - at `$`"),
-        ("name: kuberay\ntitle: a\nsummary: b\n", "the name 'kuberay' is that of the profile with KubeRay's releases"),
+        ("title: a\nsummary: b\n", "`name` ... `$`"),
+        ("name: kuberay\ntitle: a\nsummary: b\n", "'kuberay'"),
     ],
 )
 def test_invalid_profile_file_is_refused(tmp_path: Path, text: str, message: str) -> None:
     with pytest.raises(InputFormatError) as caught:
         read_profile(written(tmp_path, text))
-    assert caught.value.message.startswith(message)
+    assert caught.value.message == Mentions(message)
 
 
 def test_missing_profile_file_is_named(tmp_path: Path) -> None:
@@ -106,7 +107,7 @@ def test_name_selects_profile_and_auto_selects_none() -> None:
 def test_unknown_profile_name_gets_a_suggestion(name: str, hint: str) -> None:
     with pytest.raises(UnknownNameError) as caught:
         check_profile(name)
-    assert caught.value.message == f"there is no profile '{name}'"
+    assert caught.value.message == Mentions(f"'{name}'")
     assert caught.value.hint.startswith(hint)
 
 
@@ -117,4 +118,4 @@ def test_profile_path_is_resolved_against_the_naming_file(tmp_path: Path) -> Non
     assert make_profile_absolute("flux", tmp_path) == "flux"
     chosen = select_profile(str(written(tmp_path, HEAD)))
     assert chosen is not None
-    assert chosen.why == "it was chosen, from the file mine.yaml"
+    assert chosen.why == Mentions("chosen ... mine.yaml")

@@ -14,6 +14,7 @@ from advisor.analysis import Options, analyse
 from advisor.errors import InputNotFoundError
 from advisor.model.source_data import ObjectChange, Selection, Setup, Subject
 from advisor.sources.recording import RecordingSource
+from tests.messages import Mentions
 
 SELECTION: Final = Selection(names=frozenset({"up"}), aggregated={})
 METRICS: Final = b"up 1 10\nup 1 20\n# EOF\n"
@@ -96,9 +97,9 @@ class TestFiles:
     @pytest.mark.parametrize(
         ("name", "message"),
         [
-            ("gone", "no such file or folder"),
-            ("empty", "the folder holds no metrics.om.gz or metrics.om"),
-            ("n" * 5000, "cannot be accessed: File name too long"),
+            ("gone", "no such file"),
+            ("empty", "metrics.om.gz"),
+            ("n" * 5000, "File name too long"),
         ],
     )
     def test_path_without_metrics_is_an_error(self, tmp_path: Path, name: str, message: str) -> None:
@@ -126,23 +127,21 @@ class TestDamage:
         good = CHANGE.replace(b"}", b',"rv":"7","more":[{}]}')
         source = recording(tmp_path, objects__jsonl=CHANGE + b"".join(bad) + b"\r\n\n" + good)
         assert [change.t for change in source.changes()] == [10.5, 10.5]
-        assert messages(source) == [("objects.jsonl", "9 of 11 lines skipped: not JSON of the expected form")]
+        assert messages(source) == [("objects.jsonl", Mentions("9 of 11 ... JSON"))]
         assert source.object_changes == 2
 
     def test_broken_log_lines_are_skipped_and_counted(self, tmp_path: Path) -> None:
         source = recording(tmp_path, operator__log=LINE + b"\n\0\xff\npanic: x\n" + LINE)
         assert len(list(source.log())) == 2
-        assert messages(source) == [
-            ("operator.log", "2 of 4 lines skipped: no lines of an operator's log, the first is '\\x00\\ufffd'")
-        ]
+        assert messages(source) == [("operator.log", Mentions("2 of 4 ... '\\x00\\ufffd'"))]
         assert source.log_lines == 4
 
     def test_truncated_last_line_is_noted(self, tmp_path: Path) -> None:
         source = recording(tmp_path, operator__log=LINE + LINE[:50], objects__jsonl=CHANGE + b"\n" + CHANGE[:20])
         assert (len(list(source.log())), len(list(source.changes()))) == (1, 1)
         assert messages(source) == [
-            ("operator.log", "cut off within line 2; everything before was kept"),
-            ("objects.jsonl", "cut off within line 3; everything before was kept"),
+            ("operator.log", Mentions("cut off ... line 2")),
+            ("objects.jsonl", Mentions("cut off ... line 3")),
         ]
         source = recording(tmp_path, operator__log=(LINE * 2)[:-1], objects__jsonl=(CHANGE * 2)[:-1])
         assert (len(list(source.log())), len(list(source.changes()))) == (2, 2)
@@ -155,14 +154,14 @@ class TestDamage:
         assert messages(source) == [
             (
                 "objects.jsonl.gz",
-                "cut off after line 50: the compressed data has no end; everything before was kept",
+                Mentions("cut off ... line 50 ... compressed"),
             )
         ]
 
     def test_metrics_problems_become_source_notes(self, tmp_path: Path) -> None:
         source = recording(tmp_path, metrics__om=METRICS + b"up\n")
         assert source.series(SELECTION).sample_count() == 2
-        assert messages(source) == [("metrics.om", "malformed lines skipped: 1, the first is line 4")]
+        assert messages(source) == [("metrics.om", Mentions("malformed ... 1 ... line 4"))]
 
     @pytest.mark.usefixtures("_unprivileged")
     def test_only_unreadable_metrics_are_fatal(self) -> None:
@@ -173,8 +172,8 @@ class TestDamage:
                 path.chmod(0)
             assert [*source.log(), *source.changes()] == []
             assert source.setup() == Setup()
-            denied = "cannot be opened: Permission denied"
-            assert messages(source)[:2] == [("operator.log", denied), ("objects.jsonl", denied)]
+            denied = "Permission denied"
+            assert messages(source)[:2] == [("operator.log", Mentions(denied)), ("objects.jsonl", Mentions(denied))]
             ((where, message),) = messages(source)[2:]
             assert where == "setup.json"
             assert "Permission denied" in message

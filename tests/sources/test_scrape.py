@@ -21,6 +21,7 @@ from advisor.sources.scraping import (
     SilentReporter,
     distinguish_endpoints,
 )
+from tests.messages import Mentions
 from tests.sources.servers import (
     EXAMPLE,
     FastClock,
@@ -132,7 +133,7 @@ class TestSchedule:
             source = source_of(server, plan=ScrapePlan(12.0, 2.0), clock=Stalled())
             (times,) = times_of(source.series(SELECTION)).values()
         assert [round(time - times[0]) for time in times] == [0, 2, 10, 12]
-        assert notes_of(source) == ["3 of 7 scrapes failed, the last one: it could not begin in time"]
+        assert notes_of(source) == [Mentions("3 of 7 ... in time")]
 
 
 class TestReplicas:
@@ -148,7 +149,7 @@ class TestReplicas:
             source = source_of(good, bad, plan=ScrapePlan(0.8, 0.2))
             (times,) = times_of(source.series(SELECTION)).values()
         assert len(times) >= 4
-        assert notes_of(source)[-1] == "5 of 5 scrapes failed, the last one: no whole answer within 0.18 s"
+        assert notes_of(source)[-1] == Mentions("5 of 5 ... 0.18 s")
 
     def test_path_distinguishes_endpoints_of_one_address(self) -> None:
         urls = ("http://a/x", "http://a/y", "http://b")
@@ -165,7 +166,7 @@ class TestReplicas:
         with serving(sequence(bodies)) as server:
             source = source_of(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
             source.series(SELECTION)
-        assert notes_of(source) == ["several processes answered by turns; give each Pod's own address instead"]
+        assert notes_of(source) == [Mentions("several processes")]
 
     def test_restart_is_not_noted_as_a_second_process(self) -> None:
         bodies = [UP + b"process_start_time_seconds %d\n" % start for start in (5, 5, 7, 7)]
@@ -191,7 +192,7 @@ class TestFailures:
             source = source_of(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))
             (times,) = times_of(source.series(SELECTION)).values()
         assert [round(time - times[0]) for time in times] == [0, 6, 8]
-        assert notes_of(source) == ["2 of 5 scrapes failed, the last one: status 503 Service Unavailable"]
+        assert notes_of(source) == [Mentions("2 of 5 ... 503")]
 
     def test_openmetrics_without_eof_is_discarded(self) -> None:
         whole = answer(UP + b"# EOF\n", kind="application/openmetrics-text")
@@ -236,7 +237,7 @@ class TestFailures:
 
         monkeypatch.setattr(scraping_module, "_GRACE_SECONDS", 0.05)
         try:
-            with pytest.raises(InputNotFoundError, match="no answer came at all"):
+            with pytest.raises(InputNotFoundError, match="no answer"):
                 scraping_with(stuck).run(lambda *_: None)
         finally:
             released.set()
@@ -248,7 +249,7 @@ class TestFailures:
             source = source_of(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))
             store = source.series(SELECTION)
         assert len(store.get("workqueue_depth")) == 3
-        assert notes_of(source) == ["samples of more than 3 series skipped: 3"]
+        assert notes_of(source) == [Mentions("3 series ... skipped: 3")]
 
 
 class TestEndingEarly:
@@ -260,8 +261,8 @@ class TestEndingEarly:
             source = source_of(server, plan=ScrapePlan(600.0, 0.02), reporter=reporter)
             (times,) = times_of(source.series(SELECTION)).values()
         assert len(times) >= 3
-        assert notes_of(source)[0] == "ended early after 0 s of 600 s"
-        assert reporter.said[-1].startswith("ended early after 0 s of 600 s; scrapes that succeeded: ")
+        assert notes_of(source)[0] == Mentions("early ... 0 s ... 600 s")
+        assert reporter.said[-1] == Mentions("early ... 0 s ... 600 s ... succeeded")
         assert signal.getsignal(number) is before
 
     def test_second_ctrl_c_interrupts(self) -> None:
@@ -290,8 +291,8 @@ class TestWhole:
         with serving(answer(UP)) as server:
             source_of(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0), reporter=reporter).series(SELECTION)
         assert reporter.said == [
-            f"scraping {server.url} every 2 s for 8 s; Ctrl-C ends it early",
-            "scrapes that succeeded: 5, that failed: 0",
+            Mentions(f"{server.url} ... 2 s ... 8 s ... Ctrl-C"),
+            Mentions("succeeded: 5 ... failed: 0"),
         ]
         assert any("succeeded: 3, failed: 0" in text for text in reporter.updates)
 

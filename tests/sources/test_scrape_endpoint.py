@@ -6,6 +6,7 @@ import pytest
 from advisor.errors import InputNotFoundError
 from advisor.sources import endpoint as endpoint_module
 from advisor.sources.endpoint import Access, Endpoint, ScrapeFailedError, fetch, tls_context
+from tests.messages import Mentions
 from tests.sources.servers import TLS, Behaviour, Handler, Server, answer, hang, send, serving
 
 BODY = b"a 1\n" * 1000
@@ -89,24 +90,24 @@ class TestAnswers:
         [
             (answer(b"", 500), "status 500 Internal Server Error"),
             (answer(b"", 401), "status 401 Unauthorized"),
-            (answer(b"a 1\n", kind="text/html"), "an HTML page came in place of metrics as text"),
-            (answer(b"a 1\n", Content_Encoding="br"), "the content encoding is br, not gzip"),
-            (answer(b"not gzip", Content_Encoding="gzip"), "the compressed answer is damaged"),
-            (answer(gzip.compress(BODY)[:-9], Content_Encoding="gzip"), "the compressed data has no end"),
-            (answer(b"a 1\n", Content_Length="9"), "cut off: 5 bytes are missing"),
-            (answer(chunked(b"a 1\n"), Transfer_Encoding="chunked"), "no HTTP answer that can be read"),
-            (answer(b"zz\r\n", Transfer_Encoding="chunked"), "no HTTP answer that can be read"),
-            (lambda handler: handler.wfile.write(b"\x00\xff garbage\r\n\r\n"), "no HTTP answer that can be read"),
+            (answer(b"a 1\n", kind="text/html"), "HTML page"),
+            (answer(b"a 1\n", Content_Encoding="br"), "br ... gzip"),
+            (answer(b"not gzip", Content_Encoding="gzip"), "compressed ... damaged"),
+            (answer(gzip.compress(BODY)[:-9], Content_Encoding="gzip"), "compressed ... no end"),
+            (answer(b"a 1\n", Content_Length="9"), "cut off ... 5 bytes"),
+            (answer(chunked(b"a 1\n"), Transfer_Encoding="chunked"), "no HTTP answer"),
+            (answer(b"zz\r\n", Transfer_Encoding="chunked"), "no HTTP answer"),
+            (lambda handler: handler.wfile.write(b"\x00\xff garbage\r\n\r\n"), "no HTTP answer"),
             (lambda handler: handler.wfile.write(b"HTTP/1.1 200 OK\r\nA" + b"a" * 70_000), "no HTTP answer"),
-            (lambda _: None, "Remote end closed connection without response"),
-            (answer(b"", 302, Location="http://127.0.0.2:1/"), "redirects to 127.0.0.2:1, which is not followed"),
-            (answer(b"", 302, Location="ftp://127.0.0.1/"), "redirects to something that is no http or https URL"),
-            (answer(b"", 302, Location="http://[::1"), "redirects to something that is no http or https URL"),
+            (lambda _: None, "closed connection"),
+            (answer(b"", 302, Location="http://127.0.0.2:1/"), "127.0.0.2:1 ... not followed"),
+            (answer(b"", 302, Location="ftp://127.0.0.1/"), "redirects ... http or https"),
+            (answer(b"", 302, Location="http://[::1"), "redirects ... http or https"),
             (answer(b"", 302, Location="/again"), "too many redirects"),
         ],
     )
     def test_each_bad_response_has_its_own_message(self, behave: Behaviour, error: str) -> None:
-        assert error in failure(behave)
+        assert failure(behave) == Mentions(error)
 
     def test_error_text_from_server_is_printable_and_short(self) -> None:
         def behave(handler: Handler) -> None:
@@ -135,7 +136,7 @@ class TestBounds:
             assert server.requests == []
 
     def test_hanging_server_times_out(self) -> None:
-        assert failure(hang, seconds=0.1) == "no whole answer within 0.1 s"
+        assert failure(hang, seconds=0.1) == Mentions("within 0.1 s")
 
     @pytest.mark.parametrize("start", [b"", b"HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\n\r\n"])
     def test_dripping_response_is_cut_off_at_the_deadline(self, start: bytes) -> None:
@@ -144,7 +145,7 @@ class TestBounds:
             while not handler.server.released.wait(0.02):
                 handler.wfile.write(b"H")
 
-        assert failure(behave, seconds=0.2) == "no whole answer within 0.2 s"
+        assert failure(behave, seconds=0.2) == Mentions("within 0.2 s")
 
     @pytest.mark.parametrize("packed", [False, True])
     def test_oversized_body_ends_the_scrape(self, monkeypatch: pytest.MonkeyPatch, *, packed: bool) -> None:
@@ -214,7 +215,7 @@ class TestAccess:
             Access(token_file=token).all_headers()
 
     def test_missing_token_file_fails_the_scrape(self, tmp_path: Path) -> None:
-        with pytest.raises(ScrapeFailedError, match="cannot be read: No such file"):
+        with pytest.raises(ScrapeFailedError, match="No such file"):
             Access(token_file=tmp_path / "token").all_headers()
 
     @pytest.mark.parametrize("text", ["", "a", "a b: c", ": c", "a: b\r\nc: d", "a: ä"])

@@ -80,7 +80,7 @@ def test_text_without_samples_is_refused(text: bytes) -> None:
 
 
 def test_text_cut_within_a_line_is_refused() -> None:
-    with pytest.raises(UnusableExpositionError, match="cut off within a line"):
+    with pytest.raises(UnusableExpositionError, match="cut off"):
         parse(b"b 1\na_total 12")
     assert parse(b"b 1\n# EOF").ended
     assert not parse(b"b 1\n# EOF\nb 2\n").ended

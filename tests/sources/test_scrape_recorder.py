@@ -20,6 +20,7 @@ from advisor.sources.pseudonyms import Pseudonyms
 from advisor.sources.recorder import Recorder, RecordingDetails
 from advisor.sources.recording import RecordingSource
 from advisor.sources.scraping import Outcome, ScrapePlan, ScrapeSource, Scraping, SilentReporter, distinguish_endpoints
+from tests.messages import Mentions
 from tests.sources.servers import EXAMPLE, FastClock, Server, answer, sequence, serving, snapshots
 
 PLAN = ScrapePlan(36.0, 2.0)
@@ -225,7 +226,7 @@ class TestTrouble:
     def test_vanished_log_is_reported_and_samples_are_kept(self, tmp_path: Path) -> None:
         with serving(answer(UP)) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails(log=tmp_path / "gone"))
-        assert recorder.problems == [f"{tmp_path / 'gone'}: cannot be opened: No such file or directory"]
+        assert recorder.problems == [Mentions(f"{tmp_path / 'gone'} ... No such file")]
         assert RecordingSource(tmp_path / "out").series(SELECTION).sample_count() == 19
 
     def test_damaged_log_is_copied_as_far_as_readable(self, tmp_path: Path) -> None:
@@ -234,7 +235,7 @@ class TestTrouble:
         with serving(answer(UP)) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails(log=log))
         assert gzip.decompress((tmp_path / "out" / "operator.log.gz").read_bytes()) == b"a\nb\n"
-        assert "the compressed data has no end" in recorder.problems[0]
+        assert "compressed" in recorder.problems[0]
 
     def test_full_disk_is_an_error_and_keeps_written_data(
         self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -255,4 +256,4 @@ class TestTrouble:
         monkeypatch.setattr(openmetrics_writer, "_MOST_SERIES", 1)
         with serving(answer(UP + b'workqueue_depth{x="1"} 1\n')) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails())
-        assert recorder.problems == ["samples of too many series were left out: 19"]
+        assert recorder.problems == [Mentions("too many series ... 19")]

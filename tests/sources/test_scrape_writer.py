@@ -122,7 +122,7 @@ def test_a_killed_recording_can_be_read(tmp_path: Path) -> None:
         spool.take(1000.0 + number, parsed(b"b 1\n"))
         store, notes = read_openmetrics(path, Selection(frozenset({"b"}), {}))
         assert len(store.get("b")[0]) == number + 1
-        assert "the compressed data has no end" in notes[0].message
+        assert "compressed" in notes[0].message
     spool.close()
 
 

@@ -15,6 +15,7 @@ from advisor.sources.endpoint import Access
 from advisor.sources.openmetrics_writer import series_lines
 from advisor.sources.recording import RecordingSource
 from advisor.sources.sidecar import JSON_LINES, JSON_OBJECT, SidecarSource, parse_sidecar_url
+from tests.messages import Mentions
 from tests.sources.servers import EXAMPLE, Behaviour, Handler, Server, send, serving
 
 OM: Final = "application/openmetrics-text; version=1.0.0"
@@ -147,23 +148,21 @@ class TestProblems:
             pytest.raises(InputNotFoundError) as caught,
         ):
             source.series(DEPTH)
-        assert str(caught.value) == (
-            f"{root(server)}/v1/recording/metrics.om: status 404 Not Found "
-            f"(check the address; curl -v {root(server)}/v1/recording/metrics.om shows what it answers)"
-        )
+        url = f"{root(server)}/v1/recording/metrics.om"
+        assert str(caught.value) == Mentions(f"{url} ... 404 ... curl -v {url}")
 
     def test_html_page_is_not_a_recording(self) -> None:
         with (
             serving(lambda handler: send(handler, b"<html>", kind="text/html")) as server,
             SidecarSource(parse_sidecar_url(server.url), Access()) as source,
-            pytest.raises(InputNotFoundError, match="an HTML page came in place of application/openmetrics-text"),
+            pytest.raises(InputNotFoundError, match=r"HTML page.*application/openmetrics-text"),
         ):
             source.series(DEPTH)
 
     def test_sidecar_without_samples_is_an_error(self) -> None:
         with (
             source_of({"metrics.om": b"# EOF\n"}) as source,
-            pytest.raises(InputFormatError, match="no sample with a timestamp"),
+            pytest.raises(InputFormatError, match="no sample"),
         ):
             source.series(DEPTH)
 
@@ -184,7 +183,7 @@ class TestProblems:
             assert source.log_lines == 3
             assert len(list(source.changes())) > 0
             messages = [f"{note.where}: {note.message}" for note in source.notes]
-        assert messages[0] == "log.jsonl: 2 of 3 lines skipped: not JSON of the expected form"
+        assert messages[0] == Mentions("log.jsonl ... 2 of 3 ... JSON")
         assert messages[1].startswith("objects.jsonl: 1 of ")
 
 

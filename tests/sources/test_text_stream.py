@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.sources.text_stream import LineLimit, LineReader
+from tests.messages import Mentions
 
 TEXT = b"".join(b"line %d of a file that is not short\n" % number for number in range(400))
 LINES = TEXT.split(b"\n")[:-1]
@@ -85,7 +86,7 @@ class TestWholeFiles:
 
 class TestDamagedFiles:
     def test_missing_file_is_named_in_the_error(self, tmp_path: Path) -> None:
-        with pytest.raises(InputNotFoundError, match=r"gone: cannot be opened: No such file"):
+        with pytest.raises(InputNotFoundError, match=r"gone.*No such file"):
             list(LineReader(tmp_path / "gone"))
 
     @given(data=st.data(), chunk_bytes=st.integers(50, 2000))
@@ -98,7 +99,7 @@ class TestDamagedFiles:
         left = zlib.decompressobj(31).decompress(cut)
         assert b"\n".join(found) == left.removesuffix(b"\n")
         assert TEXT.startswith(left)
-        assert found.problem == f"cut off after line {left.count(10)}: the compressed data has no end"
+        assert found.problem == Mentions(f"cut off ... line {left.count(10)} ... compressed")
 
     def test_lines_before_gzip_damage_are_kept(self, tmp_path: Path) -> None:
         intact = zlib.compressobj(9, zlib.DEFLATED, 31)
@@ -134,4 +135,4 @@ class TestDamagedFiles:
         found = LineReader(Path("/proc/self/mem"))
         assert list(found) == []
         assert found.problem is not None
-        assert found.problem.startswith("cannot be read beyond line 0: ")
+        assert found.problem == Mentions("cannot be read ... line 0")

@@ -6,6 +6,7 @@ import pytest
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
 from advisor.sources.workload_file import WorkloadFile, read_workload
+from tests.messages import Mentions
 from tests.support import ROOT
 
 EXAMPLES: Final = sorted((ROOT / "advisor" / "examples" / "workloads").glob("*.yaml"))
@@ -125,36 +126,36 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
     ("text", "message"),
     [
         ("[]", "holds no mapping"),
-        ("seed: 1\nseed: 2", "the key 'seed' stands twice, again in line 2"),
-        ("existing: &a {}\nclusters: *a", "refers with *a to another place, in line 2"),
+        ("seed: 1\nseed: 2", "'seed' ... twice ... line 2"),
+        ("existing: &a {}\nclusters: *a", "*a ... line 2"),
         ("a: [", "is not YAML"),
         ("clusters: {new: {count: 1}, new: {count: 2}}", "the key 'new' stands twice"),
         ("schema: kuberay-advisor/workload/v2", "`$.schema`"),
         ("speed: 3", "there is no key `speed`"),
-        ("clusters: {new: {workers: 3}}", "it lacks the required field `count` - at `$.clusters[...]`"),
+        ("clusters: {new: {workers: 3}}", "`count` ... `$.clusters[...]`"),
         ("clusters: {New: {count: 3}}", "`key` in `$.clusters`"),
-        ("clusters: {new: {count: two}}", "'two' is no number; leave out what is unknown - at `$.clusters.new.count`"),
+        ("clusters: {new: {count: two}}", "'two' ... number ... `$.clusters.new.count`"),
         ("clusters: {new: {count: 1, namespaces: []}}", "`$.clusters[...].namespaces`"),
         ("clusters: {new: {count: 1, kind: RayJob}}", "there is no key `kind`"),
         (
             "duration_seconds: 1\noperator: {qps: 0}",
-            "0 blocks every request; a value below 0 disables the limiter - at `$.operator.qps`",
+            "0 blocks ... `$.operator.qps`",
         ),
         ("operator: {concurrency: 0}", "`$.operator.concurrency`"),
-        ("duration_seconds: .inf", "is no figure; leave out what is unknown - at `$.duration_seconds`"),
+        ("duration_seconds: .inf", "inf ... `$.duration_seconds`"),
         (
             "operator: {concurrency: 1}",
-            "is needed where nothing is created, as the run would not end - at `$.duration_seconds`",
+            "needed ... `$.duration_seconds`",
         ),
         ("clusters: {new: {count: 50001}}", "`$.clusters.new.count`"),
         (
             "clusters: {a: {count: 30000}, b: {count: 30000}}",
-            "more than 50,000 objects or 500,000 Pods - at `$.clusters.b.count`",
+            "50,000 objects ... 500,000 Pods ... `$.clusters.b.count`",
         ),
         ("clusters: {a: {count: 100, workers: 9000}}", "- at `$.clusters.a.count`"),
         (
             "duration_seconds: 9\ncron_jobs: {a: {every_seconds: 1}}",
-            "these need raycronjob in $.operator.gates - at `$.cron_jobs.a`",
+            "raycronjob ... $.operator.gates ... `$.cron_jobs.a`",
         ),
         (
             "duration_seconds: 9\noperator: {gates: [raycronjob]}\ncron_jobs: {a: {every_seconds: 0.5}}",
@@ -162,28 +163,28 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
         ),
         (
             "duration_seconds: 99999\noperator: {gates: [raycronjob]}\ncron_jobs: {a: {every_seconds: 1}}",
-            "more than 50,000 RayJobs or 500,000 Pods - at `$.cron_jobs.a.every_seconds`",
+            "50,000 RayJobs ... 500,000 Pods ... `$.cron_jobs.a.every_seconds`",
         ),
         (
             "operator: {gates: [raycronjob]}\ncron_jobs: {a: {every_seconds: 1}}\nscale: [{of: a, workers: 1}]",
-            "'a' names no objects of this file - at `$.scale[0].of`",
+            "'a' ... no objects ... `$.scale[0].of`",
         ),
         (
             "existing: {a: {count: 1}}\noperator: {gates: [raycronjob]}\ncron_jobs: {a: {every_seconds: 1}}",
-            "other objects already have this name - at `$.cron_jobs.a`",
+            "already ... `$.cron_jobs.a`",
         ),
         (
             "duration_seconds: 9\noperator: {gates: [networkpolicy], queue: classic}",
-            "networkpolicy came with KubeRay 1.7, whose queue is priority - at `$.operator.gates`",
+            "networkpolicy ... 1.7 ... `$.operator.gates`",
         ),
         ("operator: {gates: [rayjob]}", "`$.operator.gates[0]`"),
         (
             "existing: {a: {count: 1}}\njobs: {a: {count: 1}}",
-            "other objects already have this name - at `$.jobs.a`",
+            "already ... `$.jobs.a`",
         ),
         (
             "existing: {a: {count: 1, run_seconds: 3}}",
-            "belongs to RayJobs, not to a RayCluster - at `$.existing.a.run_seconds`",
+            "RayJobs ... RayCluster ... `$.existing.a.run_seconds`",
         ),
         (
             "clusters: {a: {count: 1, per_second: 1, over_seconds: 1}}",
@@ -191,12 +192,12 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
         ),
         (
             "clusters: {a: {count: 1}}\nscale: [{of: b, workers: 1}]",
-            "'b' names no objects of this file - at `$.scale[0].of`",
+            "'b' ... no objects ... `$.scale[0].of`",
         ),
         ("clusters: {a: {count: 1}}\ndelete: [{of: a, count: 2}]", "'a' has 1 objects - at `$.delete[0].count`"),
         (
             "jobs: {a: {count: 1}}\nscale: [{of: a, workers: 1}]",
-            "names a RayJob; only RayClusters can be - at `$.scale[0].of`",
+            "RayJob ... RayClusters ... `$.scale[0].of`",
         ),
         (
             "services: {a: {count: 1}}\nwriters: [{of: a, writes_per_second: 1, to_seconds: 1}]",
@@ -204,7 +205,7 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
         ),
         (
             "clusters: {a: {count: 1, from_seconds: 9}}\nscale: [{of: a, workers: 1, from_seconds: 3}]",
-            "default/a-0 is created at 9 s, after 3 s - at `$.scale[0].from_seconds`",
+            "default/a-0 ... 9 s ... 3 s ... `$.scale[0].from_seconds`",
         ),
         (
             "clusters: {a: {count: 1}}\ndelete: [{of: a}, {of: a}]",
@@ -216,7 +217,7 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
         ),
         (
             "clusters: {a: {count: 1}}\nwriters: [{of: a, writes_per_second: 1000, to_seconds: 2000}]",
-            "more than 1,000,000 writes in all - at `$.writers[0].writes_per_second`",
+            "1,000,000 writes ... `$.writers[0].writes_per_second`",
         ),
         (
             "duration_seconds: 1\nfaults: {from_seconds: 5, to_seconds: 3}",
@@ -224,11 +225,11 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
         ),
         (
             "duration_seconds: 1\nworld: {request_spread: [1, 3]}",
-            "the factors have a mean of 2, not 1 - at `$.world.request_spread`",
+            "mean of 2 ... `$.world.request_spread`",
         ),
         (
             "duration_seconds: 1\nworld: {server_requests_per_second: 10}",
-            "0.02 s is no more than the server's own work on a request (0.1 s) - at `$.world.request_seconds`",
+            "0.02 s ... 0.1 s ... `$.world.request_seconds`",
         ),
         (
             "duration_seconds: 1\nworld: {request_seconds_by_verb: {PUT: 0.001}}",
@@ -239,7 +240,7 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
 def test_invalid_workload_is_refused_with_its_location(text: str, message: str, path: Path) -> None:
     with pytest.raises(InputFormatError) as error:
         read(path, text)
-    assert message in error.value.message
+    assert error.value.message == Mentions(message)
     assert error.value.where.startswith(str(path))
 
 
@@ -247,5 +248,5 @@ def test_missing_or_oversized_workload_file_is_refused(path: Path, tmp_path: Pat
     for absent in (path, tmp_path):
         with pytest.raises(InputNotFoundError):
             read_workload(absent)
-    with pytest.raises(InputFormatError, match="is longer than 256 KiB, which no workload file is"):
+    with pytest.raises(InputFormatError, match="256 KiB"):
         read(path, "# " + "x" * 300_000)

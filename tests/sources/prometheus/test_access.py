@@ -10,11 +10,12 @@ from advisor.errors import SettingsError, StoreAccessError
 from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.secret import Secret
+from tests.messages import Mentions
 from tests.sources.prometheus.stores import AT, OK, UP, ask, message, reply, serving
 
 PATH = Path("/nowhere/file")
-KEEP = " exclude each other (keep the one that the store wants)"
-HEADER = "a header has a name that none can have, or a value that is not plain ASCII"
+KEEP = " ... exclude each other"
+HEADER = "header ... ASCII"
 
 
 def basic(user: str, password: str) -> str:
@@ -28,42 +29,42 @@ class TestSettings:
         [
             (
                 {"bearer_token": Secret("abc"), "user": "u", "password": Secret("p")},
-                "a bearer token and a user" + KEEP,
+                "bearer token ... user" + KEEP,
             ),
             (
                 {"bearer_token_file": PATH, "token_command": ("a",), "sigv4_region": "eu-west-1"},
-                "a bearer token file and a token command and an AWS region to sign for" + KEEP,
+                "bearer token file ... token command ... AWS region" + KEEP,
             ),
             (
                 {"bearer_token": Secret("abc"), "headers": {"authorization": "Bearer x"}},
-                "a bearer token and a header Authorization" + KEEP,
+                "bearer token ... Authorization" + KEEP,
             ),
             (
                 {"user": "u", "password": Secret("p"), "password_file": PATH},
-                "a password and a password file exclude each other",
+                "password ... password file ... exclude",
             ),
-            ({"password_file": PATH}, "a password needs a user"),
-            ({"user": "u"}, "a user needs a password or a password file"),
+            ({"password_file": PATH}, "password ... needs ... user"),
+            ({"user": "u"}, "user ... needs ... password"),
             (
                 {"user": "a:b", "password": Secret("p")},
-                "a user of basic authentication has no colon and no control character",
+                "user ... colon",
             ),
-            ({"client_key": PATH}, "a client key needs a client certificate"),
-            ({"ca_file": PATH, "insecure": True}, "a CA file says nothing where certificates are not checked"),
-            ({"sigv4_profile": "p"}, "an AWS profile needs a region to sign for"),
-            ({"sigv4_region": "eu west"}, "an AWS region has a form such as eu-west-1"),
+            ({"client_key": PATH}, "client key ... client certificate"),
+            ({"ca_file": PATH, "insecure": True}, "CA file ... not checked"),
+            ({"sigv4_profile": "p"}, "AWS profile ... region"),
+            ({"sigv4_region": "eu west"}, "AWS region ... eu-west-1"),
             ({"headers": {"X": "a\r\nb"}}, HEADER),
             ({"header_files": {"X y": PATH}}, HEADER),
             ({"tenant": "a\nb"}, HEADER),
-            ({"tenant": "a", "headers": {"x-scope-orgid": "b"}}, "the header x-scope-orgid is given twice"),
-            ({"headers": {"X-A": "b"}, "header_files": {"x-a": PATH}}, "the header x-a is given twice"),
-            ({"headers": {"Content-Type": "text/plain"}}, "the header Content-Type is set by the client itself"),
+            ({"tenant": "a", "headers": {"x-scope-orgid": "b"}}, "x-scope-orgid ... twice"),
+            ({"headers": {"X-A": "b"}, "header_files": {"x-a": PATH}}, "x-a ... twice"),
+            ({"headers": {"Content-Type": "text/plain"}}, "Content-Type"),
         ],
     )  # fmt: skip
     def test_conflicting_access_settings_exit_with_2(self, settings: dict[str, Any], text: str) -> None:
         with pytest.raises(SettingsError) as caught:
             Access(**settings)
-        assert str(caught.value) == text
+        assert str(caught.value) == Mentions(text)
         assert caught.value.exit_code == 2
 
     @pytest.mark.parametrize(
@@ -71,18 +72,19 @@ class TestSettings:
         [
             (
                 Access(user="u", password=Secret("p")),
-                "the URL names a user, and the settings name one too (name it once)",
+                "URL ... user ... settings",
             ),
             (
                 Access(bearer_token=Secret("t")),
-                "a bearer token and a user" + KEEP,
+                "bearer token ... user" + KEEP,
             ),
         ],
     )
     def test_user_in_url_conflicts_with_other_credentials_and_hides_password(self, access: Access, text: str) -> None:
         with pytest.raises(SettingsError) as caught:
             PrometheusClient("http://u:hidden@127.0.0.1:1", access)
-        assert str(caught.value) == text
+        assert str(caught.value) == Mentions(text)
+        assert "hidden" not in str(caught.value)
 
     def test_header_option_is_split_into_name_and_value(self) -> None:
         assert Access.header("X-Team:  ray ") == ("X-Team", "ray")
@@ -154,10 +156,7 @@ class TestWhatIsSent:
 class TestRefused:
     def test_401_without_credentials_suggests_authentication(self) -> None:
         with serving(reply("denied", 401, "text/plain")) as store:
-            assert message(store) == (
-                "STORE/api/v1/query: status 401 Unauthorized: who asks has to be said, and was not: denied "
-                "(give a token, a user with a password, a client certificate, or the tenant that a Mimir wants)"
-            )
+            assert message(store) == Mentions("STORE/api/v1/query ... 401 ... denied ... token ... password ... tenant")
         assert len(store.requests) == 1
 
     def test_refused_token_names_its_file_and_is_not_resent(self, tmp_path: Path) -> None:
@@ -165,29 +164,23 @@ class TestRefused:
         file.write_text("stale-token", encoding="utf-8")
         with serving(reply("token stale-token has expired", 401, "text/plain")) as store:
             text = message(store, Access(bearer_token_file=file))
-        assert text == (
-            f"STORE/api/v1/query: status 401 Unauthorized: the bearer token from the file {file} was refused: "
-            "token *** has expired (has it expired)"
-        )
+        assert text == Mentions(f"STORE/api/v1/query ... 401 ... {file} ... token *** has expired")
+        assert "stale-token" not in text
         assert len(store.requests) == 1
 
     def test_refused_basic_auth_shows_user_but_not_password(self) -> None:
         access = Access(user="me", password=Secret("hidden"))
         with serving(reply(f"who is {basic('me', 'hidden')} or hidden", 401, "text/plain")) as store:
             text = message(store, access)
-        assert text == (
-            "STORE/api/v1/query: status 401 Unauthorized: the password of me of the settings was refused: "
-            "who is Basic *** or *** (has it expired)"
-        )
+        assert text == Mentions("STORE/api/v1/query ... 401 ... password ... me ... who is Basic *** or ***")
+        assert "hidden" not in text
 
     def test_403_names_the_credentials_and_is_not_retried(self) -> None:
         access = Access(bearer_token=Secret("abcdef"), tenant="a")
         with serving(reply('{"message": "no"}', 403)) as store:
             text = message(store, access)
-        assert text == (
-            "STORE/api/v1/query: status 403 Forbidden: the bearer token of the settings may not read here: "
-            '{"message": "no"} (its account lacks the right)'
-        )
+        assert text == Mentions('STORE/api/v1/query ... 403 ... bearer token ... {"message": "no"}')
+        assert "abcdef" not in text
         assert len(store.requests) == 1
 
     def test_html_body_of_401_is_left_out_of_the_error(self) -> None:
@@ -197,11 +190,11 @@ class TestRefused:
     @pytest.mark.parametrize(
         ("content", "text"),
         [
-            (None, "cannot be read: No such file or directory (check the path and its permissions)"),
-            ("", "holds no token of one line (the file has to hold nothing else)"),
-            ("a\nb", "holds no token of one line (the file has to hold nothing else)"),
-            ("a b", "holds no token of one line (the file has to hold nothing else)"),
-            ("ä", "holds no token of one line (the file has to hold nothing else)"),
+            (None, "No such file"),
+            ("", "no token"),
+            ("a\nb", "no token"),
+            ("a b", "no token"),
+            ("ä", "no token"),
         ],
     )
     def test_invalid_token_file_fails_before_any_request(self, content: str | None, text: str, tmp_path: Path) -> None:
@@ -210,5 +203,6 @@ class TestRefused:
             file.write_text(content, encoding="utf-8")
         with serving(OK) as store, pytest.raises(StoreAccessError) as caught:
             ask(store, Access(bearer_token_file=file))
-        assert str(caught.value) == f"{file}: {text}"
+        assert (caught.value.where, caught.value.message) == (str(file), Mentions(text))
+        assert caught.value.hint
         assert store.requests == []

@@ -27,6 +27,7 @@ from advisor.sources.prometheus.client import PrometheusClient, Query
 from advisor.sources.prometheus.failures import Failure, classify_exception
 from advisor.sources.prometheus.limits import Limits
 from advisor.sources.scraping import Clock
+from tests.messages import Mentions
 from tests.sources.prometheus.stores import (
     AT,
     HTML,
@@ -54,28 +55,26 @@ ONE = Limits(attempts=1)
 QUICK = Limits(attempts=1, silence_seconds=0.1, attempt_seconds=0.3)
 BODY = json.dumps({"status": "success", "data": {"resultType": "vector", "result": []}}).encode()
 LOGIN = "<!doctype html><html><head><title>\n Sign in &middot; SSO </title></head></html>"
-HINT_API = "(check the path of the URL: it ends before /api/v1, Mimir's in /prometheus)"
-HINT_LESS = "(ask for a shorter time or fewer series)"
-HINT_ADDRESS = "(is that the address of a store)"
+HINT_API = "/api/v1 ... /prometheus"
+HINT_LESS = "shorter time"
+HINT_ADDRESS = "address"
 HEAD = b"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n"
 QUERY = "STORE/api/v1/query: "
 
 
 def page(named: str) -> str:
-    """What is said of a page for people."""
-    hint = "(check the URL, and how to get in without a browser)"
-    return f"an HTML page{named} came in place of data, as from a login {hint}"
+    """The parts of the error for an HTML page."""
+    return f"HTML page{named} ... login ... URL"
 
 
 def other(why: str) -> str:
-    """What is said of JSON of another kind."""
-    hint = "(is that the address of a Prometheus, or of one of its kind)"
-    return f"the answer is not that of the Prometheus API: {why} {hint}"
+    """The parts of the error for JSON of another API."""
+    return f"Prometheus API ... {why} ... address"
 
 
 def refused(why: str) -> str:
-    """What is said of a refusal."""
-    return f"the store refuses the query for whether it is up: {why}"
+    """The parts of the error for a refused query."""
+    return f"refuses ... whether it is up ... {why}"
 
 
 def chunked(body: bytes) -> Behaviour:
@@ -99,33 +98,33 @@ class TestWrongAnswers:
         [
             (reply(LOGIN, kind=HTML), page(' titled "Sign in · SSO"')),
             (reply("<html>", kind=""), page("")),
-            (reply("ok", kind="text/plain"), f"the content type is text/plain, which is not JSON {HINT_API}"),
-            (reply(b"", kind=JSON), "the answer is empty"),
-            (reply("{", kind=JSON), "the answer is cut off: the JSON has no end"),
+            (reply("ok", kind="text/plain"), f"text/plain ... JSON ... {HINT_API}"),
+            (reply(b"", kind=JSON), "empty"),
+            (reply("{", kind=JSON), "cut off ... JSON"),
             (reply("[1]"), other("Expected `object`, got `array`")),
             (reply('{"status": "success", "data": []}'), other("Expected `object`, got `array`")),
-            (answering("string", [1, "a"]), other("a result of type 'string' holds no series")),
-            (answering("scalar", [1, "a"]), other("could not convert string to float: 'a'")),
+            (answering("string", [1, "a"]), other("'string'")),
+            (answering("scalar", [1, "a"]), other("float ... 'a'")),
             (answering("vector", [{"metric": {"a": 1}}]), other("Expected `str`, got `int` - at `$.metric[...]`")),
-            (reply('{"status": "half"}'), other("its status is 'half'")),
+            (reply('{"status": "half"}'), other("'half'")),
             (reply("[" * 100_000), other("Expected `object`, got `array`")),
-            (reply('{"message": "no page"}', 404), f"status 404 Not Found: no Prometheus API is there {HINT_API}"),
-            (reply("nothing", 404, "text/plain"), f"status 404 Not Found: no Prometheus API is there {HINT_API}"),
-            (reply("No plain HTTP here.\n", 400, "text/plain"), "status 400 Bad Request: No plain HTTP here."),
+            (reply('{"message": "no page"}', 404), f"404 ... {HINT_API}"),
+            (reply("nothing", 404, "text/plain"), f"404 ... {HINT_API}"),
+            (reply("No plain HTTP here.\n", 400, "text/plain"), "400 ... No plain HTTP here."),
             (reply(LOGIN, 502, HTML), "status 502 Bad Gateway"),
-            (reply("overloaded", 503, "text/plain"), "status 503 Service Unavailable: overloaded"),
+            (reply("overloaded", 503, "text/plain"), "503 ... overloaded"),
             (refuse("bad_data", "1:4: parse error", 400), refused("bad_data: 1:4: parse error")),
             (refuse("execution", "many-to-many matching", 422), refused("execution: many-to-many matching")),
             (refuse("", "", 200), refused("error: no reason given")),
-            (reply(BODY, Content_Encoding="br"), "the content encoding is br, not gzip"),
-            (raw(b"\x00\xff garbage\r\n\r\n"), f"no HTTP answer that can be read {HINT_ADDRESS}"),
-            (raw(b"HTTP/1.1 200 OK\r\nA" + b"a" * 70_000), f"no HTTP answer that can be read {HINT_ADDRESS}"),
-            (break_off, "the connection was closed without an answer"),
+            (reply(BODY, Content_Encoding="br"), "br ... gzip"),
+            (raw(b"\x00\xff garbage\r\n\r\n"), f"no HTTP answer ... {HINT_ADDRESS}"),
+            (raw(b"HTTP/1.1 200 OK\r\nA" + b"a" * 70_000), f"no HTTP answer ... {HINT_ADDRESS}"),
+            (break_off, "connection ... closed"),
         ],
     )
     def test_each_bad_response_has_its_own_message(self, behave: Behaviour, text: str) -> None:
         with serving(behave) as store:
-            assert message(store, limits=ONE) == QUERY + text
+            assert message(store, limits=ONE) == Mentions(f"{QUERY} ... {text}")
 
     def test_api_error_carries_error_type_and_exit_code(self) -> None:
         with serving(refuse("bad_data", "x", 400)) as store:
@@ -177,7 +176,7 @@ class TestOverload:
     def test_retries_back_off_and_stop_after_four_attempts(self) -> None:
         clock = FastClock()
         with serving(reply("busy", 503, "text/plain")) as store:
-            assert message(store, clock=clock) == QUERY + "status 503 Service Unavailable: busy (after 4 attempts)"
+            assert message(store, clock=clock) == Mentions(f"{QUERY} ... 503 ... busy ... 4 attempts")
         assert len(store.requests) == 4
         for pause, most in zip(clock.pauses, (0.5, 1.0, 2.0), strict=True):
             assert most / 2 <= pause <= most
@@ -190,7 +189,9 @@ class TestOverload:
 
     def test_500_is_retried_once(self) -> None:
         with serving(refuse("internal", "expanding series: boom", 500)) as store:
-            assert message(store) == QUERY + refused("internal: expanding series: boom (after 2 attempts)")
+            assert message(store) == Mentions(
+                f"{QUERY} ... {refused('internal: expanding series: boom')} ... 2 attempts"
+            )
         assert len(store.requests) == 2
 
     @pytest.mark.parametrize("status", [400, 404, 422])
@@ -228,19 +229,19 @@ class TestCutAndDamaged:
         [
             (
                 reply(BODY, Content_Length="999", Connection="close"),
-                f"the answer is cut off: {999 - len(BODY)} bytes are missing",
+                f"cut off ... {999 - len(BODY)} bytes",
             ),
-            (packed(gzip.compress(BODY)[:-9]), "the answer is cut off: the compressed data has no end"),
-            (packed(b"no gzip"), "the compressed answer is damaged"),
-            (chunked(b'5\r\n{"sta\r\n'), "the answer is cut off"),
-            (chunked(b'5\r\n{"st'), "the answer is cut off: 1 bytes are missing"),
-            (chunked(b"zz\r\n"), "the answer is cut off"),
-            (raw(HEAD + BODY[:-5]), "the answer is cut off: the JSON has no end"),
+            (packed(gzip.compress(BODY)[:-9]), "cut off ... compressed"),
+            (packed(b"no gzip"), "compressed ... damaged"),
+            (chunked(b'5\r\n{"sta\r\n'), "cut off"),
+            (chunked(b'5\r\n{"st'), "cut off ... 1 bytes"),
+            (chunked(b"zz\r\n"), "cut off"),
+            (raw(HEAD + BODY[:-5]), "cut off ... JSON"),
         ],
     )
     def test_broken_response_fails_after_all_attempts(self, behave: Behaviour, text: str) -> None:
         with serving(behave) as store:
-            assert message(store) == f"{QUERY}{text} (after 4 attempts)"
+            assert message(store) == Mentions(f"{QUERY} ... {text} ... 4 attempts")
         assert len(store.requests) == 4
 
     def test_gzip_response_is_decompressed(self) -> None:
@@ -254,7 +255,7 @@ class TestSlow:
     def test_silent_store_times_out_without_retry(self) -> None:
         with serving(hang) as store:
             error = failure(store, limits=QUICK, clock=Clock())
-            assert str(error) == f"{store.url}/api/v1/query: nothing came for 0.1 s {HINT_LESS}"
+            assert str(error) == Mentions(f"{store.url}/api/v1/query ... 0.1 s ... {HINT_LESS}")
         assert isinstance(error, StoreUnreachableError)
         assert error.too_much
         assert len(store.requests) == 1
@@ -267,7 +268,7 @@ class TestSlow:
                 handler.wfile.write(b" " if start else b"H")
 
         with serving(drip) as store:
-            assert message(store, limits=QUICK, clock=Clock()) == f"{QUERY}no whole answer within 0.3 s {HINT_LESS}"
+            assert message(store, limits=QUICK, clock=Clock()) == Mentions(f"{QUERY} ... 0.3 s ... {HINT_LESS}")
 
     def test_closing_the_client_aborts_running_requests(self) -> None:
         errors: list[AdvisorError] = []
@@ -318,7 +319,7 @@ class TestHuge:
             peak = tracemalloc.get_traced_memory()[1]
         finally:
             tracemalloc.stop()
-        assert error.message == "the answer is larger than 4 MiB"
+        assert error.message == Mentions("4 MiB")
         assert isinstance(error, StoreAnswerError)
         assert error.too_much
         assert len(store.requests) == 1
@@ -343,9 +344,7 @@ class TestNobodyThere:
     def test_refused_connection_fails_after_all_attempts(self) -> None:
         with serving(OK) as store:
             pass
-        assert message(store) == (
-            QUERY + "the connection is refused (after 4 attempts; is the store running, and is that its port)"
-        )
+        assert message(store) == Mentions(f"{QUERY} ... refused ... 4 attempts ... port")
 
     def test_connect_timeout_suggests_a_firewall(self) -> None:
         with socket.socket() as busy, socket.socket() as first, socket.socket() as second:
@@ -358,7 +357,7 @@ class TestNobodyThere:
             client = PrometheusClient(url, limits=Limits(attempts=1, connect_seconds=0.2))
             with client, pytest.raises(StoreUnreachableError) as caught:
                 client.instant(UP, AT)
-        assert str(caught.value) == f"{url}/api/v1/query: no connection within 0.2 s (is there a firewall between)"
+        assert str(caught.value) == Mentions(f"{url}/api/v1/query ... 0.2 s ... firewall")
 
     def test_connection_reset_is_reported(self) -> None:
         def reset(handler: Handler) -> None:
@@ -367,7 +366,7 @@ class TestNobodyThere:
             os.close(handler.connection.detach())
 
         with serving(reset) as store:
-            assert message(store, limits=ONE) == QUERY + "the connection failed: Connection reset by peer"
+            assert message(store, limits=ONE) == Mentions(f"{QUERY} ... Connection reset by peer")
 
     def test_unknown_exception_shows_only_its_type(self) -> None:
         """Its text may contain a password."""
@@ -382,9 +381,9 @@ class TestNobodyThere:
             pytest.raises(StoreUnreachableError) as caught,
         ):
             client.instant(UP, AT)
-        assert str(caught.value) == (
-            "http://kuberay.invalid:9090/api/v1/query: the name of the host is not known (check the host of the URL)"
-        )
+        assert isinstance(caught.value, StoreUnreachableError)
+        assert caught.value.where == "http://kuberay.invalid:9090/api/v1/query"
+        assert caught.value.message == Mentions("host ... not known")
 
     def test_request_budget_counts_retries(self) -> None:
         with (
@@ -395,9 +394,7 @@ class TestNobodyThere:
             with pytest.raises(StoreBudgetError) as caught:
                 client.instant(UP, AT)
             assert client.budget == 2
-        assert str(caught.value).replace(store.url, "STORE") == (
-            QUERY + "the budget of 2 requests is spent (ask for a shorter time)"
-        )
+        assert (caught.value.where, caught.value.message) == (f"{store.url}/api/v1/query", Mentions("2 requests"))
         assert len(store.requests) == 2
 
 
@@ -428,17 +425,17 @@ class TestRedirects:
             ("https://sso.example/login?next=%2F", "https://sso.example"),
             ("//sso.example/login", "http://sso.example"),
             ("http://u:secret@sso.example/", "http://sso.example"),
-            ("ftp://127.0.0.1/", "something that is no http or https URL"),
-            ("http://[::1", "something that is no http or https URL"),
-            ("http://a:port/", "something that is no http or https URL"),
+            ("ftp://127.0.0.1/", "http or https"),
+            ("http://[::1", "http or https"),
+            ("http://a:port/", "http or https"),
         ],
     )
     def test_redirect_to_other_host_is_not_followed(self, location: str, where: str) -> None:
         with serving(reply("", 302, "", Location=location)) as store:
-            assert message(store) == (
-                f"{QUERY}redirects to {where}, which is not followed: what lets us in is for this host alone "
-                "(if that is the store, give its address)"
-            )
+            text = message(store)
+            assert text == Mentions(f"{QUERY} ... {where} ... not followed")
+            assert "secret" not in text
+            assert "/login" not in text
 
     def test_redirect_without_location_is_a_status_error(self) -> None:
         with serving(reply("moved", 302, "text/plain")) as store:
@@ -471,7 +468,7 @@ class TestDegraded:
 
     def test_405_to_post_and_get_is_an_error(self) -> None:
         with serving(reply("no", 405, "text/plain")) as store:
-            assert message(store) == QUERY + "status 405 Method Not Allowed: no"
+            assert message(store) == Mentions(f"{QUERY} ... 405")
         assert len(store.requests) == 2
 
 

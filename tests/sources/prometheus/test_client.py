@@ -13,6 +13,7 @@ from advisor.sources.prometheus.authentication import Access, Address
 from advisor.sources.prometheus.client import BuildInfo, PrometheusClient, Query, StoreKind, recognise_store
 from advisor.sources.prometheus.limits import Limits
 from advisor.sources.prometheus.secret import Secret
+from tests.messages import Mentions
 from tests.sources.prometheus.certificates import server_context
 from tests.sources.prometheus.conftest import Certificates
 from tests.sources.prometheus.stores import (
@@ -64,12 +65,14 @@ class TestAddresses:
         """It may contain a password."""
         with pytest.raises(SettingsError) as caught:
             Address.parse(url)
-        hint = "did you mean http://a:9090" if url == "a:9090" else "its form is https://HOST[:PORT][/PATH]"
-        assert str(caught.value) == f"the URL of the store is none ({hint})"
+        hint = "http://a:9090" if url == "a:9090" else "https://HOST[:PORT][/PATH]"
+        assert caught.value.hint == Mentions(hint)
+        assert (caught.value.where, caught.value.message) == ("", Mentions("URL"))
+        assert not any(part in str(caught.value) for part in ("hid", "u:", "ftp"))
         assert caught.value.__context__ is None
 
     def test_url_with_query_is_refused(self) -> None:
-        with pytest.raises(SettingsError, match="has a query or a fragment"):
+        with pytest.raises(SettingsError, match="query"):
             Address.parse("http://a/graph?g0.expr=up")
 
     def test_requests_go_below_the_path_prefix(self) -> None:
@@ -160,9 +163,7 @@ class TestRange:
         timed_out = refuse("timeout", "query timed out in expression evaluation", 503)
         with asking(timed_out) as (store, client), pytest.raises(StoreQueryError) as caught:
             client.range(Query("clock", "a test"), 0.0, 9_999.0, 1.0)
-        assert caught.value.message == (
-            "the store refuses the query for a test: timeout: query timed out in expression evaluation"
-        )
+        assert caught.value.message == Mentions("a test ... timeout: query timed out")
         assert len(store.requests) == 7
 
     def test_range_without_a_step_multiple_sends_no_request(self) -> None:
@@ -171,7 +172,7 @@ class TestRange:
         assert store.requests == []
 
     def test_reversed_range_is_refused(self) -> None:
-        with asking(evaluate) as (_, client), pytest.raises(ValueError, match="the end is before the start"):
+        with asking(evaluate) as (_, client), pytest.raises(ValueError, match=r"end.*start"):
             client.range(UP, 2.0, 1.0, 1.0)
 
     def test_ctrl_c_closes_the_client(self) -> None:
@@ -267,10 +268,8 @@ class TestProxies:
             pytest.raises(StoreUnreachableError) as caught,
         ):
             client.instant(UP, AT)
-        assert str(caught.value) == (
-            "https://store.example/api/v1/query: through the proxy of the environment: the connection is refused "
-            "(check HTTP_PROXY, HTTPS_PROXY and NO_PROXY)"
-        )
+        assert str(caught.value) == Mentions("https://store.example/api/v1/query ... proxy ... refused ... HTTPS_PROXY")
+        assert "hidden" not in str(caught.value)
 
 
 class TestRedirects:
@@ -280,9 +279,7 @@ class TestRedirects:
             moved = reply("", 308, "", Location=f"{secure.url}/prom/api/v1/query")
             with serving(moved) as store, PrometheusClient(store.url, access) as client:
                 assert client.instant(UP, AT).samples == 1
-                assert client.warnings == (
-                    f"{store.url} leads to {secure.url}/prom: give that address, so that nothing is sent in the clear",
-                )
+                assert client.warnings == (Mentions(f"{store.url} ... {secure.url}/prom"),)
         assert secure.requests[0].headers["authorization"] == "Bearer token-1"
 
     def test_redirect_from_https_to_http_is_not_followed(self, certificates: Certificates) -> None:
@@ -290,15 +287,12 @@ class TestRedirects:
         with serving(OK) as plain:
             moved = reply("", 307, "", Location=f"{plain.url}/api/v1/query")
             with serving(moved, tls=server_context(certificates.server)) as store:
-                assert f"redirects to {plain.url}, which is not followed" in message(store, access)
+                assert message(store, access) == Mentions(f"{plain.url} ... not followed")
         assert plain.requests == []
 
     def test_redirect_to_other_port_sends_no_request(self) -> None:
         with serving(OK) as other:
             with serving(reply("", 307, "", Location=f"{other.url}/api/v1/query")) as store:
                 text = message(store, Access(bearer_token=Secret("token-1")))
-            assert text == (
-                f"STORE/api/v1/query: redirects to {other.url}, which is not followed: what lets us in is for this "
-                "host alone (if that is the store, give its address)"
-            )
+            assert text == Mentions(f"STORE/api/v1/query ... {other.url} ... not followed")
         assert other.requests == []

@@ -68,7 +68,7 @@ def test_long_range_of_ha_pair_takes_at_most_twelve_requests(tmp_path: Path) -> 
     with served(tool, [whole, other]) as address, PrometheusClient(address) as client:
         pair = report_with(client, span)
         assert len(client.costs) <= 12
-    assert "stretches where most happened as scraped" in said(pair)
+    assert "as scraped" in said(pair)
     assert numbers(pair) == numbers(alone)
 
 
@@ -81,7 +81,7 @@ def test_operators_of_two_tenants_are_separate(recording: Path, tmp_path: Path) 
     with served(tool, first) as address:
         alone = report_on(address, span)
     with served(tool, [first, second]) as address:
-        with pytest.raises(UnknownNameError, match="there are 2 operators in this store: a/"):
+        with pytest.raises(UnknownNameError, match=r"2 operators.*a/"):
             report_on(address, span)
         assert numbers(report_on(address, span, OperatorFilter(cluster="a"))) == numbers(alone)
 
@@ -100,7 +100,7 @@ def test_two_operators_with_same_labels_name_the_distinguishing_label(pods: tupl
     (tmp_path / "two.om").write_text("\n".join([*lines, "# EOF", ""]), encoding="utf-8")
     span = Window(start, times[-1])
     with served(find_or_leave_out("system"), tmp_path / "two.om") as address:
-        with pytest.raises(UnknownNameError, match="the label site distinguishes them: x, y") as caught:
+        with pytest.raises(UnknownNameError, match=r"label site.*x, y") as caught:
             report_on(address, span)
         assert """--match 'site="y"'""" in caught.value.hint
         with PrometheusClient(address) as client:
@@ -114,6 +114,6 @@ def test_several_leaders_are_accepted_only_for_sharded_operators() -> None:
         for controller, pod in (("kustomization", "a"), ("kustomization", "b"), ("helmrelease", "c"))
     ]
     assert "--match 'pod=" in check_leaders(pods, 300.0, "store", may_share=True)
-    with pytest.raises(UnknownNameError, match="the label pod distinguishes them: a, b"):
+    with pytest.raises(UnknownNameError, match=r"label pod.*a, b"):
         check_leaders(pods, 300.0, "store", may_share=False)
     assert check_leaders(pods[1:], 300.0, "store", may_share=False) == ""

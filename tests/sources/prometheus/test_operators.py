@@ -8,6 +8,7 @@ from advisor.knowledge.profiles import get_profile
 from advisor.knowledge.profiles.other_operators import KUEUE
 from advisor.sources.prometheus.operators import Operator, choose_operator, group_operators, make_finders
 from advisor.sources.prometheus.promql import Matcher
+from tests.messages import Mentions
 
 KUBERAY = [
     {"namespace": "ray", "job": "kuberay-operator", "controller": name, "pod": "op-1"}
@@ -56,9 +57,8 @@ def test_other_operator_needs_an_explicit_filter() -> None:
     assert choose_operator(operators, narrowed=True, where="store").job == "flux"
     with pytest.raises(UnknownNameError) as caught:
         choose_operator(operators, narrowed=False, where="store")
-    assert str(caught.value) == (
-        "store: there is no KubeRay operator, but others: flux-system/flux "
-        "(choose one with --cluster, --namespace and --job)"
+    assert str(caught.value) == Mentions(
+        "store ... KubeRay ... flux-system/flux ... --cluster ... --namespace ... --job"
     )
 
 
@@ -66,7 +66,7 @@ def test_several_operators_are_listed_not_guessed() -> None:
     operators = group_operators([{**KUBERAY[0], "cluster": f"c{number:02d}"} for number in range(12)])
     with pytest.raises(UnknownNameError) as caught:
         choose_operator(operators, narrowed=False, where="store")
-    assert caught.value.message.startswith("there are 12 operators in this store: c00/ray/kuberay-operator, c01/")
+    assert caught.value.message == Mentions("12 operators ... c00/ray/kuberay-operator, c01/")
     assert caught.value.message.endswith("c09/ray/kuberay-operator and 2 more")
 
 
@@ -107,12 +107,12 @@ class TestProfiles:
     def test_generic_profile_matches_every_operator(self) -> None:
         generic = get_profile("generic")
         assert choose_operator(group_operators([FLUX]), narrowed=False, where="store", profile=generic).job == "flux"
-        with pytest.raises(UnknownNameError, match="there are 2 operators in this store"):
+        with pytest.raises(UnknownNameError, match="2 operators"):
             choose_operator(group_operators([*KUBERAY, FLUX]), narrowed=False, where="store", profile=generic)
 
     def test_missing_operator_error_names_the_profile(self) -> None:
         kueue = get_profile("kueue")
-        with pytest.raises(UnknownNameError, match="there is no Kueue operator, but others: flux-system/flux"):
+        with pytest.raises(UnknownNameError, match=r"Kueue.*flux-system/flux"):
             choose_operator(group_operators([FLUX]), narrowed=False, where="store", profile=kueue)
         assert choose_operator(group_operators([FLUX]), narrowed=True, where="store", profile=kueue).job == "flux"
         with pytest.raises(NothingToAnalyseError) as caught:

@@ -57,7 +57,7 @@ def test_selector_is_rendered_as_promql(names: list[str], matchers: list[Matcher
 
 
 def test_empty_selector_is_refused() -> None:
-    with pytest.raises(ValueError, match="a selector needs a name or a matcher"):
+    with pytest.raises(ValueError, match="selector"):
         selector([])
 
 

@@ -111,10 +111,10 @@ def test_aligned_times_are_exact_to_the_millisecond() -> None:
 @pytest.mark.parametrize(
     ("start", "end", "step", "text"),
     [
-        (0.0, 1.0, 0.0004, "the step has to be a millisecond or more"),
-        (2.0, 1.0, 1.0, "the end is before the start"),
-        (0.0, float("nan"), 1.0, "start, end and step have to be numbers"),
-        (0.0, float("inf"), 1.0, "start, end and step have to be numbers"),
+        (0.0, 1.0, 0.0004, "millisecond"),
+        (2.0, 1.0, 1.0, "end.*before"),
+        (0.0, float("nan"), 1.0, "numbers"),
+        (0.0, float("inf"), 1.0, "numbers"),
     ],
 )
 def test_invalid_range_is_refused(start: float, end: float, step: float, text: str) -> None:

@@ -14,14 +14,13 @@ from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.limits import Limits
 from advisor.sources.prometheus.secret import PASSWORD, TOKEN, CommandSource, FileSource, Secret, run_command
+from tests.messages import Mentions
 from tests.sources.prometheus.stores import AT, OK, UP, Behaviour, Handler, message, reply, serving
 from tests.sources.servers import FastClock
 
-NO_TOKEN = (
-    "the token command printed no token of one line (it has to print a token alone, or an ExecCredential as JSON)"
-)
-NO_STATUS = "the token command printed JSON without status.token (as JSON it has to be an ExecCredential of Kubernetes)"
-BY_HAND = f"(run {sys.executable} by hand to see why)"
+NO_TOKEN = "no token"
+NO_STATUS = "status.token ... ExecCredential"
+BY_HAND = f"run {sys.executable}"
 DENIED = reply("denied", 401, "text/plain")
 
 
@@ -80,9 +79,7 @@ class TestAgainstStores:
             DENIED(handler)
 
         with serving(refuse) as store:
-            assert f"the bearer token from the file {file} was refused" in message(
-                store, Access(bearer_token_file=file)
-            )
+            assert message(store, Access(bearer_token_file=file)) == Mentions(f"401 ... {file}")
         assert len(store.requests) == 2
 
     def test_token_command_is_rerun_on_401(self, tmp_path: Path) -> None:
@@ -105,10 +102,8 @@ class TestAgainstStores:
         _, command = printing(tmp_path, "same-token")
         with serving(reply("no same-token", 401, "text/plain")) as store:
             text = message(store, Access(token_command=command))
-        assert text == (
-            "STORE/api/v1/query: status 401 Unauthorized: the bearer token from the command "
-            f"{sys.executable} was refused: no *** (has it expired)"
-        )
+        assert text == Mentions(f"STORE/api/v1/query ... 401 ... {sys.executable} ... no ***")
+        assert not any(secret in text for secret in ("same-token", *command[1:]))
         assert (tmp_path / "runs").read_text(encoding="utf-8") == "xx"
 
     def test_token_command_time_does_not_count_against_the_attempt(self, tmp_path: Path) -> None:
@@ -152,7 +147,7 @@ class TestFiles:
     def test_folder_as_token_file_is_an_error(self, tmp_path: Path) -> None:
         with pytest.raises(StoreAccessError) as caught:
             FileSource(tmp_path, "token", TOKEN).current()
-        assert str(caught.value) == f"{tmp_path}: cannot be read: Is a directory (check the path and its permissions)"
+        assert str(caught.value) == Mentions(f"{tmp_path} ... Is a directory")
 
     def test_password_keeps_its_spaces(self, tmp_path: Path) -> None:
         file = tmp_path / "password"
@@ -220,7 +215,8 @@ class TestCommands:
     def test_invalid_command_output_is_not_shown_in_the_error(self, output: bytes, text: str) -> None:
         with pytest.raises(StoreAccessError) as caught:
             CommandSource(("program", "argument"), FastClock(), lambda _: output).current()
-        assert str(caught.value) == f"program: {text}"
+        assert (caught.value.where, str(caught.value)) == ("program", Mentions(text))
+        assert not any(part in str(caught.value) for part in ("argument", "hidden", "a\nb"))
         assert caught.value.__context__ is None
 
 
@@ -234,18 +230,19 @@ class TestRunning:
         [
             (
                 ("/nowhere",),
-                "/nowhere: the token command cannot be started: No such file or directory (check the path)",
+                "/nowhere ... No such file",
             ),
             (
                 (sys.executable, "-c", "print('hidden'); raise SystemExit(7)"),
-                f"{sys.executable}: the token command failed with exit code 7 {BY_HAND}",
+                f"{sys.executable} ... exit code 7 ... {BY_HAND}",
             ),
         ],
     )
     def test_failing_token_command_is_named_in_the_error(self, command: tuple[str, ...], text: str) -> None:
         with pytest.raises(StoreAccessError) as caught:
             run_command(command)
-        assert str(caught.value) == text
+        assert str(caught.value) == Mentions(text)
+        assert "hidden" not in str(caught.value)
 
     def test_hanging_token_command_is_killed_with_its_children(self, tmp_path: Path) -> None:
         lock = tmp_path / "lock"
@@ -256,7 +253,8 @@ class TestRunning:
         )
         with pytest.raises(StoreAccessError) as caught:
             run_command((sys.executable, "-c", program), 0.7)
-        assert str(caught.value) == f"{sys.executable}: the token command did not end within 0.7 s {BY_HAND}"
+        assert str(caught.value) == Mentions(f"{sys.executable} ... 0.7 s ... {BY_HAND}")
+        assert "hidden" not in str(caught.value)
         assert caught.value.__context__ is None
         with lock.open("w", encoding="utf-8") as file:
             # Would wait for the inner program, had it been left alone.

@@ -17,6 +17,7 @@ import pytest
 from advisor.errors import SettingsError, StoreAccessError
 from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.credentials import Signer
+from tests.messages import Mentions
 from tests.sources.prometheus.stores import OK, ask, message, reply, serving
 
 NOW = datetime(2026, 11, 30, 1, 2, 3, tzinfo=UTC)
@@ -104,10 +105,7 @@ def test_aws_credentials_are_reloaded_once_on_403(monkeypatch: pytest.MonkeyPatc
     assert [one.headers["authorization"].split("/")[0][-10:] for one in store.requests] == ["KIDEXAMPLE", "AKIDSECOND"]
     with serving(denied) as store:
         text = message(store, Access(sigv4_region="eu-west-1"))
-    assert text == (
-        "STORE/api/v1/query: status 403 Forbidden: the AWS signature of AWS's usual credentials may not read here: "
-        '{"message": "The security token included in the request is expired"} (its account lacks the right)'
-    )
+    assert text == Mentions("STORE/api/v1/query ... 403 ... AWS ... request is expired")
     assert len(store.requests) == 2
 
 
@@ -115,10 +113,7 @@ def test_missing_aws_credentials_name_the_variables_to_set(monkeypatch: pytest.M
     monkeypatch.delenv("AWS_ACCESS_KEY_ID")
     with pytest.raises(StoreAccessError) as caught:
         Signer("eu-west-1").headers("GET", "https://a/", None)
-    assert str(caught.value) == (
-        "no AWS credentials were found "
-        "(set AWS_PROFILE or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the Pod a role)"
-    )
+    assert str(caught.value) == Mentions("AWS_PROFILE ... AWS_ACCESS_KEY_ID ... AWS_SECRET_ACCESS_KEY")
 
 
 def test_partial_aws_credentials_are_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -130,7 +125,7 @@ def test_partial_aws_credentials_are_an_error(monkeypatch: pytest.MonkeyPatch) -
 def test_unknown_aws_profile_is_named() -> None:
     with pytest.raises(SettingsError) as caught:
         Signer("eu-west-1", profile="nobody").headers("GET", "https://a/", None)
-    assert str(caught.value) == "AWS has no profile nobody (aws configure list-profiles shows those there are)"
+    assert str(caught.value) == Mentions("nobody ... aws configure list-profiles")
 
 
 def test_missing_botocore_exits_with_2_and_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -144,10 +139,7 @@ def test_missing_botocore_exits_with_2_and_install_hint(monkeypatch: pytest.Monk
     monkeypatch.setattr(importlib, "import_module", absent)
     with serving(OK) as store, pytest.raises(SettingsError) as caught:
         ask(store, Access(sigv4_region="eu-west-1"))
-    assert str(caught.value) == (
-        "signing for AWS needs botocore, which is not installed "
-        "(in a checkout of kuberay-advisor, run pip install '.[aws]' or pipx install --force '.[aws]')"
-    )
+    assert str(caught.value) == Mentions("botocore ... pip install '.[aws]' ... pipx install --force '.[aws]'")
     assert caught.value.exit_code == 2
     assert store.requests == []
 

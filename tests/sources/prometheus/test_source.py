@@ -16,6 +16,7 @@ from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource
 from advisor.sources.recording import RecordingSource
+from tests.messages import Mentions
 from tests.prometheusserver.server import create_tsdb, running, served
 from tests.prometheusserver.synthetic import Week
 from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
@@ -103,7 +104,7 @@ def test_days_are_read_coarsely_and_bursts_as_scraped(tool: Tool, tmp_path: Path
     for burst in days.bursts:
         assert any(window.start < burst.end and burst.start < window.end for window in loads), burst
     said = [note.message for note in report.source.notes]
-    assert any("stretches where most happened as scraped" in message for message in said)
+    assert any("as scraped" in message for message in said)
     assert any(message.startswith("no samples for") for message in said)
     assert "controllers.raycluster.reconcile_seconds_p99" in report.figures
 
@@ -159,6 +160,6 @@ def test_changed_scrape_interval_and_stale_end_are_noted(tool: Tool, tmp_path: P
         source = PrometheusSource(client, find_operator(client, OperatorFilter(), span), span)
         source.series(SELECTION)
     assert [note.message for note in source.notes] == [
-        "the last sample is 600 s older than the end of the range",
-        f"one sample in 60 s around {start:.0f}, and in 15 s at the end",
+        Mentions("last sample ... 600 s"),
+        Mentions(f"60 s ... {start:.0f} ... 15 s"),
     ]

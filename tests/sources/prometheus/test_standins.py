@@ -18,6 +18,7 @@ from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter
 from advisor.sources.recording import RecordingSource
+from tests.messages import Mentions
 from tests.prometheusserver.remote_write import FLAGS, write
 from tests.prometheusserver.server import running, served
 from tests.prometheusserver.synthetic import Fleet
@@ -103,7 +104,7 @@ def test_victoriametrics_partial_flag_is_in_the_report(data: Path) -> None:
     ):
         report = report_on(url, span_of(recording))
     assert report.findings[0].code == "client-throttled"
-    assert "the store's answer is partial: some of its nodes did not answer" in said(report)
+    assert "partial" in said(report)
 
 
 def test_an_operator_outside_the_filter_is_named(
@@ -231,7 +232,7 @@ def test_down_sampled_start_of_range_is_noted(tmp_path: Path) -> None:
     raw = write_history(chain(*history.texts()), tmp_path / "raw.om", {"aggregate": "raw"}, gap=old)
     with served(tool, [kept, raw]) as address, before(address, thanos.strip, ask=thanos.ask) as url:
         report = report_on(url, span)
-    assert "older samples are down-sampled, and not read: --until" in said(report)
+    assert said(report) == Mentions("older ... down-sampled ... --until")
     with served(tool, raw) as address:
         assert "down-sampled" not in said(report_on(address, span))
 

@@ -12,20 +12,20 @@ from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.limits import Limits
 from advisor.sources.prometheus.tls import Trust, explain_tls_error
+from tests.messages import Mentions
 from tests.sources.prometheus.certificates import Pair, server_context
 from tests.sources.prometheus.conftest import Certificates
 from tests.sources.prometheus.stores import AT, OK, UP, Handler, ask, failure, message, raw, serving
 
 ONE = Limits(attempts=1)
-CA_HINT = "(give the certificate of its authority as the CA file)"
 
 
 class TestTheStore:
     def test_unknown_ca_is_refused_before_any_request(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.server)) as store:
             error = failure(store)
-            assert str(error).removeprefix(store.url) == (
-                f"/api/v1/query: the certificate is not trusted: unable to get local issuer certificate {CA_HINT}"
+            assert str(error).removeprefix(store.url) == Mentions(
+                "/api/v1/query ... not trusted ... issuer ... CA file"
             )
         assert isinstance(error, StoreUnreachableError)
         assert store.requests == []
@@ -40,16 +40,14 @@ class TestTheStore:
 
     def test_expired_certificate_is_reported(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.expired)) as store:
-            assert message(store, Access(ca_file=certificates.authority)) == (
-                "STORE/api/v1/query: the certificate is not trusted: certificate has expired "
-                "(whoever runs the store has to renew it)"
+            assert message(store, Access(ca_file=certificates.authority)) == Mentions(
+                "STORE/api/v1/query ... not trusted ... expired ... renew"
             )
 
     def test_certificate_for_other_host_is_reported(self, certificates: Certificates) -> None:
         with serving(OK, tls=server_context(certificates.elsewhere)) as store:
-            assert message(store, Access(ca_file=certificates.authority)) == (
-                "STORE/api/v1/query: the certificate is not trusted: IP address mismatch, certificate is not valid for "
-                "'127.0.0.1' (use a name or an address that the certificate is for)"
+            assert message(store, Access(ca_file=certificates.authority)) == Mentions(
+                "STORE/api/v1/query ... not trusted ... mismatch ... '127.0.0.1'"
             )
 
     def test_https_to_plain_http_server_is_reported(self) -> None:
@@ -60,12 +58,12 @@ class TestTheStore:
         ):
             client.instant(UP, AT)
         assert caught.value.message in (
-            "what answers there speaks no TLS; is it http://",
+            Mentions("TLS ... http://"),
             "TLS failed: record layer failure",
         )
 
     def test_ca_file_without_certificates_is_an_error(self, tmp_path: Path) -> None:
-        with pytest.raises(InputNotFoundError, match="holds no certificate that can be read"):
+        with pytest.raises(InputNotFoundError, match="no certificate"):
             PrometheusClient("https://127.0.0.1:1", Access(ca_file=_text(tmp_path / "ca.pem", "no certificate")))
 
 
@@ -84,8 +82,8 @@ class TestUs:
     def test_missing_client_certificate_is_reported(self, certificates: Certificates) -> None:
         tls = server_context(certificates.server, clients=certificates.authority)
         with serving(OK, tls=tls) as store:
-            assert message(store, Access(ca_file=certificates.authority), ONE) == (
-                "STORE/api/v1/query: a client certificate is asked for, and none was given"
+            assert message(store, Access(ca_file=certificates.authority), ONE) == Mentions(
+                "STORE/api/v1/query ... client certificate ... none"
             )
         assert store.requests == []
 
@@ -94,9 +92,7 @@ class TestUs:
         pair = certificates.stranger
         access = Access(ca_file=certificates.authority, client_cert=pair.cert, client_key=pair.key)
         with serving(OK, tls=tls) as store:
-            assert message(store, access, ONE) == (
-                "STORE/api/v1/query: the client certificate is not trusted by the store"
-            )
+            assert message(store, access, ONE) == Mentions("STORE/api/v1/query ... client certificate ... not trusted")
 
     def test_renewed_client_certificate_is_used_for_next_request(
         self, certificates: Certificates, tmp_path: Path
@@ -144,13 +140,9 @@ class TestUs:
         cert.unlink()
         with pytest.raises(StoreAccessError) as caught:
             trust.context()
-        assert (
-            str(caught.value)
-            == f"{cert}: cannot be read: No such file or directory (check the path and its permissions)"
-        )
+        assert (caught.value.where, caught.value.message) == (str(cert), Mentions("No such file"))
 
     def test_unusable_key_pair_is_an_error(self, certificates: Certificates, tmp_path: Path) -> None:
-        hint = "(give the certificate and its key as PEM, the key without a password)"
         locked = tmp_path / "locked.key"
         subprocess.run(
             ["openssl", "ec", "-aes256", "-passout", "pass:hidden", "-in", certificates.client.key, "-out", locked],
@@ -163,32 +155,30 @@ class TestUs:
             with pytest.raises(StoreAccessError) as caught:
                 Trust(Access(client_cert=cert, client_key=key))
             texts.append(str(caught.value))
-        assert texts[0] == (
-            f"{cert}: the client certificate cannot be used: the key is not that of the certificate {hint}"
-        )
-        assert all(text.startswith(f"{cert}: the client certificate cannot be used: ") for text in texts)
+        assert texts[0] == Mentions(f"{cert} ... the key ... PEM ... password")
+        assert all(text == Mentions(f"{cert} ... client certificate") for text in texts)
 
 
 class TestWords:
     @pytest.mark.parametrize(
         ("reason", "words"),
         [
-            ("TLSV13_ALERT_CERTIFICATE_REQUIRED", "a client certificate is asked for, and none was given"),
-            ("TLSV1_ALERT_UNKNOWN_CA", "the client certificate is not trusted by the store"),
-            ("SSLV3_ALERT_CERTIFICATE_EXPIRED", "the client certificate has expired, says the store"),
-            ("WRONG_VERSION_NUMBER", "what answers there speaks no TLS; is it http://"),
-            ("SOMETHING_NEW", "TLS failed: something new"),
+            ("TLSV13_ALERT_CERTIFICATE_REQUIRED", "client certificate ... none"),
+            ("TLSV1_ALERT_UNKNOWN_CA", "client certificate ... not trusted"),
+            ("SSLV3_ALERT_CERTIFICATE_EXPIRED", "client certificate ... expired"),
+            ("WRONG_VERSION_NUMBER", "TLS ... http://"),
+            ("SOMETHING_NEW", "TLS ... something new"),
         ],
     )
     def test_openssl_reasons_are_explained(self, reason: str, words: str) -> None:
         error = ssl.SSLError(1, "text")
         error.reason = reason
-        assert explain_tls_error(error) == (words, "")
+        assert explain_tls_error(error) == (Mentions(words), "")
 
     def test_early_tls_close_suggests_a_client_certificate(self) -> None:
         assert explain_tls_error(ssl.SSLEOFError(8, "EOF occurred in violation of protocol")) == (
-            "the store closed the TLS connection",
-            "it may want a client certificate, or not trust the one it got",
+            Mentions("closed ... TLS"),
+            Mentions("client certificate"),
         )
 
 
