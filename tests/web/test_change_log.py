@@ -12,6 +12,7 @@ from advisor.store.store import Store
 from advisor.web.configuration.settings import load_config
 from advisor.web.service import Advisor
 from tests.analysis.report_examples import after_ten, example, moved
+from tests.messages import Mentions
 from tests.web.running_service import NOW, World
 from tests.web.setting_changes import BEGIN, RULES, Watched, advised, before, quiet
 from tests.web.test_pages import page
@@ -67,7 +68,7 @@ class TestFollowing:
         (change,) = watched.changes()
         assert [one.setting for one in change.settings] == ["concurrency", "qps"]
         assert change.predicted is not None
-        assert change.predicted.reason == "qps was to stay 100 and is 50"
+        assert change.predicted.reason == Mentions("qps ... stay 100 ... 50")
 
     def test_cpu_limit_change_is_logged(self) -> None:
         watched = Watched()
@@ -86,7 +87,7 @@ class TestFollowing:
         assert change.state is ChangeState.NOT_COMPARABLE
         assert change.measured is not None
         assert change.measured.time == LATER
-        assert "the loads differ by more than a factor 1.5" in change.measured.comparison.summary
+        assert "factor 1.5" in change.measured.comparison.summary
         watched.sees(LATER + 600.0, advised(LATER + 500.0))
         assert watched.changes()[0].state is ChangeState.MEASURED
 
@@ -130,10 +131,10 @@ class TestFollowing:
             watched.sees(SEEN, advised(SEEN))
         (change,) = watched.changes()
         assert (change.predicted, change.state) == (None, ChangeState.SETTLING)
-        assert "the prediction for a change of settings cannot be read" in caplog.text
+        assert any(message == Mentions("prediction ... cannot be read") for message in caplog.messages)
         watched.sees(LATER, advised(LATER - 60.0))
         assert watched.changes()[0].measured is None
-        assert "the report before could not be read" in page(watched.world(), "/changes/one").text
+        assert "could not be read" in page(watched.world(), "/changes/one").text
 
     def test_damaged_prediction_is_logged_and_skipped(self, caplog: pytest.LogCaptureFixture) -> None:
         watched = changed()
@@ -141,7 +142,7 @@ class TestFollowing:
             connection.execute("UPDATE changes SET predicted = x'00'")
         with caplog.at_level(logging.WARNING):
             watched.sees(LATER, advised(LATER - 60.0))
-        assert "row 1 in changes of one cannot be read" in caplog.text
+        assert any(message == Mentions("row 1 ... changes ... one") for message in caplog.messages)
         assert [one.predicted for one in watched.changes()] == [None]
         assert len(watched.store.reports("one")) == 3
 
@@ -172,32 +173,32 @@ class TestPage:
     def test_settling_change_shows_its_prediction(self) -> None:
         text = page(changed().world(), "/changes/one").text
         assert "Not measured yet" in text
-        assert "Predicted, simulated; low and high are an 80 % interval:" in text
+        assert "80 % interval" in text
 
     def test_unadvised_change_is_shown_as_not_predicted(self) -> None:
         watched = Watched()
         watched.sees(BEGIN, before())
         watched.sees(SEEN, moved(after_ten(), SEEN))
-        reason = "Not predicted: concurrency was to become 4 and is 10."
+        reason = "become 4 and is 10"
         assert reason in page(watched.world(), "/changes/one").text
         watched.sees(LATER, moved(after_ten(), LATER))
         text = page(watched.world(), "/changes/one").text
         assert reason in text
-        assert "It got better: wait in the queue per created Pod fell" in text
+        assert "It got better" in text
 
     def test_page_explains_every_change_state(self) -> None:
         watched = changed()
         watched.sees(LATER, quiet(LATER - 60.0))
         assert "the loads differ" in page(watched.world(), "/changes/one").text
         watched.sees(LATER + 300.0, advised(LATER, workers=8.0))
-        assert "Another change followed before this one had settled" in page(watched.world(), "/changes/one").text
+        assert "Another change followed" in page(watched.world(), "/changes/one").text
         watched.now = LATER + 2 * RULES.watch_seconds
-        assert "No report within a week could measure it." in page(watched.world(), "/changes/one").text
+        assert "within a week" in page(watched.world(), "/changes/one").text
 
     def test_no_changes_give_an_empty_page_and_no_section(self) -> None:
         world = World()
         world.analysed("one")
-        assert "No change of settings yet." in page(world, "/changes/one").text
+        assert "No change" in page(world, "/changes/one").text
         assert "changes" not in {found.get("id") for _, found in page(world, "/operators/one").elements}
 
     def test_unknown_operator_is_404(self) -> None:

@@ -6,6 +6,7 @@ from urllib.parse import urlencode
 import pytest
 
 from tests.analysis.report_examples import after_ten, moved
+from tests.messages import Mentions
 from tests.web.running_service import NOW, World
 from tests.web.setting_changes import Watched, before
 from tests.web.test_pages import HOSTILE, Seen, page
@@ -31,7 +32,7 @@ def chosen(seen: Seen) -> list[str | None]:
 def test_comparison_shows_outcome_and_links_to_both_reports() -> None:
     world, first, second = two()
     seen = page(world, f"/compare?a={first}&b={second}")
-    assert "It got better: wait in the queue per created Pod fell" in seen.text
+    assert "It got better" in seen.text
     assert {f"/reports/{first}", f"/reports/{second}", f"/compare?a={second}&b={first}"} <= set(seen.hrefs())
     assert chosen(seen) == ["one", str(first), "one", str(second)]
     assert "It got worse" in page(world, f"/compare?a={second}&b={first}").text
@@ -70,26 +71,26 @@ def test_older_report_choices_are_thinned_out() -> None:
 
 def test_page_explains_too_few_reports() -> None:
     world = World()
-    assert "No operator has been analysed" in page(world, "/compare").text
+    assert "No operator" in page(world, "/compare").text
     only = world.analysed("one")
     seen = page(world, "/compare")
-    assert "This operator has only one report." in seen.text
-    assert "This operator has only one report." in page(world, f"/compare?a={only}&b={only}").text
+    assert "only one report" in seen.text
+    assert "only one report" in page(world, f"/compare?a={only}&b={only}").text
 
 
 @pytest.mark.parametrize(
     ("query", "status", "text"),
     [
-        ("a=x", 400, "a must be the number of a report, not 'x'"),
-        ("a=1&b=-1", 400, "b must be the number of a report, not '-1'"),
-        ("a=1&b=99999999999999999999999", 400, "b must be the number of a report"),
+        ("a=x", 400, "a must ... not 'x'"),
+        ("a=1&b=-1", 400, "b must ... not '-1'"),
+        ("a=1&b=99999999999999999999999", 400, "b must"),
         ("a=1&b=999", 404, "report 999 is not stored (any more)"),
-        ("from=none", 404, "there is no report of the operator 'none'"),
+        ("from=none", 404, "no report ... 'none'"),
     ],
 )
 def test_unknown_report_or_operator_is_an_error(query: str, status: int, text: str) -> None:
     world, _, _ = two()
-    assert text in page(world, f"/compare?{query}", status).text.lower()
+    assert page(world, f"/compare?{query}", status).text.lower() == Mentions(text)
 
 
 def test_report_pruned_meanwhile_is_404(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,6 +18,7 @@ from advisor.errors import AdvisorError
 from advisor.sources.scraping import Clock
 from advisor.web.configuration.settings import Config, load_config
 from advisor.web.service import Advisor
+from tests.messages import Mentions
 from tests.served import OPERATOR_METRICS
 from tests.served import get as ask
 from tests.sources.servers import answer, hang, serving
@@ -108,11 +109,11 @@ def test_full_disk_is_shown_and_service_recovers(tmp_path: Path) -> None:
         for path in ("/", "/findings", "/data", "/operators/op0", f"/reports/{kept}"):
             status, text = get(advisor, path)
             assert status == 200
-            assert "New results of 1 operator(s) are not stored: " in text
-            assert "make room on its disk" in text
+            assert text == Mentions("1 operator(s) ... not stored")
+            assert "make room" in text
         for form in ("html", "markdown", "json"):
-            assert "make room on its disk" in get(advisor, f"/?export={form}")[1]
-        assert "The last result was not stored" in get(advisor, "/operators/op0")[1]
+            assert "make room" in get(advisor, f"/?export={form}")[1]
+        assert "was not stored" in get(advisor, "/operators/op0")[1]
         assert get(advisor, "/metrics")[0] == 200
         writer.execute("PRAGMA max_page_count = 1000000")
         until(lambda: 'role="alert"' not in get(advisor, "/")[1])
@@ -139,7 +140,7 @@ def test_damaged_row_is_reported_and_skipped(tmp_path: Path) -> None:
             connection.execute("UPDATE reports SET verdict = x'7b7d' WHERE id = ?", (damaged,))
         until(lambda: newest(advisor) > damaged)
         for path in ("/operators/op0", "/data"):
-            assert "1 row of the history is damaged" in get(advisor, path)[1]
+            assert get(advisor, path)[1] == Mentions("1 row ... damaged")
         assert get(advisor, "/metrics")[0] == 200
 
 

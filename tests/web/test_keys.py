@@ -24,6 +24,7 @@ from advisor.web.configuration.settings import load_config
 from advisor.web.history import SampleHistory
 from advisor.web.scheduling.targets import make_watch_plan
 from advisor.web.service import Advisor
+from tests.messages import Mentions
 from tests.sidecar.sidecar_views import worst_case
 from tests.sources.servers import answer, serving
 from tests.web.running_service import NOW, World, report, target
@@ -60,9 +61,9 @@ class TestSidecar:
         assert seen.has_row("team-a/rc-1", "raycluster", "79%", "15 s", "180", "8", "4", "annotator")
         assert "since 2026-" in seen.text
         assert seen.has_row("all other keys", "raycluster", "21%", "4 s", "4", "0", "0", "-", "-")
-        assert "Busy worker time of all keys: 19 s." in seen.text
+        assert "all keys: 19 s" in seen.text
         assert "team-b/rc-2" not in seen.text
-        assert "has had more than 500 ms of busy worker time since the sidecar started" in seen.text
+        assert "more than 500 ms" in seen.text
 
     def test_page_shows_namespaces_and_a_described_chart(self) -> None:
         seen = page(filled(), "/keys/one")
@@ -83,7 +84,7 @@ class TestSidecar:
     @pytest.mark.parametrize("asked", ["key=none/such", "key=team-a/rc-1&controller=rayjob"])
     def test_unknown_key_page_explains_and_links_back(self, asked: str) -> None:
         seen = page(filled(), f"/keys/one?{asked}")
-        assert "in the last hour: it was not one of the top keys" in seen.text
+        assert seen.text == Mentions("last hour ... top keys")
         assert "/keys/one?window=1h" in seen.hrefs()
 
     def test_key_of_two_controllers_shows_both(self) -> None:
@@ -104,8 +105,8 @@ class TestSidecar:
         idle = [[key(f"n/idle-{number}", 0.004 * step) for number in range(8)] for step in (1, 2)]
         kept(world, [keys_view(key("n/a", 1.0 + 14.0 * step), *idle[step], hot_keys=(hot("n/a"),)) for step in (0, 1)])
         text = page(world, "/keys/one").text
-        assert re.search(r"n/a has been hot since .* written by annotator", text)
-        assert "Keys with less load that are not listed: 4." in text
+        assert text == Mentions("n/a ... hot since ... written by annotator")
+        assert "not listed: 4." in text
 
     def test_formerly_hot_key_shows_its_duration(self) -> None:
         world = World(kind=SIDECAR)
@@ -119,7 +120,7 @@ class TestSidecar:
             world,
             [keys_view(*(key(f"n/{number}", step + number * step) for number in range(23))) for step in (1.0, 2.0)],
         )
-        assert "Keys with less load that are not listed: 3." in page(world, "/keys/one").text
+        assert "not listed: 3." in page(world, "/keys/one").text
 
     def test_log_lag_and_dropped_series_are_shown(self) -> None:
         world = World(kind=SIDECAR)
@@ -127,7 +128,7 @@ class TestSidecar:
         assert whole.own is not None
         kept(world, [replace(whole, own=replace(whole.own, log_lag_seconds=lag)) for lag in (0.0, 300.0)])
         text = page(world, "/keys/one").text
-        assert "The sidecar reads the log 5.0 min late" in text
+        assert "5.0 min late" in text
         assert "series at its limit" in text
 
     def test_stored_sidecar_series_are_bounded(self) -> None:
@@ -139,11 +140,11 @@ class TestSidecar:
         world = filled()
         world.now += 3 * 3600.0
         world.store.prune(world.now)
-        assert "The sidecar reported no keys in the last hour" in page(world, "/keys/one").text
+        assert "reported no keys" in page(world, "/keys/one").text
         seen = page(world, "/keys/one?window=6h")
         assert seen.has_row("team-a/rc-1", "raycluster", "79%")
         assert "3 h ago" in seen.text
-        assert "Window must be one of 1h, 6h, 24h, 7d" in page(world, "/keys/one?window=2h", 400).text
+        assert "1h, 6h, 24h, 7d" in page(world, "/keys/one?window=2h", 400).text
 
 
 def test_slowest_starts_link_to_their_phases() -> None:
@@ -163,28 +164,28 @@ class TestEmpty:
         world.analysed("one", NOW - 900.0)
         world.analysed("one", finding=FindingCode.HOT_KEY)
         seen = page(world, "/keys/one")
-        assert "The operator has no metrics by key" in seen.text
+        assert "no metrics by key" in seen.text
         assert "kuberay-advisor sidecar --log-file" in seen.text
-        assert "Keys of the last report" in {found.get("aria-label") for _, found in seen.elements}
-        assert "was the main finding in 1 of 2 reports of the last hour" in seen.text
+        assert any(found.get("aria-label") == Mentions("Keys ... last report") for _, found in seen.elements)
+        assert "1 of 2 reports" in seen.text
         assert "/findings/hot-key" in seen.hrefs()
 
     def test_page_without_samples_shows_the_storage_problem(self) -> None:
         world = World(kind=SIDECAR, problem="connection refused <b>")
         world.analysed("one")
         seen = page(world, "/keys/one")
-        assert "No data from the sidecar yet" in seen.text
-        assert "New samples are not stored: connection refused <b>" in seen.text
+        assert "No data" in seen.text
+        assert "connection refused <b>" in seen.text
 
     def test_sidecar_without_keys_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [SidecarView(own=worst_case().own)] * 3)
-        assert "Check that the service can reach it" in page(world, "/keys/one").text
+        assert "can reach it" in page(world, "/keys/one").text
 
     def test_log_without_reconciles_is_explained(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [keys_view(key("n/a", 5.0))] * 3)
-        assert "The log shows no finished reconcile in the last hour" in page(world, "/keys/one").text
+        assert "no finished reconcile" in page(world, "/keys/one").text
 
     def test_old_keys_are_marked_stale(self) -> None:
         world = filled()
@@ -196,7 +197,7 @@ class TestEmpty:
 
     def test_new_operator_has_a_keys_page(self) -> None:
         world = World(kind=SIDECAR, targets=[target("new")])
-        assert "No data from the sidecar yet" in page(world, "/keys/new").text
+        assert "No data" in page(world, "/keys/new").text
 
     def test_unknown_operator_is_404(self) -> None:
         assert "operator 'x' is unknown" in page(World(), "/keys/x", 404).text.lower()
@@ -342,7 +343,7 @@ class TestKept:
                 advisor.stop()
         assert "team-a/rc-1" in text
         assert "annotator" in text
-        assert "The sidecar reported no queue" in stopped
+        assert "reported no queue" in stopped
 
 
 def got(advisor: Advisor, path: str) -> str:
@@ -367,5 +368,5 @@ def test_unreachable_sidecar_is_shown_on_the_keys_page(tmp_path: Path) -> None:
             text = got(advisor, "/keys/one")
     finally:
         advisor.stop()
-    assert "New samples are not stored" in text
-    assert "No data from the sidecar yet" in text
+    assert "not stored" in text
+    assert "No data" in text

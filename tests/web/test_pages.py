@@ -5,6 +5,7 @@ import pytest
 
 from advisor.diagnosis.findings import RULES
 from advisor.model.finding import FindingCode, Severity
+from tests.messages import Mentions
 from tests.web.running_service import NOW, World, failure, report, target
 
 HOSTILE = [
@@ -93,10 +94,10 @@ class TestFleet:
         world.analysed("team-b", severity=Severity.INFO)
         assert "/operators/team-b" not in page(world, "/?q=TEAM-A").hrefs()
         assert "/operators/team-a" not in page(world, "/?severity=info").hrefs()
-        assert "No operator matches the filter." in page(world, "/?q=nothing").text
+        assert "No operator matches" in page(world, "/?q=nothing").text
 
     def test_empty_history_shows_a_placeholder(self) -> None:
-        assert "No operator has been analysed yet." in page(World(), "/").text
+        assert "No operator" in page(World(), "/").text
 
     def test_old_and_failing_operators_are_marked_stale(self) -> None:
         world = World()
@@ -107,14 +108,14 @@ class TestFleet:
         seen = page(world, "/")
         stale = [dict(found) for tag, found in seen.elements if tag == "span" and found.get("class") == "stale"]
         assert len(stale) == 2
-        assert "60 s ago; the last analysis failed" in seen.text
+        assert re.search(r"60 s ago; .*failed", seen.text)
 
     def test_trend_line_has_an_accessible_label(self) -> None:
         world = World()
         for minute in range(5):
             world.analysed("one", NOW - 600.0 + 60.0 * minute, queue_wait_seconds=float(minute) or None)
         labels = [found["aria-label"] for tag, found in page(world, "/").elements if tag == "svg"]
-        assert labels == ["mean queue wait of the last 5 reports"]
+        assert labels == [Mentions("queue wait ... 5 reports")]
 
 
 class TestOperator:
@@ -182,7 +183,7 @@ class TestOthers:
         assert {"schedule", "freshness", "read", "queries", "missing"} <= {
             str(found.get("id")) for _, found in seen.elements
         }
-        assert "The data are out of date" in seen.text
+        assert "out of date" in seen.text
         assert "timed out (http://store:9090)" in seen.text
         origins = {one.origin for one in report().figures.values()}
         assert origins

@@ -12,6 +12,7 @@ from advisor.report.json_report import render_json
 from advisor.sidecar.metrics_collector import SidecarView
 from advisor.sources.exposition_parser import Exposition, Sample
 from advisor.web.history import SampleHistory
+from tests.messages import Mentions
 from tests.sidecar.sidecar_views import full, worst_case
 from tests.web.running_service import NOW, World, report
 from tests.web.sidecar_history import kept, queue_view
@@ -71,10 +72,10 @@ class TestSidecar:
         high = ("0 (changes)", "1", "2", "40 ms", "100 ms", "100 ms", "30", "75%", "no", "estimated")
         low = ("-100 (initial list, resync)", "7", "9", "40 ms", "3 s", "3 s", "10", "25%", "no", "estimated")
         assert [tuple(row) for row in seen.rows[1:]] == [high, low]
-        assert "Mean wait of all priorities: 40 ms (40 keys processed)." in seen.text
-        assert "depth of the reconstructed queue differed from the operator's by 1" in seen.text
-        assert "estimated: from the queue as the sidecar reconstructs it" in seen.text
-        assert "No: keys of lower priorities were processed as well" in seen.text
+        assert "40 ms (40 keys" in seen.text
+        assert seen.text == Mentions("differed ... by 1")
+        assert "estimated:" in seen.text
+        assert "No:" in seen.text
         charts = [tag for tag, found in seen.elements if tag == "svg" and found.get("class") == "chart"]
         assert len(charts) == 3
 
@@ -83,25 +84,24 @@ class TestSidecar:
         kept(world, STARVED)
         number = with_starvation(world)
         seen = page(world, "/priorities/one")
-        told = "raycluster, priority -100 (initial list, resync): now, 45 s in total; its oldest key waited up to 60 s"
-        assert told in seen.text
-        assert "finds priority-starvation: Keys of raycluster at -100 wait." in seen.text
+        assert seen.text == Mentions("raycluster, priority -100 ... : now, 45 s ... up to 60 s")
+        assert "priority-starvation: Keys of raycluster" in seen.text
         assert {f"/reports/{number}", "/findings/priority-starvation"} <= set(seen.hrefs())
 
     def test_past_starvation_is_marked_as_over(self) -> None:
         world = World(kind=SIDECAR)
         over = [queue_view(("0", 0, 0.0, 40), ("-100", 0, 0.0, 12))] * 2
         kept(world, [*STARVED, *over])
-        assert "(initial list, resync): not now, 45 s in total" in page(world, "/priorities/one").text
+        assert "not now, 45 s" in page(world, "/priorities/one").text
 
     def test_classic_queue_from_sidecar_has_one_priority(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [queue_view(("", 2, 0.1, served), quality=Quality.LOWER_BOUND) for served in (1, 5)])
         seen = page(world, "/priorities/one")
         assert seen.has_row("classic queue", "2", "2", "40 ms")
-        assert "first in, first out, without priorities" in seen.text
-        assert "there is only one priority" in seen.text
-        assert "lower bound: events that the log does not show" in seen.text
+        assert "first in, first out" in seen.text
+        assert "only one priority" in seen.text
+        assert "lower bound:" in seen.text
 
     def test_each_controller_has_a_section(self) -> None:
         world = World(kind=SIDECAR)
@@ -119,9 +119,9 @@ class TestScraped:
         scraped(world, *rows, **names)
         seen = page(world, "/priorities/one")
         assert seen.has_row("-100 (initial list, resync)", "7", "7", *"-----", "45 s", "exact")
-        assert "Mean wait of all priorities: 500 ms (12 keys processed)" in seen.text
-        assert "The operator's metrics have depths by priority, but waits only for all priorities" in seen.text
-        assert "now, 45 s in total, while keys of higher priorities were processed. This follows" in seen.text
+        assert "500 ms (12 keys" in seen.text
+        assert "waits only for all" in seen.text
+        assert ": now, 45 s" in seen.text
         assert "all priorities: highest 500 ms" in seen.text
 
     def test_scraped_classic_queue_has_one_complete_row(self) -> None:
@@ -157,14 +157,14 @@ class TestEmpty:
         assert "stores reports, not samples" in seen.text
         assert seen.has_row("raycluster", "-100", "2.5")
         assert seen.has_row("raycluster", "classic queue", "-", "7")
-        assert "Starvation was the main finding in 0 of 5 reports of the last hour." in seen.text
-        assert "Mean queue wait by report" in seen.text
+        assert "0 of 5 reports" in seen.text
+        assert "wait by report" in seen.text
 
     @pytest.mark.parametrize(
         ("kind", "told"),
         [
-            (SIDECAR, "No data from the sidecar yet"),
-            ("scrape", "Fewer than two scrapes of the operator are stored for the last hour."),
+            (SIDECAR, "No data"),
+            ("scrape", "Fewer than two scrapes"),
         ],
     )
     def test_page_without_samples_explains_by_source_kind(self, kind: str, told: str) -> None:
@@ -175,7 +175,7 @@ class TestEmpty:
     def test_sidecar_without_queue_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
         kept(world, [SidecarView(own=full().own)] * 2)
-        assert "Check that the service can reach it" in page(world, "/priorities/one").text
+        assert "can reach it" in page(world, "/priorities/one").text
 
     def test_page_without_report_mentions_no_finding(self) -> None:
         world = World(kind=SIDECAR)

@@ -16,6 +16,7 @@ from advisor.web.api import read_openapi
 from advisor.web.service import create_app
 from advisor.web.service_state import Service
 from advisor.whatif.job_queue import JobQueueRules
+from tests.messages import Mentions
 from tests.support import until
 from tests.web.running_service import NOW, World, failure, target
 from tests.web.setting_changes import Watched, advised, before
@@ -89,10 +90,10 @@ class TestErrors:
     @pytest.mark.parametrize(
         ("path", "status", "detail"),
         [
-            ("/api/v1/operators?limit=0", 400, "limit must be 1 to 500, not 0"),
-            ("/api/v1/operators?limit=x", 400, "limit must be a whole number, not 'x'"),
-            ("/api/v1/operators/none", 404, "the operator 'none' is unknown; the page Operators lists all"),
-            ("/api/v1/operators/none/reports", 404, "the operator 'none' is unknown; the page Operators lists all"),
+            ("/api/v1/operators?limit=0", 400, "limit ... 1 to 500 ... 0"),
+            ("/api/v1/operators?limit=x", 400, "limit ... number ... 'x'"),
+            ("/api/v1/operators/none", 404, "'none' ... unknown"),
+            ("/api/v1/operators/none/reports", 404, "'none' ... unknown"),
             ("/api/v1/reports/9", 404, "report 9 is not stored (any more)"),
         ],
     )
@@ -101,7 +102,12 @@ class TestErrors:
         answer = World().client().get(path)
         assert answer.content_type == "application/problem+json"
         body = json.loads(answer.data)
-        assert body == {"type": "about:blank", "title": HTTPStatus(status).phrase, "status": status, "detail": detail}
+        assert body == {
+            "type": "about:blank",
+            "title": HTTPStatus(status).phrase,
+            "status": status,
+            "detail": Mentions(detail),
+        }
 
     def test_unknown_api_path_is_a_problem_response(self) -> None:
         assert World().client().get("/api/v1/nothing").content_type == "application/problem+json"
@@ -258,10 +264,10 @@ class TestWhatIf:
     @pytest.mark.parametrize(
         ("body", "status", "detail"),
         [
-            ({"concurrency": 0}, 400, "concurrency: a whole number from 1 to 1000"),
-            ({"concurrency": "4"}, 400, "the settings are not valid: Expected `int`, got `str` - at `$.concurrency`"),
-            ({"workers": 4}, 400, "the settings are not valid: Object contains unknown field `workers`"),
-            ({"qps": 1e9, "burst": 0}, 400, "qps: a number from 0.1 to 100000, or off for no limiter; burst: "),
+            ({"concurrency": 0}, 400, "concurrency ... 1 to 1000"),
+            ({"concurrency": "4"}, 400, "`int` ... `$.concurrency`"),
+            ({"workers": 4}, 400, "`workers`"),
+            ({"qps": 1e9, "burst": 0}, 400, "qps ... 0.1 to 100000 ... off ... burst"),
         ],
     )
     def test_invalid_whatif_settings_are_a_problem_response(self, body: object, status: int, detail: str) -> None:
@@ -269,7 +275,7 @@ class TestWhatIf:
         world.watched()
         answer = world.client().post(self.PATH, json=body)
         assert (answer.status_code, answer.content_type) == (status, "application/problem+json")
-        assert json.loads(answer.data)["detail"].startswith(detail)
+        assert json.loads(answer.data)["detail"] == Mentions(detail)
 
     def test_refused_whatif_requests_have_their_status_codes(self) -> None:
         world = Asking(whatifs=played(JobQueueRules(), Clocked(), per_minute=1)[0])

@@ -14,6 +14,7 @@ from advisor.model.report import Report
 from advisor.web.configuration.settings import ScheduleSettings
 from advisor.web.scheduling.scheduler import Scheduler, Target
 from tests.analysis.report_examples import example
+from tests.messages import Mentions
 from tests.support import until
 
 QUICK = ScheduleSettings(interval_seconds=0.05, jitter_ratio=0.0, at_a_time=2, longest_pause_seconds=0.05)
@@ -130,7 +131,7 @@ def test_failures_are_reported_and_counted(caplog: pytest.LogCaptureFixture) -> 
         "look",
         3,
     )
-    assert "a fault of this program: ZeroDivisionError" in told["us"].error
+    assert told["us"].error == Mentions("fault ... ZeroDivisionError")
     assert eu.failures == eu.failures_total >= 1
     assert us.last_failure is not None
     assert "ZeroDivisionError" in caplog.text

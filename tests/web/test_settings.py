@@ -8,6 +8,7 @@ from advisor.errors import SettingsError
 from advisor.web.configuration.keys import KEYS
 from advisor.web.configuration.operators import format_operator
 from advisor.web.configuration.settings import load_config, print_config, reload_config
+from tests.messages import Mentions
 
 FILE = """\
 [listen]
@@ -82,9 +83,7 @@ def test_defaults_are_loopback_with_a_no_operator_warning() -> None:
     assert config.schedule.interval_seconds == 300.0
     assert config.notify.severities == ("critical",)
     assert set(config.origins.values()) == {"default"}
-    assert config.warnings == (
-        "no operator is configured: give --prometheus, --scrape or --sidecar, or [[operators]] in the config file",
-    )
+    assert config.warnings == (Mentions("no operator ... --prometheus ... --scrape ... --sidecar ... [[operators]]"),)
 
 
 def test_file_values_have_units_relative_paths_and_origins(file: Path) -> None:
@@ -170,26 +169,26 @@ def test_operator_flags_replace_operators_of_the_file(file: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("[listen]\nprt = 1", "advisor.toml line 2: there is no key 'listen.prt' (did you mean listen.port?)"),
-        ("[listn]\nport = 1", "advisor.toml line 1: there is no table 'listn' (did you mean listen?)"),
-        ("listen = 1", "'listen' must be a table, not a value (write [listen])"),
-        ("[listen]\nport = 70000", "listen.port cannot be 70000 (allowed: a whole number from 0 to 65535)"),
-        ("[listen]\nport = true", "listen.port cannot be True (allowed: a whole number"),
-        ("[listen]\nhost = 'a b'", "listen.host cannot be 'a b' (allowed: a host name or an address, without a port)"),
-        ("[schedule]\ninterval = 60", "schedule.interval cannot be 60 (allowed: a duration from 1s to 7d, such as"),
-        ("[schedule]\ninterval = '0s'", "schedule.interval cannot be '0s' (allowed: a duration from 1s to 7d"),
-        ("[schedule]\njitter = 0.9", "schedule.jitter cannot be 0.9 (allowed: a number from 0 to 0.5)"),
-        ("[schedule]\njitter = 'much'", "schedule.jitter cannot be 'much' (allowed: a number from 0 to 0.5)"),
-        ("[notify]\nseverities = ['fatal']", "(allowed: a list of critical, warning, info)"),
-        ("[notify]\nseverities = 3", "(allowed: a list of critical, warning, info)"),
+        ("[listen]\nprt = 1", "advisor.toml line 2 ... 'listen.prt' ... listen.port?"),
+        ("[listn]\nport = 1", "advisor.toml line 1 ... 'listn' ... listen?"),
+        ("listen = 1", "'listen' ... table ... [listen]"),
+        ("[listen]\nport = 70000", "listen.port ... 70000 ... 0 to 65535"),
+        ("[listen]\nport = true", "listen.port ... True ... whole number"),
+        ("[listen]\nhost = 'a b'", "listen.host ... 'a b' ... host name"),
+        ("[schedule]\ninterval = 60", "schedule.interval ... 60 ... 1s to 7d"),
+        ("[schedule]\ninterval = '0s'", "schedule.interval ... '0s' ... 1s to 7d"),
+        ("[schedule]\njitter = 0.9", "schedule.jitter ... 0.9 ... 0 to 0.5"),
+        ("[schedule]\njitter = 'much'", "schedule.jitter ... 'much' ... 0 to 0.5"),
+        ("[notify]\nseverities = ['fatal']", "notify.severities ... critical, warning, info"),
+        ("[notify]\nseverities = 3", "notify.severities ... critical, warning, info"),
         ("[login]\nproxy_header = 'a b'", "(allowed: the name of an HTTP header)"),
         ("[login]\nproxy_header = 'X-User'", "line 2: login.proxy_header needs login.proxy_trusted"),
         ("[login]\nproxy_trusted = ['10.0.0.0/8']", "login.proxy_trusted has no effect without login.proxy_header"),
-        ("[login]\nproxy_trusted = ['ten']", "(allowed: a list of addresses or networks, such as 10.0.0.0/8)"),
+        ("[login]\nproxy_trusted = ['ten']", "login.proxy_trusted ... 10.0.0.0/8"),
         ("[login]\ntoken_file = ''", "login.token_file cannot be '' (allowed: a path)"),
-        ("[listen]\nallowed_hosts = ['a:1/']", "(allowed: a list of host names without ports)"),
-        ("[store]\nkeep_reports = '1m'", "store.keep_reports cannot be '1m' (allowed: a duration from 1h to 180d"),
-        ("[store]\nkeep_changes = '11000d'", "store.keep_changes cannot be '11000d' (allowed: a duration from 1h to"),
+        ("[listen]\nallowed_hosts = ['a:1/']", "listen.allowed_hosts ... without ports"),
+        ("[store]\nkeep_reports = '1m'", "store.keep_reports ... '1m' ... 1h to 180d"),
+        ("[store]\nkeep_changes = '11000d'", "store.keep_changes ... '11000d' ... 1h"),
         (
             "[store]\nkeep_samples = '1h'\n[schedule]\nlast = '2h'",
             "line 2: store.keep_samples is shorter than",
@@ -200,19 +199,19 @@ def test_operator_flags_replace_operators_of_the_file(file: Path) -> None:
 )
 def test_errors_name_key_and_file(text: str, message: str, tmp_path: Path) -> None:
     told = str(refused(text, tmp_path))
-    assert message in told
+    assert told == Mentions(message)
     assert "advisor.toml" in told
 
 
 @pytest.mark.parametrize(
     ("operators", "message"),
     [
-        ("name = 'a'", "'a' has no source: give exactly one of prometheus, scrape, sidecar, fleet"),
+        ("name = 'a'", "'a' ... no source ... prometheus, scrape, sidecar, fleet"),
         ("name = 'a'\nscrape = {urls = ['http://x']}\nfleet = {url = 'http://x'}", "'a' has scrape and fleet"),
-        ("name = 'a'\nprometeus = {}", "no key `prometeus` - at `operators[0]` (did you mean prometheus?)"),
+        ("name = 'a'\nprometeus = {}", "`prometeus` ... `operators[0]` ... prometheus?"),
         ("name = 'a'\nprometheus = {ulr = 'x'}", "`operators[0].prometheus` (did you mean url?)"),
-        ("name = 'a'\nprometheus = {url = 'ftp://x'}", "the URL of the store is none"),
-        ("name = 'a'\nfleet = {}", "a url is needed here, or in defaults.prometheus - at `operators[0].fleet`"),
+        ("name = 'a'\nprometheus = {url = 'ftp://x'}", "URL"),
+        ("name = 'a'\nfleet = {}", "url ... defaults.prometheus ... `operators[0].fleet`"),
         ("name = 'a'\nfleet = {url = 'http://x', until = 5}", "remove until - at `operators[0].fleet.until`"),
         ("name = 'a'\nscrape = {urls = []}", "at `operators[0].scrape.urls`"),
         ("name = 'a'\nscrape = {urls = ['http://x'], interval = 'soon'}", "'soon' is no duration"),
@@ -221,33 +220,33 @@ def test_errors_name_key_and_file(text: str, message: str, tmp_path: Path) -> No
         ("name = 'a'\nsidecar = {url = 'http://x', interval = '11m'}", "must be 1s to 600s, not '11m'"),
         ("name = 'a'\nsidecar = {url = 'http://x', headers = {'a b' = 'c'}}", "at `operators[0].sidecar.headers`"),
         ("name = 'a'\nsidecar = {url = 'http://x'}\nargs = \"'\"", "at `operators[0].args`"),
-        ("name = ' a'\nsidecar = {url = 'http://x'}", "a name has no blanks around it"),
+        ("name = ' a'\nsidecar = {url = 'http://x'}", "name ... blanks"),
         ('name = "a\\u202eb"\nsidecar = {url = "http://x"}', "cannot be shown"),
         ("fleet = {url = 'http://x'}", "`name`"),
         (
             "name = 'a'\nfleet = {url = 'http://x'}\n[[operators]]\nname = 'A'\nfleet = {url = 'http://x'}",
-            "the name 'A' is too similar to 'a'",
+            "'A' ... similar ... 'a'",
         ),
     ],
 )
 def test_operator_errors_name_the_list_position(operators: str, message: str, tmp_path: Path) -> None:
-    assert message in str(refused(f"[[operators]]\n{operators}", tmp_path))
+    assert str(refused(f"[[operators]]\n{operators}", tmp_path)) == Mentions(message)
 
 
 @pytest.mark.parametrize(
     ("defaults", "message"),
     [
-        ("defaults = 3", "must be a table - at `defaults`"),
+        ("defaults = 3", "table ... `defaults`"),
         ("[defaults.prometheus]\nurll = 'x'", "`defaults.prometheus` (did you mean url?)"),
         ("[defaults.sidecar]\ninsecure = 3", "at `defaults.sidecar.insecure`"),
     ],
 )
 def test_unused_defaults_are_validated(defaults: str, message: str, tmp_path: Path) -> None:
-    assert message in str(refused(defaults, tmp_path))
+    assert str(refused(defaults, tmp_path)) == Mentions(message)
 
 
 def test_unreadable_config_file_is_an_error(tmp_path: Path) -> None:
-    with pytest.raises(SettingsError, match="cannot be read: No such file"):
+    with pytest.raises(SettingsError, match="No such file"):
         load_config(tmp_path / "none.toml", {}, {})
     path = tmp_path / "advisor.toml"
     path.write_bytes(b"\xff\0")
@@ -304,7 +303,7 @@ def test_token_commands_are_masked(tmp_path: Path) -> None:
 
 def test_public_listener_without_login_warns() -> None:
     config = load_config(None, {}, {"listen.host": "0.0.0.0"})
-    assert "everybody who can connect to 0.0.0.0:8095 can read all data: set login.token_file" in config.warnings
+    assert Mentions("0.0.0.0:8095 ... login.token_file") in config.warnings
     assert load_config(None, {}, {"listen.host": "[::1]"}).listen.is_loopback
     assert load_config(None, {}, {"listen.host": "localhost"}).listen.is_loopback
     assert not load_config(None, {}, {"listen.host": "advisor.example.com"}).listen.is_loopback

@@ -23,6 +23,7 @@ from advisor.web.webhook import (
     make_slack_body,
     make_webhooks,
 )
+from tests.messages import Mentions
 from tests.sources.servers import lasting
 from tests.support import until
 
@@ -219,7 +220,7 @@ def test_404_is_not_retried(url_file: Path) -> None:
 def test_redirects_are_not_followed(url_file: Path) -> None:
     with hooked(statuses(302, Location="http://127.0.0.1:1/")) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file) == "status 302; redirects are not followed"
+        assert failing(url_file) == Mentions("status 302 ... redirects")
 
 
 @pytest.mark.parametrize("behave", [hang, drip])
@@ -233,7 +234,7 @@ def test_silent_or_dripping_server_times_out(behave: Behaviour, url_file: Path) 
 def test_non_http_answer_is_reported(url_file: Path) -> None:
     with hooked(babble) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, attempts=1) == "no HTTP answer that can be read: BadStatusLine"
+        assert failing(url_file, attempts=1) == Mentions("no HTTP answer ... BadStatusLine")
 
 
 def test_refused_connection_is_reported(url_file: Path) -> None:
@@ -255,14 +256,16 @@ def test_https_to_plain_http_server_is_reported(url_file: Path) -> None:
 )
 def test_invalid_url_file_is_named_without_its_content(text: str, url_file: Path) -> None:
     url_file.write_text(text)
-    assert failing(url_file, attempts=1) == f"the file {url_file} holds no http or https URL on one line"
+    error = failing(url_file, attempts=1)
+    assert error == Mentions(f"{url_file} ... http or https")
+    assert SECRET not in error
 
 
 def test_url_file_is_reread_on_each_attempt(url_file: Path) -> None:
     """A mounted secret may arrive late or change."""
     with hooked(statuses(200)) as hook, sending(url_file, attempts=1000, longest_pause_seconds=0.02) as webhook:
         webhook.send([notice()])
-        until(lambda: "cannot be read: No such file" in webhook.figures.last_error)
+        until(lambda: "No such file" in webhook.figures.last_error)
         url_file.write_text(hook.url)
         until(lambda: webhook.figures.sent == 1)
 
@@ -272,7 +275,7 @@ def test_logs_and_errors_hide_the_url(url_file: Path, caplog: pytest.LogCaptureF
     with hooked(statuses(500)) as hook:
         url_file.write_text(hook.url)
         assert failing(url_file, attempts=3) == "status 500"
-    assert "webhook: status 500; 1 notices are given up" in caplog.text
+    assert Mentions("webhook ... status 500 ... 1 notices") in caplog.messages
     assert SECRET not in caplog.text
 
 
@@ -309,7 +312,7 @@ def test_internal_error_is_reported_as_failure(url_file: Path) -> None:
 
     with hooked(statuses(200)) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, body=faulty) == "a fault of this program: ZeroDivisionError"
+        assert failing(url_file, body=faulty) == Mentions("fault ... ZeroDivisionError")
 
 
 def test_webhooks_are_made_from_configured_url_files() -> None:

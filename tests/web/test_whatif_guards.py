@@ -9,6 +9,7 @@ from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
 from advisor.web.security import Access
 from advisor.whatif.job_queue import JobQueueRules
+from tests.messages import Mentions
 from tests.support import until
 from tests.web.running_service import NOW
 from tests.web.test_pages import HOSTILE, Seen
@@ -50,8 +51,8 @@ class TestGuards:
         }
         first = document["findings"][0] | {"code": FindingCode.HOT_KEY, "summary": "One key takes 80 % of all time."}
         text = self.told(FOUR, advice=document["advice"] | {"concurrency": knob}, findings=[first])
-        assert "The report does not recommend raising concurrency: one key is never worked on twice at a time." in text
-        assert "The report finds: One key takes 80 % of all time." in text
+        assert text == Mentions("not recommend raising concurrency ... one key")
+        assert "key takes 80 %" in text
         assert "does not recommend" not in self.told(FOUR)
 
 

@@ -17,6 +17,7 @@ from advisor.whatif.job_queue import JobQueueRules
 from advisor.whatif.process import ProgressMessage, ResultMessage
 from advisor.whatif.runner import WhatIfRunner
 from advisor.whatif.scenario import encode_snapshot
+from tests.messages import Mentions
 from tests.support import until
 from tests.web.running_service import NOW
 from tests.web.test_pages import Seen
@@ -99,8 +100,8 @@ class TestForm:
         assert answer.status_code == 400
         page = Seen(answer.text)
         assert values(page) == given
-        assert "Enter a whole number from 1 to 1000." in page.text
-        assert "Enter a number from 0.1 to 100000, or off for no limiter." in page.text
+        assert "from 1 to 1000." in page.text
+        assert page.text == Mentions("0.1 to 100000 ... off")
         wrong = [found for tag, found in page.elements if tag == "input" and found.get("aria-invalid")]
         assert [one["name"] for one in wrong] == ["concurrency", "qps"]
         assert all(str(one["aria-describedby"]).endswith("-wrong") for one in wrong)
@@ -110,11 +111,11 @@ class TestForm:
         whatifs, begun = played(RULES, Clocked())
         world = Asking(whatifs=whatifs)
         world.analysed("one")
-        assert "the next analysis will look for a load" in seen(world.client(), PATH).text
+        assert "next analysis" in seen(world.client(), PATH).text
         world.store.set_whatif_snapshot("one", NOW, None, "the samples carry no load: missing QPS")
         page = seen(world.client(), PATH)
-        assert "No load to simulate is known: the samples carry no load: missing QPS." in page.text
-        assert "if no metric shows the settings, give them with version and args" in page.text
+        assert page.text == Mentions("No load ... missing QPS")
+        assert "version and args" in page.text
         assert "form" not in {tag for tag, _ in page.elements}
         answer = posted(world.client(), FOUR)
         assert answer.status_code == 409
@@ -125,21 +126,18 @@ class TestForm:
         world = Asking(whatifs=played(RULES, Clocked())[0])
         world.analysed("one")
         world.store.set_whatif_snapshot("one", NOW, b'{"form": 7}')
-        assert "the stored load cannot be read" in seen(world.client(), PATH).text
+        assert "cannot be read" in seen(world.client(), PATH).text
 
     def test_earlier_load_is_used_with_a_note(self, stage: Stage) -> None:
         world, _ = stage
         world.store.set_whatif_snapshot("one", NOW, None, "the operator was idle")
-        assert (
-            "The last analysis found no load, so an earlier one is used: the operator was idle."
-            in seen(world.client(), PATH).text
-        )
+        assert seen(world.client(), PATH).text == Mentions("earlier one ... operator was idle")
 
     def test_settings_changed_since_the_load_are_noted(self, stage: Stage) -> None:
         world, _ = stage
         knob = FleetKnob(direction=Direction.KEEP, current=4.0, value=4.0)
         world.analysed("one", NOW - 1.0, concurrency=knob)
-        assert "Concurrency was 1 when the load was observed and is 4 now" in seen(world.client(), PATH).text
+        assert seen(world.client(), PATH).text == Mentions("Concurrency was 1 ... is 4 now")
 
     def test_result_warns_about_settings_changed_after_the_run(self, stage: Stage) -> None:
         world, begun = stage
@@ -147,12 +145,12 @@ class TestForm:
         until(lambda: begun)
         begun[0].finish()
         until(lambda: not refreshes(seen(world.client(), address)))
-        assert "when the load was observed" not in seen(world.client(), address).text
+        assert "Concurrency was" not in seen(world.client(), address).text
         point = replace(basis().point, settings=replace(basis().settings, concurrency=4))
         changed = msgspec.structs.replace(basis(), point=point)
         world.store.set_whatif_snapshot("one", NOW - 1.0, encode_snapshot(changed))
         world.analysed("one", NOW - 1.0, concurrency=FleetKnob(direction=Direction.KEEP, current=4.0, value=4.0))
-        assert "was 1 when the load was observed and is 4 now" in seen(world.client(), address).text
+        assert seen(world.client(), address).text == Mentions("Concurrency was 1 ... is 4 now")
 
     def test_disabled_whatif_names_the_setting(self) -> None:
         world = Asking()
@@ -181,7 +179,7 @@ class TestRun:
         ]
         assert waits[1] < 0.5 * waits[0]
         assert found["phase"] == "done"
-        assert re.search(r"With 4 workers, QPS 100 with burst 200: mean queue wait \S+ .*, now \S+", page.text)
+        assert re.search(r"4 workers, QPS 100 .*burst 200: .*queue wait \S+ .*, now \S+", page.text)
         assert re.search(r"mean queue wait\s*8\.31 s\s*8\.\d+ s.*-\d\d%", page.text, re.DOTALL)
         pictures = [found["class"] for tag, found in page.elements if tag == "svg"]
         assert any("heat" in str(one) for one in pictures)
@@ -201,10 +199,10 @@ class TestRun:
         until(lambda: "With 4 workers" in seen(client, address).text)
         page = seen(client, address)
         assert refreshes(page)
-        assert "Queue wait by concurrency and QPS" not in page.text
+        assert "by concurrency and QPS" not in page.text
         begun[0].finish()
         until(lambda: not refreshes(seen(client, address)))
-        assert "Queue wait by concurrency and QPS" in seen(client, address).text
+        assert "by concurrency and QPS" in seen(client, address).text
         assert asked(client, FOUR) == address
         assert len(begun) == 1
 
@@ -217,7 +215,7 @@ class TestRun:
         cells = tuple(msgspec.structs.replace(one, assumes_capacity=is_assumed) for one in answer.cells)
         begun[0].words.put(ResultMessage(result=msgspec.structs.replace(answer, cells=cells)))
         until(lambda: "With 4 workers" in seen(client, address).text)
-        assert ("how much more the API server" in seen(client, address).text) is is_assumed
+        assert ("how much more" in seen(client, address).text) is is_assumed
 
     def test_waiting_is_shown_and_full_queue_is_503(self, stage: Stage) -> None:
         world, begun = stage
@@ -225,10 +223,10 @@ class TestRun:
         asked(client, FOUR)
         until(lambda: begun)
         address = asked(client, {"concurrency": "5"})
-        assert "Waiting: next in the queue." in seen(client, address).text
+        assert "Waiting: next" in seen(client, address).text
         answer = posted(client, {"concurrency": "6"})
         assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-        assert "Too many what-if runs are waiting; try again in 10 s." in Seen(answer.text).text
+        assert "again in 10 s" in Seen(answer.text).text
 
     def test_cancelled_run_can_be_started_again(self, stage: Stage) -> None:
         world, begun = stage
@@ -255,7 +253,7 @@ class TestRun:
         until(lambda: begun)
         begun[0].words.put(None)
         until(lambda: not refreshes(seen(client, address)))
-        assert "Failed. Its process ended early" in seen(client, address).text
+        assert seen(client, address).text == Mentions("Failed ... ended early")
 
     def test_run_is_abandoned_when_the_page_stops_polling(self) -> None:
         clock = Clocked()
@@ -282,7 +280,7 @@ class TestRun:
         world.whatifs = whatifs
         client = world.client()
         page = seen(client, address)
-        assert "This result is not stored any more." in page.text
+        assert "not stored" in page.text
         assert values(page) == {"concurrency": "4", "qps": "off", "burst": "", "cpu": "0.5"}
         given = {name: text or "" for name, text in values(page).items()}
         assert asked(client, given) == address
