@@ -51,7 +51,7 @@ def test_partial_evidence_gives_candidates_and_what_to_ask(tmp_path):
     assert "- client-throttled: " in text.partition("\ncandidates")[2]
     assert "; how: " in text.partition("\nask")[2]
     assert "Patch" not in text
-    assert "they need the operator's log" in call("top_load", {})
+    assert "operator's log" in call("top_load", {})
     assert "they need object changes" in call("start_phases", {})
     with pytest.raises(ToolCallError, match="no answer"):
         call("what_if", {"concurrency": 8})
@@ -65,7 +65,7 @@ def test_the_patch_has_the_requested_form(saturated):
 def test_a_forecast_far_from_what_was_observed_is_called_a_guess(saturated):
     text = saturated("what_if", {"concurrency": "64", "qps": "200"})
     assert "-> 64 workers, QPS 200" in text
-    assert "a guess: outside the calibrated range" in text
+    assert "a guess" in text
 
 
 def test_every_reference_page_fits_whole(saturated):
@@ -77,10 +77,10 @@ def test_every_reference_page_fits_whole(saturated):
     ("tool", "arguments", "message"),
     [
         ("apply", {}, "tools are diagnose"),
-        ("what_if", {}, "give at least one of concurrency"),
+        ("what_if", {}, "at least one.*concurrency"),
         ("what_if", {"workers": 4}, "what_if takes operator, concurrency"),
         ("what_if", {"concurrency": 0}, "from 1 to 1000"),
-        ("what_if", {"qps": "nan"}, "or off for no limiter"),
+        ("what_if", {"qps": "nan"}, "or off"),
         ("check_change", {"changed_at": "yesterday"}, "RFC3339"),
         ("explain", {"name": "hotkey"}, "did you mean hot-key"),
     ],

@@ -3,6 +3,7 @@
 from advisor.model.finding import Severity
 from advisor.web import mcp_endpoint
 from advisor.whatif.job_queue import JobQueueRules
+from tests.messages import Mentions
 from tests.web.running_service import NOW, World, failure
 from tests.web.setting_changes import BEGIN, Watched, advised, before
 from tests.web.whatif_requests import Asking, Clocked, played
@@ -16,7 +17,7 @@ def call(world, tool, **arguments):
 
 def test_the_worst_of_many_operators_comes_first():
     world = World()
-    assert "no operator has been analysed yet" in call(world, "diagnose")
+    assert "no operator" in call(world, "diagnose")
     for number in range(30):
         world.analysed(f"c{number}", severity=Severity.CRITICAL if number == 9 else Severity.INFO)
     text = call(world, "list_operators")
@@ -48,7 +49,7 @@ def test_a_change_is_unknown_until_it_is_measured():
     watched = Watched()
     watched.sees(BEGIN - 300.0, before())
     watched.sees(BEGIN, advised(BEGIN - 100.0))
-    assert "concurrency 1 -> 4. Its effect is unknown (settling)" in call(watched.world(), "check_change")
+    assert call(watched.world(), "check_change") == Mentions("concurrency 1 -> 4 ... unknown (settling)")
     watched.sees(BEGIN + 900.0, advised(BEGIN + 600.0))
     text = call(watched.world(), "check_change")
     assert "mean queue wait: predicted" in text

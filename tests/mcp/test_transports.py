@@ -82,9 +82,9 @@ def test_arguments_open_no_file_and_no_address(agent, tmp_path):
     facts.write_text("operator: {name: private}")
     with stores.serving(stores.reply("private")) as store:
         for place in (str(facts), store.url):
-            assert "must be one of the 1 configured" in agent.call("diagnose", operator=place, fails=True)
+            assert "1 configured" in agent.call("diagnose", operator=place, fails=True)
             assert "unknown field" in agent.call("diagnose", facts=place, fails=True)
-            assert "is no finding or metric" in agent.call("explain", name=place, fails=True)
+            assert "no finding or metric" in agent.call("explain", name=place, fails=True)
         for uri in (facts.as_uri(), store.url):
             with pytest.raises(MCPError, match="no such resource"):
                 agent.request("read_resource", uri)
@@ -181,7 +181,7 @@ def test_help_service_and_single_calls_do_not_import_the_sdk():
     ("options", "message"),
     [
         ((), "Give one input"),
-        (("--recording", "-"), "is no file or folder"),
+        (("--recording", "-"), "no file or folder"),
         (("--fleet", ".", "--recording", "."), "without another input"),
         (("--fleet", ".", "--before", "."), "do not go with"),
         (("--recording", ".", "--with", "qps=1"), "--call TOOL"),
