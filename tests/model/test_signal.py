@@ -15,7 +15,7 @@ class TestSignal:
         assert Signal(unit=Unit.COUNT, value=0.0).known
         assert not Signal(unit=Unit.COUNT, missing="off").known
         for value, reason in ((None, None), (1.0, "off")):
-            with pytest.raises(ValueError, match="either a value or a reason"):
+            with pytest.raises(ValueError, match="value or a reason"):
                 Signal(unit=Unit.COUNT, value=value, missing=reason)
 
     @pytest.mark.parametrize("value", [math.nan, math.inf, -math.inf])

@@ -371,7 +371,7 @@ def test_any_signal_round_trips_through_json(signal: Signal) -> None:
 
 
 def test_signal_without_value_or_reason_is_refused_on_decoding() -> None:
-    with pytest.raises(msgspec.ValidationError, match="either a value or a reason"):
+    with pytest.raises(msgspec.ValidationError, match="value or a reason"):
         msgspec.json.decode(b'{"unit":"seconds"}', type=Signal)
 
 
