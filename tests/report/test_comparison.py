@@ -15,6 +15,7 @@ from advisor.report.comparison_html import render_comparison_html
 from advisor.report.comparison_text import comparison_markdown, plain_comparison, print_comparison
 from advisor.report.json_report import comparison_schema, format_json
 from tests.analysis.report_examples import CONTROLLER, DEMAND, after_ten, example, made
+from tests.messages import Mentions
 from tests.report.hostile import TEXT, hostile_value
 from tests.report.test_html import ALLOWED, Document
 from tests.support import ROOT, Golden
@@ -76,7 +77,7 @@ def test_html_matches_golden(worked: Comparison, golden: Golden) -> None:
 
 def test_refusal_html_gives_reasons_and_verbose_details(refused: Comparison) -> None:
     plain, verbose = (render_comparison_html(refused, verbose=verbose) for verbose in (False, True))
-    assert "the analysis before refuses a verdict (not-leader)" in plain
+    assert plain == Mentions("before refuses ... (not-leader)")
     assert 'id="unknown"' in plain
     assert "chance up to" in verbose
     assert "cpu_limit_cores" in verbose

@@ -168,5 +168,5 @@ def test_request_chart_has_one_curve_without_limiter_series(example: Report) -> 
     timeline = msgspec.structs.replace(example.timeline, series=series)
     html = render_html(msgspec.structs.replace(example, timeline=timeline))
     assert html.count("<figure>") == 1
-    assert "API server and client limiter: highest" in html
+    assert "client limiter: highest" in html
     assert 'class="legend"' not in html

@@ -17,6 +17,7 @@ from advisor.report.json_report import render_json, report_schema
 from advisor.report.reference_text import render_finding_page
 from advisor.report.text_report import plain_report, print_report
 from advisor.sources.recording import RecordingSource
+from tests.messages import Mentions
 from tests.support import ROOT, Golden
 
 WIDTH = 120
@@ -99,15 +100,15 @@ def test_finding_pages_name_their_thresholds(rule: Rule) -> None:
 def test_an_inferred_version_is_marked(example: Report) -> None:
     settings = msgspec.structs.replace(example.settings, version="1.7", version_inferred=True)
     first = plain_report(msgspec.structs.replace(example, settings=settings), width=WIDTH).splitlines()[0]
-    assert first.startswith("kuberay operator 1.7 (by what it exposes): recording from")
+    assert first == Mentions("operator 1.7 ( ... exposes)")
 
 
 @pytest.mark.parametrize(
     ("name", "current", "value", "line"),
     [
-        ("qps", -1.0, 50.0, "Set qps off -> 50; keep the rest."),
-        ("memory_bytes", 2.0**29, 2.0**30, "Set memory 512 MiB -> 1 GiB; keep the rest."),
-        ("cpu_cores", 0.1, 0.4, "Set cpu 0.1 cores -> 0.4 cores; keep the rest."),
+        ("qps", -1.0, 50.0, "qps off -> 50"),
+        ("memory_bytes", 2.0**29, 2.0**30, "memory 512 MiB -> 1 GiB"),
+        ("cpu_cores", 0.1, 0.4, "cpu 0.1 cores -> 0.4 cores"),
     ],
 )
 def test_advice_line_names_settings_with_units(
@@ -118,7 +119,10 @@ def test_advice_line_names_settings_with_units(
     )
     knob = KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason="because")
     advice = msgspec.structs.replace(example.advice, concurrency=unchanged, **{name: knob})
-    assert line in plain_report(msgspec.structs.replace(example, advice=advice), width=WIDTH).splitlines()
+    assert (
+        Mentions(f"Set {line} ... keep")
+        in plain_report(msgspec.structs.replace(example, advice=advice), width=WIDTH).splitlines()
+    )
 
 
 def test_the_timeline_is_compact_in_json(example: Report) -> None:

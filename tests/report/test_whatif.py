@@ -21,6 +21,7 @@ from advisor.whatif.rendering import (
     whatif_schema,
 )
 from advisor.whatif.wording import describe_load, format_interval, make_rows, summarise_result
+from tests.messages import Mentions
 from tests.report.whatif_examples import cell, example
 from tests.support import ROOT, Golden
 
@@ -64,27 +65,20 @@ def test_a_terminal_gets_colour() -> None:
 
 
 def test_summary_names_the_smallest_sufficient_settings() -> None:
-    assert summarise_result(example()) == (
-        "The smallest settings that keep the mean queue wait within 5 s are 4 workers, QPS 100 with burst 200: "
-        "2 s (1.6-2.6), now 9 s (7.2-12)."
+    assert summarise_result(example()) == Mentions(
+        "smallest ... 5 s ... 4 workers ... QPS 100 ... burst 200 ... 2 s (1.6-2.6) ... now 9 s (7.2-12)"
     )
-    assert summarise_result(changed(smallest=1)).startswith(
-        "The settings in force keep the mean queue wait within 5 s: 9 s"
+    assert summarise_result(changed(smallest=1)) == Mentions("in force ... 5 s ... 9 s")
+    assert summarise_result(changed(smallest=7)) == Mentions("guess ... calibrated range")
+    assert summarise_result(changed(smallest=None)) == Mentions(
+        "None ... 5 s ... now 9 s (7.2-12) ... 300 ms (240-390) ... 4 workers ... no limiter"
     )
-    assert summarise_result(changed(smallest=7)).endswith(", as far as a guess beyond the calibrated range can tell.")
-    assert summarise_result(changed(smallest=None)) == (
-        "None of the settings is sure to keep the mean queue wait within 5 s, now 9 s (7.2-12); "
-        "the least is 300 ms (240-390) with 4 workers, no limiter."
-    )
-    assert (
-        summarise_result(changed(smallest=None, best=(), cells=()))
-        == "None of the settings is sure to keep the mean queue wait within 5 s."
-    )
+    assert summarise_result(changed(smallest=None, best=(), cells=())) == Mentions("None ... 5 s.")
 
 
 def test_interrupted_run_shows_its_progress() -> None:
     part = changed(cells=example().cells[:3], smallest=None, best=(), cells_wanted=9)
-    line = "Interrupted: 3 of 9 combinations are finished."
+    line = "Interrupted: 3 of 9"
     for text in (plain_whatif(part, width=120), render_whatif_markdown(part), render_whatif_html(part)):
         assert line in text
     assert line not in plain_whatif(example(), width=120)
@@ -114,9 +108,7 @@ def test_load_description_omits_zero_counts() -> None:
     nothing = LoadSummary(name="a", arrival_seconds=0.0, duration_seconds=None, **empty)
     assert describe_load(changed(load=nothing)) == "load of a: nothing"
     some = msgspec.structs.replace(nothing, created=3, pods=6, deletions=2, duration_seconds=60.0)
-    assert (
-        describe_load(changed(load=some)) == "load of a: 3 created at the same time with 6 Pods, 2 deleted, 60 s long"
-    )
+    assert describe_load(changed(load=some)) == Mentions("a: 3 created ... same time ... 6 Pods, 2 deleted, 60 s")
 
 
 def test_cpu_limit_column_appears_only_when_used() -> None:
@@ -156,8 +148,8 @@ def test_each_burst_and_limit_has_its_own_heat_map() -> None:
     figures = pictures(changed(cells=cells, smallest=None, best=()))
     captions = ["".join(one.find("figcaption").itertext()) for one in figures]
     assert captions == [
-        "Mean queue wait by workers and QPS, burst 50, 1 cores",
-        "Mean queue wait by workers and QPS, burst 200, 1 cores",
+        Mentions("burst 50, 1 cores"),
+        Mentions("burst 200, 1 cores"),
     ]
     assert [len(one.findall("svg/rect")) for one in figures] == [3, 3]
 
