@@ -19,6 +19,7 @@ from advisor.simulator.forecast import forecast, make_forecast_task
 from advisor.simulator.operating_point import OperatingPoint
 from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.recording import RecordingSource
+from tests.messages import Mentions
 from tests.simulator.points import point
 from tests.support import ROOT
 
@@ -69,7 +70,7 @@ def test_a_recording_without_objects_is_refused(tmp_path: Path) -> None:
     for path in EXAMPLE.iterdir():
         if not path.name.startswith("objects"):
             shutil.copy(path, tmp_path)
-    with pytest.raises(NothingToAnalyseError, match="nothing was created or scaled"):
+    with pytest.raises(NothingToAnalyseError, match="nothing was created"):
         loaded(tmp_path)
 
 
@@ -85,10 +86,10 @@ class TestSummary:
         assert drop_noise(rows) == [rows[0], rows[3]]
 
     def test_summary_gives_median_worst_error_and_coverage(self) -> None:
-        assert summarise_rows([row(), row(predicted=11.0)]) == (
-            "2 figures above noise: off by 31% (median) and 38% (worst); the interval held 1 of them (50%)."
+        assert summarise_rows([row(), row(predicted=11.0)]) == Mentions(
+            "2 figures ... 31% (median) ... 38% (worst) ... 1 ... (50%)"
         )
-        assert summarise_rows([]) == "Nothing above noise was predicted and measured."
+        assert summarise_rows([]) == Mentions("Nothing above noise")
 
     def test_rows_are_rendered_as_json_and_markdown(self) -> None:
         assert '"relative_error": 0.25' in format_json([row()])

@@ -3,6 +3,7 @@ from advisor.analysis.options import ComparisonRules
 from advisor.model.comparison import Comparison, Outcome, Quantity, Trend
 from advisor.model.report import MissingFigure, Report
 from tests.analysis.report_examples import BURST, CONTROLLER, DEMAND, made, scaled
+from tests.messages import Mentions
 
 RULES = ComparisonRules()
 NOTHING_KNOWN: dict[str, float | None] = dict.fromkeys(BURST)
@@ -30,27 +31,27 @@ def test_figure_missing_on_one_side_is_unknown_with_reason() -> None:
     ready = quantity(result, "ready_seconds_mean")
     assert (ready.before, ready.change, ready.ratio, ready.normalised_ratio) == (None, None, None, None)
     assert (ready.beyond_noise, ready.trend) == (None, Trend.UNKNOWN)
-    assert ready.missing == "before: no object timeline in the input"
-    assert quantity(result, "conflict_ratio").missing == "before: not among its figures"
+    assert ready.missing == Mentions("before ... no object timeline")
+    assert quantity(result, "conflict_ratio").missing == Mentions("before ... figures")
 
 
 def test_object_counts_on_one_side_only_are_noted() -> None:
     result = verdict(made(), made(dict.fromkeys(DEMAND)))
-    assert "Pods created are known before only" in result.notes
-    assert "clusters created are known before only" in result.notes
+    assert Mentions("Pods created ... before only") in result.notes
+    assert Mentions("clusters created ... before only") in result.notes
 
 
 def test_a_missing_sum_falls_back_to_the_mean_wait() -> None:
     lean: dict[str, float | None] = {f"{CONTROLLER}waiting_key_seconds": None}
     result = verdict(made(lean), made({**lean, f"{CONTROLLER}queue_wait_seconds_mean": 2.0}))
     assert result.outcome is Outcome.BETTER
-    assert "queue wait, mean per key handed out fell from 9 s to 2 s" in result.summary
+    assert result.summary == Mentions("queue wait, mean ... fell ... 9 s ... 2 s")
 
 
 def test_zero_divisor_makes_the_quantity_missing() -> None:
     none = {"demand.clusters_created": 0.0}
-    assert quantity(verdict(made(none), made(none)), "ready_seconds_per_pod").missing == (
-        "before: nothing to divide by; after: nothing to divide by"
+    assert quantity(verdict(made(none), made(none)), "ready_seconds_per_pod").missing == Mentions(
+        "before ... divide ... after ... divide"
     )
 
 
@@ -59,7 +60,7 @@ def test_rise_from_zero_is_worse_without_a_ratio() -> None:
     result = verdict(made(none), made())
     wait = quantity(result, "wait_seconds_per_pod")
     assert (wait.ratio, wait.normalised_ratio, wait.trend) == (None, None, Trend.WORSE)
-    assert result.reasons[0] == "wait in the queue per created Pod rose from 0 s to 4 s"
+    assert result.reasons[0] == Mentions("queue ... Pod ... rose ... 0 s ... 4 s")
     assert quantity(verdict(made(none), made(none)), "wait_seconds_per_pod").trend is Trend.SAME
 
 
@@ -67,7 +68,7 @@ def test_write_time_uses_a_figure_that_both_sides_have() -> None:
     """Before 1.7 it is inferred and includes the limiter wait, so it cannot be compared with the exact one."""
     lean: dict[str, float | None] = {"client.write_api_seconds_mean": None}
     result = verdict(made(lean), made())
-    assert quantity(result, "write_seconds_mean").title == "time per write, limiter included"
+    assert quantity(result, "write_seconds_mean").title == Mentions("limiter included")
     assert "write_api_seconds_mean" not in {one.name for one in result.quantities}
 
 

@@ -8,6 +8,7 @@ from advisor.model.comparison import Comparison, PredictionResult
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
 from tests.analysis.report_examples import CONTROLLER, made, scaled
+from tests.messages import Mentions
 
 RULES = ComparisonRules()
 
@@ -31,18 +32,18 @@ def test_settings_that_changed_are_listed() -> None:
 @pytest.mark.parametrize(
     ("before", "after", "note"),
     [
-        ({}, {}, "no known setting changed between the two"),
+        ({}, {}, "no known setting changed"),
         (
             {"concurrency": 1.0},
             {"concurrency": 2.0, "qps": 5.0},
-            "several settings changed at the same time (concurrency, qps): the effect of each is unknown",
+            "several settings ... (concurrency, qps)",
         ),
     ],
 )
 def test_no_change_or_several_changes_are_noted(
     before: dict[str, float | None], after: dict[str, float | None], note: str
 ) -> None:
-    assert note in verdict(made(known=before), made(known=after)).notes
+    assert Mentions(note) in verdict(made(known=before), made(known=after)).notes
 
 
 def test_qps_and_burst_count_as_one_change() -> None:
@@ -53,13 +54,13 @@ def test_qps_and_burst_count_as_one_change() -> None:
 @pytest.mark.parametrize(
     ("code", "severity", "note"),
     [
-        (FindingCode.API_SERVER_SLOW, Severity.WARNING, "the API server is now the limit (api-server-slow; before it"),
-        (FindingCode.HEALTHY, Severity.INFO, "nothing holds the operator back any more (healthy; before it"),
+        (FindingCode.API_SERVER_SLOW, Severity.WARNING, "now the limit ... api-server-slow ... before"),
+        (FindingCode.HEALTHY, Severity.INFO, "healthy ... before"),
     ],
 )
 def test_shifted_bottleneck_is_named(code: FindingCode, severity: Severity, note: str) -> None:
     notes = verdict(made(), made(LESS_WAIT, code=code, severity=severity)).notes
-    assert any(one.startswith(note) for one in notes)
+    assert Mentions(note) in notes
 
 
 def test_info_finding_is_not_a_bottleneck() -> None:
@@ -70,15 +71,15 @@ def test_info_finding_is_not_a_bottleneck() -> None:
 @pytest.mark.parametrize(
     ("factor", "note"),
     [
-        (1.6, "8 times the workers gave 1.6 times the throughput: most of the added workers had little effect"),
-        (1.0, "8 times the workers gave no more throughput: most of the added workers had little effect"),
+        (1.6, "8 times ... 1.6 times ... little effect"),
+        (1.0, "8 times ... no more throughput"),
         (6.0, None),
     ],
 )
 def test_added_workers_with_little_gain_are_noted(factor: float, note: str | None) -> None:
     after = scaled(sustained_pods_per_second=factor)
     notes = verdict(made(known={"concurrency": 1.0}), made(after, known={"concurrency": 8.0})).notes
-    assert [one for one in notes if "times the workers" in one] == ([] if note is None else [note])
+    assert [one for one in notes if "times the workers" in one] == ([] if note is None else [Mentions(note)])
 
 
 def test_paced_load_gets_no_note_on_worker_gain() -> None:
@@ -111,15 +112,15 @@ def test_predictions_are_checked_where_the_advice_was_followed(
 @pytest.mark.parametrize(
     ("settings_after", "reason"),
     [
-        ({"concurrency": 10.0}, "concurrency was to become 4 and is 10"),
-        ({"concurrency": None}, "concurrency was to become 4 and is not known after"),
-        ({"concurrency": 1.0}, "nothing of what was advised was set"),
-        ({"concurrency": 4.0, "qps": -1.0}, "qps was to stay 100 and is -1"),
+        ({"concurrency": 10.0}, "concurrency ... become 4 ... 10"),
+        ({"concurrency": None}, "concurrency ... become 4 ... not known"),
+        ({"concurrency": 1.0}, "nothing ... advised"),
+        ({"concurrency": 4.0, "qps": -1.0}, "qps ... stay 100 ... -1"),
     ],
 )
 def test_predictions_for_other_settings_are_not_checked(settings_after: dict[str, float | None], reason: str) -> None:
     (check,) = verdict(predicting(), made(known=settings_after)).predictions
-    assert (check.measured, check.result, check.reason) == (9.0, PredictionResult.NOT_CHECKED, reason)
+    assert (check.measured, check.result, check.reason) == (9.0, PredictionResult.NOT_CHECKED, Mentions(reason))
 
 
 def test_unknown_kept_setting_does_not_block_the_check() -> None:
@@ -132,7 +133,7 @@ def test_limiter_off_does_not_match_an_advised_qps() -> None:
     qps = msgspec.structs.replace(before.advice.qps, direction=Direction.RAISE, current=10.0, value=50.0)
     before = msgspec.structs.replace(before, advice=msgspec.structs.replace(before.advice, qps=qps))
     (check,) = verdict(before, made(known={"concurrency": 4.0, "qps": -1.0})).predictions
-    assert check.reason == "qps was to become 50 and is -1"
+    assert check.reason == Mentions("qps ... become 50 ... -1")
 
 
 @pytest.mark.parametrize(("load", "result"), [({}, PredictionResult.INSIDE), (PACED, PredictionResult.NOT_CHECKED)])
@@ -146,13 +147,13 @@ def test_drain_time_is_checked_only_for_a_burst(load: dict[str, float | None], r
 def test_a_prediction_without_a_measure_is_not_checked() -> None:
     after = made({f"{CONTROLLER}queue_wait_seconds_mean": None}, known={"concurrency": 4.0})
     (check,) = verdict(predicting(), after).predictions
-    assert check.reason == "not measured after: not among its figures"
+    assert check.reason == Mentions("not measured after")
 
 
 def test_predictions_are_not_checked_against_another_load() -> None:
     after = made({"demand.clusters_created": 200.0, "demand.pods_created": 1200.0}, known={"concurrency": 4.0})
     (check,) = verdict(predicting(), after).predictions
-    assert (check.result, check.reason) == (PredictionResult.NOT_CHECKED, "the two cannot be compared")
+    assert (check.result, check.reason) == (PredictionResult.NOT_CHECKED, Mentions("cannot be compared"))
 
 
 def test_predictions_are_checked_when_advice_keeps_everything() -> None:

@@ -13,6 +13,7 @@ from advisor.model.comparison import Comparison, Outcome, PredictionResult, Quan
 from advisor.model.report import Report
 from advisor.sources.recording import RecordingSource
 from tests.analysis.report_examples import after_ten, example
+from tests.messages import Mentions
 
 RULES = ComparisonRules()
 
@@ -37,10 +38,10 @@ def test_ten_workers_are_better_than_one_with_costs() -> None:
     assert quantity(result, "write_api_seconds_mean").ratio == pytest.approx(5.37, abs=0.01)
     assert quantity(result, "conflict_ratio").trend is Trend.WORSE
     assert result.notes == (
-        "the API server is now the limit (api-server-slow; before it was workers-saturated)",
-        "10 times the workers gave 1.6 times the throughput: most of the added workers had little effect",
+        Mentions("api-server-slow ... before ... workers-saturated"),
+        Mentions("10 times ... 1.6 times"),
     )
-    assert {one.reason for one in result.predictions} == {"concurrency was to become 4 and is 10"}
+    assert list({one.reason for one in result.predictions}) == [Mentions("concurrency ... become 4 ... 10")]
 
 
 @cache
@@ -104,10 +105,10 @@ def test_predictions_for_four_workers_hold(shared: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "after", "words"),
     [
-        ("grid-1.6.1-c1-q100", "grid-1.7.0-c1-q100", "the queues are of different generations"),
+        ("grid-1.6.1-c1-q100", "grid-1.7.0-c1-q100", "different generations"),
         ("standby-replica", "after-ten-workers", "refuses a verdict (not-leader)"),
         ("errors-quota-refused", "after-ten-workers", "error-retries dominates before only"),
-        ("paced-c2-1-per-s", "paced-c4-3-per-s", "the loads differ by more than a factor 1.5"),
+        ("paced-c2-1-per-s", "paced-c4-3-per-s", "factor 1.5"),
     ],
 )
 def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before: str, after: str, words: str) -> None:

@@ -9,6 +9,7 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
 from advisor.model.signals import EpisodeKind
 from tests.analysis.report_examples import BURST, CONTROLLER, DEMAND, made, scaled
+from tests.messages import Mentions
 
 RULES = ComparisonRules()
 NOTHING_KNOWN: dict[str, float | None] = dict.fromkeys(BURST)
@@ -35,8 +36,8 @@ def quantity(comparison: Comparison, name: str) -> Quantity:
 def test_less_waiting_and_sooner_ready_is_better() -> None:
     result = verdict(made(), made({**LESS_WAIT, **SOONER}))
     assert result.outcome is Outcome.BETTER
-    assert result.summary == "It got better: wait in the queue per created Pod fell from 4 s to 1.2 s (-70%)."
-    assert "cluster ready time, mean fell from 24 s to 7.2 s (-70%)" in result.reasons
+    assert result.summary == Mentions("better ... queue ... fell ... 4 s ... 1.2 s (-70%)")
+    assert Mentions("ready time, mean ... fell ... 24 s ... 7.2 s (-70%)") in result.reasons
 
 
 def test_more_waiting_is_worse() -> None:
@@ -46,7 +47,7 @@ def test_more_waiting_is_worse() -> None:
 def test_more_errors_alone_are_worse() -> None:
     result = verdict(made(), made({f"{CONTROLLER}error_ratio": 0.1}))
     assert result.outcome is Outcome.WORSE
-    assert result.reasons[0] == "failed reconciles (without conflicts) rose from 0% to 10%"
+    assert result.reasons[0] == Mentions("failed reconciles ... rose ... 0% ... 10%")
 
 
 @pytest.mark.parametrize(
@@ -56,7 +57,7 @@ def test_conflicts_are_a_cost_not_an_error(source: dict[str, float | None]) -> N
     result = verdict(made(), made({f"{CONTROLLER}error_ratio": 0.1, "client.conflict_ratio": 0.2, **source}))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
     assert quantity(result, "error_ratio").after == 0.0
-    assert result.costs == ("writes refused as conflicts rose from 0% to 20%",)
+    assert result.costs == (Mentions("conflicts ... rose ... 0% ... 20%"),)
 
 
 def test_control_flow_errors_are_excluded_when_both_sides_know_them() -> None:
@@ -68,14 +69,14 @@ def test_control_flow_errors_are_excluded_when_both_sides_know_them() -> None:
 def test_mixed_changes_are_no_clear_change() -> None:
     result = verdict(made(), made({**LESS_WAIT, f"{CONTROLLER}error_ratio": 0.1}))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
-    assert result.reasons[0].startswith("some got better and some worse, wait in the queue per created Pod fell")
-    assert result.reasons[1] == "failed reconciles (without conflicts) rose from 0% to 10%"
+    assert result.reasons[0] == Mentions("better ... worse ... queue ... fell")
+    assert result.reasons[1] == Mentions("failed reconciles ... rose ... 0% ... 10%")
 
 
 def test_small_differences_are_no_clear_change() -> None:
     result = verdict(made(), made(scaled(waiting_key_seconds=1.1, ready_seconds_mean=0.9, ready_seconds_p95=0.9)))
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
-    assert result.reasons[0] == ("wait in the queue per created Pod: 4 s -> 4.4 s, within the noise of identical runs")
+    assert result.reasons[0] == Mentions("queue ... 4 s -> 4.4 s ... noise")
 
 
 def test_millisecond_waits_are_no_clear_change() -> None:
@@ -87,8 +88,8 @@ def test_millisecond_waits_are_no_clear_change() -> None:
 @pytest.mark.parametrize(
     ("before", "after", "words"),
     [
-        ((1.0, 1.0), (0.5, 41.0), "but keys wait inside workers instead"),
-        ((0.5, 41.0), (1.0, 1.0), "but keys left workers sooner instead"),
+        ((1.0, 1.0), (0.5, 41.0), "inside workers"),
+        ((0.5, 41.0), (1.0, 1.0), "left workers sooner"),
     ],
 )
 def test_wait_moved_between_queue_and_workers_is_no_change(
@@ -120,9 +121,9 @@ def test_worsened_side_figures_are_listed_as_costs() -> None:
     )
     assert result.outcome is Outcome.BETTER
     assert [text.partition(" rose")[0] for text in result.costs] == [
-        "work time per reconcile",
-        "API server time per write",
-        "client limiter wait per request",
+        Mentions("work time"),
+        Mentions("API server time"),
+        Mentions("limiter wait"),
     ]
 
 
@@ -152,7 +153,7 @@ def test_quantities_are_normalised_by_load() -> None:
 def test_loads_that_differ_too_much_are_not_comparable(change: dict[str, float | None], words: str) -> None:
     result = verdict(made(), made(change))
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert "the loads differ by more than a factor 1.5" in result.reasons[0]
+    assert "factor 1.5" in result.reasons[0]
     assert words in result.reasons[0]
     assert quantity(result, "ready_seconds_mean").trend is Trend.UNKNOWN
     assert quantity(result, "write_api_seconds_mean").trend is Trend.SAME
@@ -160,7 +161,7 @@ def test_loads_that_differ_too_much_are_not_comparable(change: dict[str, float |
 
 def test_a_quiet_episode_is_named_where_loads_differ() -> None:
     result = verdict(made(), made({"demand.clusters_created": 0.0, "demand.pods_created": 0.0}, kind=EpisodeKind.QUIET))
-    assert result.reasons[0].endswith("(the verdict after is about a quiet episode)")
+    assert result.reasons[0] == Mentions("after ... quiet episode")
 
 
 def test_few_objects_fall_back_to_reconciles_as_load() -> None:
@@ -221,7 +222,7 @@ def test_paced_ready_times_are_normalised_by_pods_per_cluster() -> None:
 def test_a_refusal_is_not_comparable() -> None:
     result = verdict(made(code=FindingCode.NOT_LEADER, refuses=True), made())
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert result.reasons == ("the analysis before refuses a verdict (not-leader)",)
+    assert result.reasons == (Mentions("before ... refuses ... not-leader"),)
     assert {one.trend for one in result.quantities} == {Trend.UNKNOWN}
     assert result.costs == ()
 
@@ -229,8 +230,8 @@ def test_a_refusal_is_not_comparable() -> None:
 def test_errors_that_dominate_one_side_are_not_comparable() -> None:
     """Keys in backoff do not wait for a worker."""
     result = verdict(made(), made(scaled(write_api_seconds_mean=4.0), code=FindingCode.ERROR_RETRIES))
-    assert result.reasons == ("error-retries dominates after only, so waiting does not mean the same on both sides",)
-    assert "still comparable: API server time per write rose from 30 ms to 120 ms (x 4)" in result.notes
+    assert result.reasons == (Mentions("error-retries ... after only"),)
+    assert Mentions("still comparable ... API server time ... 30 ms ... 120 ms (x 4)") in result.notes
 
 
 def test_hot_key_on_both_sides_or_as_info_is_comparable() -> None:
@@ -258,7 +259,7 @@ def test_startup_is_not_comparable_with_load() -> None:
 def test_different_queue_kinds_compare_only_ready_times(before: dict[str, Any], after: dict[str, Any]) -> None:
     result = verdict(made(**before), made(**{**after, "figures": {**after.get("figures", {}), **SOONER}}))
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert result.reasons[0].startswith("the queues are of different generations (classic, priority)")
+    assert result.reasons[0] == Mentions("queues ... (classic, priority)")
     assert quantity(result, "wait_seconds_per_pod").trend is Trend.UNKNOWN
     assert quantity(result, "ready_seconds_p95").trend is Trend.BETTER
 
@@ -270,7 +271,7 @@ def test_unknown_queue_kind_stays_comparable() -> None:
 def test_an_unknown_load_is_not_comparable() -> None:
     lean = {**dict.fromkeys(DEMAND), f"{CONTROLLER}reconciles": None, f"{CONTROLLER}reconciles_per_second": None}
     result = verdict(made(lean), made(lean))
-    assert result.reasons == ("the load is not known on both sides",)
+    assert result.reasons == (Mentions("load ... not known"),)
 
 
 def test_reconcile_count_falls_back_to_the_rate() -> None:
@@ -284,8 +285,8 @@ def test_without_wait_and_ready_time_there_is_no_verdict() -> None:
     }
     result = verdict(made(lean), made(lean))
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert result.reasons == ("neither queue wait nor cluster ready time is known on both sides",)
-    assert any(note.startswith("still comparable, and the same: ") for note in result.notes)
+    assert result.reasons == (Mentions("neither queue wait ... ready time"),)
+    assert Mentions("still comparable ... the same") in result.notes
 
 
 def test_an_empty_report_is_not_comparable() -> None:

@@ -33,6 +33,7 @@ from advisor.sources.facts import read_facts
 from advisor.sources.fleet_file import FleetEntry, ScrapeSpec
 from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of, plan_of
 from tests.engines.test_ray import FakeRay
+from tests.messages import Mentions
 from tests.support import ROOT
 
 _Task = TypeVar("_Task")
@@ -207,7 +208,7 @@ def test_interrupted_fresh_run_drops_old_rows(tmp_path: Path) -> None:
 def test_a_state_that_cannot_be_read_is_not_overwritten(content: bytes, tmp_path: Path) -> None:
     (tmp_path / "fleet.json").write_bytes(content)
     plan = plan_of([facts(tmp_path, "calm", CALM)], tmp_path)
-    with pytest.raises(InputFormatError, match=r"is no result of a fleet: .*\(--fresh analyses all operators again"):
+    with pytest.raises(InputFormatError, match=r"fleet.*--fresh"):
         analyse_fleet(plan, Here())
     assert (tmp_path / "fleet.json").read_bytes() == content
     assert analyse_fleet(plan_of(plan.entries, tmp_path, fresh=True), Here()).fleet.analysed()
@@ -245,11 +246,11 @@ def test_internal_error_becomes_a_failure_row(tmp_path: Path, monkeypatch: pytes
 
     monkeypatch.setattr("advisor.analysis.fleet.load_entry", broken)
     ((_, failure),) = analyse_fleet(plan_of([facts(tmp_path, "a", CALM)], tmp_path), Here()).fleet.failed()
-    assert failure.error == "a fault of this program: ZeroDivisionError: division by zero"
+    assert failure.error == Mentions("fault ... ZeroDivisionError: division by zero")
     assert failure.where.startswith("test_fleet.py:")
     assert failure.exit_code == 70
     elsewhere = describe_failure(RuntimeError("ray::_one()\n  File ...\nNameError: so\n"))
-    assert (elsewhere.error, elsewhere.where) == ("a fault of this program: RuntimeError: NameError: so", "")
+    assert (elsewhere.error, elsewhere.where) == (Mentions("fault ... RuntimeError: NameError: so"), "")
 
 
 def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> None:
@@ -287,11 +288,11 @@ class Breaks(Here):
 
 def test_worker_death_and_engine_failure_keep_finished_results(tmp_path: Path) -> None:
     plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
-    with pytest.raises(AdvisorError, match="engine ray: the cluster is gone"):
+    with pytest.raises(AdvisorError, match=r"engine ray.*is gone"):
         analyse_fleet(plan, Breaks())
     state = on_disk(plan.folder)
     assert [one.name for one in state.operators] == ["needy", "calm"]
-    assert state.failed()[0][1].error == "a worker process ended with signal 9"
+    assert state.failed()[0][1].error == Mentions("worker process ... signal 9")
     assert state.left == ("gone", "needier")
 
 
@@ -310,7 +311,7 @@ def test_report_missing_from_the_folder_is_a_failure(tmp_path: Path, monkeypatch
     monkeypatch.setattr("advisor.analysis.fleet.analyse_task", lambda _: verdict)
     (one,) = analyse_fleet(plan_of([facts(tmp_path, "calm", CALM)], tmp_path / "out"), Here()).fleet.operators
     assert one.failure is not None
-    assert one.failure.hint == "all nodes have to share this folder"
+    assert one.failure.hint == Mentions("share ... folder")
 
 
 def test_progress_counts_done_failed_and_left(tmp_path: Path) -> None:

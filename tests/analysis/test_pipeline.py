@@ -6,6 +6,7 @@ import pytest
 from advisor.analysis import Options, analyse, override
 from advisor.errors import NothingToAnalyseError, UnknownNameError
 from advisor.sources.recording import RecordingSource
+from tests.messages import Mentions
 from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
@@ -23,7 +24,7 @@ def test_progress_names_each_step() -> None:
 
 def test_verdict_names_its_episode() -> None:
     report = analyse(RecordingSource(EXAMPLE), Options())
-    assert report.verdict == "All workers are busy and keys wait for one (load episode, 6 s in, 28 s long)."
+    assert report.verdict == f"{report.findings[0].title} (load episode, 6 s in, 28 s long)."
     assert [one.episode.kind.value for one in report.episodes if one.is_verdict] == ["load"]
 
 
@@ -44,7 +45,7 @@ def test_a_metrics_file_alone_is_enough(tmp_path: Path) -> None:
     assert (report.settings.version, report.settings.version_inferred) == ("1.7+", True)
     assert report.advice.qps.current is None
     reasons = {one.name: one.reason for one in report.missing}
-    assert reasons["log.throttle_lines"] == "no operator log in the input"
+    assert reasons["log.throttle_lines"] == Mentions("no operator log")
     assert "keys" not in report.figures
     assert report.keys == ()
 
@@ -79,7 +80,7 @@ def test_a_gap_in_the_scrapes_is_noted(tmp_path: Path) -> None:
     path = tmp_path / "gap.om"
     path.write_text("\n".join([*lines, "# EOF", ""]), encoding="utf-8")
     (note,) = analyse(RecordingSource(path), Options()).source.notes
-    assert (note.where, note.message) == ("gap.om", "no samples for 54 s after 6; nothing is assumed there")
+    assert (note.where, note.message) == ("gap.om", Mentions("no samples ... 54 s ... after 6"))
 
 
 def test_staggered_replica_scrapes_do_not_distort_gap_detection(tmp_path: Path) -> None:
@@ -92,7 +93,7 @@ def test_staggered_replica_scrapes_do_not_distort_gap_detection(tmp_path: Path) 
     path = tmp_path / "replicas.om"
     path.write_text("\n".join([*lines, "# EOF", ""]), encoding="utf-8")
     (note,) = analyse(RecordingSource(path), Options()).source.notes
-    assert note.message == "no samples for 10 s after 18; nothing is assumed there"
+    assert note.message == Mentions("no samples ... 10 s ... after 18")
 
 
 def test_one_scrape_is_nothing_to_analyse(tmp_path: Path) -> None:

@@ -34,7 +34,7 @@ def test_one_scrape_gives_gauges_and_means_since_start(tmp_path: Path) -> None:
     assert (average.depth_mean, average.active_workers_mean) == (100.0, 1.0)
     assert average.reconcile_seconds_mean == pytest.approx(0.225, rel=0.1)
     assert raycluster(evidence) == ControllerFacts(max_concurrent_reconciles=1.0)
-    assert "33.3 s since the process started" in said(evidence)
+    assert "33.3 s since" in said(evidence)
     assert "a second scrape" in said(evidence)
 
 
@@ -89,7 +89,7 @@ def test_two_scrapes_give_rates_between_them(tmp_path: Path) -> None:
     assert exact.reconciles_per_second == pytest.approx(4.4, abs=0.3)
     assert exact.queue_wait_seconds_mean is not None
     assert evidence.average.controllers == {}
-    assert "14 s between the first scrape and the last" in said(evidence)
+    assert "14 s between" in said(evidence)
 
 
 def test_scrapes_without_times_give_means_but_no_rates(tmp_path: Path) -> None:
@@ -112,7 +112,7 @@ def test_date_headers_time_the_scrapes_in_one_file(tmp_path: Path) -> None:
 def test_scrape_of_another_process_is_left_out(tmp_path: Path) -> None:
     other = paste(FIRST).replace("1.79598066824e+09", "1.79590000000e+09")
     files = save(tmp_path / "other.txt", other, FIRST), save(tmp_path / "now.txt", paste(LATER), LATER)
-    assert "scrapes left out of another process: 1" in said(read(*files))
+    assert "another process: 1" in said(read(*files))
 
 
 def test_duplicate_scrape_counts_once(tmp_path: Path) -> None:

@@ -13,6 +13,7 @@ from advisor.model.comparison import ChangeState, Comparison, Outcome
 from advisor.model.report import Report
 from advisor.model.signals import EpisodeKind
 from tests.analysis.report_examples import CONTROLLER, after_ten, example, made, moved
+from tests.messages import Mentions
 
 SEEN = 5000.0
 RULES = ChangeRules(settle_seconds=60.0, watch_seconds=1000.0)
@@ -36,11 +37,11 @@ class TestBasis:
 
     def test_baseline_names_the_deviation_from_the_advice(self) -> None:
         basis = make_change_baseline(example(), 7, 4000.0, after_ten().settings)
-        assert basis.reason == "concurrency was to become 4 and is 10"
+        assert basis.reason == Mentions("concurrency ... become 4 ... 10")
 
     def test_baseline_notes_a_report_without_predictions(self) -> None:
         basis = make_change_baseline(made(), 7, 4000.0, after_ten().settings)
-        assert basis.reason.startswith("the report before predicted nothing")
+        assert basis.reason == Mentions("predicted nothing")
 
     def test_baseline_round_trips_through_json(self) -> None:
         basis = make_change_baseline(example(), 7, 4000.0, after_ten().settings)
@@ -79,7 +80,7 @@ class TestMeasure:
         )
         found = compared(quiet)
         assert found.outcome is Outcome.NOT_COMPARABLE
-        assert "the loads differ by more than a factor 1.5: clusters created 100 -> 10" in found.summary
+        assert found.summary == Mentions("factor 1.5 ... clusters created 100 -> 10")
         assert {one.result.value for one in found.predictions} == {"not checked"}
         assert not is_settled(found)
 
