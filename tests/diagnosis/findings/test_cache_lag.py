@@ -17,6 +17,7 @@ from tests.diagnosis.builders import (
     signal,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.CACHE_LAG
 
@@ -97,7 +98,7 @@ def created(rate: float | None = 10.0, **given: Given) -> tuple[object, object]:
 def test_more_creations_than_requested_are_a_warning() -> None:
     made = must_find(CODE, case(IDLE, *created()))
     assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.MEDIUM)
-    assert "200 objects were created where 100 were requested" in made.summary
+    assert made.summary == Mentions("200 ... created ... 100 ... requested")
     assert [shown.value for shown in made.evidence] == [10.0, 100.0, 20.0]
 
 

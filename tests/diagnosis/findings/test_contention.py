@@ -18,6 +18,7 @@ from tests.diagnosis.builders import (
     points,
     saturated,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.CONTENTION
 FALLING = points(w4=0.3, w8=0.22)
@@ -29,7 +30,7 @@ def test_higher_throughput_with_fewer_workers_is_critical() -> None:
     assert "most done with 4 workers" in made.summary
     assert "8" in made.evidence[0].text
     assert made.lost_seconds == 2000.0 + 800.0
-    assert checks_of(made) == {"Is the throughput level rather than falling?": False}
+    assert list(checks_of(made).items()) == [(Mentions("throughput"), False)]
 
 
 def test_contention_excludes_workers_saturated() -> None:

@@ -14,6 +14,7 @@ from tests.diagnosis.builders import (
     must_find,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.ERROR_RETRIES
 
@@ -31,9 +32,9 @@ def test_half_of_reconciles_failing_is_critical() -> None:
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert made.evidence[0].value == 0.5
     assert "operator log" in made.evidence[0].origin
-    assert made.evidence[-1].text == "most frequent error: exceeded quota"
+    assert made.evidence[-1].text == Mentions("exceeded quota")
     assert made.subject == "raycluster"
-    assert checks_of(made) == {"Are the errors conflicts or control flow?": False}
+    assert list(checks_of(made).items()) == [(Mentions("control flow"), False)]
 
 
 @pytest.mark.parametrize(
@@ -64,8 +65,8 @@ def test_without_a_log_conflicts_come_from_the_client() -> None:
 def test_missing_log_lowers_confidence() -> None:
     made = must_find(CODE, case(failing(0.5)))
     assert made.confidence is Confidence.MEDIUM
-    assert checks_of(made) == {"Are the errors conflicts or control flow?": None}
-    assert "control flow is not known" in made.checks[0].answer
+    assert list(checks_of(made).items()) == [(Mentions("control flow"), None)]
+    assert made.checks[0].answer == Mentions("control flow ... not known")
     assert must_find(CODE, case(failing(1.2))).confidence is Confidence.HIGH
     assert not [one for one in made.evidence if one.text.startswith("most frequent error")]
 

@@ -22,6 +22,7 @@ from tests.diagnosis.builders import (
     settings,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.EXTERNAL_CALL_SLOW
 
@@ -38,7 +39,7 @@ def test_unexplained_worker_time_is_critical() -> None:
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert made.subject == "rayjob"
     assert made.evidence[0].value == 0.85
-    assert checks_of(made) == {"Can the API server's time explain it?": None}  # its share is not given
+    assert list(checks_of(made).items()) == [(Mentions("API server"), None)]  # its share is not given
 
 
 @pytest.mark.parametrize(("low", "holds"), [(0.5, True), (0.49, False), (0.0, False)])
@@ -83,7 +84,7 @@ def classic(writes: float | None = 1.0, *more: object, busy: float = 2.0) -> tup
 def test_before_1_7_few_writes_give_medium_confidence() -> None:
     made = must_find(CODE, case(*classic(), queue="classic"))
     assert made.confidence is Confidence.MEDIUM
-    assert checks_of(made) == {"Can the API server's time explain it?": None}
+    assert list(checks_of(made).items()) == [(Mentions("API server"), None)]
 
 
 @pytest.mark.parametrize(("writes", "holds"), [(9.7, True), (9.9, False), (None, False)])

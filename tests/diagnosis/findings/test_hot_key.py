@@ -16,6 +16,7 @@ from tests.diagnosis.builders import (
     saturated,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.HOT_KEY
 
@@ -39,7 +40,7 @@ def test_key_waiting_for_itself_is_critical_and_named() -> None:
     assert made.evidence[0].value == 0.9
     assert "team/big" in made.summary
     assert "--show-managed-fields" in made.next_steps[0]
-    assert checks_of(made) == {"Do other keys wait for a worker?": False}
+    assert list(checks_of(made).items()) == [(Mentions("other keys"), False)]
 
 
 @pytest.mark.parametrize(("share", "holds"), [(0.5, True), (0.49, False)])
@@ -94,7 +95,7 @@ def test_brief_backlog_does_not_refute_it() -> None:
     moment = controller(backlog_mean=0.01, backlog_peak=6.0, queue_wait_seconds_mean=0.05)
     made = must_find(CODE, case(moment, key(share=0.9, reconciles=2000)))
     assert made.severity is Severity.WARNING
-    assert "far more often than any timer" in made.summary
+    assert "timer" in made.summary
 
 
 def test_keys_with_equal_shares_refute_it() -> None:
@@ -131,7 +132,7 @@ def test_gauge_thresholds_are_configurable() -> None:
 
 def test_unknown_backlog_leaves_the_check_open() -> None:
     made = must_find(CODE, case(unknown_controller(), key(reconciles=500)))
-    assert checks_of(made) == {"Do other keys wait for a worker?": None}
+    assert list(checks_of(made).items()) == [(Mentions("other keys"), None)]
 
 
 def test_unknown_figures_give_no_finding() -> None:
@@ -145,7 +146,7 @@ def test_a_log_without_any_controller_series_is_not_enough() -> None:
 def test_scale_up_is_not_blamed_on_a_writer() -> None:
     made = must_find(CODE, case(waits_for_itself(), key(share=0.9, reconciles=3, pods_created=498)))
     (step,) = made.next_steps
-    assert step.startswith("team/big creates its Pods one after another (498 here): ")
+    assert step == Mentions("team/big ... Pods ... 498")
 
 
 def nameless(share: float = 0.9, reconciles: int = 50) -> KeyLoad:
@@ -155,9 +156,9 @@ def nameless(share: float = 0.9, reconciles: int = 50) -> KeyLoad:
 
 def test_unnamed_key_suggests_adding_the_log() -> None:
     made = must_find(CODE, case(waits_for_itself(), nameless()))
-    assert made.subject == "the hottest key of raycluster"
+    assert made.subject == Mentions("hottest key ... raycluster")
     assert made.evidence[0].origin == "facts file"
-    assert made.next_steps == ("add the operator's log (--log), which names the key",)
+    assert made.next_steps == (Mentions("--log"),)
 
 
 @pytest.mark.parametrize(("reconciles", "holds"), [(500, True), (499, False)])

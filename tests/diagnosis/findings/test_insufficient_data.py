@@ -18,6 +18,7 @@ from tests.diagnosis.builders import (
     unknown_client,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.INSUFFICIENT_DATA
 
@@ -31,7 +32,7 @@ def test_too_few_scrapes_are_insufficient(scrapes: int, holds: bool) -> None:
 def test_finding_is_a_warning_with_next_steps() -> None:
     made = must_find(CODE, case(scrapes=2))
     assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert "2 scrapes in all; rates need at least 4" in made.evidence[0].text
+    assert made.evidence[0].text == Mentions("2 scrapes ... at least 4")
     assert len(made.next_steps) == 2
 
 

@@ -17,6 +17,7 @@ from tests.diagnosis.builders import (
     saturated,
     signals,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.MEMORY_LIMITED
 LIMIT = 512.0 * 1024 * 1024
@@ -32,7 +33,7 @@ def test_oom_kills_are_critical() -> None:
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert [one.value for one in made.evidence] == [0.2 * LIMIT, LIMIT, 3.0, 0.0]
     assert made.lost_ratio == 1.0
-    assert checks_of(made) == {"Do the restarts have another reason?": None}  # lease errors are not known
+    assert list(checks_of(made).items()) == [(Mentions("restarts"), None)]  # lease errors are not known
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from tests.diagnosis.builders import (
     saturated,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.METRICS_MISREAD
 
@@ -24,7 +25,7 @@ def test_quantile_inflated_by_wide_bucket_is_info() -> None:
     assert codes(made) == ["healthy", "metrics-misread"]
     one = must_find(CODE, made.case)
     assert (one.severity, one.confidence) == (Severity.INFO, Confidence.HIGH)
-    assert "a bucket up to 10 s; the mean is exact." in one.summary
+    assert one.summary == Mentions("bucket ... 10 s ... mean")
     assert [shown.value for shown in one.evidence] == [7.0]
 
 

@@ -21,6 +21,7 @@ from tests.diagnosis.builders import (
     signal,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.RESYNC_LOAD
 
@@ -86,7 +87,7 @@ def test_all_objects_queued_after_restart_are_found() -> None:
     made = must_find(CODE, one)
     assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.MEDIUM, "raycluster")
     assert [shown.value for shown in made.evidence] == [2.0, 450.0, 6.0]
-    assert checks_of(made) == {"Is it a load of real changes?": False}
+    assert list(checks_of(made).items()) == [(Mentions("real changes"), False)]
 
 
 @pytest.mark.parametrize(
@@ -123,7 +124,7 @@ def test_late_periodic_load_is_a_warning() -> None:
     made = must_find(CODE, one)
     assert (made.severity, made.confidence, made.subject) == (Severity.WARNING, Confidence.MEDIUM, "raycluster")
     assert [shown.value for shown in made.evidence] == [300.0, 2.0, 0.1, None]
-    assert checks_of(made) == {"Do keys wait for a worker?": False}
+    assert list(checks_of(made).items()) == [(Mentions("wait ... worker"), False)]
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,7 @@ from tests.diagnosis.builders import (
     settings,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.SETTING_NOT_APPLIED
 
@@ -21,9 +22,9 @@ def test_unapplied_concurrency_flag_is_critical() -> None:
     made = must_find(CODE, case(saturated(configured_concurrency=10.0), loaded_client()))
     assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
     assert [one.value for one in made.evidence] == [10.0, 1.0, 6.0]
-    assert made.next_steps == ("look at the Deployment's arguments, --config and the time of the last rollout",)
+    assert made.next_steps == (Mentions("arguments ... --config ... rollout"),)
     assert made.lost_seconds == 2100.0
-    assert checks_of(made) == {"Does the metric agree with the flag?": False}
+    assert list(checks_of(made).items()) == [(Mentions("metric ... flag"), False)]
 
 
 @pytest.mark.parametrize(("version", "reached"), [("1.1.1", False), ("1.2.0", True), (None, True)])

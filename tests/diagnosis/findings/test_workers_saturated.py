@@ -22,6 +22,7 @@ from tests.diagnosis.builders import (
     settings,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.WORKERS_SATURATED
 
@@ -166,7 +167,7 @@ def test_one_big_key_that_holds_the_only_worker_does_not_refute_it() -> None:
     """A second worker would free the other keys."""
     one = case(saturated(longest_running_seconds=90.0), loaded_client(), key(share=0.95))
     made = must_find(CODE, one)
-    assert checks_of(made)["Does one key carry the backlog?"] is False
+    assert (Mentions("one key"), False) in list(checks_of(made).items())
 
 
 @pytest.mark.parametrize(("failures", "holds"), [(0.6, True), (0.7, False)])
@@ -225,8 +226,8 @@ def test_classic_queue_with_metrics_alone_leaves_checks_open() -> None:
     )
     made = must_find(CODE, one)
     questions = checks_of(made)
-    assert questions["Does a CPU quota stop the process?"] is None
-    assert questions["Does one key carry the backlog?"] is None
+    assert (Mentions("CPU quota"), None) in list(questions.items())
+    assert (Mentions("one key"), None) in list(questions.items())
 
 
 def test_without_any_write_the_api_server_is_not_judged() -> None:

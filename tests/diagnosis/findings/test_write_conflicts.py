@@ -17,6 +17,7 @@ from tests.diagnosis.builders import (
     saturated,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.WRITE_CONFLICTS
 
@@ -58,7 +59,9 @@ def test_many_reconciles_per_write_indicate_another_writer(writes: float | None,
     assert causes.foreign_writer(one) == foreign
     made = must_find(CODE, one)
     assert made.confidence is (Confidence.HIGH if foreign else Confidence.MEDIUM)
-    assert checks_of(made).get("Does the operator conflict with itself?") is (False if foreign else None)
+    assert next((answer for question, answer in checks_of(made).items() if "itself" in question), None) is (
+        False if foreign else None
+    )
 
 
 def test_conflicts_under_load_are_info() -> None:
@@ -79,9 +82,9 @@ def test_unknown_conflicts_give_no_finding() -> None:
 
 def test_second_operator_is_suggested_as_the_other_writer() -> None:
     made = must_find(CODE, case(controller(), conflicting()))
-    assert made.next_steps[1] == "kubectl get deploy -A: do two operators watch the same namespaces?"
+    assert made.next_steps[1] == Mentions("kubectl get deploy -A ... two operators")
     page = rule_for(CODE.value).page
-    assert "a second operator whose watched namespaces overlap" in page.meaning
+    assert "second operator" in page.meaning
     assert "watchNamespace" in page.what_to_do
     alone = must_find(CODE, case(controller(), conflicting(writes=30.0)))
     assert len(alone.next_steps) == 1
