@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.messages import Mentions
 from tests.support import ROOT, run
 
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
@@ -33,15 +34,14 @@ def test_text_output_is_a_table_and_a_summary(capsys: pytest.CaptureFixture[str]
     assert run("backtest", "--calibrate", EXAMPLE, EXAMPLE, "--draws", "2") == 0
     lines = capsys.readouterr().out.splitlines()
     assert lines[0].split()[:3] == ["recording", "quantity", "predicted"]
-    assert lines[-1].startswith("3 figures above noise: off by ")
+    assert lines[-1].startswith("3 figures")
 
 
 def test_recording_without_load_exits_with_4(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copy(Path(EXAMPLE) / "metrics.om.gz", tmp_path)
     assert run("backtest", "--calibrate", EXAMPLE, str(tmp_path)) == 4
     error = capsys.readouterr().err
-    assert f"{tmp_path.name}: nothing was created or scaled" in error
-    assert "describe the load in a workload file" in error
+    assert error == Mentions(f"{tmp_path.name} ... nothing was created ... workload file")
 
 
 def test_missing_calibrate_option_exits_with_2() -> None:

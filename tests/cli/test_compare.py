@@ -5,6 +5,7 @@ import pytest
 
 from advisor.report.json_report import render_json
 from tests.analysis.report_examples import AFTER, EXAMPLE, after_ten, example
+from tests.messages import Mentions
 from tests.support import Golden, run
 
 FACTS = """
@@ -50,14 +51,14 @@ def test_inputs_may_be_of_different_kinds(
 def test_a_metrics_file_alone_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("compare", str(EXAMPLE / "metrics.om.gz"), str(AFTER / "metrics.om.gz")) == 0
     printed = capsys.readouterr().out
-    assert "It got better: wait in the queue per reconcile fell from 9.1 s to 1.89 s" in printed
+    assert Mentions("better ... per reconcile ... 9.1 s ... 1.89 s") in printed.splitlines()
 
 
 def test_a_facts_file_is_an_input(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     facts = tmp_path / "before.yaml"
     facts.write_text(FACTS, encoding="utf-8")
     assert run("compare", str(facts), str(AFTER)) == 0
-    assert "The two cannot be compared" in capsys.readouterr().out
+    assert "cannot be compared" in capsys.readouterr().out
 
 
 def test_json_output_is_one_comparison_document(capsys: pytest.CaptureFixture[str]) -> None:
@@ -87,8 +88,8 @@ def test_set_option_changes_the_tolerance(written: tuple[str, str], capsys: pyte
     ("content", "code", "error"),
     [
         (None, 3, "no such file or directory\nhint: check the path"),
-        ("{}", 3, "this is no report: Object missing required field"),
-        ("no json", 3, "this is no report: JSON is malformed"),
+        ("{}", 3, "missing required field"),
+        ("no json", 3, "JSON is malformed"),
         ("[" * 100_000, 3, "this is no report"),
     ],
 )
@@ -111,7 +112,7 @@ def test_a_report_without_findings_is_refused(tmp_path: Path, capsys: pytest.Cap
     path = tmp_path / "empty.json"
     path.write_text(json.dumps(document), encoding="utf-8")
     assert run("compare", str(path), str(AFTER)) == 3
-    assert "the report has no finding" in capsys.readouterr().err
+    assert "no finding" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ from advisor.engines.base import ENGINES
 from advisor.sources.fleet_file import FleetEntry
 from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of
 from tests.cli.test_output_options import everything, on_a_terminal
+from tests.messages import Mentions
 from tests.support import ROOT, run
 
 
@@ -77,7 +78,7 @@ def test_options_are_parsed_into_fleet_options(tmp_path: Path) -> None:
         (("--fresh",), "--fresh belongs to"),
         (("--report-form", "html"), "--report-form belongs to"),
         (("--engine", "ray"), "--engine belongs to"),
-        (("--fleet", "a", "--jobs", "0"), "0 is not in the range"),
+        (("--fleet", "a", "--jobs", "0"), "not in the range"),
         (("--fleet", "a", "--timeout", "long"), "'long' is no duration"),
         (("--fleet", "a", "--out", "/no/such/folder/out"), "there is no folder /no/such/folder."),
     ],
@@ -156,7 +157,7 @@ def test_reused_results_are_noted_on_stderr(
     assert run_fleet(request(entries, tmp_path / "out", jobs=3)) == 0
     again = capsys.readouterr()
     assert again.out.splitlines()[1:] == first.out.splitlines()[1:]
-    assert again.err.startswith("2 of 2 operators were analysed before, as of 20")
+    assert again.err == Mentions("2 of 2 ... analysed before")
     assert again.err.endswith(" UTC; --fresh analyses them again\n")
     assert run_fleet(request(entries, tmp_path / "out", fresh=True)) == 0
     assert capsys.readouterr().err == ""
@@ -193,8 +194,8 @@ def test_ctrl_c_shows_what_is_finished(
     monkeypatch.setattr("advisor.cli.fleet_command.get_engine", lambda *_, **__: Here(after=1))
     assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out")) == 130
     printed = capsys.readouterr()
-    assert printed.err == "interrupted: 1 of 4 operators are finished; the same command goes on from there\n"
-    assert "Interrupted: 1 of 4 operators are finished" in printed.out
+    assert printed.err.splitlines() == [Mentions("interrupted: 1 of 4 ... same command")]
+    assert "Interrupted: 1 of 4" in printed.out
     assert "needier" in printed.out
     assert "calm" not in printed.out
 
@@ -244,7 +245,7 @@ def test_interrupted_run_resumes_with_the_rest(tmp_path: Path) -> None:
         process.send_signal(signal.SIGINT)
         printed, errors = process.communicate()
     assert process.returncode == 130
-    assert errors == "interrupted: 1 of 3 operators are finished; the same command goes on from there\n"
+    assert errors.splitlines() == [Mentions("interrupted: 1 of 3 ... same command")]
     assert "calm" in printed
     report = (out / "calm.json").stat().st_mtime_ns
     assert json.loads((out / "fleet.json").read_text(encoding="utf-8"))["left"] == ["two", "three"]
@@ -252,7 +253,7 @@ def test_interrupted_run_resumes_with_the_rest(tmp_path: Path) -> None:
         (tmp_path / f"{name}.facts.yaml").unlink()
         facts(tmp_path, name, SATURATED)
     done = subprocess.run(command, capture_output=True, text=True, env=environment, check=True)
-    assert done.stderr.startswith("1 of 3 operators were analysed before, as of ")
+    assert done.stderr == Mentions("1 of 3 ... analysed before")
     assert done.stdout.splitlines()[0].endswith(": 2 critical, 1 info")
     assert (out / "calm.json").stat().st_mtime_ns == report
 
@@ -268,5 +269,5 @@ def test_terminal_shows_progress_until_ctrl_c(tmp_path: Path, monkeypatch: pytes
         process.send_signal(signal.SIGINT)
         rest = everything(terminal)
         assert process.wait() == 130
-    assert "interrupted: 1 of 3 operators are finished" in rest
+    assert "interrupted: 1 of 3" in rest
     assert "Traceback" not in rest

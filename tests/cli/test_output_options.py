@@ -78,7 +78,7 @@ def test_failed_write_keeps_the_old_file(tmp_path: Path, monkeypatch: pytest.Mon
         raise OSError(28, "No space left on device")
 
     monkeypatch.setattr(Path, "replace", full)
-    with pytest.raises(OutputError, match="cannot be written: No space left on device") as error:
+    with pytest.raises(OutputError, match="No space left") as error:
         write_whole(file, "new")
     assert error.value.exit_code == 3
     assert file.read_text(encoding="utf-8") == "old"

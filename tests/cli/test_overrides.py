@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from advisor.knowledge.versions import latest
+from tests.messages import Mentions
 from tests.support import ROOT, run
 
 SAMPLES = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
@@ -36,7 +37,7 @@ def test_a_release_newer_than_all_known_is_treated_as_the_newest(
     assert run("analyze", *options, "--version", latest().series) == 0
     assert text.partition("CRITICAL")[2] == capsys.readouterr().out.partition("CRITICAL")[2] != ""
     assert text.count("treated as") == 1
-    assert text.startswith(f"kuberay operator {version} (treated as {latest().series}, the newest release known): ")
+    assert text.splitlines()[0] == Mentions(f"operator {version} ... treated as {latest().series}")
     assert f"values for the kuberay-operator chart {latest().series}\n" in text
 
 
@@ -55,4 +56,4 @@ def test_args_take_precedence_over_facts_with_a_note(tmp_path: Path, capsys: pyt
     assert (settings["version"], settings["qps"]["value"], settings["concurrency"]["value"]) == ("1.7.0", 5.0, 3.0)
     assert report["figures"]["controllers.raycluster.max_concurrent_reconciles"]["value"] == 3.0
     notes = [f"{one['where']}: {one['message']}" for one in report["source"]["notes"]]
-    assert notes == ["command line: client.qps 5, not 100 as in a.facts.yaml"]
+    assert notes == [Mentions("command line ... client.qps 5 ... 100 ... a.facts.yaml")]

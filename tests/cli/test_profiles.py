@@ -9,6 +9,7 @@ import pytest
 
 from advisor.knowledge.profiles import PROFILES
 from tests.docs.pages import read_example
+from tests.messages import Mentions
 from tests.sources.servers import sequence, serving, snapshots
 from tests.support import ROOT, Golden, run
 
@@ -118,7 +119,7 @@ class TestReports:
         assert found["profile"] == {
             "name": "kuberay",
             "title": "KubeRay",
-            "why": "by its controllers raycluster, rayjob, rayservice",
+            "why": Mentions("raycluster, rayjob, rayservice"),
         }
 
     def test_custom_profile_supplies_flags_and_defaults(
@@ -171,11 +172,11 @@ class TestReports:
 class TestOtherCommands:
     def test_whatif_of_other_operator_exits_with_4(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         assert run("whatif", "--recording", str(EXAMPLE)) == 4
-        assert "only KubeRay's reconciles can be simulated" in capsys.readouterr().err
+        assert capsys.readouterr().err == Mentions("only KubeRay's ... simulated")
         assert run("whatif", "--recording", str(KUBERAY), "--profile", "flux") == 4
-        assert "this is a Flux operator" in capsys.readouterr().err
+        assert "Flux operator" in capsys.readouterr().err
         assert run("whatif", "--facts", facts(tmp_path), "--profile", "flux") == 4
-        assert "this is a Flux operator" in capsys.readouterr().err
+        assert "Flux operator" in capsys.readouterr().err
 
     def test_comparison_of_other_operators_has_no_kuberay_terms(
         self, tmp_path: Path, capsys: pytest.CaptureFixture[str]

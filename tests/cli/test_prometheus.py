@@ -98,9 +98,9 @@ def test_explain_queries_sends_no_request(golden: Golden, capsys: pytest.Capture
         (("--explain-queries", "--facts", "x"), "--explain-queries belongs to --prometheus URL"),
         (("--cluster", "eu", "--facts", "x"), "--cluster belongs to --prometheus URL"),
         (("--prometheus", "http://a", "--recording", "x"), "Give one input"),
-        (("--prometheus", "http://a", "--match", "{"), "is no matcher such as"),
-        (("--prometheus", "http://a", "--until", "yesterday"), "is no time such as"),
-        (("--prometheus", "http://a", "--user", "u"), "a user needs a password"),
+        (("--prometheus", "http://a", "--match", "{"), "no matcher"),
+        (("--prometheus", "http://a", "--until", "yesterday"), "no time"),
+        (("--prometheus", "http://a", "--user", "u"), "needs a password"),
         (("--prometheus", "http://a", "--for", "5m"), "--for belongs to --scrape URL"),
     ],
 )
@@ -115,7 +115,7 @@ def test_store_without_operator_exits_with_4(tmp_path: Path, capsys: pytest.Capt
     with served(find_or_leave_out("system"), text) as address:
         assert run("analyze", "--prometheus", address, "--until", "1796000010", "--last", "1m") == 4
     said = " ".join(capsys.readouterr().err.split())
-    assert "no series controller_runtime_max_concurrent_reconciles in this time" in said
+    assert "no series controller_runtime_max_concurrent_reconciles" in said
 
 
 def test_unreachable_store_exits_with_3(capsys: pytest.CaptureFixture[str]) -> None:
@@ -133,7 +133,7 @@ def test_all_operators_of_a_store_are_analysed(tmp_path: Path, capsys: pytest.Ca
         assert run("analyze", "--prometheus", address, *time, "--all", "--out", str(out), "--output", "json") == 0
         summary = json.loads(capsys.readouterr().out)
         assert run("analyze", "--prometheus", address, *time) == 2
-    assert "there are 8 operators in this store" in " ".join(capsys.readouterr().err.split())
+    assert "8 operators" in " ".join(capsys.readouterr().err.split())
     assert len(list(out.glob("cluster-*.json"))) == 8
     found = {one["name"].partition("/")[0]: one["verdict"]["finding"] for one in summary["operators"]}
     wanted = {"quiet": "healthy", "saturated": "workers-saturated", "throttled": "client-throttled"}

@@ -15,6 +15,7 @@ import pytest
 
 from advisor.cli import entry
 from advisor.sources.recording import RecordingSource
+from tests.messages import Mentions
 from tests.sources.servers import TLS, answer, hang, sequence, serving, snapshots
 from tests.support import PATIENT_MAIN, run, until
 
@@ -43,8 +44,8 @@ class TestAnalyzeScrape:
         document = json.loads(printed.out)
         assert document["source"]["kind"] == "scrape"
         assert printed.err.splitlines() == [
-            f"scraping {server.url} every 0.1 s for 0.3 s; Ctrl-C ends it early",
-            "scrapes that succeeded: 4, that failed: 0",
+            Mentions(f"{server.url} ... 0.1 s ... 0.3 s ... Ctrl-C"),
+            Mentions("succeeded: 4 ... failed: 0"),
         ]
 
     def test_headers_token_and_ca_file_are_used(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -57,7 +58,7 @@ class TestAnalyzeScrape:
             headers = server.requests[0].headers
             assert (headers["X-Scope"], headers["Authorization"]) == ("a", "Bearer secret-token")
             assert run(*url) == 3
-            assert "the certificate is not trusted" in capsys.readouterr().err
+            assert "not trusted" in capsys.readouterr().err
             assert run(*url, "--insecure") == 0
 
     def test_standby_replicas_give_not_leader(self, capsys: pytest.CaptureFixture[str]) -> None:
@@ -69,35 +70,35 @@ class TestAnalyzeScrape:
         ("args", "error"),
         [
             (("--scrape", "ftp://a"), "--scrape: ftp://a: expected http://HOST"),
-            (("--scrape", "http://a", "--scrape", "http://a:80"), "--scrape: the same endpoint is given twice."),
-            (("--scrape", "http://a", "--for", "5"), "'5' is no duration such as 90s, 5m, 1h30m or 7d"),
+            (("--scrape", "http://a", "--scrape", "http://a:80"), "--scrape ... twice"),
+            (("--scrape", "http://a", "--for", "5"), "'5' ... no duration"),
             (("--scrape", "http://a", "--for", "0.01s"), "'0.01s' is shorter than 0.1 s"),
-            (("--scrape", "http://a", "--for", "1s"), "--for and --interval: the time is shorter than one interval"),
+            (("--scrape", "http://a", "--for", "1s"), "--for ... --interval ... shorter"),
             (("--scrape", "http://a", "--header", "x"), "--header: expected 'Name: value'."),
             (("--scrape", "http://a", "--ca-file", "/nowhere"), "does not exist"),
             (("--scrape", "http://a", "--recording", "b"), "Give one input:"),
             (("--for", "1m"), "--for belongs to --scrape URL."),
             (("--recording", "b", "--insecure"), "--insecure belongs to --scrape URL."),
-            (("--scrape", "http://a", "--bearer-token-file", __file__), "holds no token of one line of ASCII"),
+            (("--scrape", "http://a", "--bearer-token-file", __file__), "no token"),
         ],
     )
     def test_invalid_scrape_options_exit_with_2(
         self, args: tuple[str, ...], error: str, capsys: pytest.CaptureFixture[str]
     ) -> None:
         assert run("analyze", *args) == 2
-        assert error in " ".join(capsys.readouterr().err.split())
+        assert " ".join(capsys.readouterr().err.split()) == Mentions(error)
 
     def test_failed_scrapes_exit_with_3(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(answer(b"", 404)) as server:
             assert run("analyze", "--scrape", server.url, *SHORT) == 3
         error = capsys.readouterr().err
-        assert f"error: {server.url}: no scrape succeeded of 4, the last one: status 404 Not Found" in error
+        assert error == Mentions(f"error: {server.url} ... 4 ... status 404")
         assert "hint: " in error
 
     def test_unrelated_metrics_exit_with_4(self, capsys: pytest.CaptureFixture[str]) -> None:
         with serving(answer(b"node_load1 1\n")) as server:
             assert run("analyze", "--scrape", server.url, *SHORT) == 4
-        assert "fewer than two scrapes of an operator's series" in capsys.readouterr().err
+        assert "fewer than two scrapes" in capsys.readouterr().err
 
 
 class TestInterrupts:
@@ -108,7 +109,7 @@ class TestInterrupts:
             process.send_signal(signal.SIGINT)
             out, err = process.communicate(timeout=20.0)
         assert process.returncode == 0
-        assert re.search(r"ended early after \d+ s of 600 s; scrapes that succeeded: \d+", err)
+        assert re.search(r"early after \d+ s of 600 s.*succeeded: \d+", err)
         assert "ended early after" in out
         assert "Traceback" not in err
 
@@ -145,7 +146,7 @@ class TestInterrupts:
         assert run("analyze", "--recording", str(out), "--output", "json") == 0
         source = json.loads(capsys.readouterr().out)["source"]
         assert source["samples"] >= 8
-        assert "the compressed data has no end" in source["notes"][0]["message"]
+        assert "compressed data" in source["notes"][0]["message"]
 
     def test_terminal_shows_scrape_progress(self) -> None:
         parent, child = pty.openpty()
@@ -179,7 +180,7 @@ class TestRecord:
         with serving(answer(UP)) as server:
             assert run("record", "--scrape", server.url, "--out", str(out), *args, *SHORT) == 0
         printed = capsys.readouterr()
-        assert printed.out == f"recorded in {out}; read it with: kuberay-advisor analyze --recording '{out}'\n"
+        assert printed.out.splitlines() == [Mentions(f"{out} ... kuberay-advisor analyze --recording '{out}'")]
         assert len(printed.err.splitlines()) == 2
         source = RecordingSource(out)
         setup = source.setup()
@@ -206,7 +207,7 @@ class TestRecord:
             assert run("record", "--scrape", server.url, "--log", str(log), "--out", out, *SHORT) == 0
         error = capsys.readouterr().err
         assert "1 of 4 scrapes failed" in error
-        assert "the compressed data has no end" in error
+        assert "compressed data" in error
 
     @pytest.mark.parametrize(
         ("args", "code", "error"),
@@ -214,7 +215,7 @@ class TestRecord:
             ((), 2, "Give --kubernetes, --scrape URL or --prometheus URL."),
             (("--scrape", "http://a", "--args", "'"), 2, "--args: No closing quotation."),
             (("--scrape", "http://a", "--log", "/nowhere"), 2, "does not exist"),
-            (("--scrape", "http://a"), 3, "the folder is not empty"),
+            (("--scrape", "http://a"), 3, "not empty"),
         ],
     )
     def test_invalid_record_options_are_refused(

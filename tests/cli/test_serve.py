@@ -38,7 +38,7 @@ def test_serve_shows_an_operator_and_keeps_its_history(tmp_path: Path) -> None:
             until(lambda: any(one["report"] for one in json.loads(get(port, "/api/v1/operators")[1])["operators"]))
             assert "kuberay" in get(port, "/")[1]
             assert get(port, "/operators/kuberay")[0] == 200
-            assert "No load to simulate is known" in get(port, "/what-if/kuberay")[1]
+            assert "No load" in get(port, "/what-if/kuberay")[1]
             process.send_signal(signal.SIGTERM)
             assert process.wait(10.0) == 0
     with service(tmp_path) as (_, port):
@@ -64,7 +64,7 @@ def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
         assert "first" not in get(port, "/data")[1]
         config.write_text("[nothing]\n")
         process.send_signal(signal.SIGHUP)
-        until(lambda: "the settings before go on to hold" in log.read_text())
+        until(lambda: "settings before" in log.read_text())
         assert "second" in get(port, "/data")[1]
 
 

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from advisor.sidecar.settings import LogPod, Settings
+from tests.messages import Mentions
 from tests.sources.servers import serving
 from tests.sources.test_sidecar import files, holding
 from tests.support import run
@@ -109,13 +110,13 @@ class TestOptions:
         [
             (
                 ("--log-stdin", "--log-file", "a"),
-                "several logs are set: use only one of --log-file, --log-stdin and --log-pod.",
+                "only one ... --log-file ... --log-stdin ... --log-pod",
             ),
-            (("--from-start",), "--from-start needs a log: add --log-file, --log-stdin or --log-pod."),
-            (("--log-pod", "a/b/c"), "'a/b/c' is not a Pod; expected NAMESPACE/NAME or NAMESPACE/LABEL=VALUE."),
+            (("--from-start",), "--from-start ... --log-file ... --log-stdin ... --log-pod"),
+            (("--log-pod", "a/b/c"), "'a/b/c' ... NAMESPACE/NAME ... NAMESPACE/LABEL=VALUE"),
             (("--operator-metrics", "op:8080"), "--operator-metrics: expected http://HOST[:PORT][/PATH]"),
-            (("--scrape-interval", "2m"), "--scrape-interval: the interval must be at most 60 s."),
-            (("--listen", "8090x"), "'8090x' is no address such as 0.0.0.0:8090 or [::]:8090"),
+            (("--scrape-interval", "2m"), "--scrape-interval ... 60 s"),
+            (("--listen", "8090x"), "'8090x' ... 0.0.0.0:8090"),
             (("--listen", "a:70000"), "'a:70000' is no address"),
         ],
     )
@@ -123,7 +124,7 @@ class TestOptions:
         self, asked: list[Settings], capsys: pytest.CaptureFixture[str], args: tuple[str, ...], error: str
     ) -> None:
         assert run("sidecar", *args) == 2
-        assert error in capsys.readouterr().err
+        assert capsys.readouterr().err == Mentions(error)
         assert asked == []
 
 

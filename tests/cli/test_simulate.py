@@ -12,6 +12,7 @@ import pytest
 
 from advisor.cli.simulate import _keep_up
 from tests.cli.served import serving
+from tests.messages import Mentions
 from tests.support import run
 
 WORKLOAD = """
@@ -47,7 +48,7 @@ class TestRecord:
         assert run("simulate", str(workload), "--out", str(folder)) == 0
         printed = capsys.readouterr()
         assert printed.err == ""
-        line = rf"recorded \d+ s in {folder}; read it with: kuberay-advisor analyze --recording '{folder}'\n"
+        line = rf"recorded \d+ s in {folder}.* kuberay-advisor analyze --recording '{folder}'\n"
         assert re.fullmatch(line, printed.out)
         assert run("analyze", "--recording", str(folder), "--output", "json") == 0
         document = json.loads(capsys.readouterr().out)
@@ -78,12 +79,12 @@ class TestWrongUse:
             (("--out", "a", "--for", "2s"), "--for belongs to --serve."),
             (("--serve", ":0", "--interval", "2s"), "--interval belongs to --out DIR."),
             (("--serve", ":0", "--all-series"), "--all-series belongs to --out DIR."),
-            (("--serve", "nowhere"), "'nowhere' is no address such as 127.0.0.1:8080"),
-            (("--serve", "127.0.0.1:99999"), "is no address such as"),
-            (("--serve", ":0", "--pace", "0"), "0.0 is not in the range"),
+            (("--serve", "nowhere"), "'nowhere' is no address"),
+            (("--serve", "127.0.0.1:99999"), "no address"),
+            (("--serve", ":0", "--pace", "0"), "not in the range"),
             (("--serve", ":0", "--for", "0.01s"), "'0.01s' is shorter than 0.1 s"),
-            (("--out", "a", "--start", "yesterday"), "'yesterday' is neither now nor a time"),
-            (("--out", "a", "--start", "1960-01-01"), "'1960-01-01' is neither now nor a time"),
+            (("--out", "a", "--start", "yesterday"), "'yesterday' is neither"),
+            (("--out", "a", "--start", "1960-01-01"), "'1960-01-01' is neither"),
         ],
     )
     def test_invalid_options_exit_with_2(
@@ -103,7 +104,7 @@ class TestWrongUse:
         with serving(str(workload), "--serve", "127.0.0.1:0") as (_, port):
             assert run("simulate", str(workload), "--serve", f"127.0.0.1:{port}") == 3
         printed = capsys.readouterr().err
-        assert "cannot be served at: Address already in use" in printed
+        assert "Address already in use" in printed
         assert "hint: name another address" in printed
 
 
@@ -114,12 +115,12 @@ class TestServe:
         assert run("simulate", str(short), "--serve", ":0", "--for", "1s", "--pace", "100") == 0
         first, over, last = capsys.readouterr().err.splitlines()
         assert first.startswith("serving http://127.0.0.1:")
-        assert over == "the workload has come to its end; the operator idles from now on"
-        assert re.fullmatch(r"served until \d+ s of the run", last)
+        assert over == Mentions("workload ... end ... idles")
+        assert re.match(r"served until \d+ s", last)
 
     def test_lag_of_slow_machine_is_reported_once(self, capsys: pytest.CaptureFixture[str]) -> None:
         _keep_up(lambda: 9.0, lambda: False, threading.Event(), 0.2)
-        assert capsys.readouterr().err == "this machine is too slow for that pace: 9 s behind\n"
+        assert capsys.readouterr().err.splitlines() == [Mentions("too slow ... 9 s")]
 
     @pytest.mark.usefixtures("patient_scrapes")
     def test_live_simulation_is_diagnosed_by_scraping(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:

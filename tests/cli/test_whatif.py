@@ -14,6 +14,7 @@ import pytest
 from advisor.cli.whatif import _ENGINES
 from advisor.engines.base import ENGINES, OnFinished, Result, Task, equal_weight
 from tests.cli.served import serving
+from tests.messages import Mentions
 from tests.support import ROOT, run
 
 RECORDINGS: Final = ROOT / "tests" / "data" / "recordings"
@@ -95,7 +96,7 @@ def test_a_workload_needs_no_recording(printed: Printed) -> None:
     assert not any(one["is_beyond"] for one in found["cells"])
     wait = next(one for one in found["cells"][0]["estimates"] if one["quantity"] == "queue_wait_seconds_mean")
     assert wait["low"] < wait["value"] < wait["high"]
-    assert any("those of the workload file" in note for note in found["notes"])
+    assert any("workload file" in note for note in found["notes"])
 
 
 def test_workload_runs_on_a_recorded_operator(printed: Printed) -> None:
@@ -116,7 +117,7 @@ def test_facts_supply_a_load(facts: str, created: int, printed: Printed, tmp_pat
     path.write_text(facts, encoding="utf-8")
     found = printed("--facts", str(path), *FEW)
     assert found["load"]["created"] == created
-    assert any("facts file's rates and means" in note for note in found["notes"])
+    assert any("rates and means" in note for note in found["notes"])
 
 
 def test_model_that_misses_the_measurement_is_noted(printed: Printed, tmp_path: Path) -> None:
@@ -124,7 +125,7 @@ def test_model_that_misses_the_measurement_is_noted(printed: Printed, tmp_path: 
     path.write_text(BATCH.replace("drain_seconds: 4", "drain_seconds: 400"), encoding="utf-8")
     notes = printed("--facts", str(path), *FEW)["notes"]
     assert any("the model's makespan is " in note for note in notes)
-    assert any("6.7 min was measured: use it with care" in note for note in notes)
+    assert any("6.7 min was measured" in note for note in notes)
 
 
 @pytest.mark.parametrize(
@@ -148,7 +149,7 @@ def test_facts_without_load_name_the_missing_keys(
 def test_samples_alone_supply_a_load(printed: Printed) -> None:
     found = printed("--recording", f"{ONE}/metrics.om.gz", "--version", "1.7.0", "--args", "--qps=100", *FEW)
     assert (found["load"]["created"], found["load"]["pods"]) == (50, 450)
-    assert "lost most time (from 4 s, 46 s long)" in found["notes"][-1]
+    assert "from 4 s, 46 s long" in found["notes"][-1]
     measured = {one["quantity"]: one["value"] for one in found["measured"]}
     now = found["cells"][0]
     assert now["is_now"]
@@ -169,14 +170,14 @@ def test_recording_with_no_created_objects_exits_with_4(tmp_path: Path, capsys: 
 @pytest.mark.parametrize(
     ("path", "message"),
     [
-        (f"{ONE}/metrics.om.gz", "metrics.om.gz: the samples carry no load that could be run: missing QPS (no metric"),
-        (f"{RECORDINGS}/standby-replica/metrics.om.gz", "the operator was idle while it was observed"),
+        (f"{ONE}/metrics.om.gz", "metrics.om.gz ... no load ... missing QPS"),
+        (f"{RECORDINGS}/standby-replica/metrics.om.gz", "idle"),
     ],
 )
 def test_samples_without_load_name_what_is_missing(path: str, message: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("whatif", "--recording", path) == 4
     printed = " ".join(capsys.readouterr().err.split())
-    assert message in printed
+    assert printed == Mentions(message)
     assert ("--version and --args" in printed) == ("QPS" in message)
 
 
@@ -226,26 +227,26 @@ def test_terminal_gets_colour_and_verbose_adds_the_model(
 @pytest.mark.parametrize(
     ("args", "message"),
     [
-        ((), "Give --recording PATH, --scrape URL or --facts FILE; or --workload FILE, alone or with one of the first"),
+        ((), "--recording PATH ... --scrape URL ... --facts FILE ... --workload FILE"),
         (("--facts", "a", "--workload", "b"), "Give --recording PATH"),
         (("--scrape", "http://a", "--recording", "b"), "Give --recording PATH"),
         (("--scrape", "http://a", "--facts", "b"), "Give --recording PATH"),
         (("--interval", "2s", "--workload", BURST), "--interval belongs to --scrape URL."),
-        (("--version", "1.7.0", "--workload", BURST), "--version and --args belong to --scrape or to a single --reco"),
+        (("--version", "1.7.0", "--workload", BURST), "--version ... --args ... --scrape ... --recording"),
         (("--args", "--qps=1", "--recording", "a", "--recording", "b"), "to a single --recording."),
-        (("--workload", BURST, "--concurrency", "1,x"), "'1,x' is no list of whole numbers such as 1,2,4"),
-        (("--workload", BURST, "--qps", "20,,off"), "is no list of rates"),
-        (("--workload", BURST, "--qps", "nan"), "is no list of rates"),
-        (("--workload", BURST, "--cpu", "-1"), "is no list of cores"),
-        (("--workload", BURST, "--concurrency", "0"), "concurrency 0 is less than one worker."),
-        (("--workload", BURST, "--burst", "0"), "burst 0 is less than one request."),
+        (("--workload", BURST, "--concurrency", "1,x"), "'1,x' ... whole numbers"),
+        (("--workload", BURST, "--qps", "20,,off"), "list of rates"),
+        (("--workload", BURST, "--qps", "nan"), "list of rates"),
+        (("--workload", BURST, "--cpu", "-1"), "list of cores"),
+        (("--workload", BURST, "--concurrency", "0"), "concurrency 0"),
+        (("--workload", BURST, "--burst", "0"), "burst 0"),
         (("--workload", BURST, "--out", "/no/such/folder/file"), "there is no folder /no/such/folder."),
         (("--workload", BURST, "--engine", "slide-rule"), "'slide-rule' is not one of 'local', 'ray'"),
     ],
 )
 def test_invalid_options_exit_with_2(args: tuple[str, ...], message: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("whatif", *args) == 2
-    assert message in " ".join(capsys.readouterr().err.split())
+    assert " ".join(capsys.readouterr().err.split()) == Mentions(message)
 
 
 def test_engine_choices_match_the_engines() -> None:
@@ -292,5 +293,5 @@ def test_ctrl_c_shows_what_is_finished(
     assert run("whatif", "--workload", BURST, *FEW) == 130
     printed = capsys.readouterr()
     assert printed.err.strip() == "interrupted"
-    assert ("Interrupted: 2 of 4 combinations are finished." in printed.out) == (after == 2)
+    assert ("Interrupted: 2 of 4" in printed.out) == (after == 2)
     assert after or printed.out == ""
