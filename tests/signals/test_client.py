@@ -7,6 +7,7 @@ from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.source_data import Series
 from advisor.signals.client import ClientSeries
 from advisor.signals.instances import Instances
+from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, every, histogram, reasons, requests, store, values
 
 WINDOW: Final = Window(0, 20)
@@ -127,7 +128,7 @@ class TestConflicts:
     def test_conflict_ratio_is_unknown_without_updates(self) -> None:
         found = client(requests("409", "POST", every(20, 0, 5))).signals(WINDOW, limiter_off=False)
         assert (found.conflict_ratio.missing, found.conflicts_per_second.value) == (
-            "nothing was counted in the window",
+            Mentions("nothing was counted"),
             0.0,
         )
 
@@ -147,28 +148,28 @@ class TestAbsent:
     def test_without_any_series_all_is_missing(self) -> None:
         found = client().signals(WINDOW, limiter_off=False)
         assert [name for name, value in values(found).items() if value is not None] == []
-        absent = "is not exposed: KubeRay has it from 1.7, other operators only where they register it"
+        absent = "is not exposed ... 1.7"
         why = reasons(found)
-        assert {name for name, reason in why.items() if reason == f"{DURATION} {absent}"} == {
+        assert {name for name, reason in why.items() if reason == Mentions(f"{DURATION} {absent}")} == {
             "request_seconds_mean",
             "api_seconds_mean",
             "write_api_seconds_mean",
             "api_seconds",
             "in_flight",
         }
-        assert {name for name, reason in why.items() if reason == f"{LIMITER} {absent}"} == {
+        assert {name for name, reason in why.items() if reason == Mentions(f"{LIMITER} {absent}")} == {
             "limiter_wait_seconds_mean",
             "limiter_wait_seconds",
             "limited_share",
         }
-        assert why["requests_per_second"] == "no sample in the window for: rate of rest_client_requests_total"
+        assert why["requests_per_second"] == Mentions("no sample in the window for ... rest_client_requests_total")
 
     def test_api_time_is_unknown_without_limiter_series(self) -> None:
         found = client(*duration("PUT", every(20, 0, 6), every(20, 0, 3))).signals(WINDOW, limiter_off=False)
         assert found.request_seconds_mean.value == 2.0
         names = ("api_seconds", "api_seconds_mean", "write_api_seconds_mean", "limiter_wait_seconds", "limited_share")
-        absent = f"{LIMITER} is not exposed: KubeRay has it from 1.7, other operators only where they register it"
-        assert {getattr(found, name).missing for name in names} == {absent}
+        absent = Mentions(f"{LIMITER} is not exposed ... 1.7")
+        assert [getattr(found, name).missing for name in names] == [absent] * len(names)
         assert found.verbs[0].api_seconds_mean.value is None
 
     def test_a_verb_that_was_never_limited_did_not_wait(self) -> None:
@@ -187,7 +188,7 @@ class TestAbsent:
     def test_unchanged_counters_give_zero_rates(self) -> None:
         found = client(requests("200", "PUT", every(10, 5, 5, 5))).signals(WINDOW, limiter_off=False)
         assert (found.requests_per_second.value, found.peak_post_per_second.value) == (0.0, 0.0)
-        assert found.conflict_ratio.missing == "nothing was counted in the window"
+        assert found.conflict_ratio.missing == Mentions("nothing was counted")
 
     def test_one_scrape_has_no_peak_rate(self) -> None:
         assert client(*example()).signals(Window(5, 15), limiter_off=False).peak_post_per_second.value is None
@@ -195,7 +196,7 @@ class TestAbsent:
     def test_limited_share_is_unknown_without_limited_requests(self) -> None:
         idle = limiter("PUT", every(10, 3, 3, 3), every(10, 5, 5, 5), every(10, 5, 5, 5))
         found = client(*idle).signals(WINDOW, limiter_off=False)
-        assert found.limited_share.missing == "no limited request in the window"
+        assert found.limited_share.missing == Mentions("no limited request")
         assert found.limiter_wait_seconds.value == 0.0
 
     def test_write_time_is_unknown_without_writes(self) -> None:

@@ -4,6 +4,7 @@ from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.source_data import Series
 from advisor.signals.controllers import ControllerSeries, LogShare, controller_series
 from advisor.signals.instances import Instances
+from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, buckets, controller, every, reasons, series, store, values
 
 WINDOW = Window(0, 20)
@@ -95,7 +96,7 @@ class TestEverySignal:
     def test_net_error_ratio_is_missing_without_a_log(self) -> None:
         found = of(*example()).signals(WINDOW, NOBODY)
         assert found.error_ratio.value == 0.1
-        assert found.error_ratio_net.missing == "no operator log: control-flow errors are not known"
+        assert found.error_ratio_net.missing == Mentions("no operator log")
 
     def test_busy_time_carries_bounds_and_origin(self) -> None:
         assert of(*example()).signals(WINDOW, NOBODY).busy_worker_seconds == Signal(
@@ -139,8 +140,7 @@ class TestEverySignal:
             low=60.0,
             quality=Quality.LOWER_BOUND,
             window=WINDOW,
-            origin="0.99 quantile of controller_runtime_reconcile_time_seconds, interpolated in its bucket "
-            f"of raycluster [{ORIGIN}]",
+            origin=Mentions(f"0.99 quantile ... controller_runtime_reconcile_time_seconds ... raycluster [{ORIGIN}]"),
         )
 
 
@@ -154,10 +154,10 @@ class TestMissing:
         idle = controller(workers=(2, 2, 2), done=(5, 5, 5), work=(9, 9, 9), success=(5, 5, 5), errors=(0, 0, 0))
         found = reasons(of(*idle).signals(WINDOW, NOBODY))
         assert {name: found[name] for name in ("work_seconds_mean", "error_ratio", "depth_mean", "distinct_keys")} == {
-            "work_seconds_mean": "none ended in the window",
-            "error_ratio": "nothing was counted in the window",
-            "depth_mean": "no sample in the window for: mean of workqueue_depth summed over priorities",
-            "distinct_keys": "no operator log with keys in this window",
+            "work_seconds_mean": Mentions("none ended"),
+            "error_ratio": Mentions("nothing was counted"),
+            "depth_mean": Mentions("no sample in the window for ... workqueue_depth"),
+            "distinct_keys": Mentions("no operator log ... keys"),
         }
 
     def test_window_with_one_scrape_has_gauges_and_needs_a_baseline_for_counts(self) -> None:

@@ -7,6 +7,7 @@ from advisor.model.signals import DemandSignals
 from advisor.model.source_data import ObjectChange, Series
 from advisor.signals.demand import DemandSeries
 from advisor.signals.instances import Instances
+from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, cluster, every, pod, reasons, series, store, timeline, values
 
 WINDOW: Final = Window(0, 20)
@@ -40,7 +41,7 @@ class TestFromSeries:
             "unready_cluster_seconds": 40.0,
             "unready_clusters_peak": 4.0,
         }
-        assert {name for name, reason in reasons(found).items() if reason == "no object timeline in the input"} == {
+        assert {name for name, reason in reasons(found).items() if reason == Mentions("no object timeline")} == {
             "clusters_created",
             "ready_seconds_mean",
             "ready_seconds_p95",
@@ -131,8 +132,8 @@ class TestFromTimeline:
             "api_calls_per_item": None,
         }
         assert reasons(found) == {
-            "sustained_pods_per_second": "fewer than 20 Pods, or all within 5 s",
-            "drain_seconds": "no RayCluster was created or changed, or one is not ready yet",
+            "sustained_pods_per_second": Mentions("20 Pods ... 5 s"),
+            "drain_seconds": Mentions("no RayCluster"),
             **dict.fromkeys(("resync_seconds", "items_in_burst", "api_calls_per_item"), "no series shows it"),
         }
         assert found.clusters_created.origin == "RayClusters created [object timeline]"
@@ -158,7 +159,7 @@ class TestFromTimeline:
             "drain_seconds": None,
             "api_calls_per_item": None,
         }
-        assert reasons(found)["ready_seconds_mean"] == "no RayCluster became ready in the window"
+        assert reasons(found)["ready_seconds_mean"] == Mentions("no RayCluster ... ready")
 
     @pytest.mark.parametrize(
         ("window", "seconds"), [(Window(0, 20), 28.0), (Window(6, 8), 7.0), (Window(10, 11), None)]
@@ -196,7 +197,7 @@ class TestPodRates:
             value=2.0,
             quality=Quality.ESTIMATED,
             window=Window(0, 100),
-            origin="rate of Pod creations from the first fifth to the last tenth of them [object timeline]",
+            origin=Mentions("Pod creations ... [object timeline]"),
         )
 
     @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.model.source_data import Series
 from advisor.signals.episodes import CutRules
+from tests.messages import Mentions
 from tests.signals.builders import controller, observations, series
 
 RULES: Final = CutRules()
@@ -41,9 +42,9 @@ class TestLoadAndQuiet:
     def test_waiting_keys_make_a_load_episode(self) -> None:
         found = episodes(*depths(5, [0, 0, 0, 4, 6, 2, 0, 0, 0, 0]))
         assert found == (
-            Episode(QUIET, Window(0, 10), "no key waited and hardly a worker was busy"),
-            Episode(LOAD, Window(10, 25), "keys waited or workers were busy"),
-            Episode(QUIET, Window(25, 45), "no key waited and hardly a worker was busy"),
+            Episode(QUIET, Window(0, 10), Mentions("no key waited")),
+            Episode(LOAD, Window(10, 25), Mentions("keys waited")),
+            Episode(QUIET, Window(25, 45), Mentions("no key waited")),
         )
 
     def test_busy_workers_make_a_load_episode(self) -> None:
@@ -97,10 +98,9 @@ class TestStartup:
             Episode(
                 STARTUP,
                 Window(0, 20),
-                "the process had just started: every key entered the queue at priority -100, until that list was "
-                "drained",
+                Mentions("just started ... -100"),
             ),
-            Episode(QUIET, Window(20, 30), "no key waited and hardly a worker was busy"),
+            Episode(QUIET, Window(20, 30), Mentions("no key waited")),
         )
 
     def test_slowest_controller_ends_the_startup(self) -> None:

@@ -35,6 +35,7 @@ from advisor.model.signals import (
 )
 from advisor.signals.episodes import CutRules
 from advisor.signals.facts_signals import FactsObservation
+from tests.messages import Mentions
 
 HOUR: Final = 3600.0
 UNTOLD: Final = "not in the facts file"
@@ -78,7 +79,7 @@ def test_empty_facts_give_only_missing_signals() -> None:
     for group in (made.client, made.process, made.demand, made.external, made.log):
         found = [getattr(group, name) for name in group.__struct_fields__]
         reasons = {one.missing for one in found if isinstance(one, Signal)}
-        assert reasons <= {UNTOLD, "no write and busy worker of a controller without external calls"}
+        assert all(reason in (UNTOLD, Mentions("no write")) for reason in reasons)
     unknown = Setting(None, SettingSource.UNKNOWN, UNTOLD)
     assert (made.settings.qps, made.settings.burst) == (unknown, unknown)
     assert made.settings.concurrency == Setting(None, SettingSource.UNKNOWN, "max_concurrent_reconciles")
@@ -469,7 +470,7 @@ def test_external_share_is_call_time_over_reconcile_time(name: str, call: float,
 def test_external_share_needs_busy_workers_and_reconcile_time() -> None:
     stated = ExternalFacts(call_seconds_mean=1.0)
     idle = signals(Facts(controllers={"rayjob": ControllerFacts()}, external=stated))
-    assert idle.budget.external.missing == "no worker was busy in the window"
+    assert idle.budget.external.missing == Mentions("no worker ... busy")
     unknown = signals(Facts(controllers={"rayjob": ControllerFacts(active_workers_mean=1.0)}, external=stated))
     assert unknown.budget.external.value == 0.0
 

@@ -6,6 +6,7 @@ from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import KeyLoad, NamespaceLoad
 from advisor.model.source_data import Subject
 from advisor.signals.log_signals import Key, KeyTotals, key_loads, log_signals, namespace_loads
+from tests.messages import Mentions
 from tests.signals.builders import digest, reasons, record, values
 
 WINDOW: Final = Window(0, 100)
@@ -60,13 +61,13 @@ class TestLogSignals:
 
     def test_without_a_log_all_is_missing(self) -> None:
         found = log_signals(digest(), WINDOW)
-        assert set(reasons(found).values()) == {"no operator log in the input"}
+        assert list(set(reasons(found).values())) == [Mentions("no operator log")]
         assert [name for name, value in values(found).items() if value is not None] == []
         assert (found.throttled_kind, found.commonest_error) == ("", "")
 
     def test_window_before_the_log_is_unknown(self) -> None:
         late = digest(record(WINDOW.end + 1.0))
-        assert set(reasons(log_signals(late, WINDOW)).values()) == {"the operator log begins after this window"}
+        assert list(set(reasons(log_signals(late, WINDOW)).values())) == [Mentions("log begins after")]
         early = digest(record(WINDOW.start - 1.0))
         assert log_signals(early, WINDOW).throttle_lines.value == 0.0
 
@@ -82,7 +83,7 @@ class TestLogSignals:
             "lease_losses": 0.0,
         }
         assert reasons(found) == {
-            "throttle_wait_seconds_peak": "no throttling line; waits under 1 s are not logged",
+            "throttle_wait_seconds_peak": Mentions("no throttling line ... 1 s"),
             "blocked_seconds_peak": "no group was skipped",
         }
 

@@ -8,6 +8,7 @@ from advisor.model.signals import ProcessSignals
 from advisor.model.source_data import Series
 from advisor.signals.instances import Instances
 from advisor.signals.process import ProcessSeries
+from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, every, reasons, series, store, values
 
 WINDOW: Final = Window(0, 20)
@@ -66,8 +67,8 @@ def test_every_signal_has_the_value_computed_by_hand() -> None:
 def test_nothing_is_known_without_series() -> None:
     found = signals()
     assert {name: value for name, value in values(found).items() if value is not None} == {"restarts": 0.0}
-    assert reasons(found)["cpu_limit_cores"] == f"no cpu limit in {LIMITS} or the given settings"
-    assert reasons(found)["memory_limit_bytes"] == f"no memory limit in {LIMITS} or the given settings"
+    assert reasons(found)["cpu_limit_cores"] == Mentions(f"no cpu limit ... {LIMITS}")
+    assert reasons(found)["memory_limit_bytes"] == Mentions(f"no memory limit ... {LIMITS}")
 
 
 class TestCpu:

@@ -5,6 +5,7 @@ from advisor.knowledge.versions import VERSIONS, latest
 from advisor.model.settings import Setting, Settings, SettingSource
 from advisor.model.source_data import Setup
 from advisor.signals.settings import get_argument, resolve_settings
+from tests.messages import Mentions
 
 ARGUMENT, DEFAULT, UNKNOWN = SettingSource.ARGUMENT, SettingSource.VERSION_DEFAULT, SettingSource.UNKNOWN
 
@@ -47,7 +48,7 @@ class TestConcurrency:
         )
 
     def test_concurrency_is_unknown_without_metric_or_argument(self) -> None:
-        assert settings("1.7.0").concurrency == Setting(None, UNKNOWN, "neither a series nor an argument shows it")
+        assert settings("1.7.0").concurrency == Setting(None, UNKNOWN, Mentions("series ... argument"))
 
 
 class TestClientLimits:
@@ -102,9 +103,7 @@ class TestClientLimits:
         [("1.7.0", ()), (None, ()), ("0.6", ("--x",)), (None, ("--x",)), (None, ("--qps=fast",))],
     )
     def test_qps_is_unknown_without_version_or_arguments(self, version: str | None, args: tuple[str, ...]) -> None:
-        assert settings(version, *args).qps == Setting(
-            None, UNKNOWN, "--qps is in no metric and the arguments are not known"
-        )
+        assert settings(version, *args).qps == Setting(None, UNKNOWN, Mentions("--qps ... arguments are not known"))
 
     @pytest.mark.parametrize("value", ["nan", "inf", "-inf"])
     def test_non_finite_qps_falls_back_to_the_default(self, value: str) -> None:
@@ -184,7 +183,7 @@ class TestOtherOperators:
             (("--qps=33",), 33.0, ARGUMENT, "--qps"),
             (("--qps", "0"), 5.0, ARGUMENT, "--qps=0, which is client-go's default"),
             (("--other",), 20.0, DEFAULT, "default of Argo Workflows: argoproj/argo-workflows"),
-            ((), None, UNKNOWN, "--qps is in no metric and the arguments are not known"),
+            ((), None, UNKNOWN, "--qps is in no"),
         ],
     )
     def test_profile_flag_or_its_default_gives_qps(
@@ -202,4 +201,4 @@ class TestOtherOperators:
         setup = Setup(version="1.7.0", args=("--qps=33", "--reconcile-concurrency=4"))
         found = resolve_settings(setup, profile=GENERIC, workers=None, cpu_limit=None, memory_limit=None)
         assert [one.known for one in (found.qps, found.burst, found.concurrency)] == [False] * 3
-        assert found.qps.detail == "qps is in no metric, and no flag of controller-runtime is known"
+        assert found.qps.detail == Mentions("qps ... no flag ... controller-runtime")

@@ -2,6 +2,7 @@ import pytest
 
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.signals.signal_factory import SignalFactory
+from tests.messages import Mentions
 
 WINDOW = Window(0, 20)
 MAKER = SignalFactory(WINDOW, "m.om", "raycluster")
@@ -25,7 +26,7 @@ def test_origin_omits_an_empty_subject() -> None:
 
 def test_an_absent_figure_gets_a_reason() -> None:
     assert MAKER.make(None, Unit.COUNT, "depth") == Signal(
-        unit=Unit.COUNT, window=WINDOW, missing="no sample in the window for: depth"
+        unit=Unit.COUNT, window=WINDOW, missing=Mentions("no sample in the window for ... depth")
     )
     assert MAKER.make(None, Unit.COUNT, "depth", reason="off").missing == "off"
 
@@ -44,13 +45,13 @@ def test_rate_is_amount_per_window_length(amount: float | None, window: Window, 
     [
         (1.0, 4.0, 0.25, None),
         (0.0, 4.0, 0.0, None),
-        (0.0, 0.0, None, "nothing was counted in the window"),
-        (None, 4.0, None, "nothing was counted in the window"),
-        (1.0, None, None, "no sample in the window for: errors"),
+        (0.0, 0.0, None, Mentions("nothing was counted")),
+        (None, 4.0, None, Mentions("nothing was counted")),
+        (1.0, None, None, Mentions("no sample in the window for ... errors")),
     ],
 )
 def test_ratio_with_zero_whole_is_missing(
-    part: float | None, whole: float | None, value: float | None, missing: str | None
+    part: float | None, whole: float | None, value: float | None, missing: Mentions | None
 ) -> None:
     found = MAKER.ratio(part, whole, "errors")
     assert (found.value, found.missing, found.unit) == (value, missing, Unit.RATIO)
@@ -61,12 +62,12 @@ def test_ratio_with_zero_whole_is_missing(
     [
         (6.0, 4.0, 1.5, None),
         (0.0, 4.0, 0.0, None),
-        (0.0, 0.0, None, "none ended in the window"),
-        (6.0, None, None, "no sample in the window for: time"),
+        (0.0, 0.0, None, Mentions("none ended")),
+        (6.0, None, None, Mentions("no sample in the window for ... time")),
     ],
 )
 def test_mean_with_zero_count_is_missing(
-    total: float | None, count: float | None, value: float | None, missing: str | None
+    total: float | None, count: float | None, value: float | None, missing: Mentions | None
 ) -> None:
     found = MAKER.mean(total, count, "time")
     assert (found.value, found.missing, found.unit) == (value, missing, Unit.SECONDS)

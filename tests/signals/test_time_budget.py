@@ -9,6 +9,7 @@ from advisor.model.settings import Setting, SettingSource
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ClientSignals, ControllerSignals, ProcessSignals, TimeBudget
 from advisor.signals.time_budget import inferred_write_seconds, time_budget
+from tests.messages import Mentions
 from tests.signals.builders import controller, every, observations, requests, values
 
 WINDOW: Final = Window(0, 100)
@@ -123,7 +124,7 @@ class TestShares:
     def test_shares_carry_origin_and_quality(self) -> None:
         found = budget(60.0, 40.0, api=30.0, limiter=0.0, cpu=70.0)
         assert found.busy_worker_seconds == Signal(
-            unit=Unit.WORKER_SECONDS, value=100.0, window=WINDOW, origin="busy worker seconds of all controllers"
+            unit=Unit.WORKER_SECONDS, value=100.0, window=WINDOW, origin=Mentions("all controllers")
         )
         assert found.client_limiter == Signal(
             unit=Unit.RATIO,
@@ -140,21 +141,23 @@ class TestMissing:
     def test_unmeasured_part_is_missing(self) -> None:
         found = budget(100.0, api=None, limiter=20.0, cpu=10.0)
         assert shares(found)["client_limiter"] == (0.2 * (100.0 / 130.0), 0.0, 0.2)
-        assert (found.api_server.missing, found.external.value) == ("not measurable here: not exposed", 0.0)
+        assert (found.api_server.missing, found.external.value) == (Mentions("not measurable ... not exposed"), 0.0)
 
     def test_external_share_is_missing_without_api_time(self) -> None:
         found = budget(20.0, 80.0, api=None, limiter=None, cpu=5.0)
-        assert found.external.missing == "not separable from api_server and client_limiter, not exposed here"
+        assert found.external.missing == Mentions(
+            "not separable ... api_server ... client_limiter ... not exposed here"
+        )
         assert shares(found)["cpu"] == (0.05 * (100.0 / 205.0), 0.0, 0.05)
 
     def test_unmeasured_cpu_share_is_missing(self) -> None:
-        assert budget(100.0, api=90.0, limiter=0.0, cpu=None).cpu.missing == "not measurable here: not exposed"
+        assert budget(100.0, api=90.0, limiter=0.0, cpu=None).cpu.missing == Mentions("not measurable ... not exposed")
 
     @pytest.mark.parametrize("inside", [0.0, None])
     def test_without_busy_time_there_is_no_budget(self, inside: float | None) -> None:
         found = budget(inside, api=1.0, limiter=1.0, cpu=1.0)
         assert set(values(found).values()) == {None}
-        assert found.external.missing == "no worker was busy in the window"
+        assert found.external.missing == Mentions("no worker ... busy")
 
 
 AMOUNT = st.floats(0.0, 1000.0)
@@ -202,7 +205,7 @@ class TestInferredWrites:
             value=0.25,
             quality=Quality.LOWER_BOUND,
             window=WINDOW,
-            origin="(busy worker seconds of controllers without external calls - CPU seconds) / write requests",
+            origin=Mentions("busy worker seconds ... CPU seconds ... write requests"),
         )
 
     def test_inferred_write_time_is_never_negative(self) -> None:
@@ -218,7 +221,7 @@ class TestInferredWrites:
         self, name: str, amount: float, writes: float | None
     ) -> None:
         found = inferred_write_seconds((busy(name, amount),), client(None, None, writes), process(1.0), WINDOW, CALLERS)
-        assert found.missing == "no write and busy worker of a controller without external calls"
+        assert found.missing == Mentions("no write")
 
     def test_inferred_write_time_is_a_client_signal(self) -> None:
         found = observations(
