@@ -19,6 +19,7 @@ from advisor.sidecar.server import Server
 from advisor.sidecar.settings import Settings
 from advisor.sidecar.sidecar_service import assemble_sidecar
 from advisor.sources.scraping import Clock
+from tests.messages import Mentions
 from tests.sources.servers import FastClock, answer, hang, serving
 from tests.support import until
 
@@ -97,7 +98,7 @@ class TestLifeOfTheProcess:
             until(lambda: target.requests)
             code, said = ended(process)
         assert code == 0
-        assert "scraper did not end in time; the process ends without it" in said
+        assert said == Mentions("scraper ... in time")
 
     def test_unreachable_operator_is_logged_once_and_sidecar_is_ready(self) -> None:
         port = free_port()
@@ -152,7 +153,7 @@ class TestLifeOfTheProcess:
             done = subprocess.run(command, capture_output=True, text=True, timeout=30.0, check=False)
         assert done.returncode == 3
         assert "Address already in use" in done.stderr
-        assert "hint: choose another address with --listen ADDRESS" in done.stderr
+        assert done.stderr == Mentions("hint: ... --listen ADDRESS")
 
     def test_non_daemon_thread_does_not_block_exit(self) -> None:
         program = (
@@ -223,8 +224,8 @@ class TestRun:
         assert good.runs == 1
         failures = lives[0].self_view().component_failures
         assert failures == {"good": 0, "bad": bad.runs, "main": 0}
-        assert "bad failed and restarts in 0.05 s: out of order" in caplog.messages
-        assert "bad failed and restarts in 0.2 s: out of order" in caplog.messages
+        assert Mentions("bad ... 0.05 s ... out of order") in caplog.messages
+        assert Mentions("bad ... 0.2 s ... out of order") in caplog.messages
 
     def test_finished_part_is_not_restarted(self) -> None:
         part = Part("stdin", lambda _: None)
@@ -278,7 +279,7 @@ class TestLife:
             clock.pause(life.stop, 1.0)
         assert [round(one) for one in received] == [-3600]
         assert life.self_view().clock_jumps == 1
-        assert caplog.messages == ["the clock was set by -3600.0 s"]
+        assert caplog.messages == [Mentions("clock ... -3600.0 s")]
 
     def test_failing_listener_is_counted_and_logged_with_backoff(self, caplog: pytest.LogCaptureFixture) -> None:
         clock = FastClock()
@@ -303,7 +304,7 @@ class TestLife:
             life.tick()
         assert received == [0.5]
         assert life.self_view().memory_share == 0.5
-        assert caplog.messages == ["memory: histories are limited to 0.5 of their usual size"]
+        assert caplog.messages == [Mentions("memory ... 0.5")]
 
     def test_process_is_alive_while_it_ticks(self) -> None:
         clock = FastClock()

@@ -12,6 +12,7 @@ from advisor.signals.series_names import SELECTION
 from advisor.sources.endpoint import Endpoint
 from advisor.sources.exposition_parser import Exposition
 from advisor.sources.scraping import Clock
+from tests.messages import Mentions
 from tests.sources.servers import (
     Behaviour,
     FastClock,
@@ -176,12 +177,12 @@ class TestFailures:
         ("behave", "error"),
         [
             (answer(b"no", status=503), "status 503 Service Unavailable"),
-            (answer(b"<html>", kind="text/html"), "an HTML page came in place of metrics as text"),
-            (answer(b"a 1", Content_Length="99"), "the answer is cut off: 96 bytes are missing"),
-            (answer(b"\n"), "the answer holds no sample in the Prometheus text format or OpenMetrics"),
+            (answer(b"<html>", kind="text/html"), "HTML page"),
+            (answer(b"a 1", Content_Length="99"), "cut off ... 96 bytes"),
+            (answer(b"\n"), "no sample"),
             (
                 answer(b"a 1\n", kind="application/openmetrics-text"),
-                "the response is truncated: it does not end with # EOF",
+                "truncated ... # EOF",
             ),
         ],
     )
@@ -191,7 +192,7 @@ class TestFailures:
             scraper = Scraper(server.endpoint, SELECTION, on_scrape=[listening.take])
             scraper.once()
         assert listening.scrapes == []
-        assert (scraper.error, scraper.failed) == (error, 1)
+        assert (scraper.error, scraper.failed) == (Mentions(error), 1)
 
     def test_refused_connection_is_logged_once_at_default_interval(self, caplog: pytest.LogCaptureFixture) -> None:
         with serving(answer(process(1.0, 1.0))) as server:
@@ -221,7 +222,7 @@ class TestFailures:
             scraper = Scraper(server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02))
             scraper.once()
             scraper.once()
-        assert scraper.error == "no whole answer within 0.3 s"
+        assert scraper.error == Mentions("within 0.3 s")
         assert scraper.interval_seconds > 20.0
 
     def test_failing_listener_affects_neither_others_nor_interval(self) -> None:

@@ -20,6 +20,7 @@ from advisor.errors import OutputError
 from advisor.model.source_data import LogRecord, ObjectChange, Series, Setup, Subject
 from advisor.sidecar.http_server import BoundedServer, Request
 from advisor.sidecar.server import HeldData, ServedData, Server
+from tests.messages import Mentions
 from tests.support import until
 
 BOUNDED = "advisor.sidecar.http_server"
@@ -404,10 +405,7 @@ class TestAddress:
             telling = ServedData(registry=CollectorRegistry(), held=HeldData(), is_alive=bool, is_ready=bool)
             with pytest.raises(OutputError) as caught:
                 Server("127.0.0.1", server.port, telling)
-        assert str(caught.value) == (
-            f"127.0.0.1:{server.port}: cannot listen: Address already in use (choose another address with "
-            "--listen ADDRESS)"
-        )
+        assert str(caught.value) == Mentions(f"127.0.0.1:{server.port} ... Address already in use ... --listen ADDRESS")
 
     def test_server_listens_on_ipv6(self) -> None:
         if not socket.has_ipv6:

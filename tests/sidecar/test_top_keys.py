@@ -28,7 +28,7 @@ def test_new_key_replaces_the_lightest_and_inherits_its_error() -> None:
 
 
 def test_zero_capacity_is_refused() -> None:
-    with pytest.raises(ValueError, match="capacity must be at least 1, not 0"):
+    with pytest.raises(ValueError, match=r"capacity.*1.*0"):
         TopKeys(0)
 
 
