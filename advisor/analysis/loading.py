@@ -14,6 +14,7 @@ from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice
 from advisor.laws import Contradiction
 from advisor.model.facts import Facts
+from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason
 from advisor.model.report import SourceInfo, Timeline
 from advisor.model.signal import Window
@@ -85,6 +86,7 @@ class LoadedInput:
     timeline: Timeline | None = None
     starts: tuple[ClusterStart, ...] = ()  # the slowest ones
     reasons: tuple[Reason, ...] = ()
+    placement: Placement = UNKNOWN_PLACEMENT
 
 
 def ignore_progress(_: str) -> None:
@@ -149,7 +151,8 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     name, starts = name_of(observed.choice.profile), observed.slowest_starts()
     # The scrapes end early where the operator has crashed.
     reasons = tracker.list_reasons(whole.start, max(whole.end, setup.end or 0.0))
-    return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons)
+    placement = Placement(setup.namespace, setup.deployment, setup.container)
+    return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement)
 
 
 def load_facts(facts: Facts, profile: str | None = None, *, chosen: ProfileChoice | None = None) -> LoadedInput:

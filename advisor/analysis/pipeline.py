@@ -175,7 +175,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     ]
     chosen = verdict_index(diagnoses)
     verdict = diagnoses[chosen]
-    advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args)
+    advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args, loaded.placement)
     advice, predictions = _simulate_advice(loaded, basis, advice, options)
     signals, profile = verdict.case.signals, observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)
@@ -225,7 +225,7 @@ def _simulate_advice(
             point = get_point_in_window(loaded.operator, loaded, window)
             seen = None if point is None else simulate_advice(point, advice, options.policy, Random)
             if seen is not None:
-                return with_patches(seen.advice, basis, loaded.args), seen.predictions
+                return with_patches(seen.advice, basis, loaded.args, loaded.placement), seen.predictions
     return advice, predict(basis, advice)
 
 

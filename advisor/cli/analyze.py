@@ -136,7 +136,7 @@ def analyze(
         from advisor.cli.write_patch import write_patch
 
         saved = output.file if output.form == "json" else None
-        click.echo(write_patch(patched, report, loaded.args, given, saved), nl=False)
+        click.echo(write_patch(patched, report, loaded.args, given, saved, loaded.placement), nl=False)
     least = -1 if fail_on is None else Severity(fail_on).rank
     return FOUND if any(finding.severity.rank <= least for finding in report.findings) else 0
 

@@ -12,6 +12,7 @@ from advisor.cli.inject import read_manifest
 from advisor.cli.input_options import InputOptions
 from advisor.errors import SettingsError
 from advisor.file_patch.checkout import Checkout
+from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.report import Report
 from advisor.report.atomic_write import write_whole
 from advisor.report.patch_summary import render_patch_summary
@@ -25,7 +26,14 @@ def open_checkout(path: Path) -> Checkout:
     return Checkout(path.as_posix(), lambda name: read_manifest(Path(name))[0] if Path(name).is_file() else None)
 
 
-def write_patch(path: Path, report: Report, args: tuple[str, ...], given: InputOptions, saved: Path | None) -> str:
+def write_patch(
+    path: Path,
+    report: Report,
+    args: tuple[str, ...],
+    given: InputOptions,
+    saved: Path | None,
+    placement: Placement = UNKNOWN_PLACEMENT,
+) -> str:
     """Write the advice into the checkout and return the summary; ``saved`` is the report as JSON, if there is one."""
     if not report.settings.is_kuberay:
         raise SettingsError(
@@ -34,7 +42,7 @@ def write_patch(path: Path, report: Report, args: tuple[str, ...], given: InputO
             hint="apply the patches of the report by hand, or give --profile kuberay",
         )
     checkout = open_checkout(path)
-    edits = checkout.apply(report.advice, report.settings.version, args)
+    edits = checkout.apply(report.advice, report.settings.version, args, placement)
     for name, text in checkout.changed_texts.items():
         write_whole(Path(name), text)
     return render_patch_summary(report, edits, [f"kuberay-advisor {one}" for one in _list_checks(report, given, saved)])

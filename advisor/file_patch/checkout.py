@@ -21,6 +21,7 @@ from advisor.file_patch.yaml_file import YamlFile
 from advisor.inject.options import parse_cores
 from advisor.knowledge.versions import KubeRayVersion, latest, lookup
 from advisor.model.advice import Advice, Direction, KnobAdvice
+from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.recommend.patches import format_advised_values, without_program
 
 
@@ -58,16 +59,18 @@ class Checkout:
         """The new text of each changed file."""
         return {name: file.text for name, (file, before) in self._files.items() if file.text != before}
 
-    def apply(self, advice: Advice, version_text: str | None, args: tuple[str, ...]) -> list[SettingEdit]:
+    def apply(
+        self, advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT
+    ) -> list[SettingEdit]:
         """Change the texts; ``args`` is the running operator's command line, empty if unknown."""
         version, edits = lookup(version_text) or latest(), []
         for setting, text in format_advised_values(advice).items():
-            slot = self._locate(setting, version, args)
+            slot = self._locate(setting, version, args, placement)
             if _is_reached(slot, text, getattr(advice, setting)):
                 edits.append(SettingEdit(setting, str(slot.place), slot.present, None))
                 continue
             slot.write(text)
-            written = self._locate(setting, version, args)
+            written = self._locate(setting, version, args, placement)
             if parse_cores(written.present or "") != parse_cores(text):
                 raise SettingsError(
                     f"a new value of {setting} would have no effect here", where=str(slot.place), hint="set it by hand"
@@ -75,9 +78,9 @@ class Checkout:
             edits.append(SettingEdit(setting, str(slot.place), slot.present, written.present, slot.note))
         return edits
 
-    def _locate(self, setting: str, version: KubeRayVersion, args: tuple[str, ...]) -> Slot:
+    def _locate(self, setting: str, version: KubeRayVersion, args: tuple[str, ...], placement: Placement) -> Slot:
         if self._find_slot is None:
-            return find_kustomization_slot(self._file, self._open, setting, version, without_program(args))
+            return find_kustomization_slot(self._file, self._open, setting, version, without_program(args), placement)
         return self._find_slot(setting, version)
 
     def _open(self, path: str) -> YamlFile | None:

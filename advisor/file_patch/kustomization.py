@@ -17,18 +17,24 @@ from advisor.file_patch.yaml_file import YamlFile
 from advisor.inject.text_editor import block_lines
 from advisor.inject.yaml_tree import Value
 from advisor.knowledge.command_line import flag_values
-from advisor.knowledge.defaults import FLAGS
+from advisor.knowledge.defaults import CONTAINER_NAME, FLAGS
 from advisor.knowledge.versions import KubeRayVersion
+from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 
 _UNSEEN: Final = "The operator's Deployment is not in the checkout: check the result with kustomize build."
 
 
 def find_kustomization_slot(
-    file: YamlFile, open_file: OpenFile, setting: str, version: KubeRayVersion, observed_args: tuple[str, ...]
+    file: YamlFile,
+    open_file: OpenFile,
+    setting: str,
+    version: KubeRayVersion,
+    observed_args: tuple[str, ...],
+    placement: Placement = UNKNOWN_PLACEMENT,
 ) -> Slot:
-    """Return a setting's slot; the running operator's arguments stand for those of a remote base."""
-    operator, patches = BuiltOperator(open_file), file.list_documents()[0].at("patches")
-    operator.read(file)
+    """Return a setting's slot; the running operator's arguments and names stand for those of a remote base."""
+    operator, target_name = _build_operator(file, open_file, placement)
+    patches = file.list_documents()[0].at("patches")
     if not (operator.deployment or operator.values or operator.has_remote_base):
         raise NothingToAnalyseError(
             "the kustomization has no KubeRay operator", where=file.name, hint="name the one that installs it"
@@ -54,10 +60,27 @@ def find_kustomization_slot(
 
     def add_patch(text: str) -> None:
         patch = _set_limit(operator, setting, text) if setting in LIMITS else _add_flag(operator, words, setting, text)
-        target: Value = {"kind": "Deployment", "name": operator.names[0]}
+        target: Value = {"kind": "Deployment", "name": target_name}
         patches.add({"target": target, "patch": "\n".join(block_lines(patch, 2, 2))})
 
     return Slot(patches, None if slot is None else slot.present, add_patch, "" if operator.deployment else _UNSEEN)
+
+
+def _build_operator(file: YamlFile, open_file: OpenFile, placement: Placement) -> tuple[BuiltOperator, str]:
+    """Return the operator as the kustomization builds it, and the name pattern by which a patch selects it."""
+    operator = BuiltOperator(open_file)
+    operator.read(file)
+    if operator.deployment or operator.values:
+        return operator, operator.names[0]
+    # A remote base. Patches see its name without the prefixes and suffixes that the checkout adds.
+    prefix, _, suffix = operator.names[-1].partition(CONTAINER_NAME)
+    found = (placement.deployment or CONTAINER_NAME).removeprefix(prefix).removesuffix(suffix)
+    # What remains around the usual name is either the base's own, or comes from an overlay that was not read.
+    names = [CONTAINER_NAME, found] if CONTAINER_NAME in found and found != CONTAINER_NAME else [found]
+    container = placement.container or CONTAINER_NAME
+    operator = BuiltOperator(open_file, names=[*names], container=container, containers=[container])
+    operator.read(file)
+    return operator, "|".join(names)
 
 
 def _add_flag(operator: BuiltOperator, words: tuple[str, ...], setting: str, text: str) -> Value:

@@ -15,6 +15,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.signal import Signal
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.concurrency import concurrency_advice
@@ -114,7 +115,11 @@ _ASKS_FOR_CHANGE = frozenset(
 
 
 def make_advice(
-    diagnoses: Sequence[Diagnosis], verdict: Diagnosis, policy: Policy, args: tuple[str, ...]
+    diagnoses: Sequence[Diagnosis],
+    verdict: Diagnosis,
+    policy: Policy,
+    args: tuple[str, ...],
+    placement: Placement = UNKNOWN_PLACEMENT,
 ) -> tuple[Advice, Diagnosis]:
     """Return advice for the whole observation, and the diagnosis that it follows from.
 
@@ -122,7 +127,7 @@ def make_advice(
     command line, so that patches replace present arguments.
     """
     decisive = _get_decisive_diagnosis(diagnoses, verdict)
-    return _advise(decisive, verdict, policy, args), decisive
+    return with_patches(_advise(decisive, verdict, policy), decisive, args, placement), decisive
 
 
 def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) -> Diagnosis:
@@ -138,14 +143,14 @@ def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) 
     return max(asking, key=lambda one: one.case.lost_seconds, default=verdict)
 
 
-def _advise(verdict: Diagnosis, shown: Diagnosis, policy: Policy, args: tuple[str, ...]) -> Advice:
+def _advise(verdict: Diagnosis, shown: Diagnosis, policy: Policy) -> Advice:
     settings, process = verdict.case.signals.settings, verdict.case.signals.process
     memory_limit = verdict.case.whole.process.memory_limit_bytes.value
     concurrency = _refuse(verdict, "concurrency", settings.concurrency.value) or concurrency_advice(verdict, policy)
     qps = _refuse(verdict, "limiter", settings.qps.value) or qps_advice(verdict, concurrency, policy)
     cpu = _refuse(verdict, "cpu", process.cpu_limit_cores.value) or cpu_advice(verdict, concurrency, policy)
     actions = [step for one in shown.findings for step in one.next_steps]
-    advice = Advice(
+    return Advice(
         concurrency=concurrency,
         qps=qps,
         burst=_refuse(verdict, "limiter", settings.burst.value) or burst_advice(verdict, qps, policy),
@@ -153,7 +158,6 @@ def _advise(verdict: Diagnosis, shown: Diagnosis, policy: Policy, args: tuple[st
         memory_bytes=_refuse(verdict, "memory", memory_limit) or memory_advice(verdict, policy),
         actions=tuple(dict.fromkeys(actions))[:_MOST_ACTIONS],
     )
-    return with_patches(advice, verdict, args)
 
 
 def _refuse(
@@ -171,14 +175,18 @@ def _refuse(
     return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=verdict.primary.summary)
 
 
-def with_patches(advice: Advice, verdict: Diagnosis, args: tuple[str, ...]) -> Advice:
+def with_patches(
+    advice: Advice, verdict: Diagnosis, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT
+) -> Advice:
     """Return the advice with patches that apply it; earlier patches are replaced."""
     signals = verdict.case.signals
     if signals.profile.is_kuberay:
-        patches = render_patches(advice, signals.settings.version, args)
+        patches = render_patches(advice, signals.settings.version, args, placement)
     else:
         subject = verdict.primary.subject
-        patches = profile_patches(advice, signals.profile, args, subject if signals.controller(subject) else "")
+        patches = profile_patches(
+            advice, signals.profile, args, subject if signals.controller(subject) else "", placement
+        )
     return msgspec.structs.replace(advice, patches=patches)
 
 

@@ -6,6 +6,8 @@ merge, which works with and without present limits. A JSON patch first tests tha
 """
 
 import json
+import re
+import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
@@ -14,11 +16,13 @@ from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLA
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.versions import KubeRayVersion, latest, lookup
 from advisor.model.advice import Advice, Patch
+from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 
 _MEBIBYTE = 1024.0**2
 _CONTAINER = "/spec/template/spec/containers/0"
 _ARGS = f"{_CONTAINER}/args"
 _WORDS = {"concurrency": "workers", "qps": "QPS", "burst": "Burst"}
+_PLAIN_NAME = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][a-z0-9.-]*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,13 +32,16 @@ class _Deployment:
     A place is the index of the flag's argument, and whether the value is in the same argument.
     """
 
+    namespace: str | None
     name: str
     container: str
     args: tuple[str, ...]
     places: Mapping[str, tuple[int, bool]]
 
 
-def render_patches(advice: Advice, version_text: str | None, args: tuple[str, ...]) -> tuple[Patch, ...]:
+def render_patches(
+    advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT
+) -> tuple[Patch, ...]:
     """Return KubeRay patches for every advised value; ``args`` is empty if unknown."""
     changes = _advised_changes(advice)
     if not changes:
@@ -45,7 +52,7 @@ def render_patches(advice: Advice, version_text: str | None, args: tuple[str, ..
         chart += " (version not known)"
     elif version_text == f"{version.series}+":
         chart += " or newer"
-    return tuple(_kuberay_patches(changes, version or latest(), chart, without_program(args)))
+    return tuple(_kuberay_patches(changes, version or latest(), chart, without_program(args), placement))
 
 
 def _advised_changes(advice: Advice) -> dict[str, float]:
@@ -65,7 +72,7 @@ def without_program(args: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _kuberay_patches(
-    changes: dict[str, float], version: KubeRayVersion, chart: str, args: tuple[str, ...]
+    changes: dict[str, float], version: KubeRayVersion, chart: str, args: tuple[str, ...], placement: Placement
 ) -> Iterator[Patch]:
     settings = [(name, value) for name, value in changes.items() if name in FLAGS]
     limits = _limits(changes)
@@ -95,16 +102,19 @@ def _kuberay_patches(
         title = "arguments of the operator; the present ones are not known: replace them, or insert these in front"
         yield _arguments(flags, title)
         flags = []
-    yield from _deployment_patches(_Deployment(CONTAINER_NAME, CONTAINER_NAME, args, places), flags, limits)
+    names = (placement.deployment or CONTAINER_NAME, placement.container or CONTAINER_NAME)
+    yield from _deployment_patches(_Deployment(placement.namespace, *names, args, places), flags, limits)
 
 
-def profile_patches(advice: Advice, profile: Profile, args: tuple[str, ...], subject: str) -> tuple[Patch, ...]:
+def profile_patches(
+    advice: Advice, profile: Profile, args: tuple[str, ...], subject: str, placement: Placement = UNKNOWN_PLACEMENT
+) -> tuple[Patch, ...]:
     """Return patches of any operator; ``subject`` is the controller that gets other workers, "" for all."""
-    return tuple(_profile_patches(_advised_changes(advice), profile, without_program(args), subject))
+    return tuple(_profile_patches(_advised_changes(advice), profile, without_program(args), subject, placement))
 
 
 def _profile_patches(
-    changes: dict[str, float], profile: Profile, args: tuple[str, ...], subject: str
+    changes: dict[str, float], profile: Profile, args: tuple[str, ...], subject: str, placement: Placement
 ) -> Iterator[Patch]:
     """Yield patches for every known way to set a value, then text for the rest."""
     settings = [(name, profile.knob(name), _plain(changes[name])) for name in _WORDS if name in changes]
@@ -115,9 +125,10 @@ def _profile_patches(
         yield Patch(kind="helm-values", title=f"values for the chart of {title}", text=text)
     flags = [(flag, value) for _, knob, value in settings if (flag := knob.flag_for(subject)) is not None]
     deployment = None
-    if profile.deployment and profile.container:
+    deployment_name, container = placement.deployment or profile.deployment, placement.container or profile.container
+    if deployment_name and container:
         places = {flag: place for flag, _ in flags if (place := _place(args, flag)) is not None}
-        deployment = _Deployment(profile.deployment, profile.container, args, places)
+        deployment = _Deployment(placement.namespace, deployment_name, container, args, places)
     if flags and not (args and deployment):
         known = "replace the present ones" if args else "the present ones are not known: replace them"
         yield _arguments(flags, f"arguments of {title}; {known}")
@@ -188,25 +199,35 @@ def _deployment_patches(
     deployment: _Deployment, flags: list[tuple[str, str]], limits: list[tuple[str, str]]
 ) -> Iterator[Patch]:
     """Yield patches of arguments and limits, and a kustomization with both."""
-    command = f"kubectl --namespace NAMESPACE patch deployment {deployment.name} --type={{}} --patch-file FILE"
+    command = shlex.join(
+        ("kubectl", "--namespace", deployment.namespace or "NAMESPACE", "patch", "deployment", deployment.name)
+    )
+    yaml_name, yaml_container = _quote_for_yaml(deployment.name), _quote_for_yaml(deployment.container)
     patches = []
     if flags:
         lines = ",\n".join(f"  {json.dumps(one)}" for one in _argument_operations(deployment, flags))
-        patches.append(Patch(kind="deployment-args", title=command.format("json"), text=f"[\n{lines}\n]\n"))
+        title = f"{command} --type=json --patch-file FILE"
+        patches.append(Patch(kind="deployment-args", title=title, text=f"[\n{lines}\n]\n"))
     if limits:
         text = (
-            f"apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: {deployment.name}\n"
+            f"apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: {yaml_name}\n"
             f"spec:\n  template:\n    spec:\n      containers:\n"
-            f"        - name: {deployment.container}\n          resources:\n            limits:\n"
+            f"        - name: {yaml_container}\n          resources:\n            limits:\n"
         ) + "".join(f"              {name}: {quantity}\n" for name, quantity in limits)
-        patches.append(Patch(kind="deployment-resources", title=command.format("strategic"), text=text))
+        title = f"{command} --type=strategic --patch-file FILE"
+        patches.append(Patch(kind="deployment-resources", title=title, text=text))
     yield from patches
     if patches:
         text = "patches:\n"
         for patch in patches:
             body = "".join(f"      {line}\n" for line in patch.text.splitlines())
-            text += f"  - target:\n      kind: Deployment\n      name: {deployment.name}\n    patch: |-\n{body}"
+            text += f"  - target:\n      kind: Deployment\n      name: {yaml_name}\n    patch: |-\n{body}"
         yield Patch(kind="kustomize", title="kustomization.yaml", text=text)
+
+
+def _quote_for_yaml(name: str) -> str:
+    """Return a name that YAML reads as this text, not as a number or a truth value."""
+    return name if _PLAIN_NAME.fullmatch(name) else json.dumps(name)
 
 
 def _argument_operations(deployment: _Deployment, flags: list[tuple[str, str]]) -> Iterator[dict[str, str]]:

@@ -9,6 +9,7 @@ import yaml
 
 from advisor.errors import AdvisorError
 from advisor.file_patch.checkout import Checkout
+from advisor.model.placement import Placement
 from tests.chart.helm import find_helm
 from tests.file_patch.patching import ALL, FLAGS, advise, diff, split_settings
 from tests.inject.manifests import deployment
@@ -157,3 +158,22 @@ def test_observed_arguments_replace_those_of_a_remote_base(args: tuple[str, ...]
 def test_unsafe_or_ineffective_change_is_refused(files: dict[str, str], message: str) -> None:
     with pytest.raises(AdvisorError, match=message):
         patch(FILES | files, qps=300)
+
+
+@pytest.mark.parametrize(
+    ("name", "renaming", "running_name"),
+    [
+        ("ray-controller", "", "ray-controller"),
+        ("ray-controller", "namePrefix: a-\nnameSuffix: -b\n", "a-ray-controller-b"),
+        ("ml-kuberay-operator", "", "ml-kuberay-operator"),
+        ("kuberay-operator", "", "outer-kuberay-operator"),
+    ],
+)
+def test_patch_of_unseen_base_uses_found_names(name, renaming, running_name, tmp_path):
+    files = {TOP: f"resources: [../kuberay]\n{renaming}"}
+    operator = deployment(container={"name": "manager", "args": ["--qps=5"]})
+    operator["metadata"]["name"] = name
+    base = {"kuberay/kustomization.yaml": PLAIN, "kuberay/operator.yaml": yaml.dump(operator)}
+    checkout = Checkout("top", files.get)
+    checkout.apply(advise(**ALL), "1.7.0", ("--qps=5",), Placement("ray", running_name, "manager"))
+    assert split_settings(build(tmp_path, base | checkout.changed_texts))[:2] == (FLAGS, "2500m")

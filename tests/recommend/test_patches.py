@@ -1,4 +1,5 @@
 import json
+import shlex
 from pathlib import Path
 from typing import Any, Final, TypeAlias
 
@@ -8,6 +9,7 @@ import yaml
 from advisor.knowledge.command_line import effective_flags, flag_values
 from advisor.knowledge.defaults import FLAGS
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
+from advisor.model.placement import Placement
 from advisor.recommend.patches import render_patches
 from tests.support import Golden
 
@@ -296,3 +298,14 @@ def test_helm_values_have_the_charts_structure_and_types() -> None:
         "resources": {"limits": {"cpu": "400m", "memory": "768Mi"}},
     }
     assert isinstance(values["kubeClient"]["qps"], float)
+
+
+@pytest.mark.parametrize("name", ["ml-ray-operator", "123", "no", "a b; $(c) {0}: 'd'"])
+def test_patches_use_found_names(name):
+    made = {patch.kind: patch for patch in render_patches(ALL, "1.7.0", COMMAND, Placement(name, name, name))}
+    for kind in ("deployment-args", "deployment-resources"):
+        assert shlex.split(made[kind].title)[:6] == ["kubectl", "--namespace", name, "patch", "deployment", name]
+    assert json.loads(made["deployment-args"].text)[0]["value"] == name
+    resources = yaml.safe_load(made["deployment-resources"].text)
+    assert resources["metadata"]["name"] == resources["spec"]["template"]["spec"]["containers"][0]["name"] == name
+    assert [patch["target"]["name"] for patch in yaml.safe_load(made["kustomize"].text)["patches"]] == [name, name]

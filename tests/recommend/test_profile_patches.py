@@ -8,6 +8,7 @@ import yaml
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
+from advisor.model.placement import Placement
 from advisor.recommend.patches import profile_patches
 from tests.support import Golden
 
@@ -98,3 +99,9 @@ def test_instructions_name_the_controller() -> None:
     assert made.text.startswith("workers of workload: 4 (set for each kind in its configuration")
     (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "")
     assert made.text.startswith("workers: 4 (")
+
+
+def test_found_names_give_a_patch_where_the_profile_has_none():
+    (patch, _) = profile_patches(advice(cpu_cores=2.0), GENERIC, (), "", Placement("db", "operator", "manager"))
+    assert patch.title.startswith("kubectl --namespace db patch deployment operator ")
+    assert "- name: manager" in patch.text
