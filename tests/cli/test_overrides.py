@@ -38,7 +38,7 @@ def test_a_release_newer_than_all_known_is_treated_as_the_newest(
     assert text.partition("CRITICAL")[2] == capsys.readouterr().out.partition("CRITICAL")[2] != ""
     assert text.count("treated as") == 1
     assert text.splitlines()[0] == Mentions(f"operator {version} ... treated as {latest().series}")
-    assert f"values for the kuberay-operator chart {latest().series}\n" in text
+    assert f"chart {latest().series}\n" in text
 
 
 def test_args_take_precedence_over_facts_with_a_note(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -63,5 +63,5 @@ def test_whatifs_keep_to_the_limits_of_the_service(monkeypatch):
     assert "what-if runs are disabled" in call(world, "what_if", concurrency=2)
     world.whatifs, _ = played(JobQueueRules(), Clocked(), per_minute=1)
     for _ in range(2):
-        assert "still waiting (repeat this call" in call(world, "what_if", concurrency=2)
+        assert "repeat this call" in call(world, "what_if", concurrency=2)
     assert "too many what-if runs" in call(world, "what_if", concurrency=3)

@@ -272,7 +272,7 @@ class TestLists:
             "rayservice": True,
         }
 
-    def test_queue_without_awaited_kinds_is_known_after_first_list(self, world: World) -> None:
+    def test_queue_without_awaited_kinds_is_known_from_the_start(self, world: World) -> None:
         assert world.correlator.knows_queue(CLUSTERS)
         world.correlator.mark_listed("RayCluster")
         assert world.correlator.knows_queue(CLUSTERS)

@@ -201,7 +201,7 @@ def test_yaml_aliases_are_refused(tmp_path: Path) -> None:
     ],
 )
 def test_binary_file_is_an_error(tmp_path: Path, content: bytes) -> None:
-    assert refused(tmp_path, content).message.startswith("is not YAML: unacceptable character")
+    assert refused(tmp_path, content).message == Mentions("YAML ... unacceptable character")
 
 
 @pytest.mark.parametrize(

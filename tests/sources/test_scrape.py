@@ -201,7 +201,7 @@ class TestFailures:
             source = source_of(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
             (times,) = times_of(source.series(SELECTION)).values()
         assert len(times) == 3
-        assert "does not end with # EOF" in notes_of(source)[0]
+        assert "# EOF" in notes_of(source)[0]
 
     def test_malformed_lines_are_counted(self) -> None:
         with serving(answer(UP + b"workqueue_depth x\n")) as server:

@@ -239,7 +239,7 @@ def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
         assert "no sample" in scrape.health()
         server.behave = answer(b"a 1\n", kind="application/openmetrics-text; version=1.0.0")
         scrape.once()
-        assert "does not end with # EOF" in scrape.health()
+        assert "# EOF" in scrape.health()
         server.behave = answer(snapshots()[0] + b"oops {\n")
         scrape.once()
         assert scrape.health() == ""

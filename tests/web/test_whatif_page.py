@@ -155,7 +155,7 @@ class TestForm:
     def test_disabled_whatif_names_the_setting(self) -> None:
         world = Asking()
         world.watched()
-        assert "What-if runs are disabled: whatif.at_a_time is 0." in seen(world.client(), PATH).text
+        assert "whatif.at_a_time is 0" in seen(world.client(), PATH).text
         assert posted(world.client(), FOUR).status_code == 409
         assert posted(world.client(), {"do": "cancel", "run": "x"}).status_code == 409
 

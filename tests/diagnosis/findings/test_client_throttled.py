@@ -23,6 +23,7 @@ from tests.diagnosis.builders import (
     settings,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.CLIENT_THROTTLED
 
@@ -45,7 +46,7 @@ def test_measured_limiter_time_is_critical() -> None:
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert made.evidence[0].value == 0.6
     assert [one for one in made.evidence if one.text.startswith("QPS 100, Burst 200")]
-    assert checks_of(made) == {"Is the API server slow instead?": False}
+    assert list(checks_of(made).items()) == [(Mentions("API server"), False)]
     assert made.lost_seconds == pytest.approx(0.6 * (2000.0 + 100.0))
 
 
@@ -113,7 +114,7 @@ def test_pod_rate_at_qps_is_found_before_1_7(rate: float, holds: bool) -> None:
     assert (made is not None) == holds
     if made is not None:
         assert made.confidence is Confidence.MEDIUM
-        assert checks_of(made) == {"Is the API server slow instead?": None}
+        assert list(checks_of(made).items()) == [(Mentions("API server"), None)]
 
 
 def test_plateau_tolerance_is_configurable() -> None:

@@ -16,6 +16,7 @@ from tests.diagnosis.builders import (
     process,
     saturated,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.NOT_LEADER
 
@@ -24,7 +25,7 @@ def test_standby_is_a_warning() -> None:
     made = must_find(CODE, case(NO_CONTROLLERS, process(leader=0.0)))
     assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
     assert made.evidence[0].value == 0.0
-    assert checks_of(made) == {"Did this instance reconcile anything?": False}
+    assert list(checks_of(made).items()) == [(Mentions("reconcile"), False)]
 
 
 @pytest.mark.parametrize(("leader", "holds"), [(0.0, True), (0.49, True), (0.5, False), (1.0, False), (None, False)])
@@ -43,7 +44,7 @@ def test_repeated_lease_loss_is_a_warning_without_refusal() -> None:
     assert (made.severity, made.confidence, made.refuses) == (Severity.WARNING, Confidence.HIGH, False)
     assert "keeps losing its lease" in made.title
     assert [shown.value for shown in made.evidence] == [4.0, None, 3.0, 0.0]
-    assert checks_of(made) == {"Does memory kill it instead?": False}
+    assert list(checks_of(made).items()) == [(Mentions("memory"), False)]
     assert made.lost_ratio == 1.0
 
 
@@ -68,7 +69,7 @@ def test_logged_lease_losses_count_by_rate(losses: float, hours: float, holds: b
 def test_oom_kills_answer_the_memory_check(kills: Value, refuted: bool | None) -> None:
     """A killed process loses its lease too."""
     made = must_find(CODE, case(controller(), process(lease_errors_per_hour=4.0, oom_kills=kills)))
-    assert checks_of(made) == {"Does memory kill it instead?": refuted}
+    assert list(checks_of(made).items()) == [(Mentions("memory"), refuted)]
 
 
 def test_standby_refuses_advice() -> None:

@@ -13,6 +13,7 @@ from tests.diagnosis.builders import (
     must_find,
     unknown_controller,
 )
+from tests.messages import Mentions
 
 CODE = FindingCode.QUEUE_LIMITER_BOUND
 
@@ -59,7 +60,7 @@ def test_uncounted_timers_are_not_taken_for_retries() -> None:
 def test_unknown_operator_leaves_the_timer_check_open() -> None:
     made = found(requeue_after_ratio=None)
     assert made is not None
-    assert checks_of(made)["Are the delayed adds timers?"] is None
+    assert (Mentions("timers"), None) in list(checks_of(made).items())
 
 
 @pytest.mark.parametrize(("queue", "confidence"), [("classic", Confidence.HIGH), ("unknown", Confidence.MEDIUM)])

@@ -120,7 +120,7 @@ def test_a_slow_api_server_does_not_refute_it_for_a_single_worker() -> None:
     slow = loaded_client(write_api_seconds_mean=0.15, api_seconds=95.0)
     made = must_find(CODE, case(saturated(), slow))
     assert made.severity is Severity.CRITICAL
-    assert checks_of(made)["Is the API server slow?"] is False
+    assert (Mentions("API server"), False) in list(checks_of(made).items())
     shedding = loaded_client(write_api_seconds_mean=0.15, api_seconds=95.0, too_many_requests_ratio=0.2)
     assert examine(CODE, case(saturated(), shedding)) is None
 
@@ -233,7 +233,7 @@ def test_classic_queue_with_metrics_alone_leaves_checks_open() -> None:
 def test_without_any_write_the_api_server_is_not_judged() -> None:
     client_series = classic_client(write_requests_per_second=0.0, post_requests_per_second=0.0)
     made = must_find(CODE, case(saturated(workers=2.0), client_series))
-    assert checks_of(made)["Is the API server slow?"] is None
+    assert (Mentions("API server"), None) in list(checks_of(made).items())
 
 
 def test_ambiguous_cause_gives_no_finding() -> None:

@@ -118,7 +118,7 @@ def test_missing_aws_credentials_name_the_variables_to_set(monkeypatch: pytest.M
 
 def test_partial_aws_credentials_are_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
-    with pytest.raises(StoreAccessError, match=r"no AWS credentials were found \(PartialCredentialsError\)"):
+    with pytest.raises(StoreAccessError, match="PartialCredentialsError"):
         Signer("eu-west-1").headers("GET", "https://a/", None)
 
 

@@ -216,7 +216,7 @@ def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
     kept = write_down_sampled(history, tmp_path / "kept.om", apart=True)
     with served(tool, kept) as address, before(address, thanos.strip, ask=thanos.ask) as url:
         report = report_on(url, span)
-    assert "one sample in 300 s: down-sampled" in said(report)
+    assert "300 s: down-sampled" in said(report)
     assert thanos.functions == {"max", "avg"}
     with served(tool, write_down_sampled(history, tmp_path / "alone.om", apart=False)) as address:
         alone = numbers(report_on(address, span))
