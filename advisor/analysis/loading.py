@@ -117,7 +117,8 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     for record in source.log():
         digest.add(record)
         tracker.add_record(record)
-    other_time = tuple(_list_other_time(store, digest))
+    # A log that was read from the cluster belongs to the samples, even if the operator has been silent since.
+    other_time = () if setup.deployment else tuple(_list_other_time(store, digest))
     if other_time:
         digest, tracker = LogDigest(), ReasonTracker(setup.container)
     progress("reading object changes")

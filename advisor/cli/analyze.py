@@ -128,7 +128,7 @@ def analyze(
             FleetRequest(list_entries(fleet, given, overrides), output.file, output.form, options, fleet, fail_on)
         )
     with delayed_progress("reading") as progress:
-        loaded = load_input(given, progress, overrides)
+        loaded = load_input(given, progress, overrides, lambda first: make_report(first, options))
         report = make_report(loaded, options)
     if patched is None or output.file is not None:
         output.show(report)

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from advisor.cli.kubernetes_request import KubernetesRequest
     from advisor.cli.prometheus_request import PrometheusRequest
     from advisor.cli.scrape_request import ScrapeRequest
+    from advisor.model.report import Report
     from advisor.sources.endpoint import Access, Endpoint
     from advisor.sources.recording import RecordingSource
 
@@ -214,7 +215,7 @@ kubernetes_options = option_group(
             "use_kubernetes",
             is_flag=True,
             help="The operator in the cluster of your kubeconfig: its metrics, log, settings and objects are read "
-            "through the API server for 3 minutes, or --for.",
+            "through the API server for 3 minutes, or --for. Without --for, analyze stops once the cause is certain.",
         ),
         click.option("--kubeconfig", type=_FILE, metavar="FILE", help="Instead of $KUBECONFIG and ~/.kube/config."),
         click.option("--context", metavar="NAME", help="A context of the kubeconfig.  [default: the current one]"),
@@ -329,8 +330,13 @@ override_options = option_group(
 """Adds the argument ``overrides``."""
 
 
-def load_input(given: InputOptions, progress: Progress, overrides: Setup = _NO_OVERRIDES) -> LoadedInput:
-    """Read the selected inputs."""
+def load_input(
+    given: InputOptions,
+    progress: Progress,
+    overrides: Setup = _NO_OVERRIDES,
+    analyse: "Callable[[LoadedInput], Report] | None" = None,
+) -> LoadedInput:
+    """Read the selected inputs; with ``analyse``, an observation of a cluster gives a first answer."""
     given.check()
     with ExitStack() as copies:
         recordings = [_regular_file(path, copies) for path in given.recording]
@@ -342,9 +348,12 @@ def load_input(given: InputOptions, progress: Progress, overrides: Setup = _NO_O
         if given.facts is not None or logs:
             # Read first: a mistake in it shows before minutes of scraping.
             stated = _load_evidence(given.facts, (), logs, Setup(profile=overrides.profile), progress)
-        loaded = (
-            _load_live(given, progress, overrides) if recording is None else load_source(recording, progress, overrides)
-        )
+        if recording is not None:
+            loaded = load_source(recording, progress, overrides)
+        elif given.kubernetes is not None:
+            loaded = given.kubernetes.load(overrides, StderrReporter(progress), analyse)
+        else:
+            loaded = _load_live(given, progress, overrides)
     if stated is None:
         return loaded
     from advisor.analysis.evidence_loading import fill_with_stated
@@ -353,9 +362,6 @@ def load_input(given: InputOptions, progress: Progress, overrides: Setup = _NO_O
 
 
 def _load_live(given: InputOptions, progress: Progress, overrides: Setup) -> LoadedInput:
-    if given.kubernetes is not None:
-        with given.kubernetes.source(overrides, StderrReporter(progress)) as observed:
-            return load_source(observed, progress, overrides)
     if given.prometheus is not None:
         prometheus = given.prometheus.with_profile(overrides.profile)
         with prometheus.client() as client:

@@ -63,8 +63,8 @@ def record(
     with delayed_progress("recording") as progress:
         if given.kubernetes is not None:
             with given.kubernetes.open(overrides, StderrReporter(progress), selection) as live:
-                recorder = Recorder(out, details.fill(live.details), names)
-                notes = recorder.record(live, given.kubernetes.plan).notes
+                recorder = Recorder(out, details, names)
+                notes = recorder.record(live, given.kubernetes.plan, lambda: live.details).notes
         elif given.scrape is not None:
             recorder = Recorder(out, details, names)
             scrape, reporter = given.scrape, StderrReporter(progress)

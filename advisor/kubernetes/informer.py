@@ -81,6 +81,7 @@ class Reflector:
         self._decoder = ObjectDecoder(selection.kind)
         # The last version reported, "" before a list.
         self.version = ""
+        self.error: KubeError | None = None  # why the last attempt failed, until a watch is open again
 
     def run(self) -> None:
         """List and watch until `wait` returns True."""
@@ -91,16 +92,18 @@ class Reflector:
         """List or watch once; return the seconds to wait before the next attempt."""
         try:
             if not self.version:
-                self._list()
+                self.list_objects()
             return self._watch()
         except KubeError as error:
             if self._wait(0.0):
                 # The stream was closed on purpose.
                 return 0.0
+            self.error = error
             self._receiver.failed(str(error))
             return self._backoff.next_seconds(error.retry_after_seconds)
 
-    def _list(self) -> None:
+    def list_objects(self) -> None:
+        """List once, or raise a KubeError; `run` then starts with the watch."""
         objects: list[ObservedObject] = []
         token = ""
         while True:
@@ -120,6 +123,7 @@ class Reflector:
         began = time.monotonic()
         try:
             stream = self._client.watch(self._selection, self.version, seconds)
+            self.error = None
             try:
                 has_reported = self._follow(stream)
             except SilenceError:

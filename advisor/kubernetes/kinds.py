@@ -98,7 +98,6 @@ WORKLOADS: Final = tuple(
 """Kueue's Workloads, in each version that it may serve; the newest first."""
 OPERATOR_PODS: Final = Kind(name=OPERATOR_KIND, group="", plural="pods")
 DEPLOYMENTS: Final = Kind(name="Deployment", group="apps", plural="deployments")
-LEASES: Final = Kind(name="Lease", group="coordination.k8s.io", plural="leases")
 CONFIG_MAPS: Final = Kind(name="ConfigMap", group="", plural="configmaps")
 
 _NOTHING: Mapping[str, str] = MappingProxyType({})
@@ -128,6 +127,7 @@ class ObservedObject:
     created: float | None = None  # Unix time
     deleting_since: float | None = None  # Unix time
     writers: tuple[Writer, ...] = ()  # for Ray kinds only
+    managed_by: str | None = None  # a Ray kind's spec.managedBy
     phase: str | None = None
     ready: bool | None = None  # of a RayJob: whether Ray has its job; of a RayService: whether it serves
     state: str | None = None  # a Ray kind's state, jobDeploymentStatus or serviceStatus

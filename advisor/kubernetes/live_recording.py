@@ -2,294 +2,262 @@
 
 import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import suppress
-from dataclasses import dataclass, replace
-from http import HTTPStatus
+from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
+from queue import SimpleQueue
 from typing import Final
 
-import msgspec
-
+from advisor.errors import InputNotFoundError, NothingToAnalyseError
 from advisor.kubernetes.client import KubeClient
-from advisor.kubernetes.image_pulls import ImagePulls
-from advisor.kubernetes.informer import Reflector, SharedInformer
-from advisor.kubernetes.kinds import KINDS, PODS, PULL_EVENTS, Kind, ObservedObject, Selection, as_object_change
-from advisor.kubernetes.operators import InstalledOperator, Permissions, format_rule
-from advisor.kubernetes.pod_log import LogSource, PodLog
-from advisor.kubernetes.reader import KubeError
-from advisor.model.source_data import Selection as SeriesSelection
-from advisor.queueing.informer import Change, ChangeType
-from advisor.sources.endpoint import Access, Endpoint, ScrapeFailedError
-from advisor.sources.exposition_parser import Exposition, Sample
+from advisor.kubernetes.live.container_log import merge_logs
+from advisor.kubernetes.live.object_changes import ObjectChanges
+from advisor.kubernetes.live.pod_metrics import make_target_samples
+from advisor.kubernetes.live.pod_observer import PodObserver, Scrape, ScrapeSchedule
+from advisor.kubernetes.live.tasks import Tasks
+from advisor.kubernetes.operators import InstalledOperator
+from advisor.model.source_data import ReadNote, Selection
+from advisor.sources.exposition_parser import Exposition
 from advisor.sources.interruption import first_signal
-from advisor.sources.openmetrics_writer import series_key
 from advisor.sources.recorder import RecordingDetails
-from advisor.sources.scraping import Clock, Outcome, Reporter, ScrapePlan, Scraping
+from advisor.sources.scraping import Outcome, Reporter, ScrapePlan
 
-_RECORDED_KINDS: Final = ("RayCluster", "RayJob", "RayService", "Pod")
-_PAST_SECONDS: Final = 600
-"""How much of the log's past is read: a reconcile may have begun long before."""
-_CONTAINER_SECONDS: Final = 10.0
-"""The kubelet renews its container figures about that often."""
-_CONTAINER_SERIES: Final = ("container_cpu_", "container_memory_working_set_bytes")
-_LIMITS: Final = "kube_pod_container_resource_limits"
-_STOP_SECONDS: Final = 2.0
+_PATIENCE_SECONDS: Final = 3.0
+"""How long the first answer waits for Events, the log and two scrapes."""
+_MAX_LIST_SECONDS: Final = 30.0
+"""How long it waits for the lists of objects, without which it would say little."""
+_POLL_SECONDS: Final = 0.05
+_LAST_SCRAPE_SECONDS: Final = 2.0
+_STOP_SECONDS: Final = 0.5
+_ENDED_PHASES: Final = ("Succeeded", "Failed")
 _QUEUE, _BUSY = "workqueue_depth", "controller_runtime_active_workers"
-_NODES: Final = Kind(name="Node", group="", plural="nodes")
+
+_Take = Callable[[float, Exposition], None]
 
 
 @dataclass(frozen=True, slots=True)
-class _PodEndpoint(Endpoint):
-    """Metrics of a Pod behind the API server's proxy."""
+class Snapshot:
+    """The observation so far, for a `Recorder`; it is complete if no first request is still open."""
 
-    title: str = ""
+    details: RecordingDetails
+    outcome: Outcome
+    scrapes: tuple[tuple[float, Exposition], ...]
+    is_complete: bool
+
+    def run(self, take: _Take) -> Outcome:
+        """Pass on the scrapes."""
+        for scrape in self.scrapes:
+            take(*scrape)
+        return self.outcome
+
+
+class _Scrapes:
+    """Passes scrapes on, but the operator's own samples only once there are two: a single one gives no time range."""
+
+    def __init__(self, take: _Take) -> None:
+        self._take = take
+        self._held: list[Scrape] | None = []
+        self.kept: list[tuple[float, Exposition]] | None = []  # for snapshots
+        self.succeeded = 0
+        self.failed = 0
+        self.state = ""
 
     @property
-    def url(self) -> str:
-        """Name of the Pod, for messages."""
-        return self.title
+    def has_metrics(self) -> bool:
+        return self._held is None
 
+    def add(self, scrape: Scrape) -> None:
+        self.succeeded += scrape.is_up
+        self.failed += not scrape.is_up
+        self._remember_state(scrape.exposition)
+        ready = [scrape]
+        if self._held is not None and (scrape.is_up or self._held):
+            self._held.append(scrape)
+            if len({held.time for held in self._held if held.is_up}) < 2:
+                return
+            ready, self._held = self._held, None
+        for at, exposition, _ in ready:
+            self._take(at, exposition)
+            if self.kept is not None:
+                self.kept.append((at, exposition))
 
-class _Progress:
-    """Adds the latest queue and busy workers to the progress."""
-
-    def __init__(self, reporter: Reporter) -> None:
-        self._reporter = reporter
-        self._state = ""
-        self.say = reporter.say
-
-    def update(self, text: str) -> None:
-        """Replace the line that shows the current state."""
-        self._reporter.update(text + self._state)
-
-    def take(self, exposition: Exposition) -> None:
-        """Remember the state that a scrape shows."""
-        sums = dict.fromkeys((_QUEUE, _BUSY), 0.0)
+    def _remember_state(self, exposition: Exposition) -> None:
+        sums: dict[str, float] = {}
         for sample in exposition.samples:
-            if sample.name in sums:
-                sums[sample.name] += sample.value
-        self._state = f"; {sums[_QUEUE]:.0f} keys wait, {sums[_BUSY]:.0f} workers are busy"
+            if sample.name in (_QUEUE, _BUSY):
+                sums[sample.name] = sums.get(sample.name, 0.0) + sample.value
+        if sums:
+            self.state = f"; {sums.get(_QUEUE, 0):.0f} keys wait, {sums.get(_BUSY, 0):.0f} workers are busy"
 
 
 class LiveRecording:
-    """One observation of an operator, for a `Recorder`.
+    """One observation of an operator, for a `Recorder`; all its times are by the API server's clock.
 
-    It closes the client at its end, and fills the empty ``folder`` with log and objects.
+    It closes the client at its end, and fills the empty ``folder`` with log and objects. No missing part ends it.
+
+    Attributes:
+        on_snapshot: called after the first seconds, and again once a snapshot is complete; True ends the observation.
     """
 
     def __init__(
         self,
         client: KubeClient,
         operator: InstalledOperator,
-        permissions: Permissions,
         folder: Path,
         plan: ScrapePlan,
-        selection: SeriesSelection | None,
+        selection: Selection | None,
         reporter: Reporter,
     ) -> None:
         self._client = client
         self._operator = operator
-        self._permissions = permissions
+        self._folder = folder
         self._plan = plan
         self._selection = selection
-        self._progress = _Progress(reporter)
-        self._cancellation = threading.Event()
-        self._log, self._objects = folder / "operator.log", folder / "objects.jsonl"
-        self._lock = threading.RLock()
-        self._container_figures = b""
-        self._threads: list[threading.Thread] = []
-        self._pulls = ImagePulls(self._write_pulling_pod)
-        self._informers = list(self._make_informers()) if operator.profile.is_kuberay else []
-        self._events = self._find_readable(PULL_EVENTS) if self._informers else []
-        self._pulls.is_readable = bool(self._events)
-        can_log = permissions.attempt("the log", format_rule(PODS, "get", "log"), self._read_last_line) is not None
-        self._is_without_metrics = (can_log or bool(self._informers)) and self._note_forbidden_metrics()
-        setup = operator.setup
-        self.details = RecordingDetails(
-            self._log if can_log else None,
-            self._objects if self._informers else None,
+        self._reporter = reporter
+        self._tasks = Tasks()
+        self._objects = ObjectChanges(client, self._tasks, operator, folder / "watched.jsonl")
+        self._observers: dict[str, PodObserver] = {}
+        self._delivered: SimpleQueue[Scrape] = SimpleQueue()
+        self._interrupted = threading.Event()
+        self.on_snapshot: Callable[[Snapshot], bool] | None = None
+
+    @property
+    def details(self) -> RecordingDetails:
+        """The files, and the settings of the operator's latest Pod."""
+        setup = self._get_latest_operator().setup
+        has_log = any(not observer.log.is_empty for observer in self._observers.values())
+        return RecordingDetails(
+            self._folder / "operator.log" if has_log else None,
+            self._folder / "objects.jsonl",
             setup.version,
             setup.args,
-            operator.profile.name,
+            setup.profile,
             setup.configuration,
+            setup.namespace,
+            setup.deployment,
+            setup.container,
         )
 
-    def run(self, take: Callable[[float, Exposition], None]) -> Outcome:
-        """Scrape while log and objects are followed; an InputNotFoundError if no scrape succeeds."""
+    def run(self, take: _Take) -> Outcome:
+        """Observe until the planned end or the first signal.
 
-        def take_with_progress(time: float, exposition: Exposition) -> None:
-            self._progress.take(exposition)
-            take(time, exposition)
-
-        endpoints = [self._make_endpoint(pod) for pod in self._operator.pods]
-        scraping = Scraping(
-            endpoints,
-            Access(),
-            self._plan,
-            self._selection,
-            reporter=self._progress,
-            clock=Clock(),
-            fetch=self._fetch,
-        )
-        if self._permissions.notes:
-            self._progress.say(f"left out: {'; '.join(note.where for note in self._permissions.notes)}")
-        self._start()
+        Raises:
+            NothingToAnalyseError: the operator has no Pod at all.
+            InputNotFoundError: nothing could be read.
+        """
+        scrapes = _Scrapes(take)
         try:
-            outcome = self._wait(take) if self._is_without_metrics else scraping.run(take_with_progress)
+            with first_signal(self._interrupted.set):
+                self._objects.start()
+                self._wait_for_operator_pods()
+                schedule = ScrapeSchedule(
+                    plan=self._plan,
+                    selection=self._selection,
+                    start_monotonic=time.monotonic(),
+                    start_time=round(self._client.now(), 3),
+                    deliver=self._delivered.put,
+                )
+                self._reporter.say(f"observing for {self._plan.seconds:g} s; Ctrl-C ends it early")
+                self._observe(schedule, scrapes)
+            # Before the stop, which makes open requests fail.
+            outcome = self._save(schedule, scrapes)
         finally:
-            self._stop()
-        return replace(outcome, notes=(*self._permissions.notes, *outcome.notes))
+            self._tasks.stop()
+            self._client.close()
+            self._tasks.join(_STOP_SECONDS)
+        if not scrapes.has_metrics:
+            take(outcome.end, self._make_limits())
+        return outcome
 
-    def _wait(self, take: Callable[[float, Exposition], None]) -> Outcome:
-        """Let the planned time pass; as in Prometheus, ``up`` records that nothing was scraped."""
-        start, interrupted = time.time(), threading.Event()
-        with first_signal(interrupted.set):
-            self._progress.say(f"following log and objects for {self._plan.seconds:g} s; Ctrl-C ends it early")
-            interrupted.wait(self._plan.seconds)
-        end = time.time()
-        for at in (start, end):
-            take(at, Exposition([Sample("up", (), 0.0)], {}, 0, ended=True))
-        return Outcome(start, end, ok=0, failed=0, notes=())
+    @property
+    def _title(self) -> str:
+        return f"{self._operator.namespace}/{self._operator.name}"
 
-    def _make_endpoint(self, pod: str) -> Endpoint:
-        namespace, port = self._operator.namespace, self._operator.metrics_port
-        path = f"/api/v1/namespaces/{namespace}/pods/{pod}:{port}/proxy/metrics"
-        return _PodEndpoint("https", pod, port, path, pod, f"metrics of the Pod {namespace}/{pod}")
+    def _get_latest_operator(self) -> InstalledOperator:
+        return next((observer.operator for observer in reversed(self._observers.values())), self._operator)
 
-    def _note_forbidden_metrics(self) -> bool:
-        """Return whether the metrics may not be read; the scrapes report any other error."""
-        try:
-            self._client.get_text(self._make_endpoint(next(iter(self._operator.pods))).path, "Pod/proxy")
-        except KubeError as error:
-            if error.status == HTTPStatus.FORBIDDEN:
-                self._permissions.note("the operator's metrics", format_rule(PODS, "get", "proxy"), error)
-                return True
-        return False
-
-    def _read_last_line(self) -> bytes:
-        """Read the log's last line, so that a refusal shows immediately; to follow it may take until the next one."""
-        path = f"/api/v1/namespaces/{self._operator.namespace}/pods/{next(iter(self._operator.pods))}/log"
-        return self._client.get_text(path, "Pod/log", container=self._operator.container, tailLines="1")
-
-    def _make_informers(self) -> Iterator[SharedInformer]:
-        """Yield an informer for each kind, and for each namespace if not all may be read."""
-        for name in _RECORDED_KINDS:
-            for selection in self._find_readable(KINDS[name]):
-                informer = SharedInformer(self._client, selection, self._cancellation.wait)
-                informer.listen(self._write_change)
-                yield informer
-
-    def _find_readable(self, kind: Kind) -> list[Selection]:
-        """Return all objects of a kind, or those of the namespaces that may be read; the rest is noted."""
-        whole, operator = Selection(kind), self._operator
-        namespaces = dict.fromkeys((*operator.watched_namespaces, operator.namespace, self._client.namespace))
-        try:
-            self._client.list_page(whole)
-        except KubeError as error:
-            may_read_some = error.status == HTTPStatus.FORBIDDEN
-            found = [one for name in namespaces if may_read_some and self._can_read(one := Selection(kind, name))]
-            outside = f" outside of {', '.join(one.namespace for one in found)}" if found else ""
-            self._permissions.note(f"objects of kind {kind.name}{outside}", format_rule(kind), error)
-            return found
-        return [whole]
-
-    def _can_read(self, selection: Selection) -> bool:
-        try:
-            self._client.list_page(selection)
-        except KubeError:
-            return False
-        return True
-
-    def _start(self) -> None:
-        for informer in self._informers:
-            informer.start()
-        targets = [self._follow_container] if any(self._operator.pods.values()) else []
-        if self.details.log is not None:
-            targets.append(self._follow_log)
-        targets += [Reflector(self._client, one, self._pulls, self._cancellation.wait).run for one in self._events]
-        self._threads = [threading.Thread(target=one, daemon=True) for one in targets]
-        for thread in self._threads:
-            thread.start()
-
-    def _stop(self) -> None:
-        self._cancellation.set()
-        self._client.close()
-        ends = time.monotonic() + _STOP_SECONDS
-        for informer in self._informers:
-            informer.join(ends - time.monotonic())
-        for thread in self._threads:
-            thread.join(max(0.0, ends - time.monotonic()))
-
-    def _follow_log(self) -> None:
-        pod = ObservedObject(kind="Pod", namespace=self._operator.namespace, name=next(iter(self._operator.pods)))
-        source = LogSource(pod, self._operator.container)
-        log = PodLog(self._client, lambda: source, self._cancellation.wait, since_seconds=_PAST_SECONDS)
-        with self._log.open("ab", buffering=0) as file:
-            for chunk in log.chunks():
-                file.write(chunk)
-
-    def _write_change(self, time: float, change: Change[ObservedObject]) -> None:
-        with self._lock, self._objects.open("ab", buffering=0) as file:
-            if (line := as_object_change(time, change, self._pulls.get_start)) is not None:
-                file.write(msgspec.json.encode(line) + b"\n")
-
-    def _write_pulling_pod(self, time: float, key: str) -> None:
-        """Write a Pod again, since its status may not change while it pulls an image."""
-        with self._lock:
-            for informer in self._informers:
-                if informer.selection.kind is PODS and (pod := informer.get(key)) is not None:
-                    self._write_change(time, Change(ChangeType.UPDATE, pod, pod))
-
-    def _fetch(self, endpoint: Endpoint, _access: Access, _seconds: float, receive: Callable[[bytes], object]) -> str:
-        """Read a Pod's metrics; the leader's come with the latest figures of its container."""
-        try:
-            text = self._client.get_text(endpoint.path, "Pod/proxy")
-        except KubeError as error:
-            rule = format_rule(PODS, "get", "proxy")
-            refused = f"this rule allows it: {rule}" if error.status == HTTPStatus.FORBIDDEN else ""
-            raise ScrapeFailedError(
-                error.message, refused or f"kubectl get --raw {endpoint.path} shows the answer"
-            ) from error
-        receive(text)
-        # Without metrics the container's figures alone would look like a scrape.
-        if b"# TYPE" in text and endpoint.instance == next(iter(self._operator.pods)):
-            with self._lock:
-                figures, self._container_figures = self._container_figures, b""
-            receive(b"\n" + figures + self._format_limits(endpoint.instance))
-        return "text/plain"
-
-    def _format_limits(self, pod: str) -> bytes:
-        """Format the container's limits as kube-state-metrics does."""
-        labels = {"container": self._operator.container, "namespace": self._operator.namespace, "pod": pod}
-        return "".join(
-            f"{series_key(_LIMITS, [*labels.items(), ('resource', name)])} {value}\n"
-            for name, value in self._operator.limits.items()
-        ).encode()
-
-    def _follow_container(self) -> None:
-        """Read CPU throttling and memory of the leader's container from its kubelet, if allowed."""
-        pod, node = next(iter(self._operator.pods.items()))
-        path = f"/api/v1/nodes/{node}/proxy/metrics/cadvisor"
-        marks = (f'pod="{pod}"'.encode(), f'container="{self._operator.container}"'.encode())
-        series = tuple(name.encode() for name in _CONTAINER_SERIES)
-
-        def read() -> bytes:
-            lines = self._client.get_text(path, "Node/proxy").split(b"\n")
-            # Without the kubelet's own times: that of the scrape counts.
-            return b"".join(
-                line[: line.rindex(b"}") + 1] + b" " + line[line.rindex(b"}") + 1 :].split()[0] + b"\n"
-                for line in lines
-                if line.startswith(series) and all(mark in line for mark in marks)
+    def _wait_for_operator_pods(self) -> None:
+        watch, deadline = self._objects.operator_watch, time.monotonic() + _MAX_LIST_SECONDS
+        while not watch.is_settled and time.monotonic() < deadline and not self._interrupted.wait(_POLL_SECONDS / 5):
+            self._tasks.check()
+        if watch.has_listed and not self._objects.get_operator_pods():
+            operator = self._operator
+            cause = f": {operator.replica_failure}" if operator.replica_failure else ""
+            raise NothingToAnalyseError(
+                f"the operator has no Pod, so nothing is reconciled{cause}",
+                where=self._title,
+                hint=f"kubectl -n {operator.namespace} describe replicasets -l '{operator.pod_selector}'",
             )
 
-        what, rule = "CPU throttling and memory of the container", format_rule(_NODES, "get", "proxy")
-        is_over = False
-        while not is_over:
-            with suppress(KubeError):
-                found = self._permissions.attempt(what, rule, read)
-                if found is None:
+    def _observe(self, schedule: ScrapeSchedule, scrapes: _Scrapes) -> None:
+        is_first, has_answered = True, False
+        while True:
+            self._follow_pods(schedule, is_replacement=not is_first)
+            is_first = False
+            if self._interrupted.wait(_POLL_SECONDS):
+                return
+            self._tasks.check()
+            # Read before the scrapes are collected, so that none is missed which they count.
+            is_complete = self._is_complete()
+            is_scraping = any(observer.is_scraping for observer in self._observers.values())
+            while not self._delivered.empty():
+                scrapes.add(self._delivered.get())
+            elapsed, seconds = time.monotonic() - schedule.start_monotonic, self._plan.seconds
+            self._reporter.update(f"observing: {min(elapsed, seconds):.0f} of {seconds:.0f} s{scrapes.state}")
+            patience_seconds = _PATIENCE_SECONDS if self._objects.has_objects else _MAX_LIST_SECONDS
+            if not is_complete and elapsed < patience_seconds:
+                continue
+            self._objects.release()
+            if not self._observers and not self._objects.path.stat().st_size:
+                missing = "; ".join(f"{note.where}: {note.message}" for note in self._objects.list_notes())
+                raise InputNotFoundError(f"nothing could be read. {missing}", where=self._title)
+            if elapsed >= seconds + (_LAST_SCRAPE_SECONDS if is_scraping else 0.0):
+                return
+            if self.on_snapshot is None or scrapes.kept is None or elapsed > _MAX_LIST_SECONDS * 2:
+                scrapes.kept = None
+            elif is_complete or not has_answered:
+                has_answered = True
+                if self.on_snapshot(self._take_snapshot(schedule, scrapes, is_complete=is_complete)):
                     return
-                with self._lock:
-                    self._container_figures = found
-            is_over = self._cancellation.wait(_CONTAINER_SECONDS)
+                scrapes.kept = None if is_complete else scrapes.kept
+
+    def _follow_pods(self, schedule: ScrapeSchedule, *, is_replacement: bool) -> None:
+        """Start to observe new Pods, and stop for those that have ended."""
+        pods = {pod.uid: pod for pod in self._objects.get_operator_pods() if pod.phase not in _ENDED_PHASES}
+        for uid, observer in self._observers.items():
+            observer.pod, observer.is_gone = pods.get(uid, observer.pod), uid not in pods
+        for uid, pod in pods.items():
+            if uid not in self._observers:
+                path = self._folder / f"pod-{len(self._observers)}.log"
+                self._observers[uid] = PodObserver(self._client, self._tasks, self._operator, pod, path)
+                self._observers[uid].start(schedule, is_replacement=is_replacement)
+
+    def _is_complete(self) -> bool:
+        observers = [observer for observer in self._observers.values() if not observer.is_gone]
+        has_pods = all(observer.log.has_past and observer.has_first_scrapes for observer in observers)
+        return has_pods and self._objects.has_objects and self._objects.has_events
+
+    def _take_snapshot(self, schedule: ScrapeSchedule, scrapes: _Scrapes, *, is_complete: bool) -> Snapshot:
+        outcome = self._save(schedule, scrapes)
+        limits = () if scrapes.has_metrics else ((outcome.end, self._make_limits()),)
+        return Snapshot(self.details, outcome, (*(scrapes.kept or ()), *limits), is_complete)
+
+    def _make_limits(self) -> Exposition:
+        """Return the limits for an observation without metrics, in which not even one scrape may have ended."""
+        samples = make_target_samples(self._get_latest_operator(), self._operator.name, is_up=False)
+        return Exposition(samples, {}, 0, ended=True)
+
+    def _save(self, schedule: ScrapeSchedule, scrapes: _Scrapes) -> Outcome:
+        """Write the files of `details` as far as they have come."""
+        self._objects.release()
+        self._objects.copy_to(self._folder / "objects.jsonl")
+        merge_logs([observer.log for observer in self._observers.values()], self._folder / "operator.log")
+        end = round(self._client.now(), 3)
+        notes = [*self._get_latest_operator().notes, *self._objects.list_notes()]
+        notes += [note for observer in self._observers.values() for note in observer.list_notes()]
+        if scrapes.succeeded and not scrapes.has_metrics:
+            notes.append(ReadNote(where="the operator's metrics", message="not used: a rate takes two scrapes"))
+        if self._interrupted.is_set():
+            passed = f"ended early after {end - schedule.start_time:.0f} s of {self._plan.seconds:g} s"
+            notes.insert(0, ReadNote(where="observation", message=passed))
+        return Outcome(schedule.start_time, end, scrapes.succeeded, scrapes.failed, tuple(dict.fromkeys(notes)))

@@ -55,9 +55,14 @@ class _Metadata(_OwnedMetadata, rename="camel"):
     finalizers: list[str] | None = None
 
 
+class _RaySpec(msgspec.Struct, rename="camel"):
+    managed_by: str | None = None
+
+
 class _RayObject(msgspec.Struct):
     metadata: _Metadata
     status: RayStatus | None = None
+    spec: _RaySpec | None = None
 
 
 class _Gate(msgspec.Struct):
@@ -242,6 +247,7 @@ class ObjectDecoder:
             # The server's field is the end of the grace period.
             deleting_since=None if deleted is None else deleted - metadata.deletion_grace_period_seconds,
             writers=writers,
+            managed_by=item.spec.managed_by if isinstance(item, _RayObject) and item.spec else None,
             statements=tuple(_list_statements(item, writers)),
             **_read_status(item, self._kind.name),
         )

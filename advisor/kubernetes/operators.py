@@ -2,8 +2,8 @@
 
 import posixpath
 import re
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Final, TypeVar
@@ -19,8 +19,10 @@ from advisor.knowledge.defaults import CONFIGURATION_FIELDS, METRICS_PORT, OPERA
 from advisor.knowledge.profile import Profile, matches_pattern
 from advisor.knowledge.profiles import KUBERAY, PROFILES
 from advisor.kubernetes.client import KubeClient
-from advisor.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, LEASES, PODS, Kind, Selection
+from advisor.kubernetes.deployment import Container, Deployment, expand_variables, read_config_map
+from advisor.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, Selection
 from advisor.kubernetes.objects import ObjectList
+from advisor.kubernetes.permissions import describe_failure, format_rule
 from advisor.kubernetes.pod_log import OPERATOR_SELECTORS
 from advisor.kubernetes.reader import KubeError
 from advisor.model.source_data import ReadNote, Setup
@@ -28,6 +30,7 @@ from advisor.model.source_data import ReadNote, Setup
 _T = TypeVar("_T")
 _PORT: Final = re.compile(r".*:(\d+)")
 _METRICS_PORT_NAMES: Final = ("metrics", "http-metrics", "http-prom", "monitoring")
+_USED_FLAGS: Final = ("config", "watch-namespace", "metrics-addr", "metrics-bind-address")
 _VERSION_LABEL: Final = "app.kubernetes.io/version"
 _USUAL_NAMESPACES: Final = ("ray-system", "kuberay", "kuberay-system", "kuberay-operator", "default")
 _VENDOR: Final = (
@@ -38,149 +41,32 @@ _VENDOR: Final = (
 )
 
 
-class _Struct(msgspec.Struct, rename="camel", frozen=True):
-    """A part of a Kubernetes object."""
-
-
-class _Metadata(_Struct, frozen=True):
-    name: str = ""
-    namespace: str = ""
-    labels: dict[str, str] | None = None
-
-
-class _Port(_Struct, frozen=True):
-    container_port: int
-    name: str = ""
-
-
-class _VolumeMount(_Struct, frozen=True):
-    name: str
-    mount_path: str
-    sub_path: str | None = None
-
-
-class _Resources(_Struct, frozen=True):
-    limits: dict[str, str | float] | None = None
-
-
-class _Container(_Struct, frozen=True):
-    name: str = ""
-    image: str = ""
-    command: tuple[str, ...] | None = None
-    args: tuple[str, ...] | None = None
-    ports: tuple[_Port, ...] | None = None
-    resources: _Resources = _Resources()
-    volume_mounts: tuple[_VolumeMount, ...] | None = None
-
-
-class _KeyToPath(_Struct, frozen=True):
-    key: str
-    path: str
-
-
-class _ConfigMapVolume(_Struct, frozen=True):
-    name: str = ""
-    items: tuple[_KeyToPath, ...] | None = None
-
-
-class _Volume(_Struct, frozen=True):
-    name: str
-    config_map: _ConfigMapVolume | None = None
-
-
-class _PodSpec(_Struct, frozen=True):
-    containers: tuple[_Container, ...] = ()
-    volumes: tuple[_Volume, ...] | None = None
-    node_name: str = ""
-
-
-class _PodStatus(_Struct, frozen=True):
-    phase: str = ""
-
-
-class _Pod(_Struct, frozen=True):
-    metadata: _Metadata = _Metadata()
-    spec: _PodSpec = _PodSpec()
-    status: _PodStatus = _PodStatus()
-
-
-class _Selector(_Struct, frozen=True):
-    match_labels: dict[str, str] | None = None
-
-
-class _DeploymentSpec(_Struct, frozen=True):
-    replicas: int = 1
-    selector: _Selector = _Selector()
-    template: _Pod = _Pod()
-
-
-class _Deployment(_Struct, frozen=True):
-    metadata: _Metadata = _Metadata()
-    spec: _DeploymentSpec = _DeploymentSpec()
-
-    @property
-    def title(self) -> str:
-        """Namespace and name."""
-        return f"{self.metadata.namespace}/{self.metadata.name}"
-
-
-class Permissions:
-    """Reads what the user may read, and notes the rest with the rule that would allow it."""
-
-    def __init__(self) -> None:
-        self.notes: list[ReadNote] = []
-
-    def attempt(self, what: str, rule: str, read: Callable[[], _T]) -> _T | None:
-        """Return what ``read`` returns, None if the server refuses or lacks it.
-
-        A server that does not answer, or does not accept the credentials, is a KubeError.
-        """
-        try:
-            return read()
-        except KubeError as error:
-            self.note(what, rule, error)
-            return None
-
-    def note(self, what: str, rule: str, error: KubeError) -> None:
-        """Note why something is not read; raise the error if nothing else can be read either."""
-        if error.status in (0, HTTPStatus.UNAUTHORIZED):
-            raise error
-        refused = error.status == HTTPStatus.FORBIDDEN
-        message = f"not read, since your user may not; this rule allows it: {rule}" if refused else error.message
-        self.notes.append(ReadNote(where=what, message=message))
-
-
-def format_rule(kind: Kind, verbs: str = "get, list, watch", subresource: str = "") -> str:
-    """Format the line of a Role that allows something."""
-    resource = f"{kind.plural}/{subresource}" if subresource else kind.plural
-    return f'{{apiGroups: ["{kind.group}"], resources: ["{resource}"], verbs: [{verbs}]}}'
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class InstalledOperator:
-    """An operator's running Pods and settings."""
+    """An operator's Deployment and settings."""
 
     namespace: str
     name: str  # of its Deployment
     profile: Profile
     container: str
-    pods: dict[str, str]  # nodes by running Pod, the leader first
+    pod_selector: str
     metrics_port: int
     setup: Setup
     limits: dict[str, float] = field(default_factory=dict)  # cpu in cores, memory in bytes
     watched_namespaces: tuple[str, ...] = ()  # empty for all
+    replica_failure: str = ""  # why the Deployment cannot create Pods, in its own words
+    notes: tuple[ReadNote, ...] = ()  # settings that could not be read
 
 
 @dataclass(frozen=True, slots=True)
 class _Found:
-    deployment: _Deployment
+    deployment: Deployment
     profile: Profile
-    container: _Container
+    container: Container
 
 
 def find_operator(
     reader: KubeClient,
-    permissions: Permissions,
     *,
     profile: Profile | None = None,
     namespace: str = "",
@@ -192,7 +78,7 @@ def find_operator(
     ``own_namespace`` and the usual ones are searched if the user may not read all. Without the ``name`` of its
     Deployment it is found by labels, container and image.
 
-    It is a NothingToAnalyseError if none runs, an UnknownNameError if there are several.
+    It is a NothingToAnalyseError if there is none or it is scaled to zero, an UnknownNameError if there are several.
     """
     wanted = profile or KUBERAY
     # Labels find the usual installations without reading every Deployment of a large cluster.
@@ -207,25 +93,34 @@ def find_operator(
             where="cluster",
             hint="choose one with --namespace, or --operator NAME for its Deployment",
         )
-    return _read_operator(reader, permissions, found[0])
+    deployment = found[0].deployment
+    if deployment.spec.replicas == 0:
+        raise NothingToAnalyseError(
+            "the operator is scaled to zero, so nothing is reconciled",
+            where=deployment.title,
+            hint=f"kubectl -n {deployment.metadata.namespace} scale deployment {deployment.metadata.name} --replicas=1",
+        )
+    return _read_operator(reader, found[0])
 
 
 def _list_deployments(
     reader: KubeClient, selectors: Sequence[str], namespace: str, own_namespace: str
-) -> tuple[list[_Deployment], str]:
+) -> tuple[list[Deployment], str]:
     """Return the Deployments of the first selector that has any, and the namespace searched ("" for all)."""
-    found: list[_Deployment] = []
+    found: list[Deployment] = []
     try:
         for selector in selectors:
-            if found := list(_list(reader, Selection(DEPLOYMENTS, namespace, selector), _Deployment)):
+            if found := list(_list(reader, Selection(DEPLOYMENTS, namespace, selector), Deployment)):
                 break
     except KubeError as error:
         if error.status != HTTPStatus.FORBIDDEN:
             raise
-        readable = {}
-        for one in () if namespace else dict.fromkeys(filter(None, (own_namespace, *_USUAL_NAMESPACES))):
-            with suppress(KubeError):
-                readable[one], _ = _list_deployments(reader, selectors, one, "")
+        names = () if namespace else dict.fromkeys(filter(None, (own_namespace, *_USUAL_NAMESPACES)))
+        with ThreadPoolExecutor(len(_USUAL_NAMESPACES) + 1) as pool:
+            lists = {name: pool.submit(_list_deployments, reader, selectors, name, "") for name in names}
+        readable = {
+            name: done.result()[0] for name, done in lists.items() if not isinstance(done.exception(), KubeError)
+        }
         if not readable:
             hint = f"name the operator's namespace with --namespace; this rule allows it: {format_rule(DEPLOYMENTS)}"
             raise KubeError(error.message, where=error.where, hint=hint, status=error.status) from error
@@ -250,7 +145,7 @@ def _list(reader: KubeClient, selection: Selection, kind: type[_T]) -> Iterator[
             return
 
 
-def _recognise(deployment: _Deployment, profiles: Sequence[Profile], name: str) -> _Found | None:
+def _recognise(deployment: Deployment, profiles: Sequence[Profile], name: str) -> _Found | None:
     """Return the operator that a Deployment runs, None for anything else."""
     if name and deployment.metadata.name != name:
         return None
@@ -266,7 +161,7 @@ def _recognise(deployment: _Deployment, profiles: Sequence[Profile], name: str) 
     return None
 
 
-def _is_operator(deployment: _Deployment, container: _Container, profile: Profile) -> bool:
+def _is_operator(deployment: Deployment, container: Container, profile: Profile) -> bool:
     if container.name == profile.container:
         return True
     if profile.is_kuberay:
@@ -280,7 +175,7 @@ def _is_operator(deployment: _Deployment, container: _Container, profile: Profil
 
 
 def _make_absence(
-    reader: KubeClient, deployments: Sequence[_Deployment], profile: Profile, scope: str, name: str
+    reader: KubeClient, deployments: Sequence[Deployment], profile: Profile, scope: str, name: str
 ) -> NothingToAnalyseError:
     """Return the error that says why there is no operator."""
     where = f"namespace {scope}" if scope else "cluster"
@@ -312,29 +207,39 @@ def _has_served_clusters(reader: KubeClient, namespace: str) -> bool:
         return False
 
 
-def _read_operator(reader: KubeClient, permissions: Permissions, found: _Found) -> InstalledOperator:
+def read_again(reader: KubeClient, operator: InstalledOperator) -> InstalledOperator:
+    """Return an operator's present settings, or the known ones if they cannot be read."""
+    try:
+        answer = reader.get(Selection(DEPLOYMENTS, operator.namespace), operator.name)
+        found = _recognise(msgspec.json.decode(answer, type=Deployment), (operator.profile,), operator.name)
+    except (KubeError, msgspec.DecodeError):
+        return operator
+    return operator if found is None else _read_operator(reader, found)
+
+
+def _read_operator(reader: KubeClient, found: _Found) -> InstalledOperator:
     deployment, container = found.deployment, found.container
-    namespace = deployment.metadata.namespace
-    pods = _list_running_pods(reader, deployment)
-    flags = flag_values((*(container.command or ())[1:], *(container.args or ())))
-    leader = permissions.attempt(
-        "the leader's Lease", format_rule(LEASES, "get"), lambda: _find_leader(reader, found, flags, pods)
-    )
-    configuration = None
-    if (path := flags.get("config")) is not None:
-        configuration = permissions.attempt(
-            f"the configuration file {path}",
-            format_rule(CONFIG_MAPS, "get"),
-            lambda: _read_configuration(reader, found, path),
-        )
-    known = configuration or {}
-    image_version = container.image.rpartition("@")[0] or container.image
-    tag = image_version.rpartition("/")[2].partition(":")[2]
-    numbers = {
-        name: float(value)
-        for name in CONFIGURATION_FIELDS.values()
-        if isinstance(value := known.get(name), int | float)
+    namespace, args = deployment.metadata.namespace, (*(container.command or ()), *(container.args or ()))
+    written = flag_values((*(container.command or ())[1:], *(container.args or ())))
+    flags = {
+        name: expand_variables(reader, namespace, container, value)
+        for name, value in written.items()
+        if name in _USED_FLAGS
     }
+    notes, configuration = [], None
+    if (path := flags.get("config")) is not None:
+        try:
+            configuration = _read_configuration(reader, found, path)
+        except KubeError as error:
+            message = describe_failure(error, format_rule(CONFIG_MAPS, "get"))
+            notes.append(ReadNote(where=f"the configuration file {path}", message=message))
+    known = configuration or {}
+    # KubeRay, ray-operator/main.go: with a configuration file the flag does not count.
+    watched = str((flags.get("watch-namespace") if path is None else known.get("watchNamespace")) or "")
+    if "$(" in watched:
+        message = "its value is not known, so the objects of all namespaces are taken for this operator's"
+        notes.append(ReadNote(where="--watch-namespace", message=message))
+        watched = ""
     address = known.get("metricsAddr") or flags.get("metrics-addr") or flags.get("metrics-bind-address")
     limits = container.resources.limits or {}
     return InstalledOperator(
@@ -342,54 +247,37 @@ def _read_operator(reader: KubeClient, permissions: Permissions, found: _Found) 
         name=deployment.metadata.name,
         profile=found.profile,
         container=container.name,
-        pods=dict(sorted(pods.items(), key=lambda one: one[0] != leader)),
+        pod_selector=deployment.spec.selector.format(),
         metrics_port=_find_metrics_port(found, str(address or "")),
         setup=Setup(
-            version=tag or (deployment.metadata.labels or {}).get(_VERSION_LABEL),
-            args=(*(container.command or ()), *(container.args or ())),
+            version=_find_version(found),
+            args=args,
             profile=found.profile.name,
-            configuration=None if configuration is None else numbers,
+            configuration=None if configuration is None else _select_numbers(configuration),
+            namespace=namespace,
+            deployment=deployment.metadata.name,
+            container=container.name,
         ),
         limits={
             name: value for name in ("cpu", "memory") if (value := parse_cores(str(limits.get(name, "")))) is not None
         },
-        watched_namespaces=tuple(
-            one for one in str(known.get("watchNamespace") or flags.get("watch-namespace") or "").split(",") if one
-        ),
+        watched_namespaces=tuple(dict.fromkeys(filter(None, watched.split(",")))),
+        replica_failure=deployment.replica_failure,
+        notes=tuple(notes),
     )
 
 
-def _list_running_pods(reader: KubeClient, deployment: _Deployment) -> dict[str, str]:
-    """Return the running Pods of a Deployment with their nodes; at least one."""
-    title = deployment.title
-    if deployment.spec.replicas == 0:
-        raise NothingToAnalyseError(
-            "the operator is scaled to zero, so nothing is reconciled",
-            where=title,
-            hint=f"kubectl -n {deployment.metadata.namespace} scale deployment {deployment.metadata.name} --replicas=1",
-        )
-    labels = ",".join(f"{key}={value}" for key, value in (deployment.spec.selector.match_labels or {}).items())
-    pods = list(_list(reader, Selection(PODS, deployment.metadata.namespace, labels), _Pod))
-    running = {one.metadata.name: one.spec.node_name for one in pods if one.status.phase == "Running"}
-    if not running:
-        states = ", ".join(f"{one.metadata.name} is {one.status.phase}" for one in pods) or "it has none"
-        raise NothingToAnalyseError(
-            f"the operator has no running Pod: {states}",
-            where=title,
-            hint=f"kubectl -n {deployment.metadata.namespace} describe pods -l {labels}",
-        )
-    return running
+def _find_version(found: _Found) -> str | None:
+    image = found.container.image.rpartition("@")[0] or found.container.image
+    return image.rpartition("/")[2].partition(":")[2] or (found.deployment.metadata.labels or {}).get(_VERSION_LABEL)
 
 
-def _find_leader(reader: KubeClient, found: _Found, flags: dict[str, str], pods: dict[str, str]) -> str:
-    """Return the Pod that holds the lease; "" if unknown."""
-    if len(pods) == 1 or found.profile.lease is None:
-        return next(iter(pods)) if len(pods) == 1 else ""
-    namespace = flags.get("leader-election-namespace") or found.deployment.metadata.namespace
-    lease = msgspec.json.decode(reader.get(Selection(LEASES, namespace), found.profile.lease))
-    holder: str = lease.get("spec", {}).get("holderIdentity") or ""
-    # controller-runtime, pkg/leaderelection: the identity is the host name, "_" and a UUID.
-    return holder.rpartition("_")[0]
+def _select_numbers(configuration: dict[str, object]) -> dict[str, float]:
+    return {
+        name: float(value)
+        for name in CONFIGURATION_FIELDS.values()
+        if isinstance(value := configuration.get(name), int | float)
+    }
 
 
 def _read_configuration(reader: KubeClient, found: _Found, path: str) -> dict[str, object]:
@@ -402,8 +290,7 @@ def _read_configuration(reader: KubeClient, found: _Found, path: str) -> dict[st
         raise KubeError("it is in no ConfigMap, so its values are not known", status=HTTPStatus.NOT_FOUND)
     inside = mount.sub_path or posixpath.relpath(posixpath.normpath(path), mount.path)
     key = next((one.key for one in volume.items or () if posixpath.normpath(one.path) == inside), inside)
-    answer = reader.get(Selection(CONFIG_MAPS, found.deployment.metadata.namespace), volume.name)
-    text = (msgspec.json.decode(answer).get("data") or {}).get(key, "")
+    text = read_config_map(reader, found.deployment.metadata.namespace, volume.name).get(key, "")
     try:
         content = yaml.safe_load(text)
     except yaml.YAMLError as error:

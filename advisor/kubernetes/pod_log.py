@@ -7,7 +7,7 @@ is. Lines that the kubelet has rotated away in between are lost without notice.
 
 import re
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from http import HTTPStatus
 from math import ceil
@@ -21,7 +21,7 @@ from advisor.kubernetes.client import KubeClient
 from advisor.kubernetes.informer import make_backoff
 from advisor.kubernetes.kinds import PODS, ObservedObject, Selection
 from advisor.kubernetes.objects import ObjectDecoder
-from advisor.kubernetes.reader import AnswerStream, KubeError, SilenceError, Wait, split_lines
+from advisor.kubernetes.reader import KubeError, SilenceError, Wait, split_lines
 
 _DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 """Annotation with the name of a Pod's main container."""
@@ -98,7 +98,8 @@ class PodLog:
     """The log of the Pods that are found, as one stream.
 
     ``find`` is called before each connection. ``wait`` sleeps between attempts, and returns whether to end. Without
-    ``since_seconds`` the first Pod's log is read from its start.
+    ``since_seconds`` the first Pod's log is read from its start. With ``keep_times`` each line keeps the kubelet's time
+    and a space before it.
     """
 
     def __init__(
@@ -108,6 +109,7 @@ class PodLog:
         wait: Wait,
         *,
         since_seconds: int | None = None,
+        keep_times: bool = False,
         monotonic: Callable[[], float] = time.monotonic,
         random: Callable[[], float] = evenly,
     ) -> None:
@@ -115,6 +117,7 @@ class PodLog:
         self._find = find
         self._wait = wait
         self._since_seconds = since_seconds
+        self._keep_times = keep_times
         self._monotonic = monotonic
         self._backoff = make_backoff(random)
         self._uid = ""
@@ -127,7 +130,7 @@ class PodLog:
         self.problem = ""  # why no log is followed now
 
     def chunks(self) -> Iterator[bytes]:
-        """Yield whole lines as they come, without the kubelet's times, until ``wait`` returns True."""
+        """Yield whole lines as they come, until ``wait`` returns True."""
         while True:
             began = self._monotonic()
             try:
@@ -143,15 +146,23 @@ class PodLog:
             if self._wait(seconds):
                 return
 
+    def read_past(self, pod: ObservedObject, text: bytes) -> bytes:
+        """Return the new lines of a log that was read separately, with times; `chunks` continues after them."""
+        self._select(pod)
+        return b"".join(self._new_lines((text if text.endswith(b"\n") else text + b"\n",))) if text else b""
+
+    def _select(self, pod: ObservedObject) -> None:
+        if pod.uid != self._uid:
+            self._uid, self._last = pod.uid, _LastLine()
+        self.pod = pod.key
+
     def _one_connection(self) -> Iterator[bytes]:
         found = self._find()
         if found is None:
             self.pod = ""
             raise KubeError("no running Pod of the operator is found")
         pod = found.pod
-        if pod.uid != self._uid:
-            self._uid, self._last = pod.uid, _LastLine()
-        self.pod = pod.key
+        self._select(pod)
         since_time = self._last.second()
         since_seconds = None if since_time else self._past_seconds()
         try:
@@ -181,7 +192,7 @@ class PodLog:
         # The API accepts whole seconds from 1 on.
         return max(1, ceil(self._since_seconds + now - self._first_opened))
 
-    def _new_lines(self, stream: AnswerStream) -> Iterator[bytes]:
+    def _new_lines(self, stream: Iterable[bytes]) -> Iterator[bytes]:
         last = self._last
         last.resume()
         for lines in split_lines(stream):
@@ -194,10 +205,22 @@ class PodLog:
                 elif last.is_repeated(stamp):
                     self.repeated += 1
                 else:
-                    kept.append(text)
+                    kept.append(line if self._keep_times else text)
             if kept:
                 self._backoff.reset()
                 yield b"\n".join((*kept, b""))
+
+
+def split_time(line: bytes) -> tuple[bytes, bytes]:
+    """Split a line into the kubelet's time, empty if it has none, and its text."""
+    stamp, _, text = line.partition(b" ")
+    return (stamp, text) if stamp[_T_AT : _T_AT + 1] == b"T" else (b"", line)
+
+
+def parse_time(stamp: bytes) -> float | None:
+    """Return the Unix time of a kubelet's time; None if it is invalid."""
+    order = _order(stamp)
+    return None if order is None else order[0] + float(f"0.{order[1]}")
 
 
 def _order(stamp: bytes) -> tuple[int, str] | None:

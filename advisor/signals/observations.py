@@ -68,7 +68,7 @@ class Observations:
         self._demand = DemandSeries(store, timeline, self._instances, digest)
         self._api_server = ApiServerSeries(store)
         self.scrapes = self._instances.scrape_times()
-        if not self.scrapes and (digest.records or timeline.changes) and setup.start and setup.end:
+        if not self.scrapes and (digest.records or timeline.changes or setup.deployment) and setup.start and setup.end:
             # Without metrics, log and objects are still analysed for the recorded time.
             self.scrapes = sorted({setup.start, setup.end})
         self.usual_pause_seconds = self._instances.usual_pause()

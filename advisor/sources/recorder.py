@@ -8,7 +8,7 @@ from typing import Protocol, Self
 
 import msgspec
 
-from advisor.errors import InputNotFoundError, OutputError
+from advisor.errors import InputNotFoundError, NothingToAnalyseError, OutputError
 from advisor.model.source_data import LogRecord, Series
 from advisor.sources.exposition_parser import Exposition
 from advisor.sources.object_export import ChangeLines, ChangeParser
@@ -31,6 +31,9 @@ class RecordingDetails:
     args: tuple[str, ...] = ()
     profile: str | None = None  # name of the built-in profile that the user chose, if any
     configuration: dict[str, float] | None = None  # numbers of the operator's configuration file by field
+    namespace: str | None = None
+    deployment: str | None = None
+    container: str | None = None
 
     def fill(self, others: Self) -> Self:
         """Return the details, with the others where they are empty."""
@@ -65,12 +68,14 @@ class Recorder:
             f"cannot be written: {error.strerror}", where=str(self._folder), hint="check the path and its permissions"
         )
 
-    def record(self, scraping: ScrapingRun, plan: ScrapePlan) -> Outcome:
-        """Scrape, and write the recording.
+    def record(
+        self, scraping: ScrapingRun, plan: ScrapePlan, find_details: Callable[[], RecordingDetails] = RecordingDetails
+    ) -> Outcome:
+        """Scrape, and write the recording; ``find_details`` fills what the given details lack, before and after.
 
-        If no scrape succeeds, the folder is as before, and an InputNotFoundError says so.
+        If the run raises an InputNotFoundError or a NothingToAnalyseError, the folder is as before.
         """
-        names = self._pseudonyms
+        names, given = self._pseudonyms, self._details
         try:
             spool = SampleSpool(self._folder / _METRICS)
         except OSError as error:
@@ -80,16 +85,18 @@ class Recorder:
             spool.take(time, names.exposition(exposition) if names else exposition)
 
         try:
+            self._details = given.fill(find_details())
             self._write_setup(interval=plan.interval)
             try:
                 outcome = scraping.run(take)
-            except InputNotFoundError:
+            except (InputNotFoundError, NothingToAnalyseError):
                 spool.close()
                 self.withdraw()
                 raise
             spool.sort()
             if spool.refused:
                 self.problems.append(f"samples of too many series were left out: {spool.refused}")
+            self._details = given.fill(find_details())
             self._write_setup(outcome.start, outcome.end, plan.interval)
             self._write_objects_and_log()
         except OSError as error:
@@ -135,6 +142,9 @@ class Recorder:
             **({} if details.profile is None else {"profile": details.profile}),
             **({} if details.configuration is None else {"configuration": details.configuration}),
         }
+        for key in ("namespace", "deployment", "container"):
+            if (name := getattr(details, key)) is not None:
+                setup[key] = name if self._pseudonyms is None else self._pseudonyms.get(name)
         part = self._folder / f"{_SETUP}.part"
         part.write_bytes(msgspec.json.format(msgspec.json.encode(setup), indent=1) + b"\n")
         part.replace(self._folder / _SETUP)

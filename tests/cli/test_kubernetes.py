@@ -1,64 +1,44 @@
 """`analyze --kubernetes` against an API server on loopback, with a simulated operator behind it."""
 
-import json
 import re
-import subprocess
-import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from datetime import UTC, datetime
 from itertools import product
-from pathlib import Path
-from typing import Any
 
 import pytest
 import yaml
 
+from tests.cli.live_cluster import Cluster, forbid, serve_cluster
 from tests.docs.pages import read_example
-from tests.kubernetes.fake_api_server import ApiServer, Asked, raw, served, write_kubeconfig
-from tests.kubernetes.operator_cluster import POD, install_operator, put_pulled_pod, simulated_metrics
-from tests.support import PATIENT_MAIN, ROOT
+from tests.kubernetes.fake_api_server import ApiServer, Asked, raw
+from tests.kubernetes.operator_cluster import (
+    POD,
+    get_metrics_path,
+    install_operator,
+    make_log_line,
+    put_deployment,
+    put_pulled_pod,
+    read_idle_metrics,
+    simulated_metrics,
+)
+from tests.support import ROOT
 
 WORKLOADS = ROOT / "advisor" / "examples" / "workloads"
 
 
-class Cluster:
-    """An API server, and the product run against it."""
-
-    def __init__(self, folder: Path, address: str, api: ApiServer) -> None:
-        self.api = api
-        self._folder = folder
-        self._kubeconfig = write_kubeconfig(folder / "kubeconfig", address)
-
-    def run(self, *args: str, program: str = "kuberay-advisor") -> "subprocess.CompletedProcess[str]":
-        """Run a command with the cluster's kubeconfig."""
-        start = f"import sys; sys.argv[0] = {program!r}; {PATIENT_MAIN}"
-        command = [sys.executable, "-c", start, *args, "--kubeconfig", str(self._kubeconfig)]
-        return subprocess.run(command, capture_output=True, text=True, check=False, timeout=60, cwd=self._folder)
-
-    def analyze(self, *args: str, seconds: int = 2, program: str = "kuberay-advisor") -> dict[str, Any]:
-        """Observe for some seconds, and return the report."""
-        done = self.run(
-            "analyze", *args, "--for", f"{seconds}s", "--interval", "0.5s", "--output", "json", program=program
-        )
-        assert done.returncode == 0, done.stderr
-        report: dict[str, Any] = json.loads(done.stdout)
-        return report
-
-
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    api = ApiServer()
-    with served(api) as address:
-        yield Cluster(tmp_path, address, api)
+def cluster(tmp_path, capsys):
+    with serve_cluster(tmp_path, capsys) as served_cluster:
+        yield served_cluster
 
 
 def test_an_operator_is_found_and_analysed_with_reads_alone(cluster: Cluster) -> None:
     install_operator(cluster.api, "--reconcile-concurrency=1", "--qps=100", "--burst=200")
     cluster.api.put(raw("RayCluster", "one"))
-    cluster.api.say(f"kuberay/{POD}", "2026-12-24T12:00:00.000000001Z", '{"level":"info","ts":"2026-12-24T12:00:00Z"}')
+    cluster.api.say(f"kuberay/{POD}", *make_log_line(time.time(), "a line"))
     with simulated_metrics(cluster.api, WORKLOADS / "burst.yaml"):
-        report = cluster.analyze("--kubernetes")
+        report = cluster.analyze("--kubernetes", seconds=2)
     settings = report["settings"]
     assert report["source"]["kind"] == "kubernetes"
     assert settings["version"] == "v1.7.0"
@@ -69,10 +49,10 @@ def test_an_operator_is_found_and_analysed_with_reads_alone(cluster: Cluster) ->
     assert cluster.api.verbs == {"GET"}
 
 
-def test_kubectl_plugin_defaults_to_the_cluster(cluster: Cluster) -> None:
+def test_kubectl_plugin_defaults_to_the_cluster(cluster: Cluster, monkeypatch) -> None:
     install_operator(cluster.api)
-    with simulated_metrics(cluster.api, WORKLOADS / "steady-arrivals.yaml"):
-        report = cluster.analyze("-n", "kuberay", program="/usr/local/bin/kubectl-kuberay_advisor")
+    monkeypatch.setattr("sys.argv", ["/usr/local/bin/kubectl-kuberay_advisor"])
+    report = cluster.analyze("-n", "kuberay")
     assert report["source"]["kind"] == "kubernetes"
 
 
@@ -84,9 +64,12 @@ def test_the_documented_role_allows_every_request(cluster: Cluster) -> None:
         for group, resource, verb in product(rule["apiGroups"], rule["resources"], rule["verbs"])
     }
     install_operator(cluster.api)
-    with simulated_metrics(cluster.api, WORKLOADS / "steady-arrivals.yaml"):
-        cluster.analyze("--kubernetes")
-    assert {access_of(asked) for asked in cluster.api.asked} <= allowed
+    cluster.api.forwarded[f"kuberay/{POD}"] = read_idle_metrics
+    cluster.analyze("--kubernetes")
+    used = {access_of(asked) for asked in cluster.api.asked}
+    assert ("", "pods/portforward", "get") in used
+    assert used <= allowed
+    assert cluster.api.verbs == {"GET"}
 
 
 def access_of(asked: Asked) -> tuple[str, str, str]:
@@ -95,20 +78,16 @@ def access_of(asked: Asked) -> tuple[str, str, str]:
         r"/(?:api|apis/(?P<group>[^/]+))/[^/]+(?:/namespaces/[^/]+)?/(?P<resource>[^/]+)(?P<name>/[^/]+)?(?P<sub>/[^/]+)?.*",
         asked.path,
     )
-    assert match is not None
+    assert match is not None, asked
     verb = "watch" if "watch" in asked.query else "get" if match["name"] else "list"
     return match["group"] or "", match["resource"] + (match["sub"] or ""), verb
-
-
-def forbid(*parts: str) -> Callable[[Asked], int | None]:
-    return lambda asked: 403 if any(part in asked.path for part in parts) else None
 
 
 def test_what_is_forbidden_is_left_out_and_named(cluster: Cluster) -> None:
     install_operator(cluster.api)
     cluster.api.refuse = forbid("/log", "/rayclusters", "/nodes/")
-    with simulated_metrics(cluster.api, WORKLOADS / "steady-arrivals.yaml"):
-        notes = {one["where"]: one["message"] for one in cluster.analyze("--kubernetes")["source"]["notes"]}
+    cluster.api.proxied[get_metrics_path()] = read_idle_metrics
+    notes = cluster.read_notes()
     assert '{apiGroups: [""], resources: ["pods/log"], verbs: [get]}' in notes["the log"]
     assert '{apiGroups: ["ray.io"], resources: ["rayclusters"]' in notes["objects of kind RayCluster"]
     assert 'resources: ["nodes/proxy"]' in notes["CPU throttling and memory of the container"]
@@ -118,12 +97,10 @@ def test_rights_in_one_namespace_are_enough(cluster: Cluster) -> None:
     install_operator(cluster.api, namespace="default")
     cluster.api.put(raw("RayCluster", "one", namespace="default"))
     cluster.api.refuse = lambda asked: None if "/namespaces/default/" in asked.path else 403
-    with simulated_metrics(cluster.api, WORKLOADS / "steady-arrivals.yaml"):
-        cluster.api.proxied = {
-            path.replace("/kuberay/", "/default/"): read for path, read in cluster.api.proxied.items()
-        }
-        report = cluster.analyze("--kubernetes")
+    cluster.api.proxied[get_metrics_path(namespace="default")] = read_idle_metrics
+    report = cluster.analyze("--kubernetes")
     assert report["source"]["object_changes"] == 1
+    assert "objects of kind RayCluster outside of default" in [note["where"] for note in report["source"]["notes"]]
 
 
 def test_view_role_in_two_namespaces_gets_start_phases(cluster: Cluster) -> None:
@@ -132,8 +109,10 @@ def test_view_role_in_two_namespaces_gets_start_phases(cluster: Cluster) -> None
     created = int(time.time()) - 70
     cluster.api.put(raw("RayCluster", "one", creationTimestamp=datetime.fromtimestamp(created, UTC).isoformat()))
     put_pulled_pod(cluster.api, created)
-    cluster.api.refuse = lambda asked: None if re.search("/(ray-system|team-a)/(?!.*/proxy)", asked.path) else 403
-    report = cluster.analyze("--kubernetes", seconds=4)
+    cluster.api.refuse = lambda asked: (
+        None if re.search("/(ray-system|team-a)/(?!.*/(proxy|portforward))", asked.path) else 403
+    )
+    report = cluster.analyze("--kubernetes")
     assert report["starts"][0]["phases"]["image_pull"] == 60.0
     assert report["findings"][0]["code"] == "insufficient-data"
     assert not report.get("ask")
@@ -150,8 +129,7 @@ def test_operator_config_file_overrides_its_flags(cluster: Cluster) -> None:
         container={"volumeMounts": [{"name": "config", "mountPath": "/etc/kuberay"}]},
         volumes=[{"name": "config", "configMap": {"name": "kuberay-config"}}],
     )
-    with simulated_metrics(cluster.api, WORKLOADS / "steady-arrivals.yaml"):
-        settings = cluster.analyze("--kubernetes")["settings"]
+    settings = cluster.analyze("--kubernetes")["settings"]
     assert (settings["qps"]["value"], settings["burst"]["value"]) == (50.0, 80.0)
 
 
@@ -173,6 +151,10 @@ def _two(api: ApiServer) -> None:
     install_operator(api, namespace="ray-system")
 
 
+def _without_pod(api):
+    put_deployment(api, status={"conditions": [{"type": "ReplicaFailure", "message": "exceeded quota: pods"}]})
+
+
 def _served_by_a_provider(api: ApiServer) -> None:
     """Beside an operator with another profile."""
     spec = {"selector": {}, "template": {"spec": {"containers": [{"name": "manager", "image": "kueue"}]}}}
@@ -186,7 +168,7 @@ def _served_by_a_provider(api: ApiServer) -> None:
         (lambda _: None, 4, ("no Deployment of KubeRay",)),
         (_two, 2, ("2 operators", "kuberay/kuberay-operator", "ray-system/kuberay-operator", "--namespace")),
         (lambda api: install_operator(api, replicas=0), 4, ("scaled to zero", "--replicas=1")),
-        (lambda api: install_operator(api, phase="Pending"), 4, (f"{POD} is Pending", "kubectl -n kuberay describe")),
+        (_without_pod, 4, ("no Pod", "exceeded quota: pods", "kubectl -n kuberay describe")),
         (_served_by_a_provider, 4, ("provider", "Kueue")),
     ],
 )
@@ -199,12 +181,25 @@ def test_without_one_running_operator_the_reason_is_shown(
     assert [part for part in parts if part not in done.stderr] == []
 
 
-def test_record_writes_setup_and_objects_of_a_cluster(cluster: Cluster, tmp_path: Path) -> None:
+def test_record_writes_setup_and_objects_of_a_cluster(cluster: Cluster) -> None:
     install_operator(cluster.api, "--qps=30")
     cluster.api.put(raw("RayCluster", "one"))
-    with simulated_metrics(cluster.api, WORKLOADS / "burst.yaml"):
-        done = cluster.run("record", "--kubernetes", "--for", "2s", "--interval", "0.5s", "--out", str(tmp_path / "it"))
-    assert done.returncode == 0, done.stderr
-    setup = json.loads((tmp_path / "it" / "setup.json").read_text())
-    assert (setup["version"], setup["args"]) == ("v1.7.0", ["/manager", "--qps=30"])
-    assert (tmp_path / "it" / "objects.jsonl.gz").exists()
+    recording = cluster.record()
+    setup = recording.setup()
+    assert (setup.version, setup.args) == ("v1.7.0", ("/manager", "--qps=30"))
+    assert (setup.namespace, setup.deployment, setup.container) == ("kuberay", "kuberay-operator", "kuberay-operator")
+    assert {change.name for change in recording.changes()} == {POD, "one"}
+
+
+def test_pseudonyms_cover_where_the_operator_runs(cluster):
+    install_operator(cluster.api, namespace="secret-team")
+    recording = cluster.record("--pseudonyms")
+    setup = recording.setup()
+    assert not {setup.namespace, setup.deployment, setup.container} & {"secret-team", "kuberay-operator", None}
+    assert [change.namespace for change in recording.changes()] == [setup.namespace]
+
+
+def test_record_leaves_no_folder_without_an_operator_pod(cluster, tmp_path):
+    _without_pod(cluster.api)
+    assert cluster.run("record", "--kubernetes", "--out", str(tmp_path / "it")).returncode == 4
+    assert not (tmp_path / "it").exists()

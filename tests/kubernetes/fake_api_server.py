@@ -6,16 +6,20 @@ import json
 import threading
 import time
 from collections.abc import Callable, Iterator
+from datetime import datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qs, urlsplit
 
+from wsproto.events import BytesMessage
+
 from advisor.kubernetes.client import ClientSettings, KubeClient, connect
-from advisor.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, LEASES, PULL_EVENTS
+from advisor.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, PULL_EVENTS, WORKLOADS
+from tests.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
 
 TOKEN: Final = "a-made-up-token"
-_KINDS: Final = {kind.name: kind for kind in (*KINDS.values(), DEPLOYMENTS, LEASES, CONFIG_MAPS, PULL_EVENTS)}
+_KINDS: Final = {kind.name: kind for kind in (*KINDS.values(), DEPLOYMENTS, CONFIG_MAPS, PULL_EVENTS, *WORKLOADS)}
 _PLURALS: Final = {kind.plural: kind for kind in _KINDS.values()}
 GONE: Final = (
     b'{"type": "ERROR", "object": {"kind": "Status", "code": 410, "message": "too old resource version",'
@@ -70,12 +74,24 @@ class ApiServer:
         log_begins_late: whether the answer for a log begins with its first line, as the kubelet's does.
         cuts: how often all streams have been cut.
         proxied: answers of Pods and nodes behind the proxy, by path.
+        forwarded: answers of Pods through a port-forward, by ``namespace/name``.
+        previous_logs: like ``logs``, for the container before the last restart.
+        hangs: whether a request gets no answer, for as long as that holds.
+        unserved: beginnings of paths that do not exist, as without a CRD.
+        clock_offset_seconds: how far the server's clock is ahead.
+        has_log_ages: whether ``sinceSeconds`` counts; most tests have logs of a fixed date.
     """
 
     def __init__(self) -> None:
         self.changed = threading.Condition()
         self.asked: list[Asked] = []
         self.proxied: dict[str, Callable[[], bytes]] = {}
+        self.forwarded: dict[str, Callable[[], bytes]] = {}
+        self.previous_logs: dict[str, list[tuple[str, str]]] = {}
+        self.hangs: Callable[[Asked], bool] = lambda _: False
+        self.unserved: tuple[str, ...] = ()
+        self.clock_offset_seconds = 0.0
+        self.has_log_ages = False
         self.page_objects = 500
         self.gone_as_event = False
         self.refuse: Refuse = lambda _: None
@@ -96,6 +112,10 @@ class ApiServer:
     def verbs(self) -> set[str]:
         """The methods that have been used."""
         return {one.method for one in self.asked}
+
+    def now(self) -> float:
+        """Unix time by the server's clock."""
+        return time.time() + self.clock_offset_seconds
 
     def put(self, body: dict[str, Any]) -> int:
         """Create or change an object; its version."""
@@ -184,7 +204,7 @@ class ApiServer:
         with self.changed:
             return version < self._oldest
 
-    def events(self, asked: Asked, plural: str, seconds: float) -> Iterator[bytes]:
+    def events(self, asked: Asked, plural: str, namespace: str, seconds: float) -> Iterator[bytes]:
         """The lines of a watch; the iteration ends when it is cut or its time is over."""
         version = int(asked.query["resourceVersion"])
         ends_at = time.monotonic() + seconds
@@ -203,7 +223,7 @@ class ApiServer:
                     continue
             for one in told:
                 version = one.version
-                if one.type == "BOOKMARK" or _matches(one.body, asked.query.get("labelSelector", "")):
+                if one.type == "BOOKMARK" or _matches(one.body, asked, namespace):
                     yield json.dumps({"type": one.type, "object": _shown(one.body, asked)}).encode() + b"\n"
             if is_over:
                 return
@@ -213,6 +233,9 @@ class ApiServer:
         since = asked.query.get("sinceTime", "")
         with self.changed:
             lines = self.logs.setdefault(pod, [])
+        oldest = (
+            self.now() - int(asked.query["sinceSeconds"]) if self.has_log_ages and "sinceSeconds" in asked.query else 0
+        )
         position = 0
         while True:
             with self.changed:
@@ -222,16 +245,16 @@ class ApiServer:
                 if not told and not is_over:
                     self.changed.wait(0.05)
                     continue
-            yield b"".join(f"{stamp} {text}\n".encode() for stamp, text in told if stamp[:19] >= since[:19])
+            if oldest:
+                told = [line for line in told if datetime.fromisoformat(line[0]).timestamp() >= oldest]
+            yield _format_log([line for line in told if line[0][:19] >= since[:19]], asked)
             if is_over:
                 return
 
     def _selected(self, asked: Asked, plural: str, namespace: str) -> list[dict[str, Any]]:
         found = []
         for body in self._objects[plural].values():
-            if namespace and body["metadata"]["namespace"] != namespace:
-                continue
-            if _matches(body, asked.query.get("labelSelector", "")):
+            if _matches(body, asked, namespace):
                 # As in a real list: an item does not say its kind.
                 found.append({part: value for part, value in _shown(body, asked).items() if part != "kind"})
         return found
@@ -241,10 +264,23 @@ def _key(body: dict[str, Any]) -> str:
     return f"{body['metadata']['namespace']}/{body['metadata']['name']}"
 
 
-def _matches(body: dict[str, Any], selector: str) -> bool:
-    labels = body["metadata"].get("labels") or {}
+def _matches(body: dict[str, Any], asked: Asked, namespace: str) -> bool:
+    return (
+        namespace in ("", body["metadata"]["namespace"])
+        and _has_all(body["metadata"].get("labels") or {}, asked.query.get("labelSelector", ""))
+        and _has_all(body, asked.query.get("fieldSelector", ""))
+    )
+
+
+def _has_all(values: dict[str, Any], selector: str) -> bool:
     terms = [term.partition("=") for term in selector.split(",") if term]
-    return all(labels.get(name) == value if is_equal else name in labels for name, is_equal, value in terms)
+    return all(values.get(name) == value if is_equal else name in values for name, is_equal, value in terms)
+
+
+def _format_log(lines: list[tuple[str, str]], asked: Asked) -> bytes:
+    tail = lines[-int(asked.query.get("tailLines", 0)) :]
+    text = "".join(f"{stamp} {line}\n" for stamp, line in tail).encode()
+    return text[: int(asked.query.get("limitBytes", len(text)))]
 
 
 def _shown(body: dict[str, Any], asked: Asked) -> dict[str, Any]:
@@ -261,26 +297,60 @@ class _Handler(BaseHTTPRequestHandler):
         """Answer as an API server does."""
         asked = self._note()
         api = self.server.api
+        with api.changed:
+            while api.hangs(asked) and asked.cuts == api.cuts:
+                api.changed.wait(0.05)
         if self.headers.get("Authorization") != f"Bearer {TOKEN}":
             self._status(401, "Unauthorized")
         elif status := api.refuse(asked):
             self._status(status, "refused by the test", api.refusal_headers)
+        elif asked.path.startswith(api.unserved):
+            self._status(404, "the server could not find the requested resource")
         else:
-            *_, last = parts = asked.path.strip("/").split("/")
-            namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts else ""
-            if asked.path in api.proxied:
-                self._whole(200, api.proxied[asked.path](), {})
-            elif last == "log":
-                parts_of_log = api.log_lines(asked, f"{namespace}/{parts[-2]}")
-                if api.log_begins_late:
-                    parts_of_log = itertools.chain([next(parts_of_log)], parts_of_log)
-                self._stream(parts_of_log, "text/plain")
-            elif last in _PLURALS and asked.query.get("watch") == "true":
-                self._watch(asked, last)
-            elif last in _PLURALS:
-                self._json(api.page(asked, last, namespace))
-            else:
-                self._one(asked, parts[-2], f"{namespace}/{last}")
+            self._route(asked)
+
+    def date_time_string(self, timestamp: float | None = None) -> str:
+        """The header Date."""
+        return super().date_time_string(self.server.api.now())
+
+    def _route(self, asked: Asked) -> None:
+        api = self.server.api
+        *_, last = parts = asked.path.strip("/").split("/")
+        namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts else ""
+        if asked.path in api.proxied:
+            self._whole(200, api.proxied[asked.path](), {})
+        elif "proxy" in parts:
+            self._status(503, "error trying to reach service: dial tcp 10.0.0.7:8080: connect: connection refused")
+        elif last == "portforward":
+            self._forward(asked, f"{namespace}/{parts[-2]}")
+        elif last == "log":
+            self._log(asked, f"{namespace}/{parts[-2]}")
+        elif last in _PLURALS and asked.query.get("watch") == "true":
+            self._watch(asked, last, namespace)
+        elif last in _PLURALS:
+            self._json(api.page(asked, last, namespace))
+        elif parts[-2] in _PLURALS:
+            self._one(asked, parts[-2], f"{namespace}/{last}")
+        else:
+            self._json({"kind": "APIResourceList"})
+
+    def _forward(self, asked: Asked, pod: str) -> None:
+        send, _ = accept_port_forward(self, int(asked.query["ports"]))
+        if (read := self.server.api.forwarded.get(pod)) is None:
+            send(BytesMessage(ERROR + b"error forwarding port: connection refused"))
+        else:
+            body = read()
+            send(BytesMessage(DATA + b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)))
+
+    def _log(self, asked: Asked, pod: str) -> None:
+        api = self.server.api
+        if "previous" not in asked.query:
+            parts = api.log_lines(asked, pod)
+            self._stream(itertools.chain([next(parts)], parts) if api.log_begins_late else parts, "text/plain")
+        elif pod in api.previous_logs:
+            self._whole(200, _format_log(api.previous_logs[pod], asked), {})
+        else:
+            self._status(400, "previous terminated container not found")
 
     def _refuse_write(self) -> None:
         """Refuse: whoever sends it fails its test by the verbs that are noted."""
@@ -299,10 +369,10 @@ class _Handler(BaseHTTPRequestHandler):
             api.changed.notify_all()
         return asked
 
-    def _watch(self, asked: Asked, plural: str) -> None:
+    def _watch(self, asked: Asked, plural: str, namespace: str) -> None:
         api = self.server.api
         if not api.is_gone(int(asked.query["resourceVersion"])):
-            self._stream(api.events(asked, plural, float(asked.query["timeoutSeconds"])), "application/json")
+            self._stream(api.events(asked, plural, namespace, float(asked.query["timeoutSeconds"])), "application/json")
         elif api.gone_as_event:
             self._stream(iter([GONE]), "application/json")
         else:
@@ -354,6 +424,7 @@ class _Handler(BaseHTTPRequestHandler):
 class _Server(ThreadingHTTPServer):
     daemon_threads = True
     block_on_close = False
+    request_queue_size = 128
 
     def __init__(self, api: ApiServer, port: int) -> None:
         super().__init__(("127.0.0.1", port), _Handler)

@@ -1,6 +1,7 @@
 """A cluster on loopback with a simulated KubeRay operator behind the API server's proxy."""
 
 import contextlib
+import json
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.request import urlopen
 
+from advisor.signals.series_names import CORE_SERIES
 from tests.kubernetes.fake_api_server import ApiServer, raw
 
 POD: Final = "kuberay-operator-0"
@@ -29,19 +31,64 @@ def make_container(*args: str, **more: Any) -> dict[str, Any]:
     }
 
 
-def install_operator(
-    api: ApiServer, *args: str, namespace: str = "kuberay", replicas: int = 1, phase: str = "Running", **more: Any
-) -> None:
-    """Put the operator's Deployment, Pod and Lease into a cluster."""
-    own = {"namespace": namespace, "labels": _LABELS}
+def install_operator(api, *args, namespace="kuberay", replicas=1, status=None, **more):
+    """Put the operator's Deployment and Pod into a cluster."""
+    put_deployment(api, *args, namespace=namespace, replicas=replicas, **more)
+    if replicas:
+        put_operator_pod(api, namespace=namespace, status=status)
+
+
+def put_deployment(api, *args, namespace="kuberay", replicas=1, status=None, **more):
     spec = {"containers": [make_container(*args, **more.pop("container", {}))], **more}
     deployment = {"replicas": replicas, "selector": {"matchLabels": _LABELS}, "template": {"spec": spec}}
-    api.put({"kind": "Deployment", "metadata": {"name": "kuberay-operator", **own}, "spec": deployment})
-    if replicas:
-        pod = {"metadata": {"name": POD, "uid": "uid-operator", **own}, "spec": spec | {"nodeName": NODE}}
-        api.put({"kind": "Pod", **pod, "status": {"phase": phase}})
-        lease = {"name": "ray-operator-leader", "namespace": namespace}
-        api.put({"kind": "Lease", "metadata": lease, "spec": {"holderIdentity": f"{POD}_a-uuid"}})
+    body = raw("Deployment", "kuberay-operator", namespace=namespace, labels=_LABELS)
+    api.put(body | {"spec": deployment, "status": status or {}})
+
+
+def put_operator_pod(api, name=POD, *, namespace="kuberay", status=None):
+    """Put a Pod of the operator, by default one that has been ready for an hour."""
+    started = format_time(api.now() - 3600)
+    ready = {
+        "phase": "Running",
+        "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": started}],
+        "containerStatuses": [{"name": "kuberay-operator", "state": {"running": {"startedAt": started}}}],
+    }
+    body = raw("Pod", name, namespace=namespace, labels=_LABELS, creationTimestamp=started)
+    api.put(body | {"spec": {"nodeName": NODE}, "status": status or ready})
+
+
+def make_crash_status(api, reason="OOMKilled"):
+    """The status of an operator in CrashLoopBackOff."""
+    ended = format_time(api.now() - 20)
+    container = {
+        "name": "kuberay-operator",
+        "restartCount": 14,
+        "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 5m0s restarting failed container"}},
+        "lastState": {
+            "terminated": {"reason": reason, "exitCode": 137 if reason == "OOMKilled" else 1, "finishedAt": ended}
+        },
+    }
+    conditions = [{"type": "Ready", "status": "False", "lastTransitionTime": ended}]
+    return {"phase": "Running", "conditions": conditions, "containerStatuses": [container]}
+
+
+def format_time(seconds):
+    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+
+
+def make_log_line(seconds, message):
+    """A line of the operator's log, after the kubelet's time."""
+    return format_time(seconds), json.dumps({"level": "info", "ts": format_time(seconds), "msg": message})
+
+
+def get_metrics_path(pod=POD, namespace="kuberay"):
+    return f"/api/v1/namespaces/{namespace}/pods/{pod}:8080/proxy/metrics"
+
+
+def read_idle_metrics():
+    names = [name for name in CORE_SERIES if name != "rest_client_requests_total"]
+    lines = [f'{name}{{controller="raycluster"}} {int("max" in name)}\n' for name in names]
+    return "".join((*lines, 'rest_client_requests_total{code="200",method="GET"} 9\n')).encode()
 
 
 @contextlib.contextmanager
@@ -58,7 +105,7 @@ def simulated_metrics(api: ApiServer, workload: Path) -> Iterator[None]:
                 found: bytes = answer.read()
                 return found
 
-        api.proxied[f"/api/v1/namespaces/kuberay/pods/{POD}:8080/proxy/metrics"] = lambda: read("/metrics")
+        api.proxied[get_metrics_path()] = lambda: read("/metrics")
         api.proxied[f"/api/v1/nodes/{NODE}/proxy/metrics/cadvisor"] = lambda: read("/metrics/cadvisor")
         try:
             yield
@@ -81,4 +128,4 @@ def put_pulled_pod(api: ApiServer, created: float) -> None:
     }
     api.put(raw("Pod", "pod", creationTimestamp=stamp(0)) | {"status": status})
     pod = {"kind": "Pod", "name": "pod", "uid": "uid-pod"}
-    api.put(raw("Event", "pod.1") | {"involvedObject": pod, "firstTimestamp": stamp(2)})
+    api.put(raw("Event", "pod.1") | {"involvedObject": pod, "reason": "Pulling", "firstTimestamp": stamp(2)})

@@ -1,0 +1,29 @@
+"""The few lines that an observation of a cluster prints after its first seconds."""
+
+from typing import Final
+
+from advisor.model.finding import FindingCode
+from advisor.model.formatting import format_age, format_names
+from advisor.model.report import Report
+from advisor.report.markup import printable
+
+_MAX_MESSAGE_CHARACTERS: Final = 400
+_NO_FAULT: Final = (FindingCode.HEALTHY, FindingCode.INSUFFICIENT_DATA)
+
+
+def format_first_answer(report: Report, *, is_complete: bool) -> str:
+    """Return the verdict and the leading reason; a few seconds without a fault do not show that all is well."""
+    seconds = format_age(report.source.window.seconds)
+    lines = [f"first answer, from {seconds}{'' if is_complete else ' and before everything was read'}:"]
+    lines.append("No cause found yet." if report.findings[0].code in _NO_FAULT else report.verdict)
+    for reason in report.reasons[:1]:
+        when = "" if reason.is_ongoing else f" (over, last seen {reason.last_seen})"
+        more = f" and {reason.object_count - 1} more" if reason.object_count > 1 else ""
+        message = " ".join(reason.message.split())
+        if len(message) > _MAX_MESSAGE_CHARACTERS:
+            message = f"{message[:_MAX_MESSAGE_CHARACTERS]}..."
+        lines.append(f"{reason.kind.value}{when}, {''.join(reason.objects[:1])}{more}: {message}")
+        lines.append(f"next step: {reason.next_step}")
+    if report.source.notes:
+        lines.append(f"incomplete: {format_names([note.where for note in report.source.notes], 4)}")
+    return "\n  ".join(map(printable, lines))

@@ -1,0 +1,1 @@
+"""The parts of a live observation, which `live_recording` puts together."""

@@ -1,0 +1,79 @@
+"""Runs commands against an API server on loopback."""
+
+import contextlib
+import json
+import signal
+import subprocess
+import sys
+
+from advisor.sources.recording import RecordingSource
+from tests.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
+from tests.support import run
+
+
+class Cluster:
+    """An API server, and the product run against it."""
+
+    def __init__(self, folder, address, api, capsys):
+        self.api = api
+        self._out = folder / "recording"
+        self._capsys = capsys
+        self._options = ("--kubeconfig", str(write_kubeconfig(folder / "kubeconfig", address)))
+
+    def run(self, *args):
+        code = run(*args, *self._options)
+        return subprocess.CompletedProcess(args, code, *self._capsys.readouterr())
+
+    def analyze(self, *args, seconds=0.2):
+        """Observe briefly, and return the report."""
+        done = self.run(
+            "analyze", *args, "--for", f"{seconds}s", "--interval", f"{max(seconds / 4, 0.1)}s", "--output", "json"
+        )
+        assert done.returncode == 0, done.stderr
+        return json.loads(done.stdout)
+
+    def read_notes(self):
+        return get_notes(self.analyze("--kubernetes"))
+
+    def record(self, *args):
+        done = self.run("record", "--kubernetes", "--for", "0.2s", "--interval", "0.1s", "--out", str(self._out), *args)
+        assert done.returncode == 0, done.stderr
+        return RecordingSource(self._out)
+
+    @contextlib.contextmanager
+    def start(self, *args):
+        """Run a command in a process of its own, and press Ctrl-C at the end of the block; it then has `output`."""
+        program = [sys.executable, "-c", "from advisor.cli import main; main()"]
+        command = [*program, *args, "--kubernetes", "--interval", "0.1s", *self._options]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            try:
+                yield process
+            finally:
+                process.send_signal(signal.SIGINT)
+                process.output, errors = process.communicate()
+        assert process.returncode == 0, errors
+
+    @contextlib.contextmanager
+    def recording(self):
+        """Record while the block lasts; the function that it yields reads the recording afterwards."""
+        with self.start("record", "--out", str(self._out)):
+            yield lambda: RecordingSource(self._out)
+
+    def count_requests(self, part):
+        return sum(part in asked.path for asked in self.api.asked)
+
+
+@contextlib.contextmanager
+def serve_cluster(folder, capsys):
+    api = ApiServer()
+    api.has_log_ages = True
+    with served(api) as address:
+        yield Cluster(folder, address, api, capsys)
+
+
+def get_notes(report):
+    return {note["where"]: note["message"] for note in report["source"]["notes"]}
+
+
+def forbid(*parts):
+    return lambda asked: 403 if any(part in asked.path for part in parts) else None
