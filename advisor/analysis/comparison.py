@@ -24,6 +24,7 @@ from advisor.model.formatting import format_change, format_value
 from advisor.model.report import Report
 from advisor.model.settings import Setting, Settings
 from advisor.model.signals import EpisodeKind
+from advisor.model.start import MIN_USUAL_START_SECONDS
 
 _LIMITS = {
     FindingCode.API_SERVER_SLOW: "the API server is now the limit",
@@ -150,6 +151,7 @@ _SUMMARIES = {
     Outcome.NO_CLEAR_CHANGE: "No clear change",
     Outcome.NOT_COMPARABLE: "The two cannot be compared",
 }
+_READY_TIMES = ("ready_seconds_mean", "ready_seconds_p95")
 _EVERYTHING = frozenset(Scaling)
 _BY_LOAD = _EVERYTHING - {Scaling.NONE}
 
@@ -168,7 +170,7 @@ def compare_reports(before: Report, after: Report, rules: ComparisonRules) -> Co
     obstacles = list(_obstacles(pair, load, rules))
     unjudged = frozenset(scaling for one in obstacles for scaling in one.unjudged)
     quantities = compare_quantities(pair, load, rules, unjudged)
-    outcome, reasons = _decide(quantities)
+    outcome, reasons = _decide(quantities, pair)
     if obstacles:
         outcome, reasons = Outcome.NOT_COMPARABLE, tuple(one.text for one in obstacles)
     comparable = outcome is not Outcome.NOT_COMPARABLE
@@ -249,7 +251,7 @@ def _load_differs(pair: ReportPair, load: LoadComparison, rules: ComparisonRules
     return f"{text} (the verdict {quiet[0]} is about a quiet episode)" if len(quiet) == 1 else text
 
 
-def _decide(quantities: Sequence[Quantity]) -> tuple[Outcome, tuple[str, ...]]:
+def _decide(quantities: Sequence[Quantity], pair: ReportPair) -> tuple[Outcome, tuple[str, ...]]:
     """Decide on the outcome by queue wait, ready time and errors, which must not contradict each other."""
     by_name = {one.name: one for one in quantities}
     waits, ready = list(_wait_votes(quantities)), list(_ready_votes(by_name))
@@ -263,8 +265,35 @@ def _decide(quantities: Sequence[Quantity]) -> tuple[Outcome, tuple[str, ...]]:
         return Outcome.NO_CLEAR_CHANGE, (f"some got better and some worse, {texts[0]}", *texts[1:])
     for trend, outcome in ((Trend.BETTER, Outcome.BETTER), (Trend.WORSE, Outcome.WORSE)):
         if trend in trends:
-            return outcome, tuple(text for _, text in sorted(votes, key=lambda vote: vote[0] is not trend))
+            texts = [text for _, text in sorted(votes, key=lambda vote: vote[0] is not trend)]
+            if objection := _find_objection(trend, by_name, pair):
+                return Outcome.NO_CLEAR_CHANGE, (f"{objection}, although {texts[0]}", *texts[1:])
+            return outcome, tuple(texts)
     return Outcome.NO_CLEAR_CHANGE, tuple(text for _, text in votes)
+
+
+def _find_objection(trend: Trend, quantities: Mapping[str, Quantity], pair: ReportPair) -> str:
+    """Return why users did not see a change for the better or worse; "" if they did, or if that is unknown."""
+    is_better = trend is Trend.BETTER
+    before, after = (_count_unready(view.report) for view in (pair.before, pair.after))
+    if before != after and (after > before) == is_better:
+        return f"{after} RayClusters are not ready at the end, against {before} before"
+    ready = [quantities[name] for name in _READY_TIMES if quantities[name].trend is not Trend.UNKNOWN]
+    trends = {quantity.trend for quantity in ready}
+    is_opposed = bool(trends - {trend, Trend.SAME})
+    # The queues of RayJobs and RayServices delay what comes after a cluster is ready.
+    is_only_queue = pair.controller == "raycluster" and quantities["error_ratio"].trend is not trend
+    if is_opposed or (trends == {Trend.SAME} and is_only_queue and before == after):
+        shown = next((quantity for quantity in ready if quantity.trend not in (trend, Trend.SAME)), ready[0])
+        times = " -> ".join(format_value(value or 0.0, shown.unit) for value in (shown.before, shown.after))
+        return f"clusters were not ready {'sooner' if is_better else 'later'} ({times})"
+    return ""
+
+
+def _count_unready(report: Report) -> int:
+    """Return the number of RayClusters at the end that have waited for long; suspended ones may be meant to."""
+    groups = report.unready.groups
+    return sum(group.count for group in groups if not group.is_suspended and group.seconds > MIN_USUAL_START_SECONDS)
 
 
 def _wait_votes(quantities: Sequence[Quantity]) -> Iterator[tuple[Trend, str]]:
@@ -283,7 +312,7 @@ def _wait_votes(quantities: Sequence[Quantity]) -> Iterator[tuple[Trend, str]]:
 
 def _ready_votes(quantities: Mapping[str, Quantity]) -> Iterator[tuple[Trend, str]]:
     """Judge mean and 0.95 quantile together: the mean alone depends on the order of the same work."""
-    known = [quantities[name] for name in ("ready_seconds_mean", "ready_seconds_p95")]
+    known = [quantities[name] for name in _READY_TIMES]
     known = [one for one in known if one.trend is not Trend.UNKNOWN]
     agreed = {one.trend for one in known}
     for one in known:

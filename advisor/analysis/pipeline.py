@@ -27,6 +27,7 @@ _OF_CLUSTERS = frozenset(
         "pending_pod_seconds",
         "ready_seconds_mean",
         "ready_seconds_p95",
+        "stuck_clusters",
         "unready_cluster_seconds",
         "unready_clusters_peak",
     )
@@ -201,6 +202,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         keys=signals.keys,
         namespaces=signals.namespaces,
         starts=loaded.starts,
+        unready=everything.demand.unready,
         timeline=loaded.timeline,
         profile=ProfileUsed(name=profile.name, title=profile.title, why=observed.choice.why),
         candidates=verdict.candidates,

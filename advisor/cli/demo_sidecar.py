@@ -94,7 +94,7 @@ class DemoSidecar:
 def _make_ready(start: PodStart, time: float) -> PodStart:
     """Play the kubelet, which the simulator lacks: divide the time until a Pod was ready."""
     steps = {step: start.created + share * (time - start.created) for step, share in _POD_STEPS.items()}
-    return PodStart(created=start.created, is_head=start.is_head, has_status=True, **steps)
+    return msgspec.structs.replace(PodStart(created=start.created, is_head=start.is_head, has_pull=True), **steps)
 
 
 class _Writers:

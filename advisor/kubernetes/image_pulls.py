@@ -40,8 +40,9 @@ class ImagePulls:
         if start is None:
             return None
         running = start.init_started or start.started or math.inf
-        if began is not None and began <= min(running, start.sandbox or math.inf):
-            return msgspec.structs.replace(start, sandbox=began)
+        if began is not None:
+            is_first_step = began <= min(running, start.sandbox or math.inf)
+            return msgspec.structs.replace(start, sandbox=began if is_first_step else start.sandbox, has_pull=True)
         if not self.is_readable and (start.sandbox or 0.0) >= running:
             # Either there was no pull, or the condition came late.
             return msgspec.structs.replace(start, sandbox=None)
@@ -62,7 +63,7 @@ class ImagePulls:
         """Log the first failed list; a watch that ends is usual, as Events may be rare."""
         if self.is_readable and not self._has_listed:
             self.is_readable = False
-            _LOGGER.warning("Event: %s; meanwhile image pulls are known by the status of Pods only", text)
+            _LOGGER.warning("Event: %s; meanwhile image pulls count as container creation", text)
 
     def _add(self, time: float, event: ObservedObject) -> None:
         if event.created is None:

@@ -60,6 +60,11 @@ def _list_foreign_text(report: Report) -> Iterator[tuple[str, str]]:
     findings = [*report.findings, *(one for episode in report.episodes for one in episode.findings)]
     keys = [(key.namespace, key.name) for key in report.keys]
     keys += [one.subject.partition("/")[::2] for one in findings if one.code is FindingCode.HOT_KEY]
+    unready = [key for group in report.unready.groups for key in group.names]
+    unready += [key for one in findings if one.code is FindingCode.BOTTLENECK_ELSEWHERE for key in one.subject.split()]
+    for namespace, _, name in (key.partition("/") for key in unready):
+        keys.append((namespace, name))
+        yield f"{name} --namespace={namespace}", f"{quote(name)} --namespace={quote(namespace)}"
     for namespace, name in keys:
         if name:
             yield f"{namespace}/{name}", quote(f"{namespace}/{name}")

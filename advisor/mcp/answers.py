@@ -164,19 +164,22 @@ def describe_starts(latest: LatestReport) -> Iterator[Paragraph]:
     report, mark = latest.report, Marker(latest.report)
     phases = {phase: found for phase in StartPhase if (found := report.figures.get(f"demand.start_seconds.{phase}"))}
     whole = sum(one.value for one in phases.values())
+    if unready := report_wording.unready_cells(report):
+        yield [report_wording.describe_unready(report)]
+        yield make_list("Not ready", (f"{mark(names)}: {wait}; longest {time}" for names, wait, time in unready))
     if whole:
         own = sum(one.value for phase, one in phases.items() if phase in OPERATOR_PHASES)
         mean = format_value(whole, Unit.SECONDS)
         yield [f"A new RayCluster waits {mean} on average, {own / whole:.0%} of it for the operator."]
         if not all(one.is_ready for one in report.starts):
-            yield ["Some were not ready when the observation ended, so their starts take longer."]
+            yield ["Those that were not ready when the observation ended are not in this average."]
         yield [f"The diagnosis is {_name_finding(report.findings[0])}."]
         yield make_list(
             f"Phases, from {mark(next(iter(phases.values())).origin)}",
             (f"{name}: {time} ({share})" for name, time, share in report_wording.start_cells(report)),
         )
     elif report.source.object_changes:
-        yield ["No RayCluster started in the diagnosed episode; observe the operator while some start."]
+        yield ["No RayCluster finished a start in the diagnosed episode."]
     else:
         yield [
             "Start phases are unknown: they need object changes (--kubernetes, the sidecar, or a recording with them)."

@@ -11,7 +11,7 @@ from advisor.model.settings import Settings
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
 from advisor.model.source_data import ReadNote
-from advisor.model.start import ClusterStart
+from advisor.model.start import ClusterStart, UnreadyClusters
 
 
 class TimelineSeries(msgspec.Struct, frozen=True, kw_only=True):
@@ -108,7 +108,8 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     keys: tuple[KeyLoad, ...]
     namespaces: tuple[NamespaceLoad, ...]
     timeline: Timeline | None = None  # None if the input has no samples over time
-    starts: tuple[ClusterStart, ...] = ()  # the slowest starts of RayClusters in the verdict's episode
+    starts: tuple[ClusterStart, ...] = ()  # the slowest starts of RayClusters in the whole observation
+    unready: UnreadyClusters = UnreadyClusters()  # at the end of the whole observation
     profile: ProfileUsed | None = None  # None in reports of older versions without profiles, which are about KubeRay
     candidates: tuple[PossibleCause, ...] = ()  # the possible causes if none is proven, the likeliest first
     ask: tuple[Question, ...] = ()  # the figures that would decide between them, the most informative first

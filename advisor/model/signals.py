@@ -10,6 +10,7 @@ from advisor.knowledge.profiles import KUBERAY
 from advisor.model.facts import ConcurrencyChange, ScalingPoint
 from advisor.model.settings import Settings
 from advisor.model.signal import Signal, Unit, Window, missing
+from advisor.model.start import UnreadyClusters
 
 UNSTATED: Final = "nobody stated it"
 """Reason for figures that only a facts file can contain; reports do not list them as missing."""
@@ -166,7 +167,10 @@ class DemandSignals(msgspec.Struct, frozen=True, kw_only=True):
     items_in_burst: Signal
     drain_seconds: Signal
     api_calls_per_item: Signal
-    start_seconds: dict[str, Signal] = {}  # mean seconds of each `StartPhase` until a RayCluster was ready
+    start_seconds: dict[str, Signal] = {}  # mean seconds of each `StartPhase`, of the starts that finished
+    # RayClusters that at the window's end have not been ready for longer than a usual start; suspended ones are not.
+    stuck_clusters: Signal = _unstated(Unit.COUNT)
+    unready: UnreadyClusters = UnreadyClusters()  # at the window's end
     # Clusters that exist and wait for something other than the operator's queue.
     clusters_pending: Signal = _unstated(Unit.COUNT)
     pods_pending: Signal = _unstated(Unit.COUNT)

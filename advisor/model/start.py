@@ -11,7 +11,8 @@ import msgspec
 class StartPhase(enum.StrEnum):
     """What a RayCluster waits for until it is ready, in order.
 
-    ``POD_PENDING`` is time before a Pod's containers run that cannot be divided further.
+    ``POD_PENDING`` is time before a Pod's containers run that cannot be divided further. ``IMAGE_PULL`` needs the
+    kubelet's Event; without one the same time is ``CONTAINER_CREATION``.
     """
 
     ADMISSION = "admission"
@@ -21,28 +22,52 @@ class StartPhase(enum.StrEnum):
     SCHEDULING = "scheduling"
     SANDBOX = "sandbox"
     IMAGE_PULL = "image_pull"
+    IMAGE_PULL_FAILURE = "image_pull_failure"
+    CONTAINER_CREATION = "container_creation"
     INIT_CONTAINERS = "init_containers"
     CONTAINER_START = "container_start"
+    CONTAINER_RESTARTS = "container_restarts"
     STATUS_WRITE = "status_write"
 
 
 START_PHASES: Final[Mapping[StartPhase, str]] = MappingProxyType(
     {
-        StartPhase.ADMISSION: "quota or Kueue",
+        StartPhase.ADMISSION: "queued (quota, Kueue or gates)",
         StartPhase.OPERATOR_QUEUE: "operator's queue",
         StartPhase.POD_CREATION: "Pod creation",
         StartPhase.POD_PENDING: "Pods pending",
         StartPhase.SCHEDULING: "scheduling",
         StartPhase.SANDBOX: "volumes and network",
         StartPhase.IMAGE_PULL: "image pull",
+        StartPhase.IMAGE_PULL_FAILURE: "failed image pulls",
+        StartPhase.CONTAINER_CREATION: "container creation",
         StartPhase.INIT_CONTAINERS: "init containers",
         StartPhase.CONTAINER_START: "containers until ready",
+        StartPhase.CONTAINER_RESTARTS: "container restarts",
         StartPhase.STATUS_WRITE: "operator's last status write",
     }
 )
 """What the phases are called."""
 OPERATOR_PHASES: Final = frozenset({StartPhase.OPERATOR_QUEUE, StartPhase.POD_CREATION, StartPhase.STATUS_WRITE})
 """The operator's own part of a start."""
+MIN_USUAL_START_SECONDS: Final = 60.0
+"""No shorter wait counts as stuck: with the image on the node, Ray needs over half of this to pass its probes."""
+_WAITS: Final = {
+    StartPhase.ADMISSION: "queued (suspended, scheduling gates or a quota)",
+    StartPhase.OPERATOR_QUEUE: "the operator's next reconcile is due",
+    StartPhase.POD_CREATION: "Pods are missing",
+    StartPhase.POD_PENDING: "{pod} is not ready",
+    StartPhase.SCHEDULING: "{pod} is not scheduled",
+    StartPhase.SANDBOX: "{pod} has a node, but no container yet",
+    StartPhase.IMAGE_PULL: "{pod}'s image is being pulled",
+    StartPhase.IMAGE_PULL_FAILURE: "{pod}'s image cannot be pulled",
+    StartPhase.CONTAINER_CREATION: "{pod}'s container does not start",
+    StartPhase.INIT_CONTAINERS: "{pod}'s init containers have not finished",
+    StartPhase.CONTAINER_START: "{pod} has started but is not ready",
+    StartPhase.CONTAINER_RESTARTS: "{pod}'s container does not stay up",
+    StartPhase.STATUS_WRITE: "the status is being written",
+}
+"""What is seen of a RayCluster that is in each phase."""
 
 
 class PodStart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -50,6 +75,8 @@ class PodStart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     ``sandbox`` is when volumes and network were ready, ``init_started`` when its first init container started,
     ``started`` when its last container did. ``has_status`` is false if only some times are known from outside.
+    ``has_pull`` says that an Event shows an image pull. The rest is found by following it over time: ``obstacle`` is
+    the phase in which it is held from ``obstacle_since`` on, ``admitted`` when its scheduling gates were removed.
     """
 
     created: float
@@ -61,6 +88,10 @@ class PodStart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     ready: float | None = None
     is_head: bool = False
     has_status: bool = True
+    has_pull: bool = False
+    obstacle: StartPhase | None = None
+    obstacle_since: float | None = None
+    admitted: float | None = None
 
 
 class ClusterStart(msgspec.Struct, frozen=True, kw_only=True):
@@ -74,3 +105,49 @@ class ClusterStart(msgspec.Struct, frozen=True, kw_only=True):
     seconds: float
     is_ready: bool
     phases: dict[StartPhase, float]
+
+
+class UnreadyGroup(msgspec.Struct, frozen=True, kw_only=True):
+    """RayClusters that are not ready and are seen to wait for the same thing."""
+
+    phase: StartPhase
+    is_head: bool = False  # whether the Pod that they wait for is the head
+    has_pods: bool = True
+    is_suspended: bool = False
+    count: int
+    names: tuple[str, ...]  # ``namespace/name`` of the few that have waited longest
+    seconds: float  # the longest time for which one is known not to be ready
+    pod_seconds: float = 0.0  # the longest time that one has waited for its Pod; 0 if they wait for none
+
+    def sum_seconds_within(self, last_seconds: float) -> float:
+        """Return the most time that they can have lost together in the last so many seconds."""
+        return self.count * min(self.seconds, last_seconds)
+
+    def describe_wait(self) -> str:
+        """Say what they are seen to wait for."""
+        if self.is_suspended:
+            return "queued or suspended"
+        if not self.has_pods and self.phase is not StartPhase.ADMISSION:
+            return "no Pod is seen" if self.phase in OPERATOR_PHASES else "the data lacks the Pod that it waits for"
+        return _WAITS[self.phase].format(pod="the head" if self.is_head else "a worker")
+
+    def describe_names(self) -> str:
+        """Name the first ones, and count the rest."""
+        rest = self.count - len(self.names)
+        return ", ".join(self.names) + (f" and {rest:,} more" if rest else "")
+
+
+class UnreadyClusters(msgspec.Struct, frozen=True, kw_only=True):
+    """The RayClusters that are not ready at a time and are not seen to get ready later, the largest group first."""
+
+    total: int = 0  # all RayClusters at that time
+    groups: tuple[UnreadyGroup, ...] = ()
+
+    @property
+    def count(self) -> int:
+        """Number of RayClusters in all groups."""
+        return sum(group.count for group in self.groups)
+
+    def describe_count(self) -> str:
+        """Say how many of how many they are."""
+        return f"{self.count:,} of {self.total:,} RayCluster{'' if self.total == 1 else 's'}"

@@ -116,9 +116,8 @@ def report_sections(report: Report) -> Iterator[Section]:
         yield Section("checks", _RULED_OUT, blocks([element("p", _ABOUT_CHECKS, class_="about"), table]))
     if budget := blocks(_budget(report)):
         yield Section("budget", "Busy workers' time by cause", budget)
-    if starts := wording.start_cells(report):
-        table = wide_table("Start of RayClusters", wording.START_HEADS, starts, numbers=(1, 2))
-        yield Section("start", "Start of RayClusters", blocks([element("p", wording.describe_start(report)), table]))
+    if starts := list(_render_starts(report)):
+        yield Section("start", "Start of RayClusters", blocks(starts))
     if keys := [(element("code", wrap_name(name)), *cells) for name, *cells in wording.key_cells(report)]:
         yield Section(
             "keys",
@@ -276,3 +275,12 @@ def _render_missing(report: Report) -> Iterator[Markup]:
         items = (element("li", f"{reason}: ", element("code", ", ".join(names))) for reason, names in others)
         summary = element("summary", f"Figures of what did not happen ({sum(len(names) for _, names in others)})")
         yield element("details", summary, element("ul", blocks(items)), class_="appendix")
+
+
+def _render_starts(report: Report) -> Iterator[Markup]:
+    if unready := wording.unready_cells(report):
+        yield element("p", wording.describe_unready(report))
+        yield wide_table("RayClusters that are not ready", wording.UNREADY_HEADS, unready, numbers=(2,))
+    if starts := wording.start_cells(report):
+        yield element("p", wording.describe_start(report))
+        yield wide_table("Start of RayClusters", wording.START_HEADS, starts, numbers=(1, 2))

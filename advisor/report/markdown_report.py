@@ -43,10 +43,7 @@ def _parts(report: Report) -> Iterator[str]:
     if shares := wording.budget_shares(report):
         yield "### Busy workers' time by cause"
         yield _table(("", "share", "bounds"), ((one.name, f"{one.share:.0%}", one.bounds) for one in shares))
-    if starts := wording.start_cells(report):
-        yield "### Start of RayClusters"
-        yield wording.describe_start(report)
-        yield _table(wording.START_HEADS, starts)
+    yield from _render_starts(report)
     if keys := wording.key_cells(report):
         yield "### Top keys and namespaces"
         yield _table(wording.KEY_HEADS, ((code(name), *cells) for name, *cells in keys), ready=(0,))
@@ -80,6 +77,18 @@ def _advice(report: Report) -> Iterator[str]:
         yield _table(wording.PREDICTION_HEADS, map(wording.prediction_cells, report.predictions))
     for patch in advice.patches:
         yield _details(f"Patch: {patch.title}", fence_code(patch.text, _LANGUAGES.get(patch.kind, "")))
+
+
+def _render_starts(report: Report) -> Iterator[str]:
+    unready, starts = wording.unready_cells(report), wording.start_cells(report)
+    if unready or starts:
+        yield "### Start of RayClusters"
+    if unready:
+        yield wording.describe_unready(report)
+        yield _table(wording.UNREADY_HEADS, unready)
+    if starts:
+        yield wording.describe_start(report)
+        yield _table(wording.START_HEADS, starts)
 
 
 def _render_finding(finding: Finding) -> Iterator[str]:

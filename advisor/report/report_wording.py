@@ -213,6 +213,22 @@ START_HEADS = ("until a RayCluster was ready", "time", "share")
 """Heads of `start_cells`."""
 _MOST_PHASES = 3
 _LONG_PHASE_SHARE = 0.05
+UNREADY_HEADS = ("RayClusters", "what is seen", "longest")
+"""Heads of `unready_cells`."""
+
+
+def describe_unready(report: Report) -> str:
+    """Say how many RayClusters are not ready at the end of the observation."""
+    verb = "is" if report.unready.count == 1 else "are"
+    return f"{report.unready.describe_count()} {verb} not ready at the end."
+
+
+def unready_cells(report: Report) -> list[tuple[str, str, str]]:
+    """Return the RayClusters that are not ready at the end, by what they are seen to wait for."""
+    return [
+        (group.describe_names(), group.describe_wait(), format_value(group.seconds, Unit.SECONDS))
+        for group in report.unready.groups
+    ]
 
 
 def start_cells(report: Report) -> list[tuple[str, str, str]]:
@@ -231,6 +247,8 @@ def describe_start(report: Report) -> str:
         f"{format_value(seconds[one], Unit.SECONDS)} {START_PHASES[one]}" for one in longest[:_MOST_PHASES]
     )
     text = f"Of the {format_value(whole, Unit.SECONDS)} that a new RayCluster waited on average: {parts}."
+    if report.unready.groups:
+        text = f"Those that got ready waited {format_value(whole, Unit.SECONDS)} on average: {parts}."
     waits = [
         f"{format_value(share.value * seconds[StartPhase.POD_CREATION], Unit.SECONDS)} {words}"
         for name, words in (("client_limiter", "in the client's limiter"), ("api_server", "at the API server"))

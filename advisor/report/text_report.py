@@ -73,8 +73,13 @@ def _shares(report: Report) -> Iterator[RenderableType]:
         yield title("Busy workers' time by cause")
         rows = ((one.name, f"{one.share:.0%}", one.bounds) for one in shares)
         yield indent(table(("", "share", "bounds"), rows))
-    if starts := wording.start_cells(report):
+    unready, starts = wording.unready_cells(report), wording.start_cells(report)
+    if unready or starts:
         yield title("Start of RayClusters")
+    if unready:
+        yield indent(Text(wording.describe_unready(report)))
+        yield indent(table(wording.UNREADY_HEADS, unready))
+    if starts:
         yield indent(Text(wording.describe_start(report)))
         yield indent(table(wording.START_HEADS, starts))
     if keys := wording.key_cells(report):

@@ -8,6 +8,7 @@ from advisor.sidecar.ready_times import first_seen
 
 _SKEW_SECONDS: Final = 0.5
 """The operator may get a watch event earlier than the sidecar."""
+_SETTLED_STATES: Final = frozenset({"ready", "suspended"})
 _FINAL_STATES: Final = frozenset({"Complete", "Failed", "ValidationFailed"})
 
 
@@ -41,6 +42,8 @@ class GenerationLag:
 
 def _has_caught_up(before: ObservedObject | None, found: ObservedObject) -> bool:
     """Whether the status was written after the last change of the spec."""
+    if found.kind == "RayCluster" and before is None and found.state in _SETTLED_STATES:
+        return True  # its observed generation may have been behind for days, with nothing left to do
     if found.kind != "RayJob":
         return found.generation <= (found.observed_generation or 0)
     if before is None:

@@ -18,7 +18,7 @@ from advisor.model.start import PodStart, StartPhase
 from advisor.queueing.metrics import DurationHistogram
 from advisor.queueing.types import NANOSECONDS_PER_SECOND
 from advisor.runtime.metrics import HistogramSnapshot
-from advisor.sidecar.cluster_starts import StartProgress
+from advisor.sidecar.cluster_starts import StartProgress, count_ready_workers
 from advisor.sidecar.generation_lag import GenerationLag
 from advisor.sidecar.pod_expectations import BlockReason, PodExpectations
 from advisor.sidecar.ready_times import ReadyTime
@@ -124,7 +124,9 @@ class KeyState:
                 state = self._keys[controller][key] = _Key()
             state.lag.reconcile(now, state.seen, found)
             if controller == _CLUSTER:
-                due = self._reconcile_pods(now, state, found, cache)
+                pods = [pod for pod in cache.list_pods(key) if not _is_foreign(pod)]
+                found = count_ready_workers(found, pods)
+                due = min(state.expectations.reconcile(now, pods), self._follow_start(now, state, found, pods, cache))
                 seconds_per_pod = state.ready.reconcile_cluster(now, state.seen, found)
             else:
                 due = math.inf
@@ -162,8 +164,9 @@ class KeyState:
                 return
             was_awaited = state.lag.since is not None or state.expectations.has_creates
             state.lag.handled = reconcile.began
-            if state.start is not None and state.start.reconciled is None:
-                state.start.reconciled = reconcile.began
+            if state.start is not None:
+                state.start.add_reconcile(reconcile.began)
+                was_awaited |= state.start.ready_at is not None
             if not reconcile.failed:
                 state.expectations.add_success(reconcile.began)
         if was_awaited:
@@ -208,21 +211,21 @@ class KeyState:
             keys[key] = _Key()
         return keys[key]
 
-    def _reconcile_pods(self, now: float, state: _Key, found: ObservedObject, cache: ObjectCache) -> float:
-        """Update what follows from a RayCluster's Pods; return when it is due again."""
-        pods = [pod for pod in cache.list_pods(found.key) if not _is_foreign(pod)]
-        due = state.expectations.reconcile(now, pods)
+    def _follow_start(
+        self, now: float, state: _Key, found: ObservedObject, pods: Sequence[ObservedObject], cache: ObjectCache
+    ) -> float:
+        """Update a RayCluster's first start; return when it is due again."""
         if state.start is None:
-            return due
-        starts = (cache.get_start(pod) for pod in pods if pod.deleting_since is None)
-        phases = state.start.reconcile(now, found, [one for one in starts if one is not None])
+            return math.inf
+        starts = [(pod, start) for pod in pods if pod.deleting_since is None and (start := cache.get_start(pod))]
+        phases = state.start.reconcile(now, found, starts)
         if phases is None:
-            return min(due, now + _START_REQUEUE_SECONDS)
+            return now + _START_REQUEUE_SECONDS
         state.start = None
         if found.created is not None and found.created >= self._since:
             for phase, seconds in phases.items():
                 self._starts[phase].observe(round(seconds * NANOSECONDS_PER_SECOND))
-        return due
+        return math.inf
 
     def _drop_unseen(self, now: float) -> None:
         """Forget settled keys that only the log named: without watches no deletion does."""

@@ -3,6 +3,7 @@
 import enum
 from dataclasses import dataclass
 
+from advisor.model.start import StartPhase
 from advisor.runtime import metrics as runtime
 from advisor.runtime.metrics import Family
 
@@ -274,7 +275,7 @@ EXPOSED = (
         START,
         "to a second",
         _WATCHES,
-        "10 x 7",
+        f"{len(StartPhase)} x 7",
         "The operator itself: `operator_queue`, `pod_creation`, `status_write`.",
     ),
     Exposed(
@@ -282,7 +283,7 @@ EXPOSED = (
         STARTING,
         "to a second",
         _WATCHES,
-        "10",
+        str(len(StartPhase)),
         ("Shows stuck clusters, which the histogram does not count yet."),
     ),
     Exposed(

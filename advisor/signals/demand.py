@@ -36,6 +36,7 @@ _FROM_TIMELINE = (
     "pending_pod_seconds",
     "missing_pod_cluster_seconds",
     "drain_seconds",
+    "stuck_clusters",
 )
 """Signals that need object changes."""
 _RATE_SECONDS = 1.0
@@ -85,10 +86,11 @@ class DemandSeries:
         # Figures that only a facts file can contain.
         for name in ("resync_seconds", "items_in_burst", "api_calls_per_item"):
             found[name] = make.missing(unit_of(name))
-        starts = self.starts(window)
+        finished = [start for start in self.starts(window) if start.is_ready]
         return DemandSignals(
             objects=self._objects(counts),
-            start_seconds=_average_phases(starts, make),
+            start_seconds=_average_phases(finished, make),
+            unready=self._timeline.find_unready(window.end, self._log),
             **found,
         )
 
@@ -152,13 +154,17 @@ class DemandSeries:
             unready_clusters_peak=(float(timeline.unready_peak(window)), "most RayClusters not ready at the same time"),
             pending_pod_seconds=(timeline.pending_pod_seconds(window), "time of Pods that existed and were not ready"),
             missing_pod_cluster_seconds=(missing_seconds, f"{text} without a pending Pod"),
+            stuck_clusters=(
+                float(timeline.count_stuck(window.end)),
+                f"RayClusters at the end that have not been ready for over {timeline.usual_start_seconds:.0f} s",
+            ),
         )
 
 
 def _average_phases(starts: Sequence[ClusterStart], make: SignalFactory) -> dict[str, Signal]:
     """Return the mean seconds of each phase of the starts, phases that never occurred left out."""
     sums = {phase: sum(one.phases.get(phase, 0.0) for one in starts) for phase in StartPhase}
-    origin = f"mean of {len(starts)} new RayClusters, on the path to the last Pod"
+    origin = f"mean of {len(starts)} new RayClusters that got ready, on the path to the last Pod"
     return {
         phase.value: make.make(seconds / len(starts), Unit.SECONDS, origin)
         for phase, seconds in sums.items()
@@ -211,6 +217,7 @@ class _Cluster:
     spec_changed: float | None = None
     last_pod: float | None = None  # creation of its latest Pod
     status_seconds: float | None = None  # from then to its next change
+    ready_workers: set[str] = field(default_factory=set)  # by its Pods, for releases without readyWorkerReplicas
 
 
 @dataclass(slots=True)
@@ -296,7 +303,8 @@ class TraceBuilder:
                 # The status shows the new size only after the operator has acted on it.
                 cluster.scaled.append((cluster.spec_changed or change.t, change.desired))
             cluster.workers = change.desired
-        is_whole = change.state == "ready" and (change.ready_workers or 0) >= (change.desired or 0)
+        ready_workers = len(cluster.ready_workers) if change.ready_workers is None else change.ready_workers
+        is_whole = change.state == "ready" and ready_workers >= (change.desired or 0)
         is_current = (change.observed or 0) >= (change.generation or 0)
         if is_whole and is_current and cluster.spec_changed is not None:
             cluster.settled.append(change.t)
@@ -316,6 +324,11 @@ class TraceBuilder:
             pod.bound = change.t
         if change.ready and pod.ready is None:
             pod.ready = change.t
+        if change.node_type == "worker" and (owner := self._clusters.get(pod.cluster)):
+            if change.ready and change.event != "DELETED":
+                owner.ready_workers.add(change.name)
+            else:
+                owner.ready_workers.discard(change.name)
 
     def _pod_start(self, window: Window) -> PodTimes:
         pods = [pod for pod in self._pods.values() if pod.created is not None and pod.created in window]

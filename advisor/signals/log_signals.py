@@ -7,8 +7,8 @@ before the final write, so spans are lower bounds; the verbose start and end lin
 import math
 import re
 from array import array
-from bisect import bisect_left
-from collections.abc import Iterator
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import NamedTuple
 
@@ -163,7 +163,7 @@ class LogDigest:
                 self.exact = self.exact or record.exact
 
     def complete_start(self, namespace: str, name: str, times: ClusterTimes) -> ClusterTimes:
-        """Add the first reconcile and a quota's refusals to the times of a RayCluster's start."""
+        """Add the first and the last reconcile and a quota's refusals to the times of a RayCluster's start."""
         number = self._index.get(Key("raycluster", namespace, name))
         if number is None:
             return times
@@ -173,6 +173,7 @@ class LogDigest:
         return replace(
             times,
             reconciled=max(since, begins[first]) if first < len(begins) else None,
+            last_reconciled=_find_writing_reconcile(begins, times.end),
             refused=(refusals[0], refusals[-1]) if refusals else None,
         )
 
@@ -267,6 +268,12 @@ class LogDigest:
             shape = " ".join(_REFUSED_DETAIL.sub("…", failure.text).split())[:200]
             counts[shape] = counts.get(shape, 0) + 1
         return max(counts, key=lambda shape: (counts[shape], shape)) if counts else ""
+
+
+def _find_writing_reconcile(begins: Sequence[float], seen: float) -> float | None:
+    """Return when the reconcile began whose write was seen at a time; the next one may have begun by then."""
+    last = min(bisect_left(begins, seen - _WATCH_SKEW_SECONDS), bisect_right(begins, seen) - 1)
+    return begins[last] if last >= 0 else None
 
 
 _ORIGIN = "operator log"

@@ -43,7 +43,8 @@ def test_object_counts_on_one_side_only_are_noted() -> None:
 
 def test_a_missing_sum_falls_back_to_the_mean_wait() -> None:
     lean: dict[str, float | None] = {f"{CONTROLLER}waiting_key_seconds": None}
-    result = verdict(made(lean), made({**lean, f"{CONTROLLER}queue_wait_seconds_mean": 2.0}))
+    sooner = scaled(ready_seconds_mean=0.3, ready_seconds_p95=0.3)
+    result = verdict(made(lean), made({**lean, **sooner, f"{CONTROLLER}queue_wait_seconds_mean": 2.0}))
     assert result.outcome is Outcome.BETTER
     assert result.summary == Mentions("queue wait, mean ... fell ... 9 s ... 2 s")
 
@@ -57,7 +58,7 @@ def test_zero_divisor_makes_the_quantity_missing() -> None:
 
 def test_rise_from_zero_is_worse_without_a_ratio() -> None:
     none = scaled(waiting_key_seconds=0.0, busy_worker_seconds=0.0, queue_wait_seconds_mean=0.0)
-    result = verdict(made(none), made())
+    result = verdict(made(none), made(scaled(ready_seconds_mean=3.0, ready_seconds_p95=3.0)))
     wait = quantity(result, "wait_seconds_per_pod")
     assert (wait.ratio, wait.normalised_ratio, wait.trend) == (None, None, Trend.WORSE)
     assert result.reasons[0] == Mentions("queue ... Pod ... rose ... 0 s ... 4 s")

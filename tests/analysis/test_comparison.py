@@ -8,6 +8,7 @@ from advisor.model.comparison import Comparison, Outcome, Quantity, Trend
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
 from advisor.model.signals import EpisodeKind
+from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
 from tests.analysis.report_examples import BURST, CONTROLLER, DEMAND, made, scaled
 from tests.messages import Mentions
 
@@ -108,12 +109,27 @@ def test_lower_mean_ready_time_alone_is_no_clear_change() -> None:
     assert result.outcome is Outcome.NO_CLEAR_CHANGE
 
 
+@pytest.mark.parametrize(("mean", "p95"), [(1.0, 1.0), (1.07, 0.97), (2.0, 1.0), (0.5, 2.0)])
+def test_shorter_queue_is_no_gain_unless_clusters_are_ready_sooner(mean, p95):
+    before, after = made(), made({**LESS_WAIT, **scaled(ready_seconds_mean=mean, ready_seconds_p95=p95)})
+    assert verdict(before, after).outcome is Outcome.NO_CLEAR_CHANGE
+    assert verdict(after, before).outcome is Outcome.NO_CLEAR_CHANGE
+
+
+@pytest.mark.parametrize(("seconds", "outcome"), [(300.0, Outcome.NO_CLEAR_CHANGE), (5.0, Outcome.BETTER)])
+def test_sooner_starts_are_no_gain_if_more_clusters_are_stuck(seconds, outcome):
+    group = UnreadyGroup(phase=StartPhase.SCHEDULING, count=40, names=("team/a",), seconds=seconds)
+    after = made({**LESS_WAIT, **SOONER}, unready=UnreadyClusters(total=100, groups=(group,)))
+    assert verdict(made(), after).outcome is outcome
+
+
 def test_worsened_side_figures_are_listed_as_costs() -> None:
     result = verdict(
         made(),
         made(
             {
                 **LESS_WAIT,
+                **SOONER,
                 **scaled(write_api_seconds_mean=5, work_seconds_mean=3),
                 "client.limiter_wait_seconds_mean": 0.2,
             }

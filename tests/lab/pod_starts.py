@@ -15,7 +15,7 @@ from tests.lab.laboratory import Laboratory
 from tests.lab.processes import wait_until
 
 SANDBOX_SECONDS: Final = 2
-PULL_SECONDS: Final = 30
+PULL_SECONDS: Final = 60
 READY_SECONDS: Final = 2
 """From the container's start until the Pod is ready."""
 

@@ -111,7 +111,7 @@ def test_a_slow_image_pull_is_named(user: User) -> None:
     with pod_starts(user.lab):
         # The start is under way when the analysis begins.
         take_step(user.lab, Step(create=Create(count=8, workers=1, namespaces=("team-a",))))
-        reports = user.analyze_twice("team-a", seconds=40)
+        reports = user.analyze_twice("team-a", seconds=PULL_SECONDS + 15)
     injected = {"sandbox": SANDBOX_SECONDS, "image_pull": PULL_SECONDS, "container_start": READY_SECONDS}
     for report in reports:
         assert len(report["starts"]) == 8

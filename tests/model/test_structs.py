@@ -65,7 +65,7 @@ from advisor.model.signals import (
     OperatorSignals,
 )
 from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Series, Setup, Subject
-from advisor.model.start import ClusterStart, PodStart, StartPhase
+from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
 from tests.model import history_examples
 from tests.report import fleet_examples, whatif_examples
 from tests.signals.builders import controller, every, histogram, observations, record, requests
@@ -268,6 +268,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     ),
     State(is_ongoing=True, since="2026-01-01T00:00:00Z", until=None),
     ClusterStart(namespace="team", name="a", seconds=2.0, is_ready=True, phases={StartPhase.SCHEDULING: 2.0}),
+    UnreadyClusters(total=2, groups=(UnreadyGroup(phase=StartPhase.SCHEDULING, count=1, names=("a/b",), seconds=9.0),)),
     SETUP,
     NOTE,
     FACTS,

@@ -34,10 +34,11 @@ def test_start_is_tracked_by_phase_and_counted_once() -> None:
     cluster = Cluster()
     assert cluster.examine(102.0) is not None
     assert cluster.waiting() == {StartPhase.OPERATOR_QUEUE: 1}
-    cluster.pods = [PodStart(created=105.0, scheduled=106.0, sandbox=107.0)]
+    cluster.pods = [PodStart(created=105.0, scheduled=106.0, sandbox=107.0, has_pull=True)]
     assert cluster.examine(130.0) is not None
     assert cluster.waiting() == {StartPhase.IMAGE_PULL: 1}
     cluster.pods = [PodStart(created=105.0, scheduled=106.0, sandbox=107.0, started=167.0, ready=170.0)]
+    cluster.examine(170.0)
     for _ in range(2):
         assert cluster.examine(171.0, READY) is None
     assert cluster.waiting() == {}
@@ -90,6 +91,8 @@ def test_pods_refused_by_quota_count_as_admission() -> None:
     assert cluster.waiting() == {StartPhase.ADMISSION: 1}
     cluster.pods = [PodStart(created=180.0, ready=190.0)]
     cluster.examine(190.0, READY)
+    assert cluster.waiting() == {}
+    cluster.examine(200.0, READY)  # the log never shows its last reconcile
     assert cluster.seconds() == {"operator_queue": 2.0, "pod_creation": 1.0, "admission": 77.0, "pod_pending": 10.0}
 
 

@@ -259,6 +259,9 @@ class TestKnownReasons:
 
 
 class TestGenerationLag:
+    def test_old_generation_in_the_first_list_is_no_lag(self) -> None:
+        assert World().has(0.0, cluster(generation=3, observed_generation=2)).lag(200.0) == 0.0
+
     def test_unobserved_generation_lags_after_5_seconds(self, world: World) -> None:
         world.has(100.0, cluster(generation=2))
         assert world.lag(104.0) == 0.0
@@ -320,7 +323,7 @@ class TestBounds:
         world = World(KeyState(max_keys_per_controller=3))
         world.has(0.0, *(cluster(f"c{number}") for number in range(5)))
         world.logs(1.0, Subject.POD_CREATED)
-        world.lacks(2.0, cluster("c0")).has(2.0, cluster(generation=2))
+        world.lacks(2.0, cluster("c0")).has(2.0, cluster()).has(2.0, cluster(generation=2))
         assert (world.view(10.0).untracked, world.lag(10.0)) == (3, 8.0)
 
     def test_keys_known_only_from_the_log_expire(self) -> None:

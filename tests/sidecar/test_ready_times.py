@@ -9,7 +9,7 @@ from advisor.kubernetes.kinds import ObservedObject
 from advisor.queueing.object_store import OwnerReference
 from advisor.sources.recording import RecordingSource
 from tests.sidecar.replay import changes
-from tests.sidecar.test_key_state import World, cluster
+from tests.sidecar.test_key_state import World, cluster, pod
 
 
 @pytest.fixture
@@ -29,6 +29,14 @@ def test_new_cluster_time_is_divided_by_pods_including_head() -> None:
     # Once ready, further changes are no new time.
     world.has(110.0, replace(done, ready_workers=2)).has(120.0, done)
     assert world.view(120.0).ready_seconds_per_pod == {"raycluster": 2.0}
+
+
+def test_scale_up_without_ready_worker_replicas_ends_by_its_pods() -> None:
+    old = cluster(desired_workers=1, ready_workers=None)
+    world = World().has(0.0, pod("w1", ready=True), old).has(10.0, replace(old, generation=2))
+    world.has(11.0, pod("w2"), replace(old, generation=2, observed_generation=2, desired_workers=2))
+    world.has(18.0, pod("w2", ready=True))
+    assert world.view(18.0).ready_seconds_per_pod == {"raycluster": 8.0}
 
 
 def test_cluster_seen_late_is_timed_from_its_creation_second() -> None:

@@ -52,6 +52,7 @@ class TestFromSeries:
             "pending_pod_seconds",
             "missing_pod_cluster_seconds",
             "drain_seconds",
+            "stuck_clusters",
         }
 
     def test_unready_time_is_an_estimate_with_origin(self) -> None:
@@ -113,11 +114,12 @@ class TestFromTimeline:
             "clusters_created": 2.0,
             "ready_seconds_mean": 8.0,
             "ready_seconds_p95": 8.0,
-            # "a" waits 2 s for the operator, "b" 12 s, until the window ends.
-            "start_seconds.operator_queue": (2.0 + 12.0) / 2,
-            "start_seconds.pod_creation": 0.5 / 2,
-            "start_seconds.pod_pending": (4.5 + 5.0) / 2,
-            "start_seconds.status_write": 1.0 / 2,
+            # Only "a" has finished its start.
+            "start_seconds.operator_queue": 2.0,
+            "start_seconds.pod_creation": 0.5,
+            "start_seconds.pod_pending": 4.5,
+            "start_seconds.status_write": 1.0,
+            "stuck_clusters": 0.0,
             "unready_cluster_seconds": 8.0 + 17.0,
             "unready_clusters_peak": 2.0,
             "pods_created": 3.0,
@@ -146,6 +148,7 @@ class TestFromTimeline:
             "clusters_created": 0.0,
             "ready_seconds_mean": None,
             "ready_seconds_p95": None,
+            "stuck_clusters": 0.0,
             "unready_cluster_seconds": 0.0,
             "unready_clusters_peak": 0.0,
             "pods_created": 0.0,

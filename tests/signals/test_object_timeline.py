@@ -22,15 +22,27 @@ class TestClusters:
         assert found.unready_spans(WINDOW) == [(NAME, 10, 40)]
         assert (found.count_created(WINDOW), found.ready_seconds(WINDOW)) == (1, [30.0])
 
-    def test_a_newer_spec_is_not_ready_until_observed(self) -> None:
+    def test_scale_up_counts_from_the_change_of_the_spec(self) -> None:
+        ready = {"state": "ready", "desired": 1, "ready_workers": 1}
         found = timeline(
-            cluster(0, "ADDED"),
-            cluster(5, "MODIFIED", state="ready"),
-            cluster(20, "MODIFIED", state="ready", generation=3, observed=2),
-            cluster(30, "MODIFIED", state="ready", generation=3, observed=3),
-            cluster(40, "MODIFIED", state="ready", generation=2, observed=3),
+            cluster(0, "EXISTING", **ready, generation=1, observed=1),
+            cluster(10, "MODIFIED", **ready, generation=2, observed=1),
+            cluster(20, "MODIFIED", **ready, generation=3, observed=1),
+            cluster(30, "MODIFIED", state="ready", desired=2, ready_workers=1, generation=3, observed=3),
+            cluster(40, "MODIFIED", state="ready", desired=2, ready_workers=2, generation=3, observed=3),
         )
-        assert found.unready_spans(WINDOW) == [(NAME, 0, 5), (NAME, 20, 30)]
+        assert found.unready_spans(WINDOW) == [(NAME, 20, 40)]
+
+    def test_scale_up_without_a_status_yet_shows_in_its_pods(self) -> None:
+        found = timeline(
+            cluster(0, "EXISTING", state="ready", generation=1, observed=1),
+            cluster(20, "MODIFIED", state="ready", generation=2, observed=1),
+            pod(30, "ADDED", "a1", ready=True),
+        )
+        assert found.unready_spans(WINDOW) == [(NAME, 20, 100)]
+
+    def test_ready_state_is_trusted_without_worker_count_and_pods(self) -> None:
+        assert timeline(cluster(0, "EXISTING", state="ready", desired=2)).unready_spans(WINDOW) == []
 
     def test_suspended_cluster_is_not_unready(self) -> None:
         found = timeline(
@@ -38,7 +50,8 @@ class TestClusters:
             cluster(10, "MODIFIED", state="suspended", desired=4, ready_workers=0),
             cluster(50, "MODIFIED", state="suspended", generation=2, observed=1),
         )
-        assert found.unready_spans(WINDOW) == [(NAME, 0, 10), (NAME, 50, 100)]
+        assert found.unready_spans(WINDOW) == [(NAME, 0, 10)]
+        assert found.ready_seconds(WINDOW) == []
 
     def test_existing_cluster_is_not_counted_as_created(self) -> None:
         found = timeline(

@@ -1,30 +1,36 @@
 """Clusters wait, but not for the operator."""
 
+import shlex
+from typing import NamedTuple
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
-from advisor.model.finding import Check, Confidence, Finding, FindingCode
-from advisor.model.signal import Signal
-from advisor.model.start import START_PHASES, StartPhase
+from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode
+from advisor.model.formatting import format_value
+from advisor.model.signal import Unit
+from advisor.model.start import OPERATOR_PHASES, START_PHASES, StartPhase, UnreadyClusters, UnreadyGroup
 
 _PAGE = Page(
     code=FindingCode.BOTTLENECK_ELSEWHERE,
     title="Clusters wait for something other than the operator",
     meaning=(
-        "Clusters are not ready, yet the operator neither queues nor works: it has created the Pods and waits for "
-        "others - the scheduler, a node autoscaler, an image pull, a quota of nodes."
+        "Clusters are not ready, and the operator has little to do: their Pods wait for a queue, the scheduler, a node "
+        "or an image, or their containers do not start or stay up. The finding names the RayClusters that do not get "
+        "ready and what each is seen to wait for; if all got ready, it names the longest phase of their starts."
     ),
     condition=(
-        "Most of the time for which clusters were not ready, no key waited and workers were idle, and Pods existed "
-        "that were not ready; without an object timeline, clusters stay unprovisioned while the operator is idle and "
-        "error free."
+        "Workers were mostly idle, and for most of the time that clusters were not ready they had Pods that were not "
+        "ready. Or a RayCluster is not ready for longer than a usual start, also since before the observation, and "
+        "waits for a Pod or has none. Without an object timeline: clusters stay unprovisioned while the operator is "
+        "idle and error free."
     ),
-    refuted_by="A backlog or busy workers in the same time, failed reconciles, or Pods that were never created.",
+    refuted_by="A backlog or busy workers in the same time, or failed reconciles.",
     what_to_do=(
-        "Shorten the phase that the finding names: pull images in advance, raise the quota, add nodes earlier. "
-        "If it names none, look at the Pods with `kubectl get events`."
+        "Describe the Pods of a RayCluster that the finding names: their events and container states have the reason. "
+        "For slow starts, shorten the phase that it names."
     ),
-    what_not_to_do="Do not tune the operator: it is idle.",
+    what_not_to_do="Do not tune the operator: no setting of it shortens this wait.",
     rests_on=(
         "A reconcile creates Pods and ends; it does not wait until they are scheduled or ready "
         "(ray-project/kuberay, `ray-operator/controllers/ray/raycluster_controller.go`). An example where Ray's "
@@ -40,29 +46,33 @@ _STEPS = (
 )
 _STEPS_BY_PHASE = {
     StartPhase.ADMISSION: ("raise the ResourceQuota or the quota in Kueue, or submit less at the same time",),
-    StartPhase.SCHEDULING: ("add nodes, or let the node autoscaler begin earlier", "check requests and node selectors"),
+    StartPhase.SCHEDULING: (
+        "read the scheduler's reason in a Pod's events: requests, node selectors, taints or a gang's quota",
+        "only if no node has room: provide more nodes, or let the node autoscaler begin earlier",
+    ),
     StartPhase.SANDBOX: ("look at the events of a Pod: volumes that attach slowly, or no free address",),
     StartPhase.IMAGE_PULL: (
         "pull the image to the nodes in advance (a DaemonSet, or an image cache)",
         "use a smaller image",
     ),
+    StartPhase.IMAGE_PULL_FAILURE: ("check the image's name and tag, and the Pod's imagePullSecrets",),
+    StartPhase.CONTAINER_CREATION: (
+        "read in a Pod's events what its container waits for, such as its image, a Secret or a ConfigMap",
+    ),
     StartPhase.INIT_CONTAINERS: ("look at the log of the init containers",),
     StartPhase.CONTAINER_START: ("look at the log of the Ray containers and at their readiness probes",),
+    StartPhase.CONTAINER_RESTARTS: ("read why the container ended: its last state, and kubectl logs --previous",),
 }
 """What shortens each phase of a start."""
 _LONG_SHARE = 0.3
 """Share of a start from which a phase is named as its cause."""
+_MAX_GROUPS = 4
 
 
-def _find_long_phase(case: Case) -> tuple[StartPhase, Signal] | None:
-    """Return the phase outside of the operator that took most of the starts, None if unknown."""
-    found = {StartPhase(name): signal for name, signal in case.signals.demand.start_seconds.items()}
-    whole = sum(signal.or_else(0.0) for signal in found.values())
-    outside = [(phase, signal) for phase, signal in found.items() if phase in _STEPS_BY_PHASE]
-    phase, signal = max(outside, key=lambda one: one[1].or_else(0.0), default=(None, None))
-    if phase is None or signal is None or signal.or_else(0.0) < _LONG_SHARE * whole:
-        return None
-    return phase, signal
+class _Explanation(NamedTuple):
+    summary: str
+    shown: tuple[Evidence, ...]
+    next_steps: tuple[str, ...]
 
 
 def _examine(case: Case) -> Finding | None:
@@ -94,45 +104,107 @@ def _examine_facts(case: Case) -> Finding | None:
 
 def _examine_timeline(case: Case) -> Finding | None:
     limits, demand = case.thresholds, case.signals.demand
-    unready = demand.unready_cluster_seconds
-    if case.busy_workers >= limits.idle_workers or causes.errors_dominate(case):
+    if case.busy_workers >= limits.idle_workers or causes.errors_dominate(case) or not case.signals.controllers:
         return None
-    timeline = demand.missing_pod_cluster_seconds
-    elsewhere = max(0.0, unready.or_else(0.0) - timeline.or_else(0.0) - case.operator_seconds)
-    clusters = max(1.0, demand.clusters_created.or_else(1.0))
-    if elsewhere < limits.elsewhere_seconds * clusters or elsewhere < limits.elsewhere_share * unready.or_else(0.0):
+    unready, lacking = demand.unready_cluster_seconds, demand.missing_pod_cluster_seconds
+    elsewhere = max(0.0, unready.or_else(0.0) - lacking.or_else(0.0) - case.operator_seconds)
+    stuck = [group for group in demand.unready.groups if _is_stuck_elsewhere(case, group)]
+    if not stuck and not _is_long(case, elsewhere):
         return None
-    if not case.signals.controllers:
-        return None
-    long = _find_long_phase(case)
+    groups = [group for group in demand.unready.groups if not group.is_suspended]
+    if demand.start_seconds and not stuck:
+        groups = []  # starts that are under way say less than those that finished
+    summary, shown, steps = _explain_unready(case, groups) if groups else _explain_starts(case)
+    stuck_seconds = sum(group.sum_seconds_within(case.signals.window.seconds) for group in stuck)
     return finding(
         case,
         _PAGE,
-        confidence=Confidence.HIGH if timeline.known else Confidence.MEDIUM,
-        summary=(
-            "Clusters are not ready although the operator is idle: "
-            + (f"most of their start is {START_PHASES[long[0]]}." if long else "their Pods wait for something else.")
-        ),
+        confidence=Confidence.HIGH if lacking.known else Confidence.MEDIUM,
+        summary=f"{summary} The operator is idle." if case.idle else summary,
         shown=(
-            *((evidence(f"until a cluster was ready: {START_PHASES[long[0]]}", long[1]),) if long else ()),
+            *shown,
             evidence("time of clusters not ready, summed", unready),
             evidence("clusters not ready at the same time, peak", demand.unready_clusters_peak),
             evidence("time of Pods not ready, summed", demand.pending_pod_seconds),
-            evidence("time of clusters not ready without a pending Pod", timeline),
+            evidence("time of clusters not ready without a pending Pod", lacking),
         ),
         checks=_checks(case),
-        next_steps=_STEPS_BY_PHASE[long[0]] if long else _STEPS,
-        lost_seconds=elsewhere,
+        next_steps=steps,
+        subject=" ".join(name for group in groups[:_MAX_GROUPS] for name in group.names),
+        lost_seconds=max(elsewhere, stuck_seconds - case.operator_seconds),
+    )
+
+
+def _is_stuck_elsewhere(case: Case, group: UnreadyGroup) -> bool:
+    """Whether RayClusters have long waited for a Pod, or have none although the operator has nothing to do."""
+    if group.is_suspended or not case.signals.demand.stuck_clusters.at_least(1.0):
+        return False
+    is_held = case.idle and (not group.has_pods or group.phase is StartPhase.ADMISSION)
+    return (group.seconds if is_held else group.pod_seconds) >= case.thresholds.elsewhere_seconds
+
+
+def _is_long(case: Case, elsewhere_seconds: float) -> bool:
+    """Whether the time outside of the operator is long for each cluster, and most of the time that they lost."""
+    limits, demand = case.thresholds, case.signals.demand
+    clusters = max(1.0, demand.clusters_created.or_else(1.0))
+    # An episode may hold only a part of each start.
+    start_seconds = sum(
+        signal.or_else(0.0) for name, signal in demand.start_seconds.items() if name not in OPERATOR_PHASES
+    )
+    if demand.start_seconds and start_seconds >= limits.elsewhere_seconds:
+        clusters = 1.0
+    elif demand.missing_pod_cluster_seconds.known:
+        clusters = max(clusters, demand.unready_clusters_peak.or_else(1.0))
+    share_seconds = limits.elsewhere_share * demand.unready_cluster_seconds.or_else(0.0)
+    return elsewhere_seconds >= max(limits.elsewhere_seconds * clusters, share_seconds)
+
+
+def _explain_unready(case: Case, groups: list[UnreadyGroup]) -> _Explanation:
+    """Say which RayClusters do not get ready, and what each is seen to wait for."""
+    unready = UnreadyClusters(total=case.signals.demand.unready.total, groups=tuple(groups))
+    if case.signals.window.end >= case.whole.window.end:
+        state = f"{'is' if unready.count == 1 else 'are'} not ready at the end"
+    else:
+        state = "did not get ready"
+    shown = groups[:_MAX_GROUPS]
+    waits = [f"{group.describe_names()}: {group.describe_wait()}." for group in shown]
+    if rest := sum(group.count for group in groups[_MAX_GROUPS:]):
+        waits.append(f"Other waits: {rest:,}.")
+    namespace, _, name = shown[0].names[0].partition("/")
+    what = ("pods", f"--selector=ray.io/cluster={name}") if shown[0].pod_seconds else (f"raycluster/{name}",)
+    command = shlex.join(("kubectl", "describe", *what, f"--namespace={namespace}"))
+    steps = (step for group in shown for step in _STEPS_BY_PHASE.get(group.phase, ()))
+    return _Explanation(
+        f"{unready.describe_count()} {state}. {' '.join(waits)}",
+        (evidence("clusters not ready for longer than a usual start", case.signals.demand.stuck_clusters),),
+        tuple(dict.fromkeys((command, *steps))),
+    )
+
+
+def _explain_starts(case: Case) -> _Explanation:
+    """Name the phase outside of the operator that took most of the finished starts, if one did."""
+    found = {StartPhase(name): signal for name, signal in case.signals.demand.start_seconds.items()}
+    seconds = {phase: signal.or_else(0.0) for phase, signal in found.items()}
+    whole = sum(seconds.values())
+    phase = max((phase for phase in seconds if phase in _STEPS_BY_PHASE), key=seconds.__getitem__, default=None)
+    if phase is None or seconds[phase] < _LONG_SHARE * whole:
+        return _Explanation("Clusters were not ready for long, and the data does not show what held them.", (), _STEPS)
+    return _Explanation(
+        f"New RayClusters took {format_value(whole, Unit.SECONDS)} on average to get ready; "
+        f"the longest phase outside of the operator: {START_PHASES[phase]}.",
+        (evidence(f"until a cluster was ready: {START_PHASES[phase]}", found[phase]),),
+        _STEPS_BY_PHASE[phase],
     )
 
 
 def _checks(case: Case) -> tuple[Check, ...]:
+    may_be_refused = bool(case.true_errors) and any(not group.has_pods for group in case.signals.demand.unready.groups)
     return (
         check(
             "Do keys wait for a worker?",
             f"{case.backlog_key_seconds:.1f} key seconds waited, {case.busy_workers:.2g} workers busy",
         ),
-        check("Do reconciles fail?", case.failures),
+        check("Do reconciles fail?", case.failures, refuted=None if may_be_refused else False),
     )
 
 

@@ -5,6 +5,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import RAYCLUSTER_SETTLE_SECONDS
 from advisor.model.finding import Confidence, Finding, FindingCode
+from advisor.model.start import StartPhase
 
 _PAGE = Page(
     code=FindingCode.CACHE_LAG,
@@ -19,7 +20,7 @@ _PAGE = Page(
         "and none of their Pods is pending. Without a log: clusters lack Pods for long while the operator is idle and "
         "free of errors."
     ),
-    refuted_by="Pods that exist and are pending, failed reconciles, or busy workers.",
+    refuted_by="Pods that exist and are not ready, clusters without any Pod, failed reconciles, or busy workers.",
     what_to_do=(
         "Find Pods stuck Terminating (finalizers, lost nodes) and free them. The next try comes with the next event, "
         "or at the 300 s resync."
@@ -89,9 +90,16 @@ def _skipped_groups(case: Case) -> Finding | None:
         return None
     lacking = demand.missing_pod_cluster_seconds
     settling = RAYCLUSTER_SETTLE_SECONDS * demand.clusters_created.or_else(0.0)
-    lost = max(0.0, lacking.or_else(0.0) - case.operator_seconds - settling)
-    failing = causes.errors_dominate(case)
     from_log = log.blocked_seconds_peak.at_least(limits.blocked_group_seconds)
+    # A RayCluster without any Pod has none that the cache could lack, and a quota's refusal has its own cause.
+    unrelated = sum(
+        group.sum_seconds_within(case.signals.window.seconds)
+        for group in demand.unready.groups
+        if not (from_log or group.is_suspended or group.pod_seconds)
+        and (not group.has_pods or group.phase is StartPhase.ADMISSION)
+    )
+    lost = max(0.0, lacking.or_else(0.0) - case.operator_seconds - settling - unrelated)
+    failing = causes.errors_dominate(case)
     from_objects = lost >= limits.elsewhere_seconds and not failing and bool(case.signals.controllers)
     if not from_objects and not (from_log and not lacking.known):
         return None

@@ -1,0 +1,314 @@
+"""What is said of RayClusters: by the analysis and by the sidecar, from the same changes."""
+
+from collections import Counter
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.diagnosis.engine import diagnose
+from advisor.kubernetes.recorded_objects import RecordedObjects
+from advisor.model.reason import Statement, StatementSource
+from advisor.model.signal import Window
+from advisor.model.source_data import LogRecord, ObjectChange, Subject
+from advisor.model.start import PodStart, StartPhase
+from advisor.sidecar.key_state import KeyState
+from advisor.sidecar.replay_operator import ReplayOperator
+from advisor.sidecar.views import Reconcile
+from advisor.signals.demand import DemandSeries
+from advisor.signals.instances import Instances
+from advisor.signals.log_signals import LogDigest
+from tests.diagnosis.builders import case, codes, controller
+from tests.signals.builders import cluster, store, timeline
+
+WINDOW = Window(1000.0, 1200.0)
+SCHEDULED = {"scheduled": 1002.0}
+SANDBOX = {**SCHEDULED, "sandbox": 1003.0}
+STARTED = {**SANDBOX, "started": 1005.0}
+READY = {**STARTED, "ready": 1020.0}
+NEW = cluster(1000.0, "ADDED", generation=1)
+GATED = Statement(source=StatementSource.GATE, reason="SchedulingGated", message="kueue.x-k8s.io/admission")
+TERMINATING = Statement(source=StatementSource.FINALIZER, reason="Terminating")
+
+
+def pod(t, event="MODIFIED", name="head", *, of="a", says=(), phase=None, created=1001.0, **times):
+    start = PodStart(created=created, is_head=name == "head", **times)
+    return ObjectChange(
+        t=t,
+        event=event,
+        kind="Pod",
+        namespace="team",
+        name=f"{of}-{name}",
+        cluster=of,
+        node_type="head" if start.is_head else "worker",
+        phase=phase or ("Running" if start.started else "Pending"),
+        ready=start.ready is not None,
+        pod_start=start,
+        statements=says,
+    )
+
+
+def waiting(reason, **fields):
+    return (Statement(source=StatementSource.CONTAINER, about="ray", reason=reason, **fields),)
+
+
+def make_demand(changes, reconciles=(), window=WINDOW):
+    log = LogDigest()
+    for time in reconciles:
+        key = {"controller": "raycluster", "namespace": "team", "name": "a", "reconcile_id": str(time)}
+        log.add(LogRecord(time=time, subject=Subject.LINE, **key))
+    samples = store()
+    return DemandSeries(samples, timeline(*changes), Instances(samples), log).signals(window)
+
+
+def diagnose_changes(changes, window=WINDOW, **figures):
+    operator = controller(busy_workers_mean=0.01, **figures)
+    return diagnose(case(operator, make_demand(changes, window=window), window=window))
+
+
+def run_sidecar(changes, reconciles=()):
+    """Return the sidecar's view at the end; it reads of a reconcile two seconds after its begin."""
+    state, objects = KeyState(), RecordedObjects()
+    operator = ReplayOperator(state)
+    for step in sorted((*changes, *reconciles), key=lambda step: step + 2.0 if isinstance(step, float) else step.t):
+        if isinstance(step, float):
+            state.add_reconcile(Reconcile(controller="raycluster", key="team/a", began=step, ended=step + 0.1))
+            operator.advance(step + 2.0)
+        else:
+            operator.add_change(step.t, objects.add(step))
+            operator.advance(step.t)
+    operator.advance(WINDOW.end)
+    return state.view(WINDOW.end)
+
+
+def get_finished_phases(changes, reconciles=()):
+    """Return the seconds of the one start, on which analysis and sidecar must agree."""
+    seconds = {name: signal.value for name, signal in make_demand(changes, reconciles).start_seconds.items()}
+    of_sidecar = run_sidecar(changes, reconciles).start_seconds
+    assert {phase: histogram.sum_ns / 1e9 for phase, histogram in of_sidecar.items()} == pytest.approx(seconds)
+    return seconds
+
+
+@pytest.mark.parametrize(
+    ("states", "phase"),
+    [
+        ([SANDBOX], StartPhase.CONTAINER_CREATION),
+        ([{**SANDBOX, "has_pull": True}], StartPhase.IMAGE_PULL),
+        ([{**SANDBOX, "has_pull": True, "says": waiting("ImagePullBackOff")}], StartPhase.IMAGE_PULL_FAILURE),
+        ([{**SCHEDULED, "says": waiting("ErrImagePull")}] * 2, StartPhase.IMAGE_PULL_FAILURE),
+        ([{**SANDBOX, "has_pull": True, "says": waiting("CreateContainerConfigError")}], StartPhase.CONTAINER_CREATION),
+        ([{**SANDBOX, "has_pull": True, "says": waiting("CrashLoopBackOff")}], StartPhase.CONTAINER_RESTARTS),
+        ([{**STARTED, "says": waiting("", exit_code=137)}], StartPhase.CONTAINER_RESTARTS),
+        ([{**SANDBOX, "phase": "Running"}, {**STARTED, "started": 1011.0}], StartPhase.CONTAINER_RESTARTS),
+        ([STARTED, {**STARTED, "started": 1011.0}], StartPhase.CONTAINER_RESTARTS),
+        ([{**SANDBOX, "says": waiting("ErrImagePull")}, {**STARTED, "started": 1011.0}], StartPhase.CONTAINER_START),
+        ([{"says": (GATED,)}], StartPhase.ADMISSION),
+        ([{"says": (GATED,)}, {}], StartPhase.SCHEDULING),
+    ],
+)
+def test_stuck_cluster_is_in_the_phase_that_its_pod_shows(states, phase):
+    changes = [NEW, pod(1001.0, "ADDED"), *(pod(1010.0 + index, **state) for index, state in enumerate(states))]
+    demand = make_demand(changes)
+    assert [group.phase for group in demand.unready.groups] == [phase]
+    assert (demand.start_seconds, demand.stuck_clusters.value) == ({}, 1.0)
+    assert +Counter(run_sidecar(changes).starting) == {phase: 1}
+    finding = diagnose_changes(changes).primary
+    assert (finding.code, finding.subject) == ("bottleneck-elsewhere", "team/a")
+    steps = " ".join(finding.next_steps)
+    assert ("smaller image" in steps) == (phase is StartPhase.IMAGE_PULL)
+    assert ("more nodes" in steps) == (phase is StartPhase.SCHEDULING)
+
+
+def test_stuck_clusters_are_counted_apart_from_finished_starts():
+    names = [f"stuck-{number}" for number in range(5)]
+    changes = [
+        NEW,
+        *(cluster(1000.0, "ADDED", name) for name in names),
+        *(pod(1001.0, "ADDED", of=name) for name in ("a", *names)),
+        pod(1020.0, **READY),
+        cluster(1020.0, "MODIFIED", state="ready"),
+        cluster(1190.0, "ADDED", "young"),
+    ]
+    demand = make_demand(changes)
+    assert sum(signal.value for signal in demand.start_seconds.values()) == 20.0
+    assert (demand.stuck_clusters.value, demand.unready.count, demand.unready.total) == (5.0, 6, 7)
+    summary = diagnose_changes(changes).primary.summary
+    assert "6 of 7" in summary
+    assert "team/stuck-0, team/stuck-1, team/stuck-2 and 2 more" in summary
+
+
+def test_cluster_that_was_stuck_before_is_found_within_seconds():
+    changes = [replace(cluster(1000.0, "EXISTING"), created_at=400.0), pod(1000.1, "EXISTING", created=401.0)]
+    short = Window(1000.0, 1005.0)
+    assert [group.seconds for group in make_demand(changes, window=short).unready.groups] == [605.0]
+    assert codes(diagnose_changes(changes, short)) == ["bottleneck-elsewhere"]
+
+
+def test_operator_is_called_idle_only_without_a_backlog():
+    changes = [NEW, pod(1001.0, "ADDED")]
+    assert "idle" in diagnose_changes(changes).primary.summary
+    assert not any("idle" in finding.summary for finding in diagnose_changes(changes, backlog_peak=9.0).findings)
+
+
+def test_cluster_without_any_pod_is_no_cache_lag():
+    assert codes(diagnose_changes([NEW])) == ["bottleneck-elsewhere"]
+
+
+def running(*, ready_workers, workers=2, generation=1):
+    """A RayCluster that has long been ready; its Pods are listed after it."""
+    status = {"state": "ready", "desired": workers, "ready_workers": ready_workers}
+    names = ["head", *(f"w{number}" for number in range(workers))]
+    return [
+        cluster(1000.0, "EXISTING", **status, generation=generation, observed=1),
+        *(pod(1001.0, "EXISTING", name, **READY) for name in names),
+    ]
+
+
+SCALED_DOWN = {"state": "ready", "desired": 1, "observed": 2}
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        running(ready_workers=2, generation=2),
+        [
+            *running(ready_workers=2),
+            cluster(1010.0, "MODIFIED", state="ready", desired=2, ready_workers=2, generation=2, observed=1),
+            pod(1010.1, name="w1", says=(TERMINATING,), **READY),
+            cluster(1010.1, "MODIFIED", **SCALED_DOWN, ready_workers=2, generation=2),
+            pod(1040.0, "DELETED", "w1", **STARTED),
+            cluster(1040.0, "MODIFIED", **SCALED_DOWN, ready_workers=1, generation=2),
+            cluster(1045.0, "MODIFIED", **SCALED_DOWN, ready_workers=1, generation=3),
+        ],
+        running(ready_workers=None),
+    ],
+    ids=["scaled down before", "scaled down while observed", "KubeRay 1.1"],
+)
+def test_complete_cluster_is_healthy_whatever_its_status_lacks(changes):
+    assert make_demand(changes).unready_cluster_seconds.value < 1.0
+    assert codes(diagnose_changes(changes)) == ["healthy"]
+    known = [replace(change, event="ADDED") if change.event == "EXISTING" else change for change in changes]
+    view = run_sidecar(known, [1010.0, 1045.0])
+    assert (+Counter(view.starting), view.lag_seconds["raycluster"]) == ({}, 0.0)
+
+
+def test_start_without_ready_worker_replicas_ends_with_its_last_pod():
+    changes = [
+        NEW,
+        pod(1001.0, "ADDED"),
+        pod(1001.0, "ADDED", "w0"),
+        pod(1020.0, **READY),
+        cluster(1020.0, "MODIFIED", state="ready", desired=1),
+        pod(1030.0, name="w0", **{**READY, "ready": 1030.0}),
+    ]
+    assert sum(get_finished_phases(changes).values()) == 30.0
+
+
+@pytest.mark.parametrize(
+    ("name", "ready_workers", "times", "phase"),
+    [
+        ("head", 1, {**SANDBOX, "phase": "Running"}, StartPhase.CONTAINER_RESTARTS),
+        ("w0", None, STARTED, StartPhase.CONTAINER_START),
+    ],
+)
+def test_pod_that_fails_later_makes_its_cluster_unready(name, ready_workers, times, phase):
+    changes = [
+        *running(workers=1, ready_workers=1),
+        pod(1050.0, name=name, **times),
+        cluster(1050.0, "MODIFIED", state="ready", desired=1, ready_workers=ready_workers),
+        pod(1060.0, name=name, **times),
+    ]
+    (group,) = make_demand(changes).unready.groups
+    assert (group.phase, group.is_head, group.seconds) == (phase, name == "head", 150.0)
+    assert codes(diagnose_changes(changes)) == ["bottleneck-elsewhere"]
+
+
+def test_worker_that_stays_terminating_is_cache_lag():
+    changes = [
+        *running(ready_workers=2),
+        pod(1010.0, name="w1", says=(TERMINATING,), **STARTED),
+        cluster(1010.0, "MODIFIED", state="ready", desired=2, ready_workers=1),
+    ]
+    assert codes(diagnose_changes(changes)) == ["cache-lag"]
+
+
+SUSPENDED = [NEW, cluster(1000.0, "MODIFIED", state="suspended", generation=1, observed=1)]
+
+
+def test_suspended_cluster_is_queued_and_not_stuck():
+    demand = make_demand(SUSPENDED)
+    assert ([group.phase for group in demand.unready.groups], demand.stuck_clusters.value) == (["admission"], 0.0)
+    assert +Counter(run_sidecar(SUSPENDED).starting) == {StartPhase.ADMISSION: 1}
+
+
+def test_admitted_cluster_without_a_node_waits_for_scheduling():
+    changes = [
+        *SUSPENDED,
+        cluster(1050.0, "MODIFIED", state="suspended", generation=2, observed=1),
+        pod(1051.0, "ADDED", created=1051.0),
+        cluster(1051.0, "MODIFIED", state="suspended", generation=2, observed=2),
+    ]
+    assert [(group.phase, group.seconds) for group in make_demand(changes).unready.groups] == [("scheduling", 150.0)]
+    assert +Counter(run_sidecar(changes).starting) == {StartPhase.SCHEDULING: 1}
+    assert codes(diagnose_changes(changes)) == ["bottleneck-elsewhere"]
+
+
+def test_time_behind_a_scheduling_gate_is_admission():
+    changes = [
+        NEW,
+        pod(1001.0, "ADDED", says=(GATED,)),
+        pod(1101.0),
+        pod(1110.0, scheduled=1103.0, sandbox=1104.0, started=1105.0, ready=1110.0),
+        cluster(1110.0, "MODIFIED", state="ready"),
+    ]
+    phases = get_finished_phases(changes)
+    assert (phases["admission"], phases["scheduling"]) == (100.0, 2.0)
+    assert "quota" in " ".join(diagnose_changes(changes).primary.next_steps)
+
+
+FINISHED = [NEW, pod(1001.0, "ADDED"), pod(1020.0, **READY), cluster(1032.0, "MODIFIED", state="ready")]
+
+
+@pytest.mark.parametrize(
+    "later",
+    [
+        [cluster(1050.0, "DELETED"), pod(1052.0, phase="Failed", **SCHEDULED), pod(1053.0, "DELETED", **SCHEDULED)],
+        [
+            pod(1050.0, says=waiting("CrashLoopBackOff"), **SANDBOX),
+            pod(1070.0, **{**READY, "started": 1060.0, "ready": 1070.0}),
+        ],
+    ],
+    ids=["its RayJob ends", "a container restarts"],
+)
+def test_finished_start_stays_as_it_was(later):
+    assert get_finished_phases([*FINISHED, *later]) == get_finished_phases(FINISHED)
+    assert make_demand([*FINISHED, *later]).unready.groups == ()
+
+
+def test_second_pass_through_the_queue_is_queue_wait():
+    phases = get_finished_phases(FINISHED, [1000.5, 1031.75, 1034.0])
+    assert (phases["operator_queue"], phases["status_write"]) == (0.5 + 11.75, 0.25)
+
+
+def test_late_report_of_the_kubelet_is_not_the_operators_time():
+    changes = [NEW, pod(1001.0, "ADDED"), pod(1032.0, **READY), cluster(1032.0, "MODIFIED", state="ready")]
+    assert get_finished_phases(changes)["container_start"] == 27.0
+
+
+def test_usual_start_that_episodes_divide_is_healthy():
+    names = ("a", "b")
+    changes = [
+        *(cluster(1000.0, "ADDED", name) for name in names),
+        *(pod(1001.0, "ADDED", of=name) for name in names),
+        *(pod(1043.0, of=name, **READY) for name in names),
+        *(cluster(1043.0, "MODIFIED", name, state="ready") for name in names),
+    ]
+    assert codes(diagnose_changes(changes, Window(1002.0, 1100.0))) == ["healthy"]
+
+
+def test_pods_that_a_recording_from_mid_watch_lacks_are_not_missing():
+    of_others = pod(1000.0, of="b", **READY)
+    assert codes(diagnose_changes([of_others, cluster(1000.0, "MODIFIED", state="ready", desired=2)])) == ["healthy"]
+    starting = [of_others, cluster(1000.0, "MODIFIED", desired=2)]
+    assert codes(diagnose_changes(starting)) == ["bottleneck-elsewhere"]
+    assert [group.phase for group in make_demand(starting).unready.groups] == [StartPhase.POD_PENDING]
+    assert [group.phase for group in make_demand([*starting, pod(1001.0)]).unready.groups] == [StartPhase.SCHEDULING]
