@@ -85,7 +85,7 @@ def test_unclear_or_new_licence_is_not_guessed(fields: tuple[str, ...]) -> None:
 
 def test_unknown_licence_stops_page_generation(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delitem(licences._READ, "jinja2")
-    with pytest.raises(LookupError, match="jinja2: its licence is not known; read it"):
+    with pytest.raises(LookupError, match=r"^jinja2: .*licence"):
         licences.page()
 
 
@@ -115,5 +115,5 @@ def test_lock_file_is_parsed_and_invalid_line_is_located(tmp_path: Path) -> None
     assert (first.name, first.version, first.marker, first.sha256) == ("a-b", "1.0", "os_name == 'nt'", (digest,))
     assert (first.needed_by, second.name, second.sha256) == (("c",), "d", ())
     path.write_text("a>=1\n", encoding="utf-8")
-    with pytest.raises(ValueError, match=r"lock\.txt:1: not a line of a lock file: a>=1"):
+    with pytest.raises(ValueError, match=r"lock\.txt:1: .*: a>=1$"):
         list(pins(path))

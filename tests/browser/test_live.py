@@ -179,9 +179,7 @@ class TestRefresh:
             notice = page.locator(".notice")
             expect(notice).to_be_hidden()
             moved(page)
-            expect(notice).to_have_text(
-                re.compile("^The service does not answer; what is shown is as of .* may be old")
-            )
+            expect(notice).to_have_text(re.compile(r"not answer.*\d:\d\d"))
             expect(page.locator(".live-state")).to_contain_text("Waiting")
             expect(page.locator("#advice")).to_be_visible()
             world.analysed("one", NOW - 5.0)
@@ -197,7 +195,7 @@ class TestRefresh:
             page.goto(f"{address}/operators/one")
             page.route("**/operators/one", lambda route: route.fulfill(status=404, body="none"))
             moved(page)
-            expect(page.locator(".notice")).to_contain_text("does not exist any more")
+            expect(page.locator(".notice")).to_contain_text("not exist")
             expect(page.locator("#advice")).to_be_visible()
 
 

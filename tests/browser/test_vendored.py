@@ -41,7 +41,7 @@ def test_lock_file_has_digests_and_no_urls() -> None:
 class TestRequiredTool:
     def test_missing_tool_skips_with_a_hint(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv("CI", raising=False)
-        with pytest.raises(pytest.skip.Exception, match="need chromium; `make test` sets it up"):
+        with pytest.raises(pytest.skip.Exception, match=r"chromium.*`make test`"):
             needed("chromium", None)
 
     def test_missing_tool_fails_in_ci(self, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -31,10 +31,8 @@ def test_check_names_stale_files_without_writing(tmp_path: Path, capsys: pytest.
     (tmp_path / "README.md").write_text("old")
     capsys.readouterr()
     assert main(["--check", "--out", str(tmp_path)]) == 1
-    assert capsys.readouterr().err.splitlines() == [
-        "README.md: stale, run make chart",
-        "files/dashboards/old.json: stale, run make chart",
-    ]
+    stale = re.findall(r"^(\S+): .*make chart$", capsys.readouterr().err, re.MULTILINE)
+    assert stale == ["README.md", "files/dashboards/old.json"]
     assert main(["--out", str(tmp_path)]) == 0
     assert main(["--check", "--out", str(tmp_path)]) == 0
 

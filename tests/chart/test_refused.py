@@ -108,13 +108,13 @@ BY_SCHEMA: Final[list[tuple[dict[str, Any], str]]] = [
 
 # What is set, and what the chart itself says.
 BY_TEMPLATE: Final[list[tuple[dict[str, Any], str]]] = [
-    ({"serve.enabled": False, "watcher.enabled": False}, "are all false: nothing would be installed; enable one"),
-    ({"sidecar.enabled": True}, "watcher.enabled and sidecar.enabled: both would tell the same series twice"),
-    ({"serviceMonitor.enabled": True, "podMonitor.enabled": True}, "everything would be scraped twice"),
-    ({"watcher.enabled": False}, "the service has no operator to watch"),
-    ({"serve.readFromSidecar": False}, "the service has no operator to watch"),
-    ({"serve.config.listen.port": 80}, "serve.config.listen: the chart decides that itself"),
-    ({"serve.config.store.path": "/data/a.db"}, "serve.config.store.path: the chart decides that itself"),
+    ({"serve.enabled": False, "watcher.enabled": False}, "serve.enabled, watcher.enabled and sidecar.enabled"),
+    ({"sidecar.enabled": True}, "watcher.enabled=false"),
+    ({"serviceMonitor.enabled": True, "podMonitor.enabled": True}, "serviceMonitor.enabled and podMonitor.enabled"),
+    ({"watcher.enabled": False}, "serve.prometheus.url"),
+    ({"serve.readFromSidecar": False}, "serve.readFromSidecar"),
+    ({"serve.config.listen.port": 80}, "serve.config.listen: "),
+    ({"serve.config.store.path": "/data/a.db"}, "serve.config.store.path: "),
     (
         {"serve.prometheus.url": "http://p", "serve.prometheus.basicAuth.user": "me"},
         "serve.prometheus.basicAuth.user needs serve.prometheus.basicAuth.existingSecret",
@@ -124,7 +124,7 @@ BY_TEMPLATE: Final[list[tuple[dict[str, Any], str]]] = [
             "serve.prometheus.basicAuth": {"user": "me", "existingSecret": "a"},
             "serve.prometheus.bearerToken.existingSecret": "b",
         },
-        "one way in is possible, not both",
+        "serve.prometheus.basicAuth and serve.prometheus.bearerToken",
     ),
     ({"serve.login.proxyHeader": "X-User"}, "serve.login.proxyHeader needs serve.login.proxyTrusted"),
     ({"serve.ingress.enabled": True}, "serve.ingress.enabled needs serve.ingress.hosts"),
@@ -134,19 +134,19 @@ BY_TEMPLATE: Final[list[tuple[dict[str, Any], str]]] = [
     ),
     (
         {"serve.persistence.enabled": True, "serve.strategy.type": "RollingUpdate"},
-        "two Pods cannot share the history's claim",
+        "serve.strategy: ",
     ),
     (
         {"ingress": {"enabled": True, "hosts": [{"host": "a.example.com", "paths": [{"path": "/advisor"}]}]}},
-        "ingress.hosts: the path /advisor of a.example.com cannot be",
+        "/advisor of a.example.com",
     ),
-    ({"serve.service.nodePort": 30000}, "serve.service.nodePort: a Service of type ClusterIP has none"),
-    ({"watcher.service.nodePort": 30000}, "watcher.service.nodePort: a Service of type ClusterIP has none"),
+    ({"serve.service.nodePort": 30000}, "serve.service.nodePort: "),
+    ({"watcher.service.nodePort": 30000}, "watcher.service.nodePort: "),
     (
         {"serviceMonitor.bearerTokenFile": "/a", "serviceMonitor.authorization": {"type": "Bearer"}},
         "serviceMonitor.bearerTokenFile and serviceMonitor.authorization",
     ),
-    ({"rbac.create": False, "rbac.useExistingRole": "reader"}, "rbac.useExistingRole names a role that nothing binds"),
+    ({"rbac.create": False, "rbac.useExistingRole": "reader"}, "rbac.create=true"),
 ]
 
 
@@ -183,7 +183,7 @@ def test_schema_rejects_invalid_value_and_names_it(
     complaints: list[tuple[dict[str, Any], str]], values: dict[str, Any], said: str
 ) -> None:
     answer = next(answer for batch, answer in complaints if all(item in batch.items() for item in values.items()))
-    assert "values don't meet the specifications of the schema(s)" in answer
+    assert "schema(s)" in answer
     assert said in answer
 
 

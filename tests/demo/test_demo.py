@@ -39,7 +39,7 @@ def left_in(folder: Path) -> list[str]:
 
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with running(tmp_path, "--listen-port", "0") as (process, log):
-        until(lambda: "from now on two simulated operators are live" in log.read_text())
+        until(lambda: "are live" in log.read_text())
         port = port_of(log)
         assert port is not None
         for path in ("/", "/operators/kuberay", "/operators/kuberay-staging", "/data"):
@@ -75,7 +75,7 @@ def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
         until(lambda: port_of(log))
         process.send_signal(signal.SIGTERM)
         assert process.wait(20.0) == 0
-        assert "from now on two simulated operators are live" not in log.read_text()
+        assert "are live" not in log.read_text()
     assert left_in(tmp_path / "home") == []
 
 

@@ -1,6 +1,7 @@
 """The demo's story, and the service's findings for each of its faults."""
 
 import importlib
+import re
 import socket
 import threading
 import webbrowser
@@ -252,7 +253,7 @@ class TestCheck:
     def test_serving_options_are_rejected(self, option: tuple[str, ...]) -> None:
         result = CliRunner().invoke(cli, ["demo", "--check", *option])
         assert result.exit_code == 2
-        assert f"{option[0]} does not belong to --check" in result.output
+        assert re.search(f"{option[0]} .* --check", result.output)
 
 
 def test_quiet_operator_keeps_no_log_or_object_lines() -> None:

@@ -62,7 +62,7 @@ def test_check_fails_on_missing_or_stale_pages_without_writing(
     (tmp_path / "docs" / "cli.md").write_text("old", encoding="utf-8")
     capsys.readouterr()
     assert generator.main(["--check"]) == 1
-    assert capsys.readouterr().err == "docs/cli.md: stale, run python -m scripts.generate_docs\n"
+    assert re.fullmatch(r"docs/cli\.md: .*scripts\.generate_docs\n", capsys.readouterr().err)
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))

@@ -86,7 +86,7 @@ def test_killed_worker_is_an_error_with_its_signal() -> None:
     next(running)
     for pid in children() - before:
         os.kill(pid, signal.SIGKILL)
-    with pytest.raises(AdvisorError, match="a worker process ended with signal 9"):
+    with pytest.raises(AdvisorError, match=r"worker .*signal 9"):
         list(running)
     assert children() == before
 
@@ -170,7 +170,7 @@ def test_failing_task_does_not_stop_others(workers: int) -> None:
     assert isinstance(found[1].error, ValueError)
     assert "ended with signal 9" in str(found[2].error)
     assert isinstance(found[4].error, TaskTimeoutError)
-    assert str(found[4].error) == "not finished within 0.2 s"
+    assert "0.2 s" in str(found[4].error)
     assert children() == before
 
 

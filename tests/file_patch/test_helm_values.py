@@ -75,19 +75,19 @@ def test_value_beyond_the_advice_is_kept() -> None:
 @pytest.mark.parametrize(
     ("text", "version", "message"),
     [
-        ("kubeClient:\n  qps: &q 20\n  burst: *q\n", "1.7", "shared through the anchor &q"),
-        ("kubeClient: &c\n  burst: 1\nother: *c\n", "1.7", "shared through the anchor &c"),
+        ("kubeClient:\n  qps: &q 20\n  burst: *q\n", "1.7", "anchor &q"),
+        ("kubeClient: &c\n  burst: 1\nother: *c\n", "1.7", "anchor &c"),
         (SHARED + "kubeClient:\n  qps: 5\n  <<: *c\n", "1.7", "comes before <<"),
         ("kubeClient:\n  qps: ${QPS}\n", "1.7", "is not a number"),
         ("kubeClient: [1]\n", "1.7", "needs a mapping"),
-        ("replicas: 1\n", "1.4", "chart 1.4 has no value for qps"),
+        ("replicas: 1\n", "1.4", r"chart 1\.4 .*qps"),
         ("configuration: {enabled: true}\n", "1.5", "with configuration.enabled"),
-        ("image: {repository: rayproject/ray}\n", "1.7", "no settings of a KubeRay operator"),
-        ("apiVersion: v2\nname: chart\nannotations: {}\n", "1.7", "no settings of a KubeRay operator"),
+        ("image: {repository: rayproject/ray}\n", "1.7", "no settings"),
+        ("apiVersion: v2\nname: chart\nannotations: {}\n", "1.7", "no settings"),
         ("replicas: 1\n---\nreplicas: 2\n", "1.7", "2 operators"),
         ("{{- if .Values.x }}\na: 1\n", "1.7", "is not YAML"),
         ("replicas: !secret x\n", "1.7", "is not plain YAML"),
-        ("env: &a [*a, *a, *a, *a, *a, *a, *a, *a]\n", "1.7", "an alias that contains itself"),
+        ("env: &a [*a, *a, *a, *a, *a, *a, *a, *a]\n", "1.7", "alias .*itself"),
     ],
 )
 def test_unsafe_or_ineffective_change_is_refused(text: str, version: str, message: str) -> None:

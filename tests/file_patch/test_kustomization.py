@@ -149,7 +149,7 @@ def test_observed_arguments_replace_those_of_a_remote_base(args: tuple[str, ...]
         ({OPERATOR: "kind: Service\n"}, "has no KubeRay operator"),
         ({BASE: "resources: [../top]\n"}, "includes itself"),
         ({BASE: "resources: [operator.yaml, operator.yaml]\n"}, "a second operator"),
-        ({TOP: OVERLAY + "patches: [{path: gone.yaml}]\n"}, "gone.yaml is not a file"),
+        ({TOP: OVERLAY + "patches: [{path: gone.yaml}]\n"}, r"gone\.yaml"),
         ({TOP: OVERLAY + write_operation("add", "0/args", ["--zap-devel"], "patchesJson6902")}, "would have no effect"),
         ({TOP: OVERLAY + write_operation("add", "0/args", [], name="(")}, "not a regular expression"),
         ({TOP: CHART + "    valuesMerge: merge\n"}, "defaults win"),

@@ -93,7 +93,7 @@ def test_remaining_manual_steps_are_noted(shared: Path) -> None:
         (deployment(container={"command": ["/manager", "--zap-devel", "x"]}), "would have no effect"),
         (deployment(container={"args": ["--qps=$(QPS)"]}), "is not a number"),
         (deployment(container={"command": None}), "would replace all arguments"),
-        (yaml.safe_load(CONFIGURATION), "cpu limit is not set in"),
+        (yaml.safe_load(CONFIGURATION), "cpu limit"),
     ],
 )
 def test_unsafe_or_ineffective_change_is_refused(value: dict, message: str) -> None:

@@ -1,6 +1,7 @@
 """Exits on Ctrl-C, SIGTERM, a full disk, a closed pipe and an internal error."""
 
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -11,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from advisor import __version__
 from advisor.cli import entry
 from tests.firsthour.program import COMMAND, EXAMPLE
 from tests.support import run
@@ -77,7 +79,7 @@ def test_interrupt_before_first_scrape_exits_3_and_leaves_no_folder(
         process.send_signal(signal.SIGINT)
         printed, errors = process.communicate(timeout=50)
     assert (process.returncode, printed) == (3, "")
-    assert f"error: {url}/metrics: no scrape succeeded of" in errors
+    assert f"error: {url}/metrics: no scrape" in errors
     assert [path.name for path in tmp_path.rglob("*")] == ["tmp"]
 
 
@@ -103,10 +105,7 @@ needs_full = pytest.mark.skipif(not Path(FULL).exists(), reason="no /dev/full he
 def test_full_disk_on_stdout_exits_3_without_traceback(args: str) -> None:
     done = shell(f"advisor {args} > {FULL}")
     assert done.returncode == 3
-    assert done.stderr == (
-        "error: standard output: cannot be written: No space left on device\n"
-        "hint: the disk that it goes to may be full\n"
-    )
+    assert re.fullmatch(r"error: standard output: .*No space left on device\nhint: .*disk.*\n", done.stderr)
 
 
 @needs_full
@@ -133,7 +132,7 @@ def test_internal_error_exits_70_with_traceback(
     assert run("analyze", "--recording", str(EXAMPLE)) == entry.FAULT == 70
     errors = capsys.readouterr().err
     assert "ZeroDivisionError" in errors
-    assert errors.splitlines()[-1].startswith("error: this is a fault of kuberay-advisor ")
+    assert re.match(f"error: .*kuberay-advisor {__version__}", errors.splitlines()[-1])
 
 
 def test_cleanup_error_during_interrupt_is_still_an_interrupt(

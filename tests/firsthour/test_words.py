@@ -1,5 +1,6 @@
 """Suggestions for mistyped commands, options and keys."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -11,25 +12,25 @@ from tests.support import run
 @pytest.mark.parametrize(
     ("args", "said"),
     [
-        (("anlyze",), "No such command 'anlyze'; did you mean analyze?"),
-        (("help",), "No such command 'help'; write --help behind any command, or alone"),
-        (("version",), "No such command 'version'; write kuberay-advisor --version"),
-        (("xyz",), "No such command 'xyz'; commands are analyze, backtest, "),
+        (("anlyze",), r"'anlyze'.* analyze\?"),
+        (("help",), "'help'.* --help"),
+        (("version",), "'version'.* --version"),
+        (("xyz",), "'xyz'.* analyze, backtest, "),
         (("analyze", "--promtheus", "x"), "'--prometheus'"),
-        (("explain", "hotkey"), "hint: did you mean hot-key?"),
-        (("explain", "xyz"), "hint: known are api-server-slow, "),
-        (("metrics", "workqueue_dept"), "hint: did you mean workqueue_depth?"),
-        (("metrics", "xyz"), "hint: run without a name for the list"),
-        (("analyze", "--facts", "x", "--set", "threshold.a=1"), "hint: did you mean thresholds?"),
-        (("analyze", "--facts", "x", "--set", "thresholds.wait_target=1"), "hint: did you mean wait_target_seconds?"),
-        (("analyze", "a.facts.yaml"), "did you mean --facts a.facts.yaml?"),
-        (("analyze", "http://a:9090"), "name it by its kind: --prometheus, --scrape or --sidecar http://a:9090"),
-        (("analyze", "nothing"), "inputs are named by options"),
-        (("analyze", str(EXAMPLE)), f"did you mean --recording {EXAMPLE}?"),
-        (("analyze", "operator.log"), "did you mean --log operator.log?"),
-        (("analyze", "--prometheus", "localhost:9090"), "hint: did you mean http://localhost:9090"),
-        (("analyze", "--scrape", "localhost:8080/metrics"), "did you mean http://localhost:8080/metrics"),
-        (("serve", "--listen-port", "0", "--listen-host", "nohost.invalid"), "the host name is unknown"),
+        (("explain", "hotkey"), r"hint: .* hot-key\?"),
+        (("explain", "xyz"), "hint: .* api-server-slow, "),
+        (("metrics", "workqueue_dept"), r"hint: .* workqueue_depth\?"),
+        (("metrics", "xyz"), "hint: .*list"),
+        (("analyze", "--facts", "x", "--set", "threshold.a=1"), r"hint: .* thresholds\?"),
+        (("analyze", "--facts", "x", "--set", "thresholds.wait_target=1"), r"hint: .* wait_target_seconds\?"),
+        (("analyze", "a.facts.yaml"), r"--facts a\.facts\.yaml\?"),
+        (("analyze", "http://a:9090"), "--prometheus.*--scrape.*--sidecar http://a:9090"),
+        (("analyze", "nothing"), "inputs .*options"),
+        (("analyze", str(EXAMPLE)), re.escape(f"--recording {EXAMPLE}?")),
+        (("analyze", "operator.log"), r"--log operator\.log\?"),
+        (("analyze", "--prometheus", "localhost:9090"), "hint: .* http://localhost:9090"),
+        (("analyze", "--scrape", "localhost:8080/metrics"), "http://localhost:8080/metrics"),
+        (("serve", "--listen-port", "0", "--listen-host", "nohost.invalid"), r"nohost\.invalid.*unknown"),
     ],
     ids=lambda value: " ".join(value) if isinstance(value, tuple) else "",
 )
@@ -43,7 +44,7 @@ def test_typo_gets_a_suggestion_on_stderr(
     monkeypatch.chdir(tmp_path)
     assert run(*args) in (2, 3)
     printed = capsys.readouterr()
-    assert said in printed.err
+    assert re.search(said, printed.err)
     assert printed.out == ""
 
 
@@ -55,15 +56,15 @@ def test_suggestion_does_not_repeat_a_password(capsys: pytest.CaptureFixture[str
 @pytest.mark.parametrize(
     ("option", "text", "said"),
     [
-        ("--facts", "controler: {}\n", "there is no key `controler` - at `$`\nhint: did you mean controllers?"),
-        ("--facts", "xyz: {}\n", "hint: `kuberay-advisor docs formats facts-file` lists the keys"),
+        ("--facts", "controler: {}\n", r"`controler`.*`\$`\nhint: .* controllers\?"),
+        ("--facts", "xyz: {}\n", "hint: .*docs formats facts-file"),
         (
             "--facts",
             "controllers: {raycluster: {utilization: 1}}\n",
-            "there is no key `utilization` - at `$.controllers.raycluster`\nhint: did you mean utilisation?",
+            r"`utilization`.*`\$\.controllers\.raycluster`\nhint: .* utilisation\?",
         ),
-        ("--fleet", "operator: []\n", "did you mean operators?"),
-        ("--fleet", "operators: [{name: a, promtheus: {}}]\n", "did you mean prometheus?"),
+        ("--fleet", "operator: []\n", r" operators\?"),
+        ("--fleet", "operators: [{name: a, promtheus: {}}]\n", r" prometheus\?"),
     ],
 )
 def test_a_wrong_key_in_a_file_gets_a_suggestion(
@@ -73,7 +74,7 @@ def test_a_wrong_key_in_a_file_gets_a_suggestion(
     path.write_text(text, encoding="utf-8")
     assert run("analyze", option, str(path), "--out", str(tmp_path / "out")) in (2, 3)
     errors = capsys.readouterr().err
-    assert said in errors
+    assert re.search(said, errors)
     assert str(path) in errors
 
 
@@ -83,7 +84,7 @@ def test_folder_given_as_file_is_reported_as_folder(
 ) -> None:
     (tmp_path / "d").mkdir()
     assert run("analyze", option, str(tmp_path / "d"), "--out", str(tmp_path / "out")) in (2, 3)
-    assert "is a folder, and no f" in capsys.readouterr().err
+    assert f"{tmp_path / 'd'}: is a folder" in capsys.readouterr().err
 
 
 def test_help_is_not_truncated_in_a_narrow_terminal(

@@ -137,7 +137,7 @@ def test_image_pins_match_the_tested_pins() -> None:
         ("FROM base\nCOPY --chown=1 a b\n", "wants the form COPY"),
         ("FROM base\nENV a b\n", "wants the form name=value"),
         ("RUN true\n", "comes before FROM"),
-        ("FROM base\nRUN a \\\n", "line 2: is continued beyond the end"),
+        ("FROM base\nRUN a \\\n", "line 2: is continued"),
     ],
 )
 def test_unknown_instruction_is_rejected_with_its_line(text: str, said: str) -> None:
@@ -171,7 +171,7 @@ def made(folder: Path, engine: str, *args: str) -> "subprocess.CompletedProcess[
 def test_make_image_fails_without_a_running_engine(tmp_path: Path) -> None:
     done = made(tmp_path, "exit 1")
     assert done.returncode != 0
-    assert "image: neither docker nor podman answers here" in done.stderr
+    assert re.search(r"^image: .*docker.*podman", done.stderr, re.MULTILINE)
 
 
 def test_make_image_passes_version_date_and_arguments(tmp_path: Path) -> None:

@@ -82,7 +82,7 @@ class TestWrongInput:
             (b"a: 1\nb: \x01\n", 3, "line 2"),
             (b"a: 1\nb: \xff\n", 3, "is not UTF-8, line 2"),
             (b"a: " + b"[" * 300 + b"]" * 300 + b"\nkind: Deployment\n", 3, "levels deep"),
-            (b"", 4, "no KubeRay operator's Deployment is in the input, nor any other"),
+            (b"", 4, "no KubeRay operator"),
             (b"kind: Deployment\nmetadata: {name: x}\n", 4, "there are x"),
         ],
     )

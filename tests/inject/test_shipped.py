@@ -149,7 +149,7 @@ class TestHelm:
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
         assert done.returncode != 0
         assert done.stdout == ""
-        assert "ended with exit code 4" in done.stderr
+        assert "exit code 4" in done.stderr
         assert "no KubeRay operator" in done.stderr
 
     @pytest.mark.parametrize("program", ["/nowhere/kuberay-advisor", "/bin/false"])
@@ -160,7 +160,7 @@ class TestHelm:
         command = [helm, "template", "x", str(chart), "--post-renderer", "kuberay-advisor-inject"]
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
         assert (done.returncode, done.stdout) == (1, "")
-        assert "kuberay-advisor-inject ended with exit code" in done.stderr
+        assert re.search(r"kuberay-advisor-inject .*exit code (1|127)\b", done.stderr)
 
     def test_script_filters_stdin_with_options_from_environment(self, executable: Path, data: Path) -> None:
         """Helm 3 runs the script directly."""

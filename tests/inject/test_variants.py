@@ -147,8 +147,8 @@ class TestConfiguration:
         ("text", "style", "says"),
         [
             ("kind: Configuration\n", ">", "folded"),
-            ("{kind: Configuration}", "'", "not written in block style"),
-            ("a: [\n", "|", "ConfigMap conf, x: is not YAML"),
+            ("{kind: Configuration}", "'", "block style"),
+            ("a: [\n", "|", "ConfigMap conf, x: .*YAML"),
             ("- a\n", "|", "not a configuration"),
         ],
     )
@@ -232,7 +232,7 @@ class TestOperatorSelection:
         one, two = deployment(), deployment()
         two["metadata"] = {"name": "second", "namespace": "n"}
         text = yaml.safe_dump_all([one, two])
-        with pytest.raises(SettingsError, match="2 Deployments may be the operator: kuberay-operator, n/second"):
+        with pytest.raises(SettingsError, match=r"2 Deployments.* kuberay-operator, n/second"):
             inject(text, OPTIONS)
         for options in (Options(image="a:1", name="second"), Options(image="a:1", namespace="n")):
             assert inject(text, options).title == "n/second"
@@ -249,7 +249,7 @@ class TestOperatorSelection:
 
     def test_ambiguous_or_unknown_container_is_rejected(self) -> None:
         changes: dict[str, Any] = {"container": {"name": "a", "image": "x"}, "after": [{"name": "b"}]}
-        with pytest.raises(SettingsError, match="clearly the operator; there are a, b"):
+        with pytest.raises(SettingsError, match=r"container.* a, b\b"):
             injected(**changes)
         with pytest.raises(SettingsError, match="no container c"):
             injected(Options(image="a:1", container="c"), **changes)

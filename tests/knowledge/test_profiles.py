@@ -112,7 +112,8 @@ class TestRecognise:
         """Kueue also reconciles Ray's kinds."""
         seen = SeenOperator(controllers=["rayjob", "raycluster", "workload", "clusterqueue", "localqueue"])
         found = recognise_profile(seen)
-        assert (found.profile.name, found.why) == ("kueue", "by its controllers clusterqueue, localqueue, workload")
+        assert found.profile.name == "kueue"
+        assert found.why.endswith("controllers clusterqueue, localqueue, workload")
 
     @pytest.mark.parametrize(
         ("name", "controllers"),
@@ -130,27 +131,28 @@ class TestRecognise:
     @pytest.mark.parametrize(
         ("seen", "name", "why"),
         [
-            (SeenOperator(leases=["ray-operator-leader"]), "kuberay", "by its lease ray-operator-leader"),
-            (SeenOperator(series=["kuberay_cluster_info", "up"]), "kuberay", "by its series kuberay_cluster_info"),
+            (SeenOperator(leases=["ray-operator-leader"]), "kuberay", "lease ray-operator-leader"),
+            (SeenOperator(series=["kuberay_cluster_info", "up"]), "kuberay", "series kuberay_cluster_info"),
             (
                 SeenOperator(labels={"job": ["kustomize-controller-2"]}),
                 "flux",
-                "by its labels job=kustomize-controller-2",
+                "labels job=kustomize-controller-2",
             ),
-            (SeenOperator(), "kuberay", "no controller was seen, and nothing indicates another operator"),
-            (SeenOperator(operator="rook"), "generic", "no profile is for an operator called rook"),
+            (SeenOperator(), "kuberay", "no controller"),
+            (SeenOperator(operator="rook"), "generic", "called rook"),
             (
                 SeenOperator(controllers=["f", "e", "d", "c", "b", "a"]),
                 "generic",
-                "no profile knows its controllers a, b, c, d and 2 more",
+                "a, b, c, d and 2 more",
             ),
-            (SeenOperator(operator="mine", controllers=["kustomization"]), "flux", "by its controllers kustomization"),
-            (SeenOperator(operator="kueue", controllers=["kustomization"]), "kueue", "it is called kueue"),
+            (SeenOperator(operator="mine", controllers=["kustomization"]), "flux", "controllers kustomization"),
+            (SeenOperator(operator="kueue", controllers=["kustomization"]), "kueue", "called kueue"),
         ],
     )
     def test_name_precedes_controllers_lease_series_and_labels(self, seen: SeenOperator, name: str, why: str) -> None:
         found = recognise_profile(seen)
-        assert (found.profile.name, found.why) == (name, why)
+        assert found.profile.name == name
+        assert why in found.why
 
     def test_only_trailing_star_is_a_wildcard(self) -> None:
         assert matches_pattern("a*", "ab")

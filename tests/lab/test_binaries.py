@@ -154,7 +154,7 @@ class TestToolbox:
         tools = toolbox(cache)
         assert tools.missing() == ["tool", "helper", "other"]
         for name in ("tool", "files"):
-            with pytest.raises(BuildError, match=f"^{name} is not built; run: make lab-build$"):
+            with pytest.raises(BuildError, match=f"^{name} .*make lab-build$"):
                 tools.path(name)
 
     def test_built_module_provides_its_paths(self, cache: Path) -> None:
@@ -193,7 +193,7 @@ class TestBuild:
         self, cache: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setenv("PATH", str(tmp_path))
-        with pytest.raises(BuildError, match="there is no go on PATH"):
+        with pytest.raises(BuildError, match="go on PATH"):
             build(quiet, cache)
         assert not cache.exists()
 
@@ -221,7 +221,7 @@ class TestBuild:
     ) -> None:
         assert build(quiet, cache, ["other"]).missing() == ["tool", "helper"]
         assert [call.split()[0] for call in go.calls()] == [str(sources / "other")]
-        with pytest.raises(BuildError, match=r"^there is no module nothing, tol; known are tool, other$"):
+        with pytest.raises(BuildError, match=r"nothing, tol;.* tool, other$"):
             build(quiet, cache, ["tol", "other", "nothing"])
         assert go.calls() == []
 

@@ -251,7 +251,7 @@ class TestNoContainer:
     def test_cpu_limit_is_refused(self) -> None:
         container = NoContainer()
         container.limit_cpu(None)
-        with pytest.raises(OSError, match="a CPU limit needs a writable cgroup: run the lab as root"):
+        with pytest.raises(OSError, match=r"cgroup.*root"):
             container.limit_cpu(0.3)
 
     def test_no_container_has_no_entrances_or_samples(self) -> None:

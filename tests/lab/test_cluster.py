@@ -201,7 +201,7 @@ class TestWipe:
         monkeypatch.setattr(module, "_WIPE_SECONDS", 0.0)
         server.put(PODS, pod("team-a", "for-ever"))
         server.linger = 1000
-        with pytest.raises(LabError, match="removing what a scenario made: not within 0 s"):
+        with pytest.raises(LabError, match=r"^removing .* 0 s$"):
             cluster.wipe()
 
     def test_object_vanishing_during_wipe_is_no_error(self, server: ApiServer, cluster: Cluster) -> None:

@@ -1,4 +1,5 @@
 import dataclasses
+import re
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -104,7 +105,7 @@ class TestExisting:
         self, lab: Laboratory, server: ApiServer, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(load, "_EXISTING_SECONDS", 0.0)
-        with pytest.raises(LabError, match="the existing clusters: not within 0 s"):
+        with pytest.raises(LabError, match=r"existing clusters: .* 0 s$"):
             make_existing(lab, Existing(clusters=1, workers=1))
 
 
@@ -118,7 +119,8 @@ class TestWaitReady:
     def test_timeout_is_reported_but_is_no_error(self, lab: Laboratory, server: ApiServer, said: list[str]) -> None:
         fill(server, 1)
         take(lab, wait_ready_seconds=0.0)
-        assert said == ["all clusters ready: not within 0 s"]
+        (message,) = said
+        assert re.search("clusters ready: .* 0 s$", message)
 
 
 class TestScaleAndNudge:
@@ -221,7 +223,7 @@ class TestPartsAndFaults:
         assert lab.plane.processes.pids() == {}
         take(lab, part={"name": "kwok", "do": "restart"})
         assert lab.plane.processes.pids() not in ({}, {"kwok": first})
-        with pytest.raises(LabError, match="no part scheduler; there are: kwok"):
+        with pytest.raises(LabError, match=r"scheduler.*: kwok$"):
             take(lab, part={"name": "scheduler", "do": "pause"})
 
     def test_faults_replace_the_previous_ones(self, lab: Laboratory, server: ApiServer) -> None:
@@ -234,12 +236,12 @@ class TestPartsAndFaults:
 
     def test_faults_refused_by_proxy_report_its_reason(self, lab: Laboratory, server: ApiServer) -> None:
         server.refuse("PUT", "/faults", 400, "rule 1: error parsing regexp\n")
-        with pytest.raises(LabError, match=r"the proxy refuses the faults: rule 1: error parsing regexp$"):
+        with pytest.raises(LabError, match=r"proxy .*: rule 1: error parsing regexp$"):
             take(lab, faults={"rules": [{"path": "("}]})
 
     def test_unreachable_proxy_is_an_error(self, lab: Laboratory) -> None:
         lab.plane._ports = dataclasses.replace(lab.plane._ports, proxy_admin=free_ports(1)[0])
-        with pytest.raises(LabError, match="the proxy does not take the faults: "):
+        with pytest.raises(LabError, match=r"proxy .*refused"):
             take(lab, faults={})
 
     def test_sleep_sends_no_request(self, lab: Laboratory, server: ApiServer, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,5 @@
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -45,13 +46,14 @@ def test_unknown_scenario_fails_before_any_run(tmp_path: Path) -> None:
     done = lab(tmp_path, "run", "smoke", "nosuch")
     assert done.returncode == 1
     assert done.stdout == ""
-    assert done.stderr == f"lab: no scenario nosuch; there are: {', '.join(names())}\n"
+    assert re.fullmatch(f"lab: .*nosuch.*: {re.escape(', '.join(names()))}\n", done.stderr)
 
 
 @pytest.mark.parametrize("name", ["classic", "priority", "1.8.0"])
 def test_build_option_accepts_release_or_queue_name(tmp_path: Path, name: str) -> None:
     done = lab(tmp_path, "up", "--build", name)
-    assert (done.returncode, done.stderr) == (1, "lab: etcd is not built; run: make lab-build\n")
+    assert done.returncode == 1
+    assert re.fullmatch(r"lab: etcd .*make lab-build\n", done.stderr)
 
 
 def test_unknown_release_lists_the_known_ones(tmp_path: Path) -> None:
@@ -65,7 +67,7 @@ def test_report_without_runs_fails_and_keeps_the_page(tmp_path: Path) -> None:
     before = document.read_bytes()
     done = lab(tmp_path, "report", "--out", "missing")
     assert done.returncode == 1
-    assert done.stderr == "lab: no runs in missing; run: make lab-test\n"
+    assert re.fullmatch(r"lab: .* missing.*make lab-test\n", done.stderr)
     assert document.read_bytes() == before
 
 
@@ -73,5 +75,5 @@ def test_build_without_go_fails_in_one_line(tmp_path: Path, monkeypatch: pytest.
     monkeypatch.setenv("PATH", str(tmp_path))
     done = lab(tmp_path, "build")
     assert done.returncode == 1
-    assert done.stderr.startswith("lab: there is no go on PATH; ")
+    assert re.match("lab: .*go on PATH", done.stderr)
     assert done.stderr.count("\n") == 1

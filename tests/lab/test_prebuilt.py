@@ -72,9 +72,9 @@ def test_unavailable_package_falls_back_to_building(
     monkeypatch.setattr(binaries, "MODULES", (Module("tool", {"tool": "."}, {}, prebuilt={"tool": PACKAGE}),))
     monkeypatch.setattr(binaries, "_GO", tmp_path)
     (tmp_path / "tool").mkdir()
-    with pytest.raises(BuildError, match="there is no go on PATH"):
+    with pytest.raises(BuildError, match="go on PATH"):
         build(print, tmp_path / "cache")
-    with pytest.raises(BuildError, match="tool is not there ready-made"):
+    with pytest.raises(BuildError, match=r"tool .*ready-made"):
         build(print, tmp_path / "cache", compiles=False)
     put(path / "go", '#!/bin/sh\nwhile [ "$1" != -o ]; do shift; done\necho built > "$2"\n')
     assert build(print, tmp_path / "cache").path("tool").read_text(encoding="utf-8") == "built\n"

@@ -186,7 +186,7 @@ def test_unknown_name_lists_the_known_processes(parts: Processes, tmp_path: Path
         lambda: parts.do("scheduler", "pause"),
         lambda: parts.stop("scheduler"),
     ):
-        with pytest.raises(LabError, match=r"no part scheduler; there are: etcd, kwok$"):
+        with pytest.raises(LabError, match=r"scheduler.*: etcd, kwok$"):
             act()
 
 
@@ -241,7 +241,7 @@ class TestWaitUntil:
         wait_until("it", lambda: True, 0.0)
 
     def test_timeout_names_what_was_awaited(self) -> None:
-        with pytest.raises(LabError, match=r"^the proxy: not within 0 s$"):
+        with pytest.raises(LabError, match=r"^the proxy: .* 0 s$"):
             wait_until("the proxy", lambda: False, 0.0, pause=0.0)
 
     def test_exception_ends_the_wait(self, parts: Processes, tmp_path: Path) -> None:

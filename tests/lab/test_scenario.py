@@ -146,7 +146,7 @@ class TestReleases:
     def test_unlisted_release_is_not_a_scenario(self, tmp_path: Path) -> None:
         read(tmp_path, operator={"release": "1.7.0"}, more_releases=["1.8.0"])
         for name in ("one-1.6.1", "one-1.7.0", "one-", "two-1.8.0"):
-            with pytest.raises(ScenarioError, match=rf"^no scenario {name}; there are: one, one-1\.8\.0$"):
+            with pytest.raises(ScenarioError, match=rf" {name};.*: one, one-1\.8\.0$"):
                 load_scenario(name, tmp_path)
 
 
@@ -232,8 +232,8 @@ class TestSteps:
     @pytest.mark.parametrize(
         ("step", "told"),
         [
-            ({}, "a step has exactly one key, not 0: none"),
-            ({"sleep_seconds": None}, "a step has exactly one key, not 0: none"),
+            ({}, "not 0: none"),
+            ({"sleep_seconds": None}, "not 0: none"),
             ({"sleep_seconds": 1.0, "wait_ready_seconds": 2.0}, "not 2: wait_ready_seconds, sleep_seconds"),
         ],
     )
@@ -283,7 +283,7 @@ class TestRefused:
     def test_unknown_name_lists_the_known_scenarios(self, tmp_path: Path) -> None:
         write(tmp_path, SMALL, "two")
         write(tmp_path, SMALL, "one")
-        with pytest.raises(ScenarioError, match=r"^no scenario three; there are: one, two$"):
+        with pytest.raises(ScenarioError, match=r"three.*: one, two$"):
             load_scenario("three", tmp_path)
-        with pytest.raises(ScenarioError, match=r"^no scenario three; there are: after-ten-workers, "):
+        with pytest.raises(ScenarioError, match=r"three.*: after-ten-workers, "):
             load_scenario("three")

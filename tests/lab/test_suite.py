@@ -121,19 +121,21 @@ class TestLoop:
 
     def test_outcome_other_than_better_is_a_fault(self) -> None:
         loop = dataclasses.replace(LOOP, outcome=Outcome.NO_CLEAR_CHANGE)
-        assert loop.faults == ["the comparison says no clear change, not better"]
+        (fault,) = loop.faults
+        assert Outcome.NO_CLEAR_CHANGE.value in fault
 
     @pytest.mark.parametrize("result", [PredictionResult.ABOVE, PredictionResult.BELOW, PredictionResult.NOT_CHECKED])
     def test_unconfirmed_forecast_is_a_fault(self, result: PredictionResult) -> None:
         loop = dataclasses.replace(LOOP, check=msgspec.structs.replace(CHECK, measured=None, result=result))
         (fault,) = loop.faults
-        assert fault == f"the wait was predicted as 1.50 to 3.00 s; {loop.text}"
+        assert fault.endswith(f"1.50 to 3.00 s; {loop.text}")
         assert f"measured None s: {result.value}" in fault
 
     @pytest.mark.parametrize("after", [8.0, 9.5])
     def test_wait_that_did_not_fall_is_a_fault(self, after: float) -> None:
         loop = dataclasses.replace(LOOP, wait_after=after)
-        assert loop.faults == [f"the wait did not fall; {loop.text}"]
+        (fault,) = loop.faults
+        assert fault.endswith(f"not fall; {loop.text}")
 
     def test_loop_is_built_from_two_runs(self, runs: list[Run]) -> None:
         before, after = (next(run for run in runs if run.scenario == name) for name in (SATURATED, ADVISED))

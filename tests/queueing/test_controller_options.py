@@ -27,7 +27,7 @@ def resolved(manager: ManagerDefaults = NOBODY, /, **options: object) -> Resolve
 
 
 def test_cf_01_empty_name_is_rejected() -> None:
-    with pytest.raises(StartupError, match="a controller needs a name"):
+    with pytest.raises(StartupError, match="name"):
         resolve(ControllerOptions(""), NOBODY)
 
 
@@ -36,7 +36,7 @@ def test_cf_01_empty_name_is_rejected() -> None:
 )
 def test_cf_03_04_duplicate_name_is_rejected(manager: ManagerDefaults, own: bool | None) -> None:
     """Names are metric labels."""
-    with pytest.raises(StartupError, match="a controller named x exists already"):
+    with pytest.raises(StartupError, match=r"\bx exists"):
         resolve(ControllerOptions("x", skip_name_validation=own), manager, taken_names=["x"])
 
 

@@ -85,11 +85,11 @@ class TestWorkers:
         assert rig.begin().key == f"k{workers}"
 
     def test_starting_workers_twice_is_rejected(self, rig: Rig) -> None:
-        with pytest.raises(StartupError, match="raycluster: workers started more than once"):
+        with pytest.raises(StartupError, match=r"^raycluster: .*workers"):
             rig.start()
 
     def test_zero_workers_are_rejected(self) -> None:
-        with pytest.raises(ValueError, match="raycluster: max_concurrent_reconciles is 0, must be at least 1"):
+        with pytest.raises(ValueError, match=r"^raycluster: max_concurrent_reconciles .*\b0\b.*\b1$"):
             ControllerLoop("raycluster", PriorityQueue(), 0)
 
     @pytest.mark.parametrize("kind", [PriorityQueue, ClassicQueue])

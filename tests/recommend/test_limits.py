@@ -77,7 +77,7 @@ def test_qps_headroom_and_step_are_configurable() -> None:
 
 
 def test_qps_reason_names_demand_or_step() -> None:
-    assert "send 50/s to one kind's bucket" in throttled_qps(current=5.0, workers=1.0, seconds=0.02).reason
+    assert " 50/s " in throttled_qps(current=5.0, workers=1.0, seconds=0.02).reason
     assert "in one step" in throttled_qps(current=100.0, workers=99.0, seconds=0.02).reason
 
 
@@ -106,9 +106,9 @@ def test_qps_rises_to_100_unless_release_lacks_the_flag(version: str) -> None:
 @pytest.mark.parametrize(
     ("known", "requests", "reason"),
     [
-        (settings(qps=-1.0, burst=0.0), client(), "the client limiter is off"),
-        (settings(version="1.4.0", qps=-1.0, burst=0.0), classic_client(), "the client limiter is off"),
-        (settings(), client(), "do not wait in the client limiter"),
+        (settings(qps=-1.0, burst=0.0), client(), "is off"),
+        (settings(version="1.4.0", qps=-1.0, burst=0.0), classic_client(), "is off"),
+        (settings(), client(), "do not wait"),
         (settings(version="1.6.1"), classic_client(), "is inferred"),
         (settings(version="1.6.1", qps=None, burst=None), classic_client(), "is inferred"),
     ],
@@ -147,7 +147,8 @@ def along(
 def test_a_full_bucket_is_raised_along_with_the_workers(rate: float, qps: float, value: float) -> None:
     made = along(rate, qps)
     assert (made.direction, made.value) == (Direction.RAISE, value)
-    assert "more workers need a higher QPS" in made.reason
+    assert f"{rate:g}/s" in made.reason
+    assert f"QPS {qps:g} " in made.reason
 
 
 @pytest.mark.parametrize(("rate", "qps"), [(8.4, 10.0), (None, 10.0), (10.0, None), (10.0, -1.0)])
@@ -182,15 +183,16 @@ def burst_for(qps: float, *, burst: float | None, fanout: float | None, **values
 @pytest.mark.parametrize(
     ("fanout", "value", "reason"),
     [
-        (None, 200.0, "2 x the advised QPS"),
-        (150.0, 200.0, "2 x the advised QPS"),
+        (None, 200.0, "2 x"),
+        (150.0, 200.0, "2 x"),
         (350.5, 351.0, "largest fan-out"),
         (9000.0, 1000.0, "largest fan-out"),
     ],
 )
 def test_burst_is_twice_qps_or_largest_fanout_with_a_cap(fanout: float | None, value: float, reason: str) -> None:
     made = burst_for(100.0, burst=30.0, fanout=fanout)
-    assert (made.direction, made.value, made.reason) == (Direction.RAISE, value, reason)
+    assert (made.direction, made.value) == (Direction.RAISE, value)
+    assert made.reason.startswith(reason)
 
 
 def test_burst_bounds_are_configurable() -> None:

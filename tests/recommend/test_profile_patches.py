@@ -96,7 +96,7 @@ def test_values_are_nested_as_deep_as_their_path() -> None:
 def test_instructions_name_the_controller() -> None:
     (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "workload")
     assert made.kind == "words"
-    assert made.text.startswith("workers of workload: 4 (set for each kind in its configuration")
+    assert made.text.startswith(f"workers of workload: 4 ({named('kueue').concurrency.words}")
     (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "")
     assert made.text.startswith("workers: 4 (")
 

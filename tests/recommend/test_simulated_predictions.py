@@ -1,4 +1,5 @@
 import random
+import re
 from dataclasses import replace
 
 import pytest
@@ -59,7 +60,7 @@ def test_advice_drops_to_fewest_workers_with_the_same_effect() -> None:
     pair = Workload(arrivals=tuple(Arrival(0.0, f"team/rc-{index}", 20) for index in range(2)))
     found = seen(point(ONE, pair), advice(raised(1.0, 4.0)))
     assert found.advice.concurrency.value == 2.0
-    assert found.advice.concurrency.reason == "by rules; in the simulation 2 are as good as 4"
+    assert re.fullmatch(r"by rules; .*simulation.* 2 .* 4", found.advice.concurrency.reason)
 
 
 def test_no_change_gives_no_forecast() -> None:

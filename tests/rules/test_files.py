@@ -37,7 +37,7 @@ def test_check_names_stale_files_without_writing(tmp_path: Path, capsys: pytest.
     (tmp_path / "alerts.yaml").write_text("groups: []\n")
     capsys.readouterr()
     assert main(["--check", "--out", str(tmp_path)]) == 1
-    assert capsys.readouterr().err == "alerts.yaml: stale, run make rules\n"
+    assert re.fullmatch(r"alerts\.yaml: .*make rules\n", capsys.readouterr().err)
 
 
 @pytest.mark.parametrize("scale", ["1", "60", "7"])

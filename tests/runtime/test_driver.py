@@ -80,7 +80,7 @@ def test_ct_03_04_errors_are_logged_and_retried_unless_terminal(caplog: pytest.L
         until(lambda: driver.snapshot().errors == 3)
     snapshot = driver.snapshot()
     assert (snapshot.panics, snapshot.terminal_errors, snapshot.retries) == (1, 1, 2)
-    assert caplog.messages.count("x: reconcile of k failed") == 3
+    assert [(record.levelname, record.args) for record in caplog.records] == [("ERROR", ("x", "k"))] * 3
 
 
 @pytest.mark.parametrize("seconds", [0.0, 0.01])

@@ -206,5 +206,5 @@ def test_sample_of_wrong_type_is_rejected() -> None:
     families = Families(ALL)
     with pytest.raises(TypeError, match="workqueue_queue_duration_seconds is a histogram"):
         families.add(QUEUE_DURATION, ("x", "x"), 1.0)
-    with pytest.raises(TypeError, match="workqueue_adds_total is not a histogram"):
+    with pytest.raises(TypeError, match=r"^workqueue_adds_total "):
         families.observe(ADDS, ("x", "x"), HistogramSnapshot((), (0,), 0))

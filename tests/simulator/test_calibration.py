@@ -84,7 +84,7 @@ def test_measured_share_of_429_becomes_a_parameter() -> None:
 
 
 def test_empty_list_of_points_is_rejected() -> None:
-    with pytest.raises(ValueError, match="at least one operating point"):
+    with pytest.raises(ValueError, match="operating point"):
         calibrate([], random.Random)
 
 

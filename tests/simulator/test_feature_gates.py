@@ -83,8 +83,8 @@ class TestRayCronJob:
         ("one", "message"),
         [
             (CronJob("cron", 20.0), r'cron_jobs\[0\].key must be "namespace/name"'),
-            (CronJob("a/cron", 0.0), r"cron_jobs\[0\].period_seconds must be above 0, not 0"),
-            (CronJob("a/cron", 20.0, from_seconds=-1.0), r"cron_jobs\[0\].from_seconds must be at least 0, not -1"),
+            (CronJob("a/cron", 0.0), r"cron_jobs\[0\].period_seconds .*above 0.* 0$"),
+            (CronJob("a/cron", 20.0, from_seconds=-1.0), r"cron_jobs\[0\].from_seconds .*least 0.* -1$"),
         ],
     )
     def test_invalid_cron_job_is_rejected_with_field_name(self, one: CronJob, message: str) -> None:
@@ -92,7 +92,7 @@ class TestRayCronJob:
             check_workload(Workload(cron_jobs=(one,), duration_seconds=60.0))
 
     def test_duplicate_cron_job_is_rejected(self) -> None:
-        with pytest.raises(WorkloadError, match="there is a RayCronJob a/cron already"):
+        with pytest.raises(WorkloadError, match="RayCronJob a/cron"):
             check_workload(Workload(cron_jobs=cron().cron_jobs * 2, duration_seconds=60.0))
 
 

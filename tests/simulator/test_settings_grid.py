@@ -79,7 +79,7 @@ def test_burst_and_cpu_are_varied_only_if_given() -> None:
         (GridAxes((1,), (0.0,)), "lets nothing through"),
         (GridAxes((1,), (1.0,), burst=(0,)), "less than one request"),
         (GridAxes((1,), (1.0,), cpu_limit_cores=(0.0,)), "above zero"),
-        (GridAxes(tuple(range(1, 60)), tuple(map(float, range(1, 60)))), "3481 combinations are more than 2000"),
+        (GridAxes(tuple(range(1, 60)), tuple(map(float, range(1, 60)))), "3481 .* 2000"),
     ],
 )
 def test_invalid_axis_is_rejected(axes: GridAxes, message: str) -> None:

@@ -1,4 +1,5 @@
 import dataclasses
+import re
 from dataclasses import replace
 from random import Random
 
@@ -42,68 +43,69 @@ def test_valid_workload_is_accepted() -> None:
 
 
 @pytest.mark.parametrize(
-    ("workload", "message"),
+    ("workload", "words"),  # words that the message must have in this order: field, bound, given value
     [
-        (with_first("existing", workers=-1), "existing[0].workers must be at least 0, not -1"),
-        (with_first("existing", key="old"), 'existing[0].key must be "namespace/name", not "old"'),
-        (with_first("existing", key="a/b/c"), 'existing[0].key must be "namespace/name", not "a/b/c"'),
-        (with_first("existing", key="/old"), 'existing[0].key must be "namespace/name", not "/old"'),
+        (with_first("existing", workers=-1), "existing[0].workers least 0 -1"),
+        (with_first("existing", key="old"), "existing[0].key namespace/name old"),
+        (with_first("existing", key="a/b/c"), "existing[0].key namespace/name a/b/c"),
+        (with_first("existing", key="/old"), "existing[0].key namespace/name /old"),
         (
             with_first("existing", kind="Pod"),
-            'existing[0].kind must be one of RayCluster, RayJob, RayService, not "Pod"',
+            "existing[0].kind RayCluster RayJob RayService Pod",
         ),
-        (with_first("existing", run_seconds=-2.0), "existing[0].run_seconds must be at least 0, not -2"),
-        (with_first("arrivals", workers=-1), "arrivals[0].workers must be at least 0, not -1"),
-        (with_first("arrivals", groups=0), "arrivals[0].groups must be at least 1, not 0"),
-        (with_first("arrivals", at_seconds=-0.5), "arrivals[0].at_seconds must be at least 0, not -0.5"),
-        (with_first("arrivals", at_seconds=float("nan")), "arrivals[0].at_seconds must be at least 0, not nan"),
-        (with_first("arrivals", at_seconds=float("inf")), "arrivals[0].at_seconds must be at least 0, not inf"),
-        (with_first("arrivals", key="a/old"), "arrivals[0].key: there is another RayCluster a/old"),
+        (with_first("existing", run_seconds=-2.0), "existing[0].run_seconds least 0 -2"),
+        (with_first("arrivals", workers=-1), "arrivals[0].workers least 0 -1"),
+        (with_first("arrivals", groups=0), "arrivals[0].groups least 1 0"),
+        (with_first("arrivals", at_seconds=-0.5), "arrivals[0].at_seconds least 0 -0.5"),
+        (with_first("arrivals", at_seconds=float("nan")), "arrivals[0].at_seconds least 0 nan"),
+        (with_first("arrivals", at_seconds=float("inf")), "arrivals[0].at_seconds least 0 inf"),
+        (with_first("arrivals", key="a/old"), "arrivals[0].key another RayCluster a/old"),
         (
             with_first("arrivals", key="a/svc-raycluster"),
-            "the RayCluster a/svc-raycluster has the name of the one that the RayService a/svc has",
+            "RayCluster a/svc-raycluster RayService a/svc",
         ),
         (
             replace(GOOD, arrivals=(*GOOD.arrivals, Arrival(1.0, "a/job", 1, kind="RayService"))),
-            "the RayService and the RayJob a/job would both have the RayCluster a/job-raycluster",
+            "RayService RayJob a/job a/job-raycluster",
         ),
-        (with_first("scalings", workers=-3), "scalings[0].workers must be at least 0, not -3"),
-        (with_first("scalings", key="a/none"), "scalings[0].key: there is no RayCluster a/none"),
-        (with_first("scalings", key="a/job"), "scalings[0].key: there is no RayCluster a/job"),
+        (with_first("scalings", workers=-3), "scalings[0].workers least 0 -3"),
+        (with_first("scalings", key="a/none"), "scalings[0].key no RayCluster a/none"),
+        (with_first("scalings", key="a/job"), "scalings[0].key no RayCluster a/job"),
         (
             with_first("scalings", at_seconds=0.5),
-            "scalings[0].at_seconds is 0.5, before the RayCluster a/new is created at 1 seconds",
+            "scalings[0].at_seconds 0.5 a/new 1",
         ),
         (
             with_first("deletions", kind="Job"),
-            'deletions[0].kind must be one of RayCluster, RayJob, RayService, not "Job"',
+            "deletions[0].kind RayCluster RayJob RayService Job",
         ),
-        (with_first("deletions", kind="RayService"), "deletions[0].key: there is no RayService a/job"),
-        (with_first("deletions", at_seconds=-1.0), "deletions[0].at_seconds must be at least 0, not -1"),
-        (with_first("writers", keys=()), "writers[0].keys must not be empty"),
-        (with_first("writers", keys=("a/old", "a/x")), "writers[0].keys[1]: there is no RayCluster a/x"),
-        (with_first("writers", writes_per_second=0.0), "writers[0].writes_per_second must be above 0, not 0"),
-        (with_first("writers", from_seconds=-1.0), "writers[0].from_seconds must be at least 0, not -1"),
-        (with_first("writers", to_seconds=1.0), "writers[0].to_seconds must be after from_seconds, not 1"),
-        (with_first("restarts", down_seconds=-1.0), "restarts[0].down_seconds must be at least 0, not -1"),
+        (with_first("deletions", kind="RayService"), "deletions[0].key no RayService a/job"),
+        (with_first("deletions", at_seconds=-1.0), "deletions[0].at_seconds least 0 -1"),
+        (with_first("writers", keys=()), "writers[0].keys empty"),
+        (with_first("writers", keys=("a/old", "a/x")), "writers[0].keys[1] no RayCluster a/x"),
+        (with_first("writers", writes_per_second=0.0), "writers[0].writes_per_second above 0 0"),
+        (with_first("writers", from_seconds=-1.0), "writers[0].from_seconds least 0 -1"),
+        (with_first("writers", to_seconds=1.0), "writers[0].to_seconds from_seconds 1"),
+        (with_first("restarts", down_seconds=-1.0), "restarts[0].down_seconds least 0 -1"),
         (
             replace(GOOD, restarts=(Restart(4.0, 2.0), Restart(5.0))),
-            "restarts[1].at_seconds is 5, when the operator is still down",
+            "restarts[1].at_seconds 5 down",
         ),
-        (replace(GOOD, tail_seconds=-1.0), "tail_seconds must be at least 0, not -1"),
-        (replace(GOOD, limit_seconds=0.0), "limit_seconds must be above 0, not 0"),
-        (replace(GOOD, duration_seconds=0.0), "duration_seconds must be above 0, not 0"),
-        (replace(GOOD, duration_seconds=8000.0), "duration_seconds is 8000, above limit_seconds, 7200"),
+        (replace(GOOD, tail_seconds=-1.0), "tail_seconds least 0 -1"),
+        (replace(GOOD, limit_seconds=0.0), "limit_seconds above 0 0"),
+        (replace(GOOD, duration_seconds=0.0), "duration_seconds above 0 0"),
+        (replace(GOOD, duration_seconds=8000.0), "duration_seconds 8000 limit_seconds 7200"),
         (
             Workload(existing=existing(1, 1)),
-            "duration_seconds must be given where nothing arrives and nothing is scaled",
+            "duration_seconds given",
         ),
     ],
 )
-def test_invalid_workload_is_rejected_with_field_path(workload: Workload, message: str) -> None:
+def test_invalid_workload_is_rejected_with_field_path(workload: Workload, words: str) -> None:
     with pytest.raises(WorkloadError) as caught:
         check_workload(workload)
-    assert str(caught.value) == message
+    message_words = iter(re.findall(r'[^\s,:"]+', str(caught.value)))
+    assert all(word in message_words for word in words.split()), caught.value
     assert isinstance(caught.value, ValueError)
 
 

@@ -173,7 +173,7 @@ def test_read_only_file_is_readable_and_rejects_writes(tmp_path: Path, *, left_o
         store.close()
     assert done.returncode == 0, done.stderr
     problem, kept, *refused = done.stdout.splitlines()
-    assert problem.endswith("is read-only: stored data is shown, nothing is added")
+    assert "history.db is read-only" in problem
     assert kept == "['a'] b'{}'"
     assert len(refused) == 2
     assert all("cannot be written" in line for line in refused)

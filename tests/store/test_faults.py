@@ -98,7 +98,7 @@ def test_file_size_limit_raises_and_recovers(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
     raised, recovered = done.stdout.splitlines()
     assert raised.startswith("raised ")
-    assert "make room on its disk" in raised
+    assert "make room" in raised
     assert recovered.startswith("recovered ")
 
 

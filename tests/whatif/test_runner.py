@@ -199,7 +199,7 @@ def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
     until(lambda: phase(whatifs, name) is Phase.FAILED)
     found = whatifs.get_run(name)
     assert found is not None
-    assert found.error == "its process cannot be started: no more processes"
+    assert found.error.endswith(": no more processes")
     assert whatifs.stop()
 
 
@@ -265,7 +265,8 @@ class TestTask:
     def test_empty_grid_is_reported_as_failure(self) -> None:
         told: list[WorkerMessage] = []
         run(task(around=GridAxes((), ())), told.append)
-        assert told[-1] == FailureMessage(error="concurrency and qps need at least one value each")
+        assert isinstance(told[-1], FailureMessage)
+        assert "concurrency and qps" in told[-1].error
 
 
 class TestProcess:

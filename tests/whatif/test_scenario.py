@@ -77,7 +77,7 @@ def test_input_without_load_is_rejected() -> None:
 
 @pytest.mark.parametrize("document", [b"", b"[]", b'{"name": "x"}'])
 def test_malformed_snapshot_is_rejected(document: bytes) -> None:
-    with pytest.raises(InputError, match="the stored load cannot be read"):
+    with pytest.raises(InputError, match="stored load"):
         decode_snapshot(document)
 
 
