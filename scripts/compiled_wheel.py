@@ -1,7 +1,7 @@
-"""Make a manylinux wheel with a compiled simulator from the plain one.
+"""Turn the pure-Python wheel into a manylinux wheel with a compiled simulator.
 
 ``python scripts/compiled_wheel.py WHEEL --out FOLDER`` needs a C compiler and ``requirements/compile.txt``. The wheel
-fits the Python and the architecture that made it. ``MYPYC_OPT_LEVEL=0`` builds a slower one in less time.
+is for the building Python version and architecture. ``MYPYC_OPT_LEVEL=0`` builds a slower one in less time.
 """
 
 import argparse
@@ -16,7 +16,7 @@ from tempfile import TemporaryDirectory
 from typing import Final
 from zipfile import ZipFile
 
-# Where a run spends its time. Others gain little. Not `outcome`: plain code must be able to extend its exceptions.
+# The modules where a simulation spends its time. `outcome` stays interpreted, so that its exceptions can be subclassed.
 _MODULES: Final = (
     *(f"advisor/queueing/{name}.py" for name in ("priority_queue", "classic_queue", "pending_keys", "controller_loop")),
     *(f"advisor/queueing/{name}.py" for name in ("rate_limiters", "types", "metrics")),
@@ -34,7 +34,7 @@ setup(name="compiled", packages=[], ext_modules=modules)
 _COMPILER: Final = {
     # On Arm a * b + c would otherwise be rounded once, and results would differ from those of plain Python.
     "CFLAGS": "-DNDEBUG -fwrapv -ffp-contract=off -fno-semantic-interposition",
-    # Python's own linker flags may name a folder of the machine that builds.
+    # Python's own linker flags may name a folder of the build machine.
     "LDSHARED": "cc -shared",
     "PYTHONHASHSEED": "0",
 }
@@ -54,7 +54,7 @@ def make_compiled_wheel(plain: Path, out: Path) -> None:
 
 
 def _compile(folder: Path) -> None:
-    """Compile modules in place; their sources stay beside them."""
+    """Compile modules in place; keep their sources."""
     setup = _SETUP.format(arguments=[*_MYPY_FLAGS, *_MODULES], level=os.environ.get("MYPYC_OPT_LEVEL") or "2")
     _run(folder, "-c", setup, "--quiet", "build_ext", "--inplace")
     for left in ("build", ".mypy_cache"):

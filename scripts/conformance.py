@@ -49,7 +49,7 @@ class _Line(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     Attributes:
         says: the behaviour.
-        by: tests of it without its id in their names.
+        by: further tests, whose names lack its id.
         note: the reason for a missing test or a difference.
     """
 
@@ -59,13 +59,13 @@ class _Line(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def _list() -> dict[str, dict[str, _Line]]:
-    """Return the lines by section and id."""
+    """Return the behaviours by section and id."""
     text = (_ROOT / "tests" / "queueing" / "conformance.toml").read_text(encoding="utf-8")
     return msgspec.convert(tomllib.loads(text), dict[str, dict[str, _Line]])
 
 
 def _functions() -> dict[str, list[str]]:
-    """Return the places of all test functions for queues and driver, as file::function."""
+    """Map each function name in the queue and runtime tests to its file::function."""
     found: dict[str, list[str]] = {}
     for folder in ("queueing", "runtime"):
         for path in sorted((_ROOT / "tests" / folder).glob("*.py")):

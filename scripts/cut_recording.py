@@ -1,7 +1,7 @@
 """Reduce a recording to what an analysis reads, for examples and test data.
 
 ``python -m scripts.cut_recording SOURCE TARGET`` keeps the metrics that signals use, the log, the object changes, and
-the operator's settings from ``setup.json``. ``--without-log`` after them leaves the log out.
+the operator's settings from ``setup.json``. A final ``--without-log`` omits the log.
 """
 
 import gzip

@@ -1,4 +1,4 @@
-"""Draws the diagrams of docs/concepts.md as SVG, with title and description for screen readers.
+"""Draw the diagrams of docs/concepts.md as SVG, with title and description for screen readers.
 
 ``python -m scripts.generate_docs`` writes them to docs/diagrams. They have a background, so that they are readable in
 light and dark themes.
@@ -17,7 +17,7 @@ _METRIC: Final = "#6b2fa0"
 
 
 def diagrams() -> Iterator[tuple[str, str]]:
-    """Yield path below the root and text of each diagram."""
+    """Yield the relative path and text of each diagram."""
     drawings = {
         "deployment": _deployment,
         "queue": _queue,

@@ -1,7 +1,7 @@
-"""Leaves the sidecar's own controllers out of PromQL, for rules and dashboards.
+"""Exclude the sidecar's own controllers from the PromQL of rules and dashboards.
 
-They have controller-runtime's metrics, as KubeRay's do. One recording rule lists them; where it is not installed, a
-query still works and leaves nothing out.
+They export the same metrics as KubeRay's controllers. One recording rule lists them; without that rule, a query still
+works and excludes nothing.
 """
 
 import re
@@ -13,7 +13,7 @@ _VECTOR: Final = re.compile(rf"\w+\({_SELECTOR}\[[^\]]+\]\)|{_SELECTOR}")
 
 
 def exclude_embedded(expr: str, matchers: str = "") -> str:
-    """Exclude them from each metric of controllers; the matchers narrow the recorded series."""
+    """Exclude embedded controllers from each controller metric; the matchers narrow the recorded series."""
     embedded = f"{EMBEDDED_RECORD}{{{matchers}}}" if matchers else EMBEDDED_RECORD
 
     def exclude(match: re.Match[str]) -> str:

@@ -1,7 +1,7 @@
 """Write docs/validation/fidelity.md: forecasts of the simulator compared with recordings of a real operator.
 
-``python -m scripts.fidelity FOLDER ...`` from the root of the repository, where the folders hold the recordings
-that tests/data/forecasts does not. Other pages repeat its summary after ``<!-- fidelity -->``;
+Run ``python -m scripts.fidelity FOLDER ...`` from the root of the repository. The folders hold the recordings that
+are not in tests/data/forecasts. Other pages repeat its summary after ``<!-- fidelity -->``;
 ``python -m scripts.generate_docs`` updates them.
 """
 
@@ -87,7 +87,7 @@ class Table:
     but_not: str = "nothing"
     why: str = ""
     hides_requests: bool = False  # whether to calibrate without the series that KubeRay up to 1.6 does not expose
-    is_held_out: bool = False  # each of its recordings then has several runs, which are calibrated and forecast apart
+    is_held_out: bool = False  # held-out recordings have several runs, each calibrated and forecast separately
 
 
 _SHORT_BURST: Final = (
@@ -274,10 +274,10 @@ TABLES = (
 
 
 class RecordingWithoutRequests(RecordingSource):
-    """A recording without the series of the client that KubeRay exposes only from 1.7 on."""
+    """A recording without the client metrics that KubeRay exposes only from 1.7 on."""
 
     def series(self, selection: Selection) -> SeriesStore:
-        """Read the selected samples but for the times of requests and limiter."""
+        """Read the selected samples, except request times and limiter waits."""
         hidden = (REQUEST_DURATION, LIMITER)
         return super().series(
             replace(selection, names=frozenset(name for name in selection.names if not name.startswith(hidden)))
@@ -335,7 +335,7 @@ def list_targets(recordings: Iterable[str], table: Table, run: str) -> Iterator[
 
 
 def make_section(table: Table, rows: Sequence[BacktestRow]) -> str:
-    """Return the section of a table, with its summary and wrong forecasts."""
+    """Return the section of a table, with its summary and missed forecasts."""
     failed = [row for row in drop_noise(rows) if abs(row.relative_error or 0.0) > _WORST or not row.holds]
     lines = [f"## {table.title}", ""]
     if table.about:

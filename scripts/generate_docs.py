@@ -44,7 +44,7 @@ shows their sources, and you can [write your own](formats.md#profile). A QPS of 
 
 
 def pages() -> Iterator[tuple[str, str]]:
-    """Yield path below the root and text of each generated file."""
+    """Yield the relative path and text of each generated file."""
     yield "docs/metrics.md", render_markdown(METRICS)
     yield "docs/findings/README.md", _index()
     for rule in RULES:

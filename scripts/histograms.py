@@ -1,4 +1,4 @@
-"""Extends PromQL for classic histograms to native ones, for rules and dashboards.
+"""Extend PromQL for classic histograms to native ones, for rules and dashboards.
 
 Sources use classic series (``x_sum``, ``x_count``, ``x_bucket``). Where a scrape uses native histograms, Prometheus
 stores one series ``x`` instead. An ``or`` joins both forms for each series, so a histogram that is stored in both
@@ -30,7 +30,7 @@ def _extend(match: re.Match[str]) -> str:
         if bound is None:
             return classic
         native = f"{match['function']}({match['name']}{{{_BOUND.sub('', matchers)}}}{match['range']})"
-        # Without observations the fraction is NaN, which would make a sum NaN.
+        # Without observations the fraction is NaN, which would propagate to any sum.
         extended = f"histogram_fraction(-Inf, {bound[1]}, {native}) * (histogram_count({native}) > 0)"
         joined = "or ignoring (le)"
     else:

@@ -1,7 +1,7 @@
-"""Reads lock files and the licences of the pinned distributions; makes docs/licences.md.
+"""Write docs/licences.md from the lock files and the licences of their distributions.
 
-Newer distributions have an SPDX expression in their metadata, older ones a text or a classifier. Licences that are not
-clear from the metadata, or not installed where the page is made, are listed here after reading their files.
+Newer distributions have an SPDX expression in their metadata, older ones a text or a classifier. If the metadata is
+unclear, or the test environment lacks the distribution, its licence is listed in this module.
 """
 
 import importlib.metadata
@@ -62,7 +62,7 @@ _READ = {
 _PERMISSIVE = frozenset(
     ("0BSD", "Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "CC0-1.0", "CNRI-Python", "ISC", "MIT", "PSF-2.0", "Zlib")
 ) | {"MIT-0", "Unlicense", "ZPL-2.1"}
-"""Permissive licences: they only require to keep the notice."""
+"""Permissive licences: they only require keeping the notice."""
 _RESTRICTED = {
     "MPL-2.0": ("changes to its files must be published under the same licence; code that only uses it is exempt")
 }

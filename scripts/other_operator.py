@@ -1,4 +1,4 @@
-"""Convert a recording of a simulated KubeRay operator to one of another operator, for examples and tests.
+"""Make a simulated KubeRay recording look like another operator's, for examples and tests.
 
 ``python -m scripts.other_operator SOURCE TARGET`` renames controllers, job, container and lease, and removes log,
 objects and all metrics that other operators lack. The result has the queue, worker and reconcile metrics that every

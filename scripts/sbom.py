@@ -36,7 +36,7 @@ _NAMESPACE = uuid.uuid5(uuid.NAMESPACE_URL, "urn:kuberay-advisor:bill-of-materia
 
 
 def bill(locked: Sequence[Pin], environment: Installed, built: Iterable[Path], when: datetime) -> str:
-    """Make the document; ``built`` are the project's own distribution files."""
+    """Build the bill of materials; ``built`` are the project's own distribution files."""
     root = _component(_NAME, __version__, "Apache-2.0", kind=ComponentType.APPLICATION)
     root.hashes.update(HashType(alg=HashAlgorithm.SHA_256, content=_sha256(path)) for path in built)
     vendored = _vendored("uplot")
@@ -65,7 +65,7 @@ def _locked(pin: Pin, environment: Installed) -> Component:
 
 
 def _vendored(name: str) -> Component:
-    """Return an npm package that is part of the pages."""
+    """Return the component for a vendored npm package."""
     entry = json.loads(_NPM.read_text(encoding="utf-8"))["packages"][f"node_modules/{name}"]
     component = _component(name, entry["version"], entry["license"], kind_of_package="npm")
     digest = base64.b64decode(entry["integrity"].removeprefix("sha512-")).hex()

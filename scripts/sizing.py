@@ -1,6 +1,6 @@
-"""Write docs/operator-sizing.md: settings for planned loads, and measured loads beside the simulator.
+"""Write docs/operator-sizing.md: settings for planned loads, and measured loads compared with simulated ones.
 
-``python -m scripts.sizing`` from the root of the repository.
+Run ``python -m scripts.sizing`` from the root of the repository.
 """
 
 import sys
@@ -49,7 +49,7 @@ _RECORDED: Final = (
     "sizing-1000x3-c8-q400",
 )
 _CALIBRATED_ON: Final = ("sizing-100x3", "sizing-100x3-c10-q100")
-# The shortest that the command accepts; kwok starts Pods immediately.
+# The shortest start time that the command accepts; kwok starts Pods immediately.
 _LAB_POD_START_SECONDS: Final = 0.1
 
 _HEAD: Final = """# Sizing the operator

@@ -1,4 +1,4 @@
-"""Makes the examples in docs/concepts.md with the real code; each is a function that returns Markdown.
+"""Compute the examples in docs/concepts.md; each is a function that returns Markdown.
 
 All runs have fixed seeds, and figures are rounded to two digits. Each function asserts what the text around its example
 claims, so that the page stays true.
@@ -72,7 +72,7 @@ def _run_story(name: str) -> str:
     return STORIES[name]()
 
 
-# Texts and figures.
+# Formatting.
 
 
 def _table(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
@@ -122,7 +122,7 @@ def _main(result: RunResult) -> ControllerResult:
 
 
 def _ready(result: RunResult) -> tuple[float, float, float]:
-    """Return the least, median and greatest time from a cluster's arrival to ready."""
+    """Return the minimum, median and maximum time from a cluster's arrival to ready."""
     ready = sorted(result.ready_seconds)
     return ready[0], ready[len(ready) // 2], ready[-1]
 
@@ -135,7 +135,7 @@ def _reconciles(controller: ControllerResult) -> int:
     return sum(controller.reconciles.values())
 
 
-# One queue, by hand.
+# One queue, step by step.
 
 
 class _ByHand:
@@ -431,7 +431,7 @@ def _restart_waits() -> str:
 
 
 def _runs(queue: WorkQueue) -> list[int]:
-    """Return the times at which a key runs that is added with a delay of 10 s and without one a second later."""
+    """Return when a key runs that is added with a 10 s delay, and again without delay a second later."""
     queue.add(0, AddOptions(after_ns=10 * _SECOND_NS), "a")
     queue.get(0, "worker")
     queue.add(1 * _SECOND_NS, IMMEDIATE, "a")
@@ -458,7 +458,7 @@ def _double_run() -> str:
 
 
 def _retry_bucket() -> str:
-    """Show when the last of many keys is retried that fail at the same time."""
+    """Show when the last key is retried after many fail at the same time."""
     rows = []
     for failing in (100, 1000, 10_000):
         last = []

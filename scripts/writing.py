@@ -1,4 +1,4 @@
-"""Writes generated files, or checks that they are up to date."""
+"""Write generated files, or check that they are up to date."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -8,9 +8,9 @@ def write_files(files: Iterable[tuple[str, str]], folder: Path, *, check: bool) 
     """Write files that are missing or differ, and return their names.
 
     Args:
-        files: name below the folder and text of each file.
+        files: the relative path and text of each file.
         folder: folder of the files.
-        check: whether to write nothing.
+        check: only report the names, without writing.
     """
     stale = []
     for name, text in files:
