@@ -26,12 +26,14 @@ def delayed_progress(first: str) -> Iterator[Progress]:
         return
     from rich.console import Console
 
+    from advisor.kubernetes.terminal import TERMINAL
+
     console = Console(stderr=True, highlight=False)
     if console.is_dumb_terminal:
         yield ignore_progress
         return
     status = console.status(first, spinner="line")
-    timer = threading.Timer(_PATIENCE_SECONDS, status.start)
+    timer = threading.Timer(_PATIENCE_SECONDS, TERMINAL.set_display, (status,))
     timer.daemon = True
     timer.start()
     try:
@@ -39,7 +41,7 @@ def delayed_progress(first: str) -> Iterator[Progress]:
     finally:
         timer.cancel()
         timer.join()  # it may be starting just now
-        status.stop()
+        TERMINAL.set_display(None)
 
 
 def show_result(

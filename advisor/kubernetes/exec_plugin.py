@@ -14,6 +14,7 @@ import msgspec
 
 from advisor.kubernetes.kubeconfig import Cluster, ExecPlugin, read_pem
 from advisor.kubernetes.reader import KubeError
+from advisor.kubernetes.terminal import TERMINAL
 from advisor.sources.http_client import make_plain
 
 API_VERSIONS: Final = tuple(f"client.authentication.k8s.io/{version}" for version in ("v1", "v1beta1", "v1alpha1"))
@@ -106,7 +107,8 @@ def _share_stderr(tail: bytearray) -> Iterator[int | None]:
     A terminal is passed on, since plugins test for one. Otherwise the end of the text is also kept for the error.
     """
     if os.isatty(_STDERR):
-        yield None
+        with TERMINAL.pause_display():
+            yield None
         return
     reading_end, writing_end = os.pipe()
 
