@@ -1,0 +1,17 @@
+"""Names that a recording keeps reach the report's patches."""
+
+import json
+import shutil
+
+from advisor.analysis import Options, analyse
+from advisor.sources.recording import RecordingSource
+from tests.support import ROOT
+
+
+def test_patch_names_recorded_deployment(tmp_path):
+    folder = shutil.copytree(ROOT / "advisor" / "examples" / "saturated-one-worker", tmp_path / "recording")
+    names = {"namespace": "ml", "deployment": "ray-controller", "container": "manager"}
+    (folder / "setup.json").write_text(json.dumps(json.loads((folder / "setup.json").read_text()) | names))
+    patches = {patch.kind: patch for patch in analyse(RecordingSource(folder), Options()).advice.patches}
+    assert patches["deployment-args"].title.startswith("kubectl --namespace ml patch deployment ray-controller ")
+    assert json.loads(patches["deployment-args"].text)[0]["value"] == "manager"
