@@ -44,8 +44,14 @@ _option = functools.partial(click.option, show_default=True)
     help="Follow the log of a Pod, given as NAMESPACE/NAME or NAMESPACE/LABEL=VALUE; without a value, of the operator "
     "that KubeRay's chart installs in this namespace.",
 )
+@_option(
+    "--operator-pod",
+    metavar="POD",
+    help="The operator's Pod, whose restarts are watched; given as for --log-pod.  [default: that of --log-pod, or "
+    "with --log-file this Pod]",
+)
 @_option("--from-start", is_flag=True, help="Also read the existing lines of the log.")
-@_option("--watch/--no-watch", default=True, help="Watch Ray objects and their Pods, to know the queue.")
+@_option("--watch/--no-watch", default=True, help="Watch Ray objects, their Pods and Events, for queues and reasons.")
 @_option("--namespace", multiple=True, metavar="NAME", help="Watch this namespace only; may be repeated.")
 @_option("--kubeconfig", type=_FILE, metavar="FILE", help="How to reach the API server from outside a Pod.")
 @_option(
@@ -142,6 +148,7 @@ def _settings(requested: dict[str, Any]) -> "Settings":
         log_file=requested["log_file"],
         log_stdin=requested["log_stdin"],
         log_pod=None if requested["log_pod"] is None else LogPod.parse(requested["log_pod"]),
+        operator_pod=None if requested["operator_pod"] is None else LogPod.parse(requested["operator_pod"]),
         from_start=requested["from_start"],
         watch=requested["watch"],
         namespaces=requested["namespace"],

@@ -5,19 +5,19 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from random import random
 from types import MappingProxyType
 
 from advisor.kubernetes.client import KubeClient, RequestCounts
 from advisor.kubernetes.image_pulls import ImagePulls
-from advisor.kubernetes.informer import Listener, Reflector, SharedInformer
-from advisor.kubernetes.kinds import KINDS, PULL_EVENTS, Kind, ObservedObject, Selection
+from advisor.kubernetes.informer import Listener, Reflector
+from advisor.kubernetes.kinds import KINDS, PULL_EVENTS, ObservedObject, Selection
 from advisor.model.start import PodStart
 from advisor.queueing.handlers import KUBERAY_PREDICATES, LOW_PRIORITY, EventHandler, ObjectHandler, OwnerHandler, Watch
-from advisor.queueing.informer import Change, jittered_resync_ns
+from advisor.queueing.informer import Change
 from advisor.queueing.types import AddOptions
 from advisor.runtime.driver import Driver
 from advisor.runtime.metrics import ControllerSnapshot
+from advisor.sidecar.informer_group import InformerGroup, list_scopes
 from advisor.sidecar.key_state import KeyState, ObjectCache
 
 
@@ -44,7 +44,7 @@ RULES: Mapping[str, ControllerRules] = MappingProxyType(
 """Rules by the label of the KubeRay controller."""
 
 STOP_SECONDS = 2.0
-_EVENT_PAUSE_FACTOR = 20.0
+EVENT_PAUSE_FACTOR = 20.0
 """KubeRay's own service account may not read Events, so a refusal is usual and is retried rarely."""
 _READ_KINDS = frozenset({"RayCluster", "RayJob", "RayService", "Pod"})
 """Kinds that a reconcile reads; the others are watched for the shadow queues only."""
@@ -58,7 +58,7 @@ class EmbeddedSettings:
     """Settings of the embedded operator.
 
     Attributes:
-        namespaces: namespaces that the KubeRay operator watches, empty for all. With several, all namespaces are read.
+        namespaces: namespaces that the KubeRay operator watches, empty for all.
     """
 
     workers: int = 1
@@ -87,7 +87,10 @@ class EmbeddedOperator:
         self._client = client
         self._settings = settings or EmbeddedSettings()
         self._stop = threading.Event()
-        self.informers: Mapping[str, SharedInformer] = {name: self._make_informer(name) for name in KINDS}
+        self.informers: Mapping[str, InformerGroup] = {
+            name: InformerGroup(client, kind, self._settings.namespaces, self._stop.wait)
+            for name, kind in KINDS.items()
+        }
         self.drivers: Mapping[str, Driver] = {label: self._make_driver(label, reconcile) for label in RULES}
         self._pulls = ImagePulls()
 
@@ -107,8 +110,9 @@ class EmbeddedOperator:
             driver.start()
         for informer in self.informers.values():
             informer.start()
-        pulls = Reflector(self._client, self._select(PULL_EVENTS), self._pulls, self._pause_events)
-        threading.Thread(target=pulls.run, name="watch-Event", daemon=True).start()
+        for scope in list_scopes(self._settings.namespaces):
+            pulls = Reflector(self._client, Selection(PULL_EVENTS, scope), self._pulls, self._pause_events)
+            threading.Thread(target=pulls.run, name="watch-Event", daemon=True).start()
 
     def stop(self, timeout_seconds: float = STOP_SECONDS) -> bool:
         """Stop, and return whether controllers and informers ended within the timeout.
@@ -143,20 +147,7 @@ class EmbeddedOperator:
         return self._pulls.get_start(pod)
 
     def _pause_events(self, seconds: float) -> bool:
-        return self._stop.wait(seconds if self._pulls.is_readable else _EVENT_PAUSE_FACTOR * seconds)
-
-    def _select(self, kind: Kind) -> Selection:
-        namespaces = self._settings.namespaces
-        return Selection(kind, namespaces[0] if len(namespaces) == 1 else "")
-
-    def _make_informer(self, name: str) -> SharedInformer:
-        return SharedInformer(
-            self._client,
-            self._select(KINDS[name]),
-            self._stop.wait,
-            namespaces=self._settings.namespaces or None,
-            resync_period_ns=jittered_resync_ns(random()),
-        )
+        return self._stop.wait(seconds if self._pulls.is_readable else EVENT_PAUSE_FACTOR * seconds)
 
     def _make_driver(self, label: str, reconcile: KeyReconciler) -> Driver:
         # Without KubeRay's predicates, which leave out status writes: those show when a key is ready.

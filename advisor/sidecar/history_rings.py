@@ -1,4 +1,4 @@
-"""In-memory history of scrapes, log records and object changes, and peaks of the last minute.
+"""In-memory history of scrapes and log records, and peaks of the last minute.
 
 A reconcile of a large cluster writes a line for each Pod. Only lines that affect the analysis are kept, so the history
 gives the same results as the whole log.
@@ -10,14 +10,18 @@ from array import array
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from operator import attrgetter
 
-from advisor.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
-from advisor.model.source_data import LogRecord, ObjectChange, Series, Subject
-from advisor.queueing.informer import Change
+from advisor.model.source_data import LogRecord, Series, Subject
 from advisor.sidecar.views import PeaksView
 from advisor.sources.exposition_parser import Exposition, Sample
 
 _Key = tuple[str, str, str]
+FAILURE_SUBJECTS = frozenset({Subject.FAILURE, Subject.LEADER_LOST})
+"""Subjects of the records about the operator as a whole that say why it fails."""
+_MAX_FAILURES = 500
+_ERROR_SECONDS = 1200.0
+"""A key that still fails has a newer error by then: controller-runtime retries after at most 1000 s."""
 
 
 def condense_records(records: Iterable[LogRecord]) -> list[LogRecord]:
@@ -44,7 +48,10 @@ def condense_records(records: Iterable[LogRecord]) -> list[LogRecord]:
 
 
 class RecordRing:
-    """Thread-safe history of log records."""
+    """Thread-safe history of log records.
+
+    Other lines displace neither the operator's latest failures nor the last error of a key that has not run since.
+    """
 
     def __init__(self, most: int = 20_000) -> None:
         self._most = most
@@ -52,6 +59,8 @@ class RecordRing:
         self._limit = most
         self._lasts: dict[_Key, LogRecord] = {}
         self._identities: dict[_Key, str] = {}
+        self._failures: dict[LogRecord, None] = {}  # an ordered set
+        self._old_errors: dict[_Key, LogRecord] = {}
         self._lock = threading.Lock()
 
     def resize(self, share: float) -> None:
@@ -70,9 +79,15 @@ class RecordRing:
     def records(self, since: float = -math.inf) -> list[LogRecord]:
         """Return the records from a Unix time on; those of each key are in log order."""
         with self._lock:
-            return [one for one in (*self._kept, *self._lasts.values()) if one.time >= since]
+            found = (*self._old_errors.values(), *self._kept, *self._lasts.values(), *self._failures)
+        return sorted((record for record in found if record.time >= since), key=attrgetter("time"))
 
     def _add(self, record: LogRecord) -> None:
+        if record.subject in FAILURE_SUBJECTS:
+            self._failures[record] = None
+            if len(self._failures) > _MAX_FAILURES:
+                del self._failures[next(iter(self._failures))]
+            return
         if not record.name:
             if record.subject is not Subject.LINE:
                 self._kept.append(record)
@@ -92,42 +107,24 @@ class RecordRing:
 
     def _shrink(self) -> None:
         while len(self._kept) > self._limit:
-            self._kept.popleft()
+            self._keep_error(self._kept.popleft())
         while len(self._identities) > self._limit:
             key = next(iter(self._identities))
             del self._identities[key]
             self._lasts.pop(key, None)
 
-
-_RAY_KINDS = frozenset({"RayCluster", "RayJob", "RayService"})
-_POD = "Pod"
-
-
-class ObjectRing:
-    """Thread-safe history of object changes."""
-
-    def __init__(self, most: int = 20_000) -> None:
-        self._most = most
-        self._kept: deque[tuple[float, Change[ObservedObject]]] = deque(maxlen=most)
-        self._lock = threading.Lock()
-
-    def resize(self, share: float) -> None:
-        """Limit the history to a share of its usual size."""
-        with self._lock:
-            self._kept = deque(self._kept, maxlen=max(1, round(self._most * share)))
-
-    def add(self, time: float, change: Change[ObservedObject]) -> None:
-        """Add a change with its Unix time; ignores kinds that the analysis does not use."""
-        one = change.new or change.old
-        if one is not None and (one.kind in _RAY_KINDS or one.kind == _POD):
-            with self._lock:
-                self._kept.append((time, change))
-
-    def changes(self, since: float = -math.inf, get_start: StartLookup | None = None) -> list[ObjectChange]:
-        """Return the changes from a Unix time on, in order."""
-        with self._lock:
-            kept = [one for one in self._kept if one[0] >= since]
-        return [found for time, change in kept if (found := as_object_change(time, change, get_start)) is not None]
+    def _keep_error(self, dropped: LogRecord) -> None:
+        """Keep a dropped error until a later reconcile of its key is dropped."""
+        key, errors = (dropped.controller, dropped.namespace, dropped.name), self._old_errors
+        if key in errors and errors[key].reconcile_id != dropped.reconcile_id:
+            del errors[key]
+        if dropped.subject is Subject.ERROR:
+            errors[key] = dropped
+        while errors:
+            key, oldest = next(iter(errors.items()))
+            if len(errors) <= self._limit and oldest.time >= dropped.time - _ERROR_SECONDS:
+                break
+            del errors[key]
 
 
 _Identity = tuple[str, tuple[tuple[str, str], ...]]
@@ -241,6 +238,12 @@ class Ring:
                 self._drop(self._rows.pop())
             self._append(time, exposition.samples)
             self._trim()
+
+    def expire(self, now: float) -> None:
+        """Drop the scrapes that are too old at a Unix time, and a single one, which shows no change."""
+        with self._lock:
+            while self._rows and (len(self._rows) == 1 or self._rows[0].time < now - self._bounds.seconds):
+                self._drop(self._rows.popleft())
 
     def resize(self, share: float) -> None:
         """Limit the history to a share of its usual size, above 0 and at most 1."""

@@ -145,6 +145,12 @@ EXPECTATION_BLOCKED = Family(
     "RayClusters that the operator does not scale because it waits for missing or stuck Pods, by reason.",
     ("controller", "reason"),
 )
+BLOCKED_OBJECTS = Family(
+    "kuberay_advisor_blocked_objects",
+    "gauge",
+    "Objects that are held up, by their kind and the reason that Kubernetes or the operator states.",
+    ("kind", "reason"),
+)
 START = Family(
     "kuberay_advisor_cluster_start_seconds",
     "histogram",
@@ -269,6 +275,14 @@ EXPOSED = (
     Exposed(_KEYS, KEY_CONFLICTS, _SAMPLED, _LOG, "k + c", "Included in the errors."),
     Exposed(_KEYS, KEY_BUSY_ERROR, "upper bound", _LOG, "c"),
     Exposed(_KEYS, HOT_KEY, "estimated", _LOG, "at most 10", "The writer is empty without watches."),
+    Exposed(
+        _STATE,
+        BLOCKED_OBJECTS,
+        _EXACT,
+        "log or watches",
+        "one for each kind and reason that occurs",
+        "Absent while nothing is held up. `kind` is RayCluster, RayJob, RayService or Operator.",
+    ),
     Exposed(_STATE, READY, "to a second", _WATCHES, "c", "Absent while none became ready."),
     Exposed(
         _STATE,

@@ -4,13 +4,14 @@ Unknown values have no series. The number of series is limited: beyond the limit
 are dropped, then histogram buckets, then whole families.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
+from advisor.model.reason import ReasonKind
 from advisor.runtime.metrics import ControllerSnapshot, Families, HistogramSnapshot, add_controller
 from advisor.sidecar import metric_families as sidecar
 from advisor.sidecar.key_state import KeyStateView
@@ -47,6 +48,7 @@ class SidecarView:
     requests: "RequestCounts | None" = None
     controllers: Sequence[ControllerSnapshot] = ()
     own: SelfView | None = None
+    blocked_objects: Mapping[tuple[str, ReasonKind], int] = field(default_factory=dict)
 
 
 class SidecarCollector(Collector):
@@ -109,6 +111,8 @@ def _collect_families(view: SidecarView) -> Families:
     for hot in sorted(view.hot_keys, key=lambda one: -one.busy_share)[:_MAX_HOT_KEYS]:
         families.add(sidecar.HOT_KEY, (hot.controller, *_object(hot.key), hot.writer), 1)
     _add_key_state(families, view.key_state)
+    for (kind, reason), count in sorted(view.blocked_objects.items()):
+        families.add(sidecar.BLOCKED_OBJECTS, (kind, reason.value), count)
     if view.requests is not None:
         _add_requests(families, view.requests)
     if view.own is not None:

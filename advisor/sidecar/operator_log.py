@@ -1,14 +1,29 @@
-"""Reads the operator's log through the API server."""
+"""Finds the operator's Pod, and reads its log through the API server."""
 
+import logging
+import socket
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 from advisor.kubernetes.client import ClientSettings, KubeClient, connect
+from advisor.kubernetes.kinds import PODS, ObservedObject
 from advisor.kubernetes.pod_log import OPERATOR_SELECTORS, LogSource, PodLog, get_pod, make_pod_finder
+from advisor.kubernetes.reader import KubeError
+from advisor.model.reason import OPERATOR_KIND, Statement
+from advisor.model.source_data import LogRecord
+from advisor.queueing.informer import Change
 from advisor.sidecar.file_follower import Stop
 from advisor.sidecar.settings import LogPod, Settings
+from advisor.sources.operator_log import LogParser
 
+_LOG = logging.getLogger(__name__)
+_PREVIOUS_LINES = 2000
+"""Enough for the stack traces that Go prints after a fatal error."""
+_PREVIOUS_SECONDS = 3600.0
+"""An exit that is older than this explains nothing of the present."""
 _OWN_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
@@ -17,10 +32,24 @@ def make_client_settings(settings: Settings) -> ClientSettings:
     return ClientSettings(kubeconfig=settings.kubeconfig, qps=settings.qps, burst=settings.burst)
 
 
-class OperatorLog:
-    """The log of the operator's Pod, across restarts and new Pods."""
+def find_operator_pod(settings: Settings) -> LogPod | None:
+    """Return which Pods are the operator's, with their namespace; None if that is unknown."""
+    pod = settings.operator_pod or settings.log_pod
+    if pod is None and settings.watch and settings.log_file is not None and _OWN_NAMESPACE.exists():
+        # A sidecar is in the operator's Pod, whose name is its host name.
+        pod = LogPod(name=socket.gethostname())
+    return None if pod is None else replace(pod, namespace=pod.namespace or _read_own_namespace())
 
-    def __init__(self, settings: Settings, pod: LogPod) -> None:
+
+class OperatorLog:
+    """The log of the operator's Pod, across restarts and new Pods.
+
+    Args:
+        on_previous: called with the last records of a container that has ended.
+    """
+
+    def __init__(self, settings: Settings, pod: LogPod, on_previous: Callable[[Iterable[LogRecord]], None]) -> None:
+        self._on_previous = on_previous
         self._settings = settings
         self._pod = pod
         self._log: PodLog | None = None
@@ -40,6 +69,31 @@ class OperatorLog:
         since_seconds = None if self._settings.from_start else 0
         self._log = PodLog(client, _make_finder(client, self._pod), cancellation.wait, since_seconds=since_seconds)
         yield from self._log.chunks()
+
+    def read_previous(self, time: float, change: Change[ObservedObject]) -> None:
+        """Read the end of the log of each container whose exit is new in a change of the operator's Pod.
+
+        Following the log misses a container that ended before the sidecar started, or between two connections.
+        """
+        pod, known = change.new, () if change.old is None else change.old.statements
+        if pod is None or pod.kind != OPERATOR_KIND:
+            return
+        for statement in pod.statements:
+            if statement.count and statement not in known and (statement.at or 0.0) >= time - _PREVIOUS_SECONDS:
+                self._read_exit(pod, statement)
+
+    def _read_exit(self, pod: ObservedObject, statement: Statement) -> None:
+        path = f"{PODS.path(pod.namespace, pod.name)}/log"
+        lines = str(_PREVIOUS_LINES)
+        try:
+            with closing(connect(make_client_settings(self._settings), threading.Event())) as client:
+                text = client.get_text(
+                    path, "Pod/log", container=statement.about, previous="true", timestamps="true", tailLines=lines
+                )
+        except KubeError as error:
+            _LOG.warning("cannot read the log of the operator's previous container: %s", error)
+        else:
+            self._on_previous(LogParser().records(text.splitlines()))
 
 
 def _close_at(stop: Stop, client: KubeClient, cancellation: threading.Event) -> None:

@@ -15,7 +15,7 @@ _SELECTOR: Final = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./]*(?:=|==|!=)[-A-Za-z0-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogPod:
-    """The Pod whose log is read through the API server.
+    """The operator's Pod, by name or labels.
 
     Attributes:
         namespace: its namespace, "" for the sidecar's own.
@@ -67,6 +67,8 @@ class Settings:
     """Whether to read the log from standard input."""
     log_pod: LogPod | None = None
     """Pod whose log to read through the API server."""
+    operator_pod: LogPod | None = None
+    """Pods of the operator, whose state is watched; None for those of the log, or the sidecar's own Pod."""
     from_start: bool = False
     """Whether to read the log from its start, not only new lines."""
     watch: bool = True

@@ -1,13 +1,14 @@
 """Creates and connects the sidecar's components."""
 
 import threading
-from collections.abc import Callable, Collection, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
 from prometheus_client.registry import CollectorRegistry
 
-from advisor.kubernetes.client import check_client, connect
+from advisor.kubernetes.client import RequestCounts, check_client, connect
 from advisor.kubernetes.kinds import KINDS
 from advisor.sidecar.collected_data import CollectedData
 from advisor.sidecar.embedded_operator import EmbeddedSettings, ObjectWatcher
@@ -15,8 +16,9 @@ from advisor.sidecar.file_follower import FileFollower, StreamFollower, stdin_ch
 from advisor.sidecar.log_reader import LogReader
 from advisor.sidecar.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.observer import ObserverSettings
-from advisor.sidecar.operator_log import OperatorLog, make_client_settings
+from advisor.sidecar.operator_log import OperatorLog, find_operator_pod, make_client_settings
 from advisor.sidecar.process import Component, CpuBudget, Lifecycle, SelfView
+from advisor.sidecar.reason_watcher import ReasonWatcher
 from advisor.sidecar.scraper import Scraper
 from advisor.sidecar.server import ServedData, Server
 from advisor.sidecar.settings import Settings
@@ -35,7 +37,7 @@ def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
         SettingsError: it needs an API server, and the extra `kubernetes` is not installed.
         InputError: it needs an API server, and the configuration is missing or invalid.
     """
-    if settings.watch or settings.log_pod is not None:
+    if settings.watch or find_operator_pod(settings) is not None:
         check_client(make_client_settings(settings))
     return Sidecar(settings, life).components
 
@@ -46,17 +48,20 @@ class Sidecar:
     def __init__(self, settings: Settings, life: Lifecycle) -> None:
         self._life = life
         self._settings = settings
-        self._pod_log = None if settings.log_pod is None else OperatorLog(settings, settings.log_pod)
-        open_log = _log(settings, self._pod_log)
+        has_log = settings.log_stdin or settings.log_file is not None or settings.log_pod is not None
         self._data = CollectedData(
-            ObserverSettings(has_log=open_log is not None, has_watches=settings.watch, keys=settings.keys),
+            ObserverSettings(has_log=has_log, has_watches=settings.watch, keys=settings.keys),
             self._synced_kinds,
             since=life.clock.wall(),
         )
+        self._pod_log = None
+        if settings.log_pod is not None:
+            self._pod_log = OperatorLog(settings, settings.log_pod, self._data.add_previous_log)
+        self._reason_watcher = _make_reason_watcher(settings, self._data, self._pod_log)
         self._object_watcher = _make_object_watcher(settings, self._data) if settings.watch else None
         self._budget = CpuBudget(settings.cpu_budget_cores)
         self._log = None
-        if open_log is not None:
+        if (open_log := _log(settings, self._pod_log)) is not None:
             self._log = LogReader(open_log, (self._data.add_log_batch,), self._budget, life.clock)
         self._scraper = Scraper(
             Endpoint.parse(settings.operator_metrics),
@@ -69,7 +74,7 @@ class Sidecar:
         life.on_tick.append(self._data.observer.advance)
         life.on_jump.append(self._data.observer.reset_clock)
         server = Server(settings.host, settings.port, self._make_served_data(settings))
-        parts = (self._log, self._object_watcher, self._scraper, server)
+        parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server)
         self.components: list[Component] = [one for one in parts if one is not None]
 
     def _make_served_data(self, settings: Settings) -> ServedData:
@@ -78,12 +83,15 @@ class Sidecar:
         get_start = None if self._object_watcher is None else self._object_watcher.get_start
         return ServedData(
             registry=registry,
-            held=self._data.held(lambda: self._scraper.interval_seconds, get_start),
+            held=self._data.held(lambda: self._scraper.interval_seconds, get_start, self._get_outage_time),
             is_alive=lambda: self._life.is_alive and self._log_missing_seconds() <= _LOG_PATIENCE_SECONDS,
             is_ready=lambda: self._log_missing_seconds() == 0.0,
             problem=lambda: self._explain_missing_log(settings.log_file),
             list_unreadable=lambda: list(self._explain_unreadable_inputs()),
         )
+
+    def _get_outage_time(self) -> float | None:
+        return self._life.clock.wall() if self._scraper.error else None
 
     def _explain_unreadable_inputs(self) -> Iterator[str]:
         if self._scraper.error or not self._scraper.ok:
@@ -110,7 +118,7 @@ class Sidecar:
         now, watching = self._life.clock.wall(), self._object_watcher
         return replace(
             self._data.view(now),
-            requests=None if watching is None else watching.requests(),
+            requests=_sum_requests(watcher.requests() for watcher in (watching, self._reason_watcher) if watcher),
             controllers=() if watching is None else watching.controllers(),
             own=self._make_self_view(now),
         )
@@ -145,6 +153,30 @@ def _make_object_watcher(settings: Settings, data: CollectedData) -> ObjectWatch
     return ObjectWatcher(
         lambda: connect(make_client_settings(settings), threading.Event()), embedded, data.add_change, data.key_state
     )
+
+
+def _make_reason_watcher(settings: Settings, data: CollectedData, log: OperatorLog | None) -> ReasonWatcher | None:
+    operator = find_operator_pod(settings)
+    if operator is None and not settings.watch:
+        return None
+    return ReasonWatcher(
+        lambda: connect(make_client_settings(settings), threading.Event()),
+        data.events,
+        (data.add_reason_change,) if log is None else (data.add_reason_change, log.read_previous),
+        namespaces=settings.namespaces if settings.watch else None,
+        operator=operator,
+    )
+
+
+def _sum_requests(parts: Iterable[RequestCounts | None]) -> RequestCounts:
+    total = RequestCounts(Counter(), defaultdict(float), defaultdict(float))
+    for part in filter(None, parts):
+        for identity, count in part.requests.items():
+            total.requests[identity] += count
+            total.seconds[identity] += part.seconds[identity]
+        for identity, seconds in part.limiter_seconds.items():
+            total.limiter_seconds[identity] += seconds
+    return total
 
 
 def _log(settings: Settings, pod_log: OperatorLog | None) -> Callable[[], FileFollower | StreamFollower] | None:

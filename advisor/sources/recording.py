@@ -39,6 +39,8 @@ _CHANGES_LIMIT = LineLimit(
 )
 _CHANGES_ENDINGS = (".json", ".jsonl", ".ndjson", ".yaml", ".yml")
 _RECOGNISED_LINES = 50
+_MAX_UNIX_SECONDS = 1e11
+"""A larger time is in another unit."""
 
 _Record_co = TypeVar("_Record_co", covariant=True)
 _Record = TypeVar("_Record")
@@ -73,9 +75,11 @@ class _RecordParser:
             try:
                 record = self._decoder.decode(line)
             except (ValueError, RecursionError):
-                self.unreadable += 1
-            else:
+                record = None
+            if record is not None and 0.0 <= record.time < _MAX_UNIX_SECONDS:
                 yield record
+            else:
+                self.unreadable += 1
 
 
 def _can_parse(path: Path, parser: _Parser[LogRecord]) -> bool:
@@ -152,7 +156,11 @@ class RecordingSource:
         return next((self._path / name for name in names if (self._path / name).is_file()), None)
 
     def series(self, selection: Selection) -> SeriesStore:
-        """Read the selected samples."""
+        """Read the selected samples; none if a recording with a log or objects has a complete file without any."""
+        has_more = self._find((*_VERBOSE_LOG, *_LOG, *_SIDECAR_LOG, *_OBJECTS)) is not None
+        if has_more and list(islice(LineReader(self._metrics), 2)) == [b"# EOF"]:
+            self._note(self._metrics, "has no samples: the operator could not be scraped")
+            return SeriesStore(origin=self._metrics.name)
         store, notes = read_openmetrics(self._metrics, selection, sample_lines)
         self.notes.extend(notes)
         return store

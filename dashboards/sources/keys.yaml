@@ -237,6 +237,21 @@
                         (rate(kuberay_advisor_cluster_start_seconds_count{{{watch}}}[$__rate_interval]))) > 0)
                       legendFormat: '{{{{namespace}}}} {{{{phase}}}}'
             - timeseries:
+                title: Blocked objects by reason
+                description: >-
+                  RayClusters, RayJobs and RayServices that are held up, by the reason that Kubernetes or the operator's
+                  log states. The kind Operator is the operator itself.
+                worry: A reason other than queued lasts. The advisor's report has the objects, the message and the fix.
+                finding: bottleneck-elsewhere
+                unit: none
+                min: 0
+                warn: 1
+                no_data: No object is held up. {needs_sidecar}
+                targets:
+                  - prometheus-target:
+                      expr: max by ({by}, kind, reason) (kuberay_advisor_blocked_objects{{{watch}}})
+                      legendFormat: '{{{{namespace}}}} {{{{kind}}}} {{{{reason}}}}'
+            - timeseries:
                 title: Keys that wait for Pods in vain
                 description: >-
                   RayClusters that KubeRay does not scale, because a created Pod has not appeared or a deleted one is

@@ -2,7 +2,9 @@
 
 from typing import Final
 
+from advisor.knowledge.reason_kinds import PAGES
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.reason import OPERATOR_KIND, ReasonKind
 from advisor.model.start import OPERATOR_PHASES
 from scripts.rules.model import Alert, Group
 from scripts.rules.recording import LIMITS
@@ -69,6 +71,31 @@ _KEYS: Final = (
         labels=("cluster", "namespace", "job", "controller", "reason"),
         findings=(FindingCode.CACHE_LAG,),
         need="sidecar",
+    ),
+    Alert(
+        name="KubeRayObjectsBlocked",
+        # Waiting in Kueue's queue is intended. Each replica of the operator has a sidecar, and all see every object.
+        expr=(
+            f"max by ({_OPERATOR}, kind, reason) "
+            f'(kuberay_advisor_blocked_objects{{reason!="{ReasonKind.QUEUED}"}}) >= 1'
+        ),
+        hold="10m",
+        severity=Severity.WARNING,
+        summary="Ray objects or the operator are held up for a reason that Kubernetes states.",
+        description=(
+            f'{{{{ if eq $labels.kind "{OPERATOR_KIND}" }}}}The operator is held up{{{{ else }}}}'
+            "{{ $labels.kind }}s held up: {{ $value }}{{ end }}; reason: {{ $labels.reason }}. "
+            "`kubectl kuberay-advisor analyze` and the operator's page in the service show the objects, the message "
+            "and the command to run next."
+        ),
+        labels=("cluster", "namespace", "job", "kind", "reason"),
+        need="sidecar",
+        essential=Severity.WARNING,
+        next_steps=tuple(
+            (kind.value, f"{page.meaning[0].upper()}{page.meaning[1:]}. {page.fix}")
+            for kind, page in PAGES.items()
+            if kind is not ReasonKind.QUEUED
+        ),
     ),
     Alert(
         name="KubeRaySpecNotHandled",

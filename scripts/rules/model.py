@@ -54,6 +54,7 @@ class Alert:
         need: source of its metrics.
         inhibited_by: alerts that explain it, so that one cause sends one page.
         essential: its severity in the essential set; None if it is not in that set.
+        next_steps: what to do, by the value of its label ``reason``; they become the annotation ``next_step``.
     """
 
     name: str
@@ -67,6 +68,7 @@ class Alert:
     need: Need = "operator"
     inhibited_by: tuple[str, ...] = ()
     essential: Severity | None = None
+    next_steps: tuple[tuple[str, str], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

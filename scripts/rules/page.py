@@ -107,6 +107,8 @@ def _alert(alert: Alert) -> str:
     findings = ", ".join(f"[`{code.value}`](findings/{code.value}.md)" for code in alert.findings)
     muted = ", ".join(f"`{name}`" for name in alert.inhibited_by if name in ALERTS) or "nothing"
     link = f"\n\nIts link: `{runbook(alert, _SETTINGS)}`." if "code" in alert.labels else ""
+    steps = "".join(f"\n| `{reason}` | {step} |" for reason, step in alert.next_steps)
+    table = steps and f"\n\n| reason | annotation `next_step` |\n| --- | --- |{steps}"
     return f"""
 ### {alert.name}
 
@@ -117,5 +119,5 @@ def _alert(alert: Alert) -> str:
 - finding: {findings if alert.findings else "none"}
 - needs: {NEEDS[alert.need]}
 - labels: {", ".join(f"`{name}`" for name in alert.labels) or "none"}
-- muted by: {muted}{link}
+- muted by: {muted}{link}{table}
 """

@@ -99,6 +99,12 @@ def runbook(alert: Alert, settings: Settings) -> str:
     return f"{settings.runbooks}/alerts.md#{alert.name.lower()}"
 
 
+def _render_next_steps(alert: Alert) -> str:
+    """Return a template that yields the next step for the alert's reason."""
+    branches = (f'if eq $labels.reason "{reason}" }}}}{step}\n{{{{- ' for reason, step in alert.next_steps)
+    return f"{{{{ {'else '.join(branches)}end }}}}"
+
+
 def _rule(rule: Record | Alert, settings: Settings) -> dict[str, Any]:
     expr = render_query(rule, settings)
     if isinstance(rule, Record):
@@ -111,6 +117,7 @@ def _rule(rule: Record | Alert, settings: Settings) -> dict[str, Any]:
         "annotations": {
             "summary": rule.summary,
             "description": rule.description,
+            **({"next_step": _render_next_steps(rule)} if rule.next_steps else {}),
             "runbook_url": runbook(rule, settings),
         },
     }

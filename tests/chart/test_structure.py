@@ -264,11 +264,11 @@ _WATCH: Final = [
     {"apiGroups": ["ray.io"], "resources": ["rayclusters", "rayjobs", "rayservices"], "verbs": ["list", "watch"]},
     {"apiGroups": [""], "resources": ["pods", "services", "events"], "verbs": ["list", "watch"]},
     {"apiGroups": ["batch"], "resources": ["jobs"], "verbs": ["list", "watch"]},
+    {"apiGroups": ["kueue.x-k8s.io"], "resources": ["workloads"], "verbs": ["list", "watch"]},
 ]
-_LOG: Final = [
-    {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]},
-    {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]},
-]
+_OPERATOR_RULES: Final = [{"apiGroups": [""], "resources": ["pods", "events"], "verbs": ["list", "watch"]}]
+_LOG: Final = [*_OPERATOR_RULES, {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]}]
+_SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.rbac.create": True}
 
 
 @pytest.mark.parametrize(
@@ -283,6 +283,15 @@ _LOG: Final = [
             {"operator.watchNamespaces": ["team-a", "team-b", "team-a"], "rbac.clusterWide": False},
             {("Role", "team-a"): _WATCH, ("Role", "team-b"): _WATCH, ("Role", "ray"): _LOG},
         ),
+        (
+            {"watcher.log.enabled": False, "operator.watchNamespaces": ["team-a"]},
+            {("Role", "team-a"): _WATCH, ("Role", "ray"): _OPERATOR_RULES},
+        ),
+        (
+            {**_SIDECAR, "operator.watchNamespaces": ["team-a"]},
+            {("Role", "team-a"): _WATCH, ("Role", "ray"): _OPERATOR_RULES},
+        ),
+        ({**_SIDECAR, "operator.watchNamespaces": ["ray"]}, {("Role", "ray"): _WATCH}),
         ({"rbac.create": False}, {}),
         ({"rbac.useExistingRole": "reader"}, {}),
         ({"watcher.enabled": False, "sidecar.enabled": True}, {}),

@@ -131,7 +131,8 @@ def test_account_has_exactly_the_needed_permissions(installed: Installed) -> Non
         for group, resource in _WATCHED
         for verb in ("list", "watch")
     }
-    wanted |= {(OPERATOR_NAMESPACE, "", "pods", "list"), (OPERATOR_NAMESPACE, "", "pods/log", "get")}
+    wanted |= {(OPERATOR_NAMESPACE, "", name, verb) for name in ("pods", "events") for verb in ("list", "watch")}
+    wanted.add((OPERATOR_NAMESPACE, "", "pods/log", "get"))
     assert set(mine) - set(anybody) == wanted
 
 

@@ -232,6 +232,9 @@ CASES: Final[Mapping[str, Case]] = {
         {'kuberay_advisor_expectation_blocked_keys{controller="raycluster",reason="stuck_terminating"}': (0, 3)},
         fires=11,
     ),
+    "KubeRayObjectsBlocked": Case(
+        {'kuberay_advisor_blocked_objects{kind="RayJob",reason="quota-exceeded"}': (None, 20)}, fires=11
+    ),
     "KubeRaySpecNotHandled": Case(
         {'kuberay_advisor_generation_lag_seconds{controller="raycluster"}': (590, 610)}, fires=6
     ),

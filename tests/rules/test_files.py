@@ -113,9 +113,9 @@ def test_critical_alerts_are_few_quick_and_name_a_first_step() -> None:
     assert all(re.search(r"\bFirst\b", ALERTS[name].description) for name in critical)
 
 
-def test_essential_set_has_twelve_alerts_and_three_critical() -> None:
+def test_essential_set_has_thirteen_alerts_and_three_critical() -> None:
     essential = {name: alert.essential for name, alert in ALERTS.items() if alert.essential is not None}
-    assert len(essential) == 12
+    assert len(essential) == 13
     critical = {name for name, severity in essential.items() if severity is Severity.CRITICAL}
     assert critical == {"KubeRayOperatorDown", "KubeRayNoLeader", "KubeRayQueueStuck"}
     assert Severity.INFO not in essential.values()

@@ -1,6 +1,7 @@
 """Example sidecar views for tests and benchmarks."""
 
 from advisor.kubernetes.client import RequestCounts
+from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality
 from advisor.model.start import StartPhase
 from advisor.queueing.controller_loop import ControllerLoop
@@ -144,6 +145,7 @@ def full() -> SidecarView:
             ),
         ),
         key_state=key_state(),
+        blocked_objects={("RayJob", ReasonKind.QUOTA_EXCEEDED): 20, ("RayCluster", ReasonKind.IMAGE_PULL_FAILED): 1},
         requests=RequestCounts(
             {("RayCluster", "list"): 3, ("RayCluster", "watch"): 1},
             {("RayCluster", "list"): 0.375, ("RayCluster", "watch"): 0.0625},

@@ -99,7 +99,7 @@ def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path
             "Service": 1,
             "Job": 0,
         }
-        assert all(one.has_synced and not one._failure for one in operator.informers.values())
+        assert all(one.has_synced and not one.members[""]._failure for one in operator.informers.values())
     found = next(one for controller, _, one in looked.calls if controller == "raycluster")
     assert found is not None
     assert found.uid == "uid-one"
@@ -172,7 +172,7 @@ def test_unserved_kind_blocks_only_its_controllers(api: ApiServer, tmp_path: Pat
     looked = Looked()
     with operating(api, tmp_path, looked) as operator:
         until(lambda: len(looked.keys()) == 2)
-        until(lambda: "404" in operator.informers["RayService"]._failure)
+        until(lambda: "404" in operator.informers["RayService"].members[""]._failure)
         assert not operator.has_synced
 
 
@@ -181,15 +181,13 @@ def test_unreachable_server_is_retried_and_stop_is_quick(api: ApiServer, tmp_pat
     with connected("http://127.0.0.1:9", tmp_path) as (client, _):
         operator = EmbeddedOperator(client, looked)
         operator.start()
-        until(lambda: all(one._failure for one in operator.informers.values()))
+        until(lambda: all(one.members[""]._failure for one in operator.informers.values()))
         assert operator.stop()
     assert looked.calls == []
 
 
-@pytest.mark.parametrize(("namespaces", "paths"), [(("team-b",), "/namespaces/team-b/"), (("team-a", "team-b"), "")])
-def test_only_configured_namespaces_are_reconciled(
-    api: ApiServer, tmp_path: Path, namespaces: tuple[str, ...], paths: str
-) -> None:
+@pytest.mark.parametrize("namespaces", [("team-b",), ("team-a", "team-b")])
+def test_only_configured_namespaces_are_read_and_reconciled(api, tmp_path, namespaces):
     api.put(raw("RayCluster", "b", namespace="team-b"))
     api.put(raw("RayCluster", "c", namespace="team-c"))
     looked = Looked()
@@ -197,7 +195,10 @@ def test_only_configured_namespaces_are_reconciled(
         until(lambda: operator.has_synced)
         keys = {one.key for one in operator.informers["RayCluster"].objects()}
         assert {key.partition("/")[0] for key in keys} == set(namespaces)
-    assert all(paths in one.path for one in api.asked)
+        until(lambda: ("raycluster", "team-b/b") in [call[:2] for call in looked.calls])
+        assert operator.get("raycluster", "team-b/b").name == "b"
+        assert (operator.get("raycluster", "team-c/c"), operator.list_pods("team-c/c")) == (None, ())
+    assert {asked.path.partition("/namespaces/")[2].partition("/")[0] for asked in api.asked} == set(namespaces)
 
 
 def test_log_and_timers_trigger_reconciles(api: ApiServer, tmp_path: Path) -> None:

@@ -1,7 +1,7 @@
 from advisor.kubernetes.kinds import ObservedObject, as_object_change
 from advisor.model.source_data import ObjectChange
 from advisor.queueing.informer import Change, ChangeType
-from advisor.sidecar.history_rings import ObjectRing
+from advisor.sidecar.object_ring import ObjectRing
 
 CLUSTER = ObservedObject(
     kind="RayCluster", namespace="ns", name="one", generation=2, state="ready", desired_workers=3, ready_workers=1,

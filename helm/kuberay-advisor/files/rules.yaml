@@ -13,6 +13,7 @@ essential:
   KubeRayNoOperatorScraped: warning
   KubeRayNoLeader: critical
   KubeRayHotKey: warning
+  KubeRayObjectsBlocked: warning
 onlyInAll:
   - kuberay-advisor.former-names
 groups:
@@ -530,6 +531,44 @@ groups:
           summary: RayClusters are not scaled, because the operator waits for Pods.
           description: '{{ $labels.controller }}: {{ $value }} RayClusters are skipped ({{ $labels.reason }}) while the operator looks idle and healthy. Find Pods that stay Terminating or were never created.'
           runbook_url: '@RUNBOOKS@/findings/cache-lag.md'
+      - alert: KubeRayObjectsBlocked
+        expr: max by (cluster, namespace, job, kind, reason) (kuberay_advisor_blocked_objects{reason!="queued"}) >= 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Ray objects or the operator are held up for a reason that Kubernetes states.
+          description: '{{ if eq $labels.kind "Operator" }}The operator is held up{{ else }}{{ $labels.kind }}s held up: {{ $value }}{{ end }}; reason: {{ $labels.reason }}. `kubectl kuberay-advisor analyze` and the operator''s page in the service show the objects, the message and the command to run next.'
+          next_step: |-
+            {{ if eq $labels.reason "rbac-denied" }}The operator's service account lacks an RBAC rule. Add the rule that the message names to the operator's role, or install the chart of the operator's own version, which has it.
+            {{- else if eq $labels.reason "crd-missing" }}A CustomResourceDefinition is missing or too old. Apply the CRDs of the operator's version; `helm upgrade` does not update them.
+            {{- else if eq $labels.reason "operator-panic" }}The operator's code panics. Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or delete the object that causes it.
+            {{- else if eq $labels.reason "operator-oom-killed" }}It is killed for exceeding its memory limit. Raise the operator's memory limit.
+            {{- else if eq $labels.reason "operator-crashes" }}Its container exits. Read the end of the last container's log: it says why.
+            {{- else if eq $labels.reason "lease-lost" }}It loses its leader lease and exits. Find out why it could not renew the lease in time: a slow or unreachable API server, or its CPU limit.
+            {{- else if eq $labels.reason "api-unreachable" }}Requests do not reach the API server, or are not authenticated. Check the API server's health, and the network policies and token of the operator's Pod.
+            {{- else if eq $labels.reason "quota-exceeded" }}A ResourceQuota refuses what the operator creates. Raise the quota, free some of it, or change the resources in the Pod template as the message says.
+            {{- else if eq $labels.reason "admission-denied" }}An admission check refuses what the operator writes. Change the object as the message demands, or exempt it from the check.
+            {{- else if eq $labels.reason "webhook-unreachable" }}The API server's call to an admission webhook fails. Bring the webhook's server back, or delete its configuration if it was uninstalled.
+            {{- else if eq $labels.reason "invalid-spec" }}The spec is invalid. Correct the field that the message names.
+            {{- else if eq $labels.reason "dashboard-unreachable" }}The operator cannot reach Ray's dashboard. Check that the dashboard runs, and that network policies let the operator reach its port (8265).
+            {{- else if eq $labels.reason "dashboard-rejects" }}Ray's dashboard answers with an error. Correct what the answer names. A 404 for Serve means that the image lacks ray[serve], or that its Ray does not fit this KubeRay.
+            {{- else if eq $labels.reason "serve-deploy-failed" }}A Serve application fails to deploy. Correct the application's code, import path or runtime environment as the message says.
+            {{- else if eq $labels.reason "unschedulable" }}No node fits a Pod. Add nodes that fit, or change the requests, node selector or tolerations in the Pod template.
+            {{- else if eq $labels.reason "finalizer-stays" }}A finalizer delays the deletion. Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its clean-up is not needed.
+            {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and nothing says why. Look at the Pods of its RayCluster and at their Events.
+            {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image's name or tag in the Pod template, or give it an imagePullSecret; then delete the Pod.
+            {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Create the Secret, ConfigMap or service account that the message names, or correct the Pod template.
+            {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Create the claim, Secret or ConfigMap that the message names, or check the volume's storage driver.
+            {{- else if eq $labels.reason "sandbox-failed" }}The node cannot set up a Pod's network or sandbox. Check the node's network plugin, its free addresses and its container runtime.
+            {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log, and correct the command or the image.
+            {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit in the Pod template; then delete the Pod.
+            {{- else if eq $labels.reason "probe-fails" }}A container runs, but its probe fails. Read the container's log; if Ray is up, correct the probe, or add what it needs to the image.
+            {{- else if eq $labels.reason "waits-for-head" }}Worker Pods cannot reach the head. Check DNS, and that network policies let the workers reach the head's port 6379.
+            {{- else if eq $labels.reason "evicted" }}A Pod was evicted from its node. Request as much of the resource that the message names as the Pod uses, or give it a higher priority.
+            {{- else if eq $labels.reason "other" }}An error is reported. Fix what the message names.
+            {{- end }}
+          runbook_url: '@RUNBOOKS@/alerts.md#kuberayobjectsblocked'
       - alert: KubeRaySpecNotHandled
         expr: max by (cluster, namespace, job, controller) (kuberay_advisor_generation_lag_seconds) >= 600
         for: 5m

@@ -1,6 +1,6 @@
 {{/*
-What the watcher may do: read. Its verbs are those that it uses (docs/sidecar.md), and no more: it lists and watches objects, lists the
-operator's Pods to find the one to follow, and gets its log.
+Read-only rules, with only the verbs that the watcher and the sidecar use (docs/sidecar.md): watchRules in the namespaces of the Ray
+objects, operatorRules in the operator's namespace, and logRules there too if the log is read through the API server.
 */}}
 {{- define "kuberay-advisor.watchRules" -}}
 - apiGroups: [ray.io]
@@ -12,12 +12,19 @@ operator's Pods to find the one to follow, and gets its log.
 - apiGroups: [batch]
   resources: [jobs]
   verbs: [list, watch]
+- apiGroups: [kueue.x-k8s.io]
+  resources: [workloads]
+  verbs: [list, watch]
+{{- end }}
+
+{{- define "kuberay-advisor.operatorRules" -}}
+- apiGroups: [""]
+  resources: [pods, events]
+  verbs: [list, watch]
 {{- end }}
 
 {{- define "kuberay-advisor.logRules" -}}
-- apiGroups: [""]
-  resources: [pods]
-  verbs: [list]
+{{ include "kuberay-advisor.operatorRules" . }}
 - apiGroups: [""]
   resources: [pods/log]
   verbs: [get]
@@ -60,10 +67,14 @@ subjects:
 {{- end }}
 
 {{- $operatorNamespace := include "kuberay-advisor.operatorNamespace" . }}
+{{- /* Otherwise watchRules cover the operator's namespace. */}}
+{{- $needsOperatorRole := and .Values.operator.watchNamespaces (not (has $operatorNamespace .Values.operator.watchNamespaces)) }}
 {{- if and .Values.watcher.enabled .Values.rbac.create }}
 {{- $base := dict "root" . "component" "watcher" "existing" .Values.rbac.useExistingRole "accountNamespace" (include "kuberay-advisor.namespace" .) "account" (include "kuberay-advisor.serviceAccountName" (list . "watcher" .Values.watcher)) }}
 {{- if .Values.watcher.log.enabled }}
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" $operatorNamespace "name" (include "kuberay-advisor.foreignName" (list . "log")) "rules" (include "kuberay-advisor.logRules" .)) $base) }}
+{{- else if and $needsOperatorRole (include "kuberay-advisor.watches" .) }}
+{{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" $operatorNamespace "name" (include "kuberay-advisor.foreignName" (list . "operator")) "rules" (include "kuberay-advisor.operatorRules" .)) $base) }}
 {{- end }}
 {{- if include "kuberay-advisor.watches" . }}
 {{- $rules := include "kuberay-advisor.watchRules" . }}
@@ -77,6 +88,9 @@ subjects:
 {{- end }}
 {{- if and .Values.sidecar.enabled .Values.sidecar.rbac.create }}
 {{- $base := dict "root" . "component" "sidecar" "existing" "" "accountNamespace" $operatorNamespace "account" .Values.operator.serviceAccountName }}
+{{- if $needsOperatorRole }}
+{{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" $operatorNamespace "name" (include "kuberay-advisor.foreignName" (list . "sidecar")) "rules" (include "kuberay-advisor.operatorRules" .)) $base) }}
+{{- end }}
 {{- range .Values.operator.watchNamespaces | default (list "") | uniq }}
 {{- include "kuberay-advisor.granted" (mustMerge (dict "namespace" . "name" (include "kuberay-advisor.foreignName" (list $ "sidecar")) "rules" (include "kuberay-advisor.watchRules" $)) $base) }}
 {{- end }}

@@ -24,6 +24,8 @@ spec:
             - --scrape-interval={{ $watcher.scrapeInterval }}
             {{- if $watcher.log.enabled }}
             - --log-pod={{ include "kuberay-advisor.operatorNamespace" . }}/{{ include "kuberay-advisor.operatorSelector" . }}
+            {{- else if include "kuberay-advisor.watches" . }}
+            - --operator-pod={{ include "kuberay-advisor.operatorNamespace" . }}/{{ include "kuberay-advisor.operatorSelector" . }}
             {{- end }}
             {{- if include "kuberay-advisor.watches" . }}
             {{- range .Values.operator.watchNamespaces }}

@@ -391,6 +391,9 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list, watch]
+  - apiGroups: [kueue.x-k8s.io]
+    resources: [workloads]
+    verbs: [list, watch]
   - apiGroups:
     - ""
     resources:
@@ -443,8 +446,8 @@ metadata:
     example.com/owner: ray
 rules:
   - apiGroups: [""]
-    resources: [pods]
-    verbs: [list]
+    resources: [pods, events]
+    verbs: [list, watch]
   - apiGroups: [""]
     resources: [pods/log]
     verbs: [get]

@@ -183,6 +183,9 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list, watch]
+  - apiGroups: [kueue.x-k8s.io]
+    resources: [workloads]
+    verbs: [list, watch]
 ---
 # Source: kuberay-advisor/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -222,8 +225,8 @@ metadata:
     helm.sh/chart: kuberay-advisor-0.1.0
 rules:
   - apiGroups: [""]
-    resources: [pods]
-    verbs: [list]
+    resources: [pods, events]
+    verbs: [list, watch]
   - apiGroups: [""]
     resources: [pods/log]
     verbs: [get]

@@ -74,8 +74,8 @@ metadata:
     helm.sh/chart: kuberay-advisor-0.1.0
 rules:
   - apiGroups: [""]
-    resources: [pods]
-    verbs: [list]
+    resources: [pods, events]
+    verbs: [list, watch]
   - apiGroups: [""]
     resources: [pods/log]
     verbs: [get]

@@ -67,6 +67,9 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list, watch]
+  - apiGroups: [kueue.x-k8s.io]
+    resources: [workloads]
+    verbs: [list, watch]
 ---
 # Source: kuberay-advisor/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
