@@ -1,13 +1,17 @@
 """Memory and CPU time of the sidecar's core after an hour of simulated load with ten thousand keys.
 
-``python -m benchmarks.sidecarmemory [KEYS]``. Each measurement runs in its own process. In virtual time the log has
-some reconciles each second, and the operator is scraped every five seconds. One run has no watches; the other caches
-ten thousand RayClusters and as many Pods and receives their changes. The alternative is the interpreter with the same
-modules imported.
+``python -m benchmarks.sidecarmemory [KEYS] [--stuck]``. Each measurement runs in its own process.
+In virtual time the log has some reconciles each second, and the operator is scraped every five seconds.
+One run has no watches; the other caches ten thousand RayClusters and as many Pods and receives their changes.
+The alternative is the interpreter with the same modules imported.
+A last run (``--stuck`` for it alone) is the whole sidecar beside as many stuck Pods.
 """
 
+import argparse
 import subprocess
 import sys
+
+from benchmarks.sidecarstuck import measure_stuck
 
 KEYS = 10_000
 
@@ -36,15 +40,23 @@ def measure(keys: int, mode: str) -> tuple[float, float, float]:
 
 def main() -> None:
     """Measure each and print ratios to the bare interpreter."""
-    keys = int(sys.argv[1]) if len(sys.argv) > 1 else KEYS
+    parser = argparse.ArgumentParser(description="Measure the sidecar's memory.")
+    parser.add_argument("keys", nargs="?", type=int, default=KEYS)
+    parser.add_argument("--stuck", action="store_true", help="measure only the run with stuck Pods")
+    options = parser.parse_args()
+    keys = options.keys
     nothing, _, _ = measure(keys, "nothing")
     print(f"{keys:,} keys, an hour; modules alone {nothing:.0f} MiB")
-    for mode in ("log", "watches"):
+    for mode in () if options.stuck else ("log", "watches"):
         mebibytes, seconds, series = measure(keys, mode)
         print(
             f"{mode:8} {mebibytes:6.1f} MiB, {mebibytes / nothing:.2f} x; {seconds:6.1f} s of CPU, "
             f"{seconds / 3600 * 1000:.0f} mCPU; {series:.0f} series"
         )
+    mebibytes, blocked = measure_stuck(keys)
+    print(
+        f"{'stuck':8} {mebibytes:6.1f} MiB at its peak, {mebibytes / nothing:.2f} x; {blocked:.0f} blocked RayClusters"
+    )
 
 
 if __name__ == "__main__":
