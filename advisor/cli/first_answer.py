@@ -25,5 +25,5 @@ def format_first_answer(report: Report, *, is_complete: bool) -> str:
         lines.append(f"{reason.kind.value}{when}, {''.join(reason.objects[:1])}{more}: {message}")
         lines.append(f"next step: {reason.next_step}")
     if report.source.notes:
-        lines.append(f"incomplete: {format_names([note.where for note in report.source.notes], 4)}")
+        lines.append(f"the report will have notes on: {format_names([note.where for note in report.source.notes], 4)}")
     return "\n  ".join(map(printable, lines))

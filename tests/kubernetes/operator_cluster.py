@@ -31,7 +31,7 @@ def make_container(*args: str, **more: Any) -> dict[str, Any]:
     }
 
 
-def install_operator(api, *args, namespace="kuberay", replicas=1, status=None, **more):
+def install_operator(api: ApiServer, *args, namespace="kuberay", replicas=1, status=None, **more) -> None:
     """Put the operator's Deployment and Pod into a cluster."""
     put_deployment(api, *args, namespace=namespace, replicas=replicas, **more)
     if replicas:
@@ -72,7 +72,7 @@ def make_crash_status(api, reason="OOMKilled"):
     return {"phase": "Running", "conditions": conditions, "containerStatuses": [container]}
 
 
-def format_time(seconds):
+def format_time(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
@@ -81,11 +81,11 @@ def make_log_line(seconds, message):
     return format_time(seconds), json.dumps({"level": "info", "ts": format_time(seconds), "msg": message})
 
 
-def get_metrics_path(pod=POD, namespace="kuberay"):
+def get_metrics_path(pod: str = POD, namespace: str = "kuberay") -> str:
     return f"/api/v1/namespaces/{namespace}/pods/{pod}:8080/proxy/metrics"
 
 
-def read_idle_metrics():
+def read_idle_metrics() -> bytes:
     names = [name for name in CORE_SERIES if name != "rest_client_requests_total"]
     lines = [f'{name}{{controller="raycluster"}} {int("max" in name)}\n' for name in names]
     return "".join((*lines, 'rest_client_requests_total{code="200",method="GET"} 9\n')).encode()
