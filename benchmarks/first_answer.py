@@ -56,7 +56,9 @@ def _make_container(name: str) -> dict[str, Any]:
 
 
 _SPEC = {"initContainers": [_make_container("wait-gcs-ready")], "containers": [_make_container("ray")]}
-_FIELDS = {f'k:{{"name":"RAY_VARIABLE_{number}"}}': {".": {}, "f:name": {}, "f:valueFrom": {}} for number in range(32)}
+_FIELDS: dict[str, Any] = {
+    f'k:{{"name":"RAY_VARIABLE_{number}"}}': {".": {}, "f:name": {}, "f:valueFrom": {}} for number in range(32)
+}
 
 
 def _make_pod_status(stamp: str, *, is_scheduled: bool) -> dict[str, Any]:

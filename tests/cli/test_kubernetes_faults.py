@@ -147,9 +147,10 @@ def test_restarted_container_is_followed(cluster, tmp_path):
     api = cluster.api
     api.say(KEY, *make_log_line(api.now(), "before"))
     with cluster.recording():
-        until(lambda: count_follows(cluster, POD) == 1)
+        until(lambda: count_follows(cluster, POD))
         api.replace_log(KEY, make_log_line(api.now(), "after"))
-        until(lambda: count_follows(cluster, POD) == 2)
+        api.cut()
+        until(lambda: count_follows(cluster, POD) > 1)
         wait_for_scrapes(cluster)
     assert read_log_messages(tmp_path) == ["before", "after"]
 
@@ -243,6 +244,11 @@ def test_failed_part_is_one_note(cluster, part, status, where, text):
     report = cluster.analyze("--kubernetes")
     assert text in get_notes(report)[where]
     assert has_metrics(report)
+
+
+def test_log_that_cannot_be_followed_is_noted(cluster):
+    cluster.api.refuse = lambda asked: 500 if "follow" in asked.query else None
+    assert "500" in get_notes(cluster.analyze("--kubernetes", seconds=1))[LOG]
 
 
 def test_refused_watch_keeps_the_list(cluster):

@@ -69,8 +69,8 @@ class ContainerLog:
             for chunk in self._log.chunks():
                 self._write(chunk)
 
-    def make_note(self) -> ReadNote | None:
-        """Return what is missing so far and why, None if nothing is."""
+    def make_note(self, *, is_ready: bool) -> ReadNote | None:
+        """Return what is missing so far and why, None if nothing is; only a ready Pod must have a log to follow."""
         if self._error is not None and is_forbidden(self._error):
             return ReadNote(where="the log", message=describe_failure(self._error, format_rule(PODS, "get", "log")))
         message = self._shortfall
@@ -78,6 +78,8 @@ class ContainerLog:
             message = "not read: the kubelet had not answered yet"
         elif self._error is not None and self.is_empty:
             message = f"not read: {self._error.message}"
+        elif self._log.problem and is_ready:
+            message = f"its last lines may be missing: {self._log.problem}"
         return ReadNote(where=f"the log of the Pod {self._source.pod.key}", message=message) if message else None
 
     def read_lines(self) -> Iterator[bytes]:
@@ -94,9 +96,8 @@ class ContainerLog:
     def _get(self, **parameters: str) -> bytes:
         pod, container = self._source
         path = f"{PODS.path(pod.namespace, pod.name)}/log"
-        return self._client.get_text(
-            path, "Pod/log", timeout_seconds=None, container=container, timestamps="true", **parameters
-        )
+        parameters |= {"container": container, "timestamps": "true"}
+        return self._client.get_text(path, "Pod/log", timeout_seconds=None, **parameters)
 
     def _write(self, lines: bytes) -> None:
         with self._path.open("ab") as file:
@@ -113,7 +114,8 @@ class ContainerLog:
         cause = "the kubelet serves only the current log file"
         if first - _get_start_time(self._source.pod) <= _START_SECONDS:
             cause = "the container started then"
-        return f"it reaches back {format_age(seconds)}, not the {format_age(PAST_SECONDS)} asked for: {cause}"
+        asked = format_age(PAST_SECONDS)
+        return f"the latest container's log reaches back {format_age(seconds)}, not the {asked} asked for: {cause}"
 
 
 def _get_start_time(pod: ObservedObject) -> float:

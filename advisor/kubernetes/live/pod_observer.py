@@ -82,8 +82,9 @@ class PodObserver:
 
     def list_notes(self) -> list[ReadNote]:
         """Return what is missing so far, and why."""
-        notes = [] if self._metrics is None else self._metrics.list_notes(is_ready=bool(self.pod.ready))
-        return notes + [note for note in (self.log.make_note(),) if note is not None]
+        is_ready = bool(self.pod.ready) and not self.is_gone
+        notes = [] if self._metrics is None else self._metrics.list_notes(is_ready=is_ready)
+        return notes + [note for note in (self.log.make_note(is_ready=is_ready),) if note is not None]
 
     def _wait(self, seconds: float) -> bool:
         return self._tasks.wait(seconds) or self.is_gone

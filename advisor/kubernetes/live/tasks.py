@@ -13,7 +13,7 @@ class Tasks:
         self._threads: list[threading.Thread] = []
         self._errors: list[Exception] = []
 
-    def start(self, function: Callable[[], None]) -> threading.Thread:
+    def start(self, function: Callable[[], None]) -> None:
         """Run a function in a new thread."""
 
         def run() -> None:
@@ -25,7 +25,6 @@ class Tasks:
         thread = threading.Thread(target=run, daemon=True)
         thread.start()
         self._threads.append(thread)
-        return thread
 
     def wait(self, seconds: float) -> bool:
         """Sleep, at most until the stop; return whether it has come."""

@@ -1,0 +1,13 @@
+"""Background threads of a live observation."""
+
+import pytest
+
+from advisor.kubernetes.live.tasks import Tasks
+
+
+def test_error_of_a_thread_is_raised_by_check():
+    tasks = Tasks()
+    tasks.start(lambda: 1 / 0)
+    tasks.join(60)
+    with pytest.raises(ZeroDivisionError):
+        tasks.check()
