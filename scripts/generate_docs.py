@@ -7,6 +7,7 @@ import argparse
 import ast
 import inspect
 import json
+import math
 import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -19,6 +20,8 @@ from advisor.cli.commands import cli
 from advisor.diagnosis.findings import RULES
 from advisor.knowledge.catalogue import METRICS, render_markdown
 from advisor.knowledge.profiles import PROFILES
+from advisor.knowledge.reason_kinds import PAGES
+from advisor.knowledge.reason_patterns import PATTERNS
 from advisor.report.json_report import comparison_schema, fleet_schema, report_schema
 from advisor.report.reference_text import profile_row, render_finding_page
 from advisor.sidecar.metric_families import EXPOSED, Exposed, Section
@@ -36,6 +39,11 @@ _SIDECAR_HEAD = """\
 The [sidecar](sidecar.md) exports these metrics. In the last column, c is the number of KubeRay's active controllers,
 p of priorities (two, or one with the classic queue), k of keys with their own series (`--keys`), and e of the sidecar's
 own controllers. Quality "label" means that each series has a label `quality`: `exact`, `estimated` or `lower_bound`."""
+_REASONS_HEAD = """\
+# Reasons
+
+A [reason](report.md#reasons) is what Kubernetes, KubeRay or the operator states about a failure. Healthy starts show
+some of these for a while, so they count only after the time below, which depends on the message."""
 _PROFILES_HEAD = """\
 # Built-in profiles
 
@@ -49,6 +57,7 @@ def pages() -> Iterator[tuple[str, str]]:
     yield "docs/findings/README.md", _index()
     for rule in RULES:
         yield f"docs/findings/{rule.code.value}.md", render_finding_page(rule)
+    yield "docs/reasons.md", _reasons()
     yield "docs/settings.md", _settings()
     yield "docs/cli.md", _commands()
     yield from fidelity.update_summaries()
@@ -70,6 +79,16 @@ def _index() -> str:
     rows = [f"| [`{rule.code.value}`]({rule.code.value}.md) | {rule.title} |" for rule in RULES]
     head = "# Findings\n\nEach page explains a finding and what to do, as does `kuberay-advisor explain CODE`.\n\n"
     return head + "\n".join(("| code | title |", "| --- | --- |", *rows)) + "\n"
+
+
+def _reasons() -> str:
+    rows = []
+    for kind, page in PAGES.items():
+        usual = sorted({row.usual_seconds for row in PATTERNS if row.kind is kind and row.usual_seconds < math.inf})
+        after = " to ".join(dict.fromkeys(f"{seconds:g}" for seconds in (*usual[:1], *usual[-1:]))) or "0"
+        rows.append(f"| `{kind}` | {page.meaning} | {after} s | {page.fix} |")
+    head = ("| kind | meaning | counts after | fix |", "| --- | --- | --- | --- |")
+    return "\n".join((_REASONS_HEAD, "", *head, *rows)) + "\n"
 
 
 def _settings() -> str:

@@ -14,6 +14,7 @@ from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice
 from advisor.laws import Contradiction
 from advisor.model.facts import Facts
+from advisor.model.formatting import format_clock, format_instant
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason
 from advisor.model.report import SourceInfo, Timeline
@@ -215,6 +216,5 @@ def _list_omissions(observed: "Observations", origin: str) -> Iterator[ReadNote]
     longest = LONGEST_PAUSE * observed.usual_pause_seconds
     for start, end in pairwise(observed.scrapes):
         if (pause := end - start) > longest:
-            yield ReadNote(
-                where=origin, message=f"no samples for {pause:.0f} s after {start:.0f}; nothing is assumed there"
-            )
+            when = format_clock(format_instant(start), observed.scrapes[-1])
+            yield ReadNote(where=origin, message=f"no samples for {pause:.0f} s after {when}; nothing is assumed there")

@@ -1,6 +1,6 @@
 """Makes a report of an observation, the same way for every source."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import msgspec
 
@@ -8,11 +8,12 @@ from advisor.analysis.loading import LoadedInput, Progress, Source, ignore_progr
 from advisor.analysis.options import Options
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, verdict_index
+from advisor.diagnosis.present import Present, judge_present
 from advisor.model.advice import Advice, Prediction
-from advisor.model.formatting import format_value
+from advisor.model.formatting import format_since, format_value
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report, SourceInfo
-from advisor.model.signal import Quality, Signal
-from advisor.model.signals import UNSTATED, ControllerSignals, OperatorSignals, PriorityDepth, VerbSignals
+from advisor.model.signal import Quality, Signal, Window
+from advisor.model.signals import UNSTATED, ControllerSignals, Episode, OperatorSignals, PriorityDepth, VerbSignals
 from advisor.recommend.advise import make_advice, predict, with_patches
 from advisor.recommend.concurrency import offered_workers
 from advisor.recommend.limits import bucket_demand_per_second
@@ -33,6 +34,9 @@ _OF_CLUSTERS = frozenset(
     )
 )
 """Figures of RayClusters, which are not missing in reports on other operators."""
+_TAIL_SECONDS = 1200.0
+"""A finding that the figures have not shown for that long is over: a failed reconcile is retried within 1000 s."""
+_TAIL_SCRAPES = 10
 
 
 def collect_figures(signals: OperatorSignals, policy: Policy) -> tuple[dict[str, Figure], tuple[MissingFigure, ...]]:
@@ -162,29 +166,29 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     """Make the report: episodes, findings, advice and figures."""
     observed, whole = loaded.observed, loaded.info.window
     everything = observed.signals(whole)
-    diagnoses = [
-        diagnose(
-            Case(
-                signals=everything if episode.window == whole else observed.signals(episode.window),
-                whole=everything,
-                episode=episode,
-                scrapes=None if observed.scrapes is None else len(observed.scrapes),
-                thresholds=options.thresholds,
-            )
+
+    def examine(episode: Episode) -> Diagnosis:
+        signals = everything if episode.window == whole else observed.signals(episode.window)
+        scrapes = None if observed.scrapes is None else len(observed.scrapes)
+        return diagnose(
+            Case(signals=signals, whole=everything, episode=episode, scrapes=scrapes, thresholds=options.thresholds)
         )
-        for episode in observed.episodes(options.cut_rules)
-    ]
+
+    diagnoses = [examine(episode) for episode in observed.episodes(options.cut_rules)]
     chosen = verdict_index(diagnoses)
-    verdict = diagnoses[chosen]
-    advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args, loaded.placement)
+    verdict, last = diagnoses[chosen], diagnoses[-1]
+    tail = _cut_tail(last.case.episode, observed.scrapes)
+    present = judge_present(verdict, last, last if tail is None else examine(tail), loaded.reasons)
+    advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args, loaded.placement, present)
     advice, predictions = _simulate_advice(loaded, basis, advice, options)
     signals, profile = verdict.case.signals, observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)
+    is_open = present.findings[0].code is verdict.primary.code and present.reason is None
     return Report(
         operator=loaded.operator,
-        verdict=_sentence(verdict, loaded.info),
+        verdict=_sentence(present, loaded.info),
         source=loaded.info,
-        findings=verdict.findings,
+        findings=present.findings,
         advice=advice,
         predictions=predictions,
         figures=figures,
@@ -205,10 +209,19 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         unready=everything.demand.unready,
         timeline=loaded.timeline,
         profile=ProfileUsed(name=profile.name, title=profile.title, why=observed.choice.why),
-        candidates=verdict.candidates,
-        ask=verdict.questions,
+        candidates=verdict.candidates if is_open else (),
+        ask=verdict.questions if is_open else (),
         reasons=loaded.reasons,
+        state=present.state,
     )
+
+
+def _cut_tail(last: Episode, scrapes: Sequence[float] | None) -> Episode | None:
+    """Return the end of the last episode; None if that is all of it."""
+    if scrapes is None:
+        return None
+    start = min(last.window.end - _TAIL_SECONDS, scrapes[-_TAIL_SCRAPES:][0])
+    return Episode(last.kind, Window(start, last.window.end), last.reason) if start > last.window.start else None
 
 
 def _simulate_advice(
@@ -231,11 +244,14 @@ def _simulate_advice(
     return advice, predict(basis, advice)
 
 
-def _sentence(verdict: Diagnosis, info: SourceInfo) -> str:
-    """Return the verdict in one sentence, with its episode; facts have no episode."""
+def _sentence(present: Present, info: SourceInfo) -> str:
+    """Return the verdict in one sentence, with its time; facts have none."""
+    if present.reason is not None:
+        return f"{present.reason.summary} ({format_since(present.reason.first_seen, info.window.end)})."
+    verdict, title = present.basis, present.findings[0].title
     episode, whole = verdict.case.episode, info.window
     if verdict.case.scrapes is None:
-        return f"{verdict.primary.title}."
+        return f"{title}."
     start, length = episode.window.start - whole.start, episode.window.seconds
     when = f"{episode.kind.value} episode, {format_value(start, 'seconds')} in, {format_value(length, 'seconds')} long"
-    return f"{verdict.primary.title} ({when})."
+    return f"{title} ({when})."

@@ -26,10 +26,14 @@ class Page:
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One possible cause. ``examine`` returns the finding if its condition holds, else None."""
+    """One possible cause.
+
+    ``examine`` returns the finding if the figures meet its condition, else None. A rule without one is found by
+    stated reasons alone.
+    """
 
     page: Page
-    examine: Callable[[Case], Finding | None]
+    examine: Callable[[Case], Finding | None] = lambda _case: None
 
     @property
     def code(self) -> FindingCode:

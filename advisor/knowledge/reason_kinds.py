@@ -144,7 +144,8 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
         Kind.IMAGE_PULL_FAILED: ReasonPage(
             _WAITS,
             "an image cannot be pulled",
-            "Correct the image's name or tag in the Pod template, or give it an imagePullSecret; then delete the Pod.",
+            "Correct the image in the Pod template and delete the Pod; if the image is right, the node needs an "
+            "imagePullSecret or a way to the registry.",
         ),
         Kind.CONTAINER_CONFIG: ReasonPage(
             _WAITS,
@@ -189,7 +190,9 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
             "a Pod was evicted from its node",
             "Request as much of the resource that the message names as the Pod uses, or give it a higher priority.",
         ),
-        Kind.OTHER: ReasonPage(_FAILS, "an error is reported", "Fix what the message names.", is_vague=True),
+        Kind.OTHER: ReasonPage(
+            _FAILS, "an error is reported", "Remove the cause that the message names.", is_vague=True
+        ),
     }
 )
 

@@ -77,7 +77,7 @@ PATTERNS: Final[tuple[ReasonPattern, ...]] = (
     ReasonPattern(Kind.ADMISSION_DENIED, r"ValidatingAdmissionPolicy '(?P<policy>[^']+)'"),
     ReasonPattern(
         Kind.RBAC_DENIED,
-        r'User "(?P<user>[^"]+)" cannot (?P<verb>\w+) resource "(?P<resource>[^"]+)" in API group "(?P<group>[^"]*)"',
+        r'User "(?P<user>[^"]+)" cannot \S+ resource "[^"]+" in API group',
     ),
     ReasonPattern(Kind.RBAC_DENIED, r"attempting to grant RBAC permissions|you can't set finalizers on"),
     ReasonPattern(Kind.CRD_MISSING, r"no matches for (?:kind|ray\.io)|failed to list .*could not find the requested"),

@@ -69,6 +69,9 @@ def _list_foreign_text(report: Report) -> Iterator[tuple[str, str]]:
         if name:
             yield f"{namespace}/{name}", quote(f"{namespace}/{name}")
             yield f"-n {namespace} {name}", f"-n {quote(namespace)} {quote(name)}"
+    for held in (reason.objects[0] for reason in report.reasons):
+        if "/" in held:
+            yield held, quote(held)
     controllers = (*list_controllers(report), *(key.controller for key in report.keys))
     for label in (report.operator, report.settings.version or "", *controllers):
         if not _HARMLESS.fullmatch(label):

@@ -1,6 +1,7 @@
 """Answers for an agent: the conclusion first, then figures with their origin."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -10,11 +11,12 @@ from advisor.model.advice import Patch
 from advisor.model.comparison import PredictionResult
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import describe_quantity, format_setting_change, format_value
+from advisor.model.reason import Reason
 from advisor.model.report import Report
 from advisor.model.signal import Unit
 from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, StartPhase
 from advisor.model.whatif import WhatIf
-from advisor.report import comparison_wording, report_wording
+from advisor.report import comparison_wording, reason_wording, report_wording
 from advisor.whatif import wording as whatif_wording
 
 _MOST_ITEMS: Final = 5
@@ -66,6 +68,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         mark(first.summary),
         f"Advice: {mark(report_wording.summarise_advice(report))}",
     ]
+    yield from map(partial(_describe_reason, report), report.reasons[:_MOST_NOTES])
     yield _describe_source(latest, mark)
     settings = (
         f"{row.setting}: {row.direction}, {'value unknown' if row.now == '-' else row.now}"
@@ -78,7 +81,10 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     reasons = {f"{one.code}: {one.reason}" for one in report.candidates}
     evidence = (one for one in report_wording.select_evidence(first) if one.text not in reasons)
     yield make_list("Evidence", (mark(f"{one.text}{one.origin and '; from '}{one.origin}") for one in evidence))
-    actions = (one for one in report.advice.actions if not any(question.how in one for question in report.ask))
+    shown = {step for reason in report.reasons for step in (reason.fix, reason.next_step)}
+    actions = (
+        one for one in report.advice.actions if one not in shown and not any(ask.how in one for ask in report.ask)
+    )
     yield make_list("Next steps for the user", map(mark, actions))
     effects = map(report_wording.prediction_cells, report.predictions)
     yield make_list(
@@ -93,6 +99,15 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         (quote(f"{one.where}: {one.message}", MESSAGE_BYTES) for one in notes[:_MOST_NOTES]),
     )
     yield make_list("Checks", (mark(report_wording.check_line(one)) for one in first.checks))
+
+
+def _describe_reason(report: Report, reason: Reason) -> Paragraph:
+    objects = quote(reason_wording.name_objects(reason), MESSAGE_BYTES)
+    yield f"Stated reason: {reason.kind}, for {objects} ({reason_wording.describe_time(reason, report)})."
+    yield f"Message: {quote(reason.message, 2 * MESSAGE_BYTES)}"
+    if reason.is_ongoing:
+        yield f"Fix: {reason.fix}"
+        yield f"Command that shows more, without its marks: {quote(reason.next_step, MESSAGE_BYTES)}"
 
 
 def _name_finding(finding: Finding) -> str:

@@ -25,6 +25,7 @@ class FindingCode(enum.StrEnum):
     RESYNC_LOAD = "resync-load"
     PRIORITY_STARVATION = "priority-starvation"
     CACHE_LAG = "cache-lag"
+    OPERATOR_FAILS = "operator-fails"
     NOT_LEADER = "not-leader"
     SETTING_NOT_APPLIED = "setting-not-applied"
     METRICS_MISSING = "metrics-missing"
@@ -79,6 +80,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     ``refuses`` means that this episode allows no advice on any setting. ``lost_seconds`` is the waiting time (key,
     worker or cluster seconds) that the finding explains, and ``lost_ratio`` its share of all lost time in the episode;
     findings are ranked by it. ``is_stated`` means that it follows from the report's reasons, not from figures.
+    ``until`` is the Unix time by which it was over, None if it lasts to the end of the data.
     """
 
     code: FindingCode
@@ -94,6 +96,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     lost_seconds: float = 0.0
     lost_ratio: float = 0.0
     is_stated: bool = False
+    until: float | None = None
 
 
 class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):

@@ -42,6 +42,17 @@ def format_instant(time: float) -> str:
     return f"{datetime.fromtimestamp(max(0.0, min(time, _LAST_INSTANT)), UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
+def format_clock(instant: str, now: float) -> str:
+    """Format an RFC 3339 time in UTC for people; with its date if that is not the date of ``now``."""
+    date, _, clock = instant.removesuffix("Z").partition("T")
+    return f"{clock} UTC" if format_instant(now).startswith(date) else f"{date} {clock} UTC"
+
+
+def format_since(instant: str, now: float) -> str:
+    """Say since when, and for how long, something has lasted."""
+    return f"since {format_clock(instant, now)}, {format_age(now - datetime.fromisoformat(instant).timestamp())}"
+
+
 def format_change(ratio: float) -> str:
     """Format a ratio of after by before as ``-66%`` or ``+12%``, from 2 on as ``x 5.4``."""
     if ratio > _BEYOND_COUNTING:

@@ -75,7 +75,8 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def text(self) -> str:
         """The statement in one piece, with its message unchanged."""
-        said = ": ".join(filter(None, (self.reason, self.message)))
+        is_repeated = self.message.startswith(f"{self.reason}\n")  # KubeRay joins its errors so
+        said = self.message if is_repeated else ": ".join(filter(None, (self.reason, self.message)))
         if self.exit_code is not None:
             restarts = f"{self.count} restart{'' if self.count == 1 else 's'}"
             ended = f"last exit {self.exit_reason or 'Error'} with code {self.exit_code}, {restarts}"

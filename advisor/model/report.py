@@ -6,7 +6,7 @@ import msgspec
 
 from advisor.model.advice import Advice, Prediction
 from advisor.model.finding import Finding, PossibleCause, Question
-from advisor.model.reason import Reason, State
+from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.settings import Settings
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
@@ -91,7 +91,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     """The result of one analysis.
 
     ``findings``, ``figures`` and ``missing`` are about the verdict's episode: findings in rank order, figures by the
-    dotted name of their signal.
+    dotted name of their signal. Findings that last to the end of the data come first, also if they began later.
     """
 
     schema: Literal["kuberay-advisor/report/v1"] = "kuberay-advisor/report/v1"
@@ -118,5 +118,10 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_certain(self) -> bool:
-        """Whether the verdict is a stated, ongoing reason, which more observation would not change."""
-        return self.findings[0].is_stated
+        """Whether the verdict is a stated failure, and no queue suggests that more observation would find more."""
+        if not self.findings[0].is_stated:
+            return False
+        reason = self.reasons[0]
+        depths = (figure.value for name, figure in self.figures.items() if name.endswith(".backlog_peak"))
+        is_failure = reason.kind not in (ReasonKind.QUEUED, ReasonKind.CLUSTER_NOT_READY, ReasonKind.OTHER)
+        return reason.is_operator or (is_failure and max(depths, default=0.0) <= reason.object_count)

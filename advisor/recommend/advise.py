@@ -13,9 +13,11 @@ import msgspec
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.present import Present
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
+from advisor.model.reason import Reason, ReasonKind
 from advisor.model.signal import Signal
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.concurrency import concurrency_advice
@@ -120,14 +122,41 @@ def make_advice(
     policy: Policy,
     args: tuple[str, ...],
     placement: Placement = UNKNOWN_PLACEMENT,
+    present: Present | None = None,
 ) -> tuple[Advice, Diagnosis]:
     """Return advice for the whole observation, and the diagnosis that it follows from.
 
     That is the verdict's, unless it needs no change of settings and another episode does. ``args`` is the operator's
-    command line, so that patches replace present arguments.
+    command line, so that patches replace present arguments. ``present`` says what holds at the end of the data.
     """
-    decisive = _get_decisive_diagnosis(diagnoses, verdict)
-    return with_patches(_advise(decisive, verdict, policy), decisive, args, placement), decisive
+    findings = verdict.findings if present is None else present.findings
+    if present is not None and present.overrules:
+        decisive, advice = verdict, _keep_settings(verdict, present.reason, policy)
+        findings = tuple(finding for finding in findings if finding.until is None)
+    else:
+        decisive = _get_decisive_diagnosis(diagnoses, verdict)
+        advice = _advise(decisive, policy)
+    actions = tuple(dict.fromkeys(step for finding in findings for step in finding.next_steps))[:_MOST_ACTIONS]
+    return with_patches(msgspec.structs.replace(advice, actions=actions), decisive, args, placement), decisive
+
+
+def _keep_settings(verdict: Diagnosis, reason: Reason | None, policy: Policy) -> Advice:
+    """Return the advice for a failure that no setting helps, except for memory after a kill for it."""
+    settings, why = verdict.case.signals.settings, "it would not help what is held up now"
+    limit = verdict.case.whole.process.memory_limit_bytes.value or settings.memory_limit_bytes.value
+    if reason is None or reason.kind is not ReasonKind.OPERATOR_OOM_KILLED:
+        memory = memory_advice(verdict, policy)
+    elif limit:
+        memory = _more_memory(limit, limit, policy, "killed for memory at this limit; its need is unknown")
+    else:
+        memory = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="killed for memory")
+    return Advice(
+        concurrency=keep_setting(settings.concurrency.value, why),
+        qps=keep_setting(settings.qps.value, why),
+        burst=keep_setting(settings.burst.value, why),
+        cpu_cores=keep_setting(settings.cpu_limit_cores.value, why),
+        memory_bytes=memory,
+    )
 
 
 def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) -> Diagnosis:
@@ -143,20 +172,18 @@ def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) 
     return max(asking, key=lambda one: one.case.lost_seconds, default=verdict)
 
 
-def _advise(verdict: Diagnosis, shown: Diagnosis, policy: Policy) -> Advice:
+def _advise(verdict: Diagnosis, policy: Policy) -> Advice:
     settings, process = verdict.case.signals.settings, verdict.case.signals.process
     memory_limit = verdict.case.whole.process.memory_limit_bytes.value
     concurrency = _refuse(verdict, "concurrency", settings.concurrency.value) or concurrency_advice(verdict, policy)
     qps = _refuse(verdict, "limiter", settings.qps.value) or qps_advice(verdict, concurrency, policy)
     cpu = _refuse(verdict, "cpu", process.cpu_limit_cores.value) or cpu_advice(verdict, concurrency, policy)
-    actions = [step for one in shown.findings for step in one.next_steps]
     return Advice(
         concurrency=concurrency,
         qps=qps,
         burst=_refuse(verdict, "limiter", settings.burst.value) or burst_advice(verdict, qps, policy),
         cpu_cores=cpu,
         memory_bytes=_refuse(verdict, "memory", memory_limit) or memory_advice(verdict, policy),
-        actions=tuple(dict.fromkeys(actions))[:_MOST_ACTIONS],
     )
 
 

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from advisor.model.finding import Finding
 from advisor.model.formatting import format_names, format_value
 from advisor.model.report import Report, Timeline
+from advisor.report import reason_wording
 from advisor.report import report_wording as wording
 from advisor.report.charts import Chart, Line, draw_figure, draw_range, draw_shares
 from advisor.report.html_document import Section, page, style_text, wide_table
@@ -104,6 +105,7 @@ def report_header(report: Report) -> Markup:
 
 def report_sections(report: Report) -> Iterator[Section]:
     """Yield each section that is not empty."""
+    yield from _reasons(report)
     yield Section("advice", "Advice", blocks(_advice(report)))
     if charts := blocks(draw_figure(one, f"chart-{index}") for index, one in enumerate(make_charts(report))):
         yield Section("timeline", "Over time", element("div", charts, class_="charts"))
@@ -136,6 +138,22 @@ def report_sections(report: Report) -> Iterator[Section]:
         yield Section("figures", "Figures", _figures(report, linked))
 
 
+def _reasons(report: Report) -> Iterator[Section]:
+    if reasons := reason_wording.list_reasons(report, verbose=True):
+        yield Section("reasons", "Reasons", blocks(map(_render_reason, reasons)))
+
+
+def _render_reason(reason: reason_wording.ReasonTexts) -> Markup:
+    parts = [
+        element("h3", element("code", reason.kind)),
+        element("p", reason.about, class_="about"),
+        element("pre", element("samp", reason.message)),
+    ]
+    if reason.command:
+        parts += [element("p", reason.fix), element("pre", element("code", reason.command))]
+    return element("article", blocks(parts), class_=f"finding reason{' warning' if reason.command else ''}")
+
+
 def _advice(report: Report) -> Iterator[Markup]:
     advice = report.advice
     if rows := wording.knob_rows(advice):
@@ -150,8 +168,8 @@ def _advice(report: Report) -> Iterator[Markup]:
         )
     else:
         yield element("p", f"No number: {advice.concurrency.reason}")
-    if advice.actions:
-        yield bullets(advice.actions)
+    if actions := reason_wording.list_other_actions(report):
+        yield bullets(actions)
     if report.predictions:
         yield element("h3", "Expected effect")
         yield element("p", f"{wording.prediction_origin(report.predictions).capitalize()}.", class_="about")

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from advisor.model.finding import Finding
 from advisor.model.report import EpisodeReport, Report
+from advisor.report import reason_wording
 from advisor.report import report_wording as wording
 from advisor.report.markdown_text import (
     bars,
@@ -36,6 +37,7 @@ def _parts(report: Report) -> Iterator[str]:
     yield escape_markdown(wording.source_line(report))
     if line := wording.profile_line(report):
         yield escape_markdown(line)
+    yield from _reasons(report)
     yield from _advice(report)
     yield "### Findings"
     for finding in report.findings:
@@ -59,6 +61,19 @@ def _parts(report: Report) -> Iterator[str]:
         yield _details(f"What is not known ({len(report.missing)})", _list(lines))
 
 
+def _reasons(report: Report) -> Iterator[str]:
+    if report.reasons:
+        yield f"### {reason_wording.TITLE}"
+    for reason in reason_wording.list_reasons(report):
+        yield f"{code(reason.kind)} {escape_markdown(reason.about)}"
+        yield fence_code(reason.message, "text")
+        if reason.command:
+            yield escape_markdown(reason.fix)
+            yield fence_code(reason.command, "sh")
+    if omitted := reason_wording.describe_omitted(report):
+        yield omitted
+
+
 def _advice(report: Report) -> Iterator[str]:
     advice = report.advice
     yield "### Advice"
@@ -70,8 +85,8 @@ def _advice(report: Report) -> Iterator[str]:
         yield _table(("setting", "now", "set", "", "why"), cells, ready=(2,))
     else:
         yield f"No number: {escape_markdown(advice.concurrency.reason)}"
-    if advice.actions:
-        yield _list(map(escape_markdown, advice.actions))
+    if actions := reason_wording.list_other_actions(report):
+        yield _list(map(escape_markdown, actions))
     if report.predictions:
         yield f"#### Expected effect ({wording.prediction_origin(report.predictions)})"
         yield _table(wording.PREDICTION_HEADS, map(wording.prediction_cells, report.predictions))

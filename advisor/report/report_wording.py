@@ -59,6 +59,7 @@ _BUDGET = (
     ("external", "external calls"),
     ("rest", "unexplained"),
 )
+_NO_SETTING_HELPS = frozenset({FindingCode.BOTTLENECK_ELSEWHERE, FindingCode.ERROR_RETRIES})
 _MOST_KEYS = 5
 _FEWEST_SHOWN_SHARE = 0.01
 _CHECK_MARKS = {False: "ruled out", True: "refuted", None: "not known"}
@@ -128,8 +129,13 @@ def summarise_advice(report: Report) -> str:
     """Summarise the advice: what to set, what to keep, or which figure would decide."""
     knobs = report.advice.knobs()
     changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if _changes(knob)]
+    first = report.findings[0]
+    if changed and first.until is None and first.code in _NO_SETTING_HELPS:
+        return f"No operator setting helps this. For the load on the operator, set {', '.join(changed)}."
     if changed:
         return f"Set {', '.join(changed)}; keep the rest."
+    if first.is_stated:
+        return "No operator setting helps."
     if report.ask and len(report.candidates) > 1:
         return f"{report.ask[0].figure} would tell the causes apart: find it out before any setting is changed."
     if all(knob.direction is Direction.NO_NUMBER for _, knob in knobs):
@@ -163,10 +169,12 @@ def describe_finding(finding: Finding) -> str:
     """Describe confidence and share of the lost time."""
     if finding.code is FindingCode.INSUFFICIENT_DATA:
         return "claims no cause"
+    if finding.is_stated:
+        return "stated, see its reason"
     about = f"{finding.confidence.value} confidence"
     if finding.lost_ratio >= _FEWEST_SHOWN_SHARE:
         about += f", explains {finding.lost_ratio:.0%} of the lost time"
-    return about
+    return about if finding.until is None else f"{about}; over by {format_utc(finding.until, '%H:%M:%S')} UTC"
 
 
 def select_evidence(finding: Finding, *, verbose: bool = False) -> Iterator[Evidence]:

@@ -2,14 +2,16 @@
 
 from collections.abc import Iterator
 
-from rich.console import Console, RenderableType
+from rich.console import Console, Group, RenderableType
 from rich.text import Text
 
 from advisor.model.advice import Direction
 from advisor.model.finding import Finding, Severity
 from advisor.model.formatting import format_value
 from advisor.model.report import Report
+from advisor.report import reason_wording
 from advisor.report import report_wording as wording
+from advisor.report.markup import printable
 from advisor.report.text_layout import bullet, indent, render_plain, table, title
 
 _SEVERITY_STYLE = {Severity.CRITICAL: "bold red", Severity.WARNING: "bold yellow", Severity.INFO: "bold green"}
@@ -24,7 +26,7 @@ _DIRECTION_STYLE = {
 def print_report(report: Report, console: Console, *, verbose: bool = False) -> None:
     """Print the report; ``verbose`` adds the origin of each figure and the missing ones."""
     for part in _parts(report, verbose=verbose):
-        console.print(part)
+        console.print(part, crop=False)
 
 
 def plain_report(report: Report, *, width: int, verbose: bool = False) -> str:
@@ -34,6 +36,7 @@ def plain_report(report: Report, *, width: int, verbose: bool = False) -> str:
 
 def _parts(report: Report, *, verbose: bool) -> Iterator[RenderableType]:
     yield from _head(report, verbose=verbose)
+    yield from _reasons(report, verbose=verbose)
     yield title("Findings")
     for finding in report.findings:
         yield from _render_finding(finding, verbose=verbose)
@@ -46,7 +49,7 @@ def _parts(report: Report, *, verbose: bool) -> Iterator[RenderableType]:
         yield indent(table(("setting", "now", "set", "", "why"), rows))
     else:
         yield bullet(f"no number: {report.advice.concurrency.reason}")
-    yield from (bullet(action) for action in report.advice.actions)
+    yield from (bullet(action) for action in reason_wording.list_other_actions(report))
     if report.predictions:
         yield title(f"Expected effect ({wording.prediction_origin(report.predictions)})")
         yield indent(table(wording.PREDICTION_HEADS, map(wording.prediction_cells, report.predictions)))
@@ -65,6 +68,20 @@ def _parts(report: Report, *, verbose: bool) -> Iterator[RenderableType]:
         yield from (bullet(f"{note.where}: {note.message}") for note in report.source.notes)
     if verbose:
         yield from _figures(report)
+
+
+def _reasons(report: Report, *, verbose: bool) -> Iterator[RenderableType]:
+    if report.reasons:
+        yield title(reason_wording.TITLE)
+    for reason in reason_wording.list_reasons(report, verbose=verbose):
+        yield indent(Text.assemble((reason.kind, "bold"), f"  {reason.about}"))
+        yield indent(Text(reason.message), 4)
+        if reason.command:
+            yield indent(Text(f"Fix: {reason.fix}"), 4)
+            # On one line, so that it can be copied.
+            yield Group(Text(f"    See: {reason.command}", no_wrap=True, overflow="ignore"))
+    if not verbose and (omitted := reason_wording.describe_omitted(report)):
+        yield indent(Text(omitted, style="dim"))
 
 
 def _shares(report: Report) -> Iterator[RenderableType]:
@@ -94,7 +111,7 @@ def _head(report: Report, *, verbose: bool) -> Iterator[RenderableType]:
     verdict = Text()
     severity = report.findings[0].severity
     verdict.append(f"{severity.value.upper()} ", style=_SEVERITY_STYLE[severity])
-    verdict.append(report.verdict, style="bold")
+    verdict.append(printable(report.verdict), style="bold")
     yield verdict
     yield Text(wording.summarise_advice(report), style="bold")
 
@@ -105,9 +122,9 @@ def _render_finding(finding: Finding, *, verbose: bool) -> Iterator[RenderableTy
     head.append(finding.code.value, style="bold")
     head.append(f"  {wording.describe_finding(finding)}", style="dim")
     yield head
-    yield indent(Text(finding.summary), 4)
+    yield indent(Text(printable(finding.summary)), 4)
     for evidence in wording.select_evidence(finding, verbose=verbose):
-        yield indent(Text(f"- {evidence.text}"), 4)
+        yield indent(Text(printable(f"- {evidence.text}")), 4)
         if verbose and evidence.origin:
             yield indent(Text(f"from {evidence.origin}", style="dim"), 6)
     for check in finding.checks:

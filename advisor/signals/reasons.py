@@ -190,7 +190,7 @@ class ReasonTracker:
         for held, holds in self._holds.values():
             known = self._objects.get(held, _RayObject())
             owner = self._objects.get(self._get_top(held), known)
-            for hold in holds:
+            for hold in _choose_for_pod(holds, now):
                 if hold.match.kind is ReasonKind.OPERATOR_CRASHES and (cause := self._find_crash_cause(hold)):
                     explained.add(cause)
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
@@ -258,6 +258,14 @@ def _make_log_hold(subject: ObjectId, record: LogRecord, before: Hold | None) ->
     first, count = (before.first, before.statement.count) if before and before.match.kind is match.kind else (None, 0)
     statement = Statement(source=StatementSource.LOG, message=message, at=record.time, count=count + 1)
     return Hold(subject, statement, match, first or record.time)
+
+
+def _choose_for_pod(holds: tuple[Hold, ...], now: float) -> tuple[Hold, ...]:
+    """Return the one hold of a Pod that is closest to the cause; all holds of other objects."""
+    current = [hold for hold in holds if now < hold.expires and hold.is_unusual(now)]
+    if holds[0].subject.kind != "Pod" or not current:
+        return holds
+    return (min(current, key=lambda hold: hold.match.rank),)
 
 
 def _explain(crash: Hold, cause: Hold) -> Hold:

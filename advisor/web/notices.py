@@ -78,7 +78,7 @@ def decide_notices(
                     code=code,
                     severity=finding.severity,
                     title=finding.title,
-                    summary=finding.summary,
+                    summary=_summarise(finding, report),
                 )
             )
         elif sent is not None:
@@ -97,6 +97,12 @@ def decide_notices(
         elif time - sent.sent_at < rules.cooldown_seconds:
             after[code] = msgspec.structs.replace(sent, sent_at=min(sent.sent_at, time))
     return after, tuple(notices)
+
+
+def _summarise(finding: Finding, report: Report) -> str:
+    """Return a finding's summary; that of a stated one with the message and the next step of its reason."""
+    reason = next((reason for reason in report.reasons if finding.summary == f"{reason.summary}."), None)
+    return finding.summary if reason is None else f"{finding.summary}\n{reason.message}\n{reason.next_step}"
 
 
 def _present(findings: Iterable[Finding]) -> dict[FindingCode, Finding]:

@@ -92,7 +92,7 @@ _PROCESS: Final = (
             " have a timeout of 1 s), a lost lease, and the memory limit."
         ),
         labels=_OPERATOR,
-        findings=(FindingCode.RESYNC_LOAD,),
+        findings=(FindingCode.RESYNC_LOAD, FindingCode.OPERATOR_FAILS),
         inhibited_by=("KubeRayOperatorOOMKilled",),
     ),
 )

@@ -325,4 +325,5 @@ def test_each_row_gives_its_finding_and_directions(row: Row) -> None:
 
 def test_each_finding_is_in_the_table() -> None:
     missing = {code for code in FindingCode if code not in {row.primary for row in ROWS}}
-    assert missing == {FindingCode.METRICS_MISSING, FindingCode.METRICS_MISREAD}
+    from_reasons = FindingCode.OPERATOR_FAILS  # see tests/reasons
+    assert missing == {FindingCode.METRICS_MISSING, FindingCode.METRICS_MISREAD, from_reasons}

@@ -23,7 +23,7 @@ _PAGE = Page(
         "Workers were mostly idle, and for most of the time that clusters were not ready they had Pods that were not "
         "ready. Or a RayCluster is not ready for longer than a usual start, also since before the observation, and "
         "waits for a Pod or has none. Without an object timeline: clusters stay unprovisioned while the operator is "
-        "idle and error free."
+        "idle and error free. Or a stated reason says that a Pod or an object still waits."
     ),
     refuted_by="A backlog or busy workers in the same time, or failed reconciles.",
     what_to_do=(

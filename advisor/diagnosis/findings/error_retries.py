@@ -15,7 +15,7 @@ _PAGE = Page(
     condition=(
         "A significant share of reconciles fails, not counting conflicts and errors that KubeRay uses as control "
         "flow. The log shows which errors are conflicts or control flow; conflicts also show as 409 on PUT and "
-        "PATCH."
+        "PATCH. Or a stated reason says that the operator's requests for an object are still refused."
     ),
     refuted_by="Errors that are conflicts (another finding) or control flow; fewer failures than chance explains.",
     what_to_do=(

@@ -12,7 +12,7 @@ _PAGE = Page(
         "kill restarts it and puts every object into the queue. KubeRay caches every Pod of the watched namespaces "
         "before 1.7, and every Secret from 1.6 on; each busy worker needs memory for the objects it works on."
     ),
-    condition="Out-of-memory kills, or a working set close to the limit.",
+    condition="Out-of-memory kills, in metrics or in the status of its Pod, or a working set close to the limit.",
     refuted_by="A working set well below the limit and restarts for other reasons (lease lost, probes).",
     what_to_do=(
         "Raise the memory limit, or narrow what is cached with `watchNamespace`; upgrade to 1.7, which caches only "

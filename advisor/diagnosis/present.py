@@ -1,0 +1,149 @@
+"""What holds at the end of the data: stated reasons and lasting findings come before those that are over."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import msgspec
+
+from advisor.diagnosis.case import Case
+from advisor.diagnosis.engine import Diagnosis, rule_for
+from advisor.knowledge.reason_kinds import PAGES
+from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_instant
+from advisor.model.reason import Reason, ReasonKind, State
+
+_ALL_CLEAR: Final = frozenset({FindingCode.HEALTHY, FindingCode.OVER_PROVISIONED})
+_ABOUT_DATA: Final = frozenset({FindingCode.INSUFFICIENT_DATA, FindingCode.METRICS_MISSING})
+_STUCK: Final = frozenset({FindingCode.BOTTLENECK_ELSEWHERE, FindingCode.ERROR_RETRIES})
+"""Findings about objects that no setting helps."""
+
+
+@dataclass(frozen=True, slots=True)
+class Present:
+    """The findings of a report in order, and whether the first one still holds.
+
+    ``basis`` is the diagnosis of the first finding, and ``reason`` its reason if it is stated. ``overrules`` means that
+    the figures of the verdict's episode must give no advice: what holds now matters more, and no setting helps it.
+    """
+
+    findings: tuple[Finding, ...]
+    state: State | None
+    basis: Diagnosis
+    reason: Reason | None = None
+    overrules: bool = False
+
+
+def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons: Sequence[Reason]) -> Present:
+    """Put what lasts to the end before what is over.
+
+    Args:
+        verdict: the episode that lost most time.
+        last: the last episode.
+        tail: the last minutes of that, which show whether its findings still hold.
+        reasons: in the order of a report.
+    """
+    if verdict.case.scrapes is None:
+        return Present(verdict.findings, None, verdict)
+    lasting = _find_lasting(last, tail)
+    ongoing = [reason for reason in reasons if reason.is_ongoing]
+    if any(_is_cause(finding) for finding in lasting):
+        ongoing = [reason for reason in ongoing if not PAGES[reason.kind].is_vague]
+    findings = _join(verdict, lasting)
+    if ongoing:
+        return _add_reasons(verdict, last, findings, ongoing)
+    first = findings[0]
+    basis = last if any(first is finding for finding in lasting) else verdict
+    window = (last if first.until is None and _is_cause(first) else basis).case.episode.window
+    state = State(
+        is_ongoing=first.until is None,
+        since=format_instant(window.start if _is_cause(first) else verdict.case.whole.window.start),
+        until=None if first.until is None else format_instant(first.until),
+    )
+    stuck = last.case.signals.demand.stuck_clusters.or_else(0.0)
+    overrules = first.until is None and first.code in _STUCK and stuck >= max(1.0, _count_waiting(verdict.case))
+    return Present(findings, state, basis, overrules=overrules)
+
+
+def _is_cause(finding: Finding) -> bool:
+    return finding.severity is not Severity.INFO and not finding.refuses and finding.code not in _ABOUT_DATA
+
+
+def _find_lasting(last: Diagnosis, tail: Diagnosis) -> list[Finding]:
+    """Return the causes of the last episode that its end still shows."""
+    codes = {finding.code for finding in (last if tail.refuses else tail).findings if _is_cause(finding)}
+    if last.case.signals.demand.stuck_clusters.value == 0.0:
+        codes.discard(FindingCode.BOTTLENECK_ELSEWHERE)
+    return [finding for finding in last.findings if _is_cause(finding) and finding.code in codes]
+
+
+def _join(verdict: Diagnosis, lasting: Sequence[Finding]) -> tuple[Finding, ...]:
+    """Return the lasting causes, then the verdict's other findings; its causes among those are over."""
+    own = {finding.code: finding for finding in verdict.findings if _is_cause(finding)}
+    by_code = {finding.code: finding for finding in lasting}
+    # With the verdict's figures, which the advice follows from; but the clusters that wait now are not those of then.
+    now = [finding for code, finding in own.items() if code in by_code]
+    now = [by_code[finding.code] if finding.code is FindingCode.BOTTLENECK_ELSEWHERE else finding for finding in now]
+    now += [finding for finding in lasting if finding.code not in own]
+    end = verdict.case.episode.window.end
+    others = [
+        msgspec.structs.replace(finding, until=end) if _is_cause(finding) else finding
+        for finding in verdict.findings
+        if finding.code not in by_code
+    ]
+    return (*now, *(_demote(others) if now else others))
+
+
+def _demote(findings: Iterable[Finding]) -> list[Finding]:
+    """Return findings that follow a lasting one, without what would contradict it: checks of an earlier time."""
+    kept = (finding for finding in findings if finding.code not in _ALL_CLEAR and not finding.refuses)
+    return [finding if finding.until is None else msgspec.structs.replace(finding, checks=()) for finding in kept]
+
+
+def _add_reasons(verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], ongoing: Sequence[Reason]) -> Present:
+    """Let ongoing reasons lead, unless more objects wait for the operator now than the first one holds up."""
+    reason, by_code = ongoing[0], {finding.code: finding for finding in found}
+    stated: dict[FindingCode, Finding] = {}
+    for other in ongoing:
+        code = _get_code(other)
+        stated.setdefault(code, _make_finding(code, other, by_code.get(code)))
+    rest = [finding for finding in found if finding.code not in stated]
+    is_lasting = bool(rest) and rest[0].until is None and (_is_cause(rest[0]) or verdict.is_undecided)
+    if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:
+        since = format_instant(last.case.episode.window.start)
+        basis = last if rest[0] in last.findings else verdict
+        return Present((rest[0], *stated.values(), *rest[1:]), State(is_ongoing=True, since=since, until=None), basis)
+    rest = [finding for finding in _demote(rest) if not (reason.is_operator and finding.code in _ABOUT_DATA)]
+    needs_tuning = any(_is_cause(finding) and finding.until is None for finding in rest)
+    needs_tuning = needs_tuning or _count_waiting(verdict.case) > reason.object_count
+    state = State(is_ongoing=True, since=reason.first_seen, until=None)
+    overrules = reason.is_operator or verdict.refuses or not needs_tuning
+    return Present((*stated.values(), *rest), state, verdict, reason, overrules)
+
+
+def _count_waiting(case: Case) -> float:
+    """Return the most keys that waited for a worker at the same time."""
+    return max((controller.backlog_peak.or_else(0.0) for controller in case.signals.controllers), default=0.0)
+
+
+def _get_code(reason: Reason) -> FindingCode:
+    if not reason.is_operator:
+        return PAGES[reason.kind].finding
+    return FindingCode.MEMORY_LIMITED if reason.kind is ReasonKind.OPERATOR_OOM_KILLED else FindingCode.OPERATOR_FAILS
+
+
+def _make_finding(code: FindingCode, reason: Reason, computed: Finding | None) -> Finding:
+    """Return the finding of a reason; it replaces the one that the figures gave, and is at least as severe."""
+    is_critical = reason.is_operator or (computed is not None and computed.severity is Severity.CRITICAL)
+    return Finding(
+        code=code,
+        severity=Severity.CRITICAL if is_critical else Severity.WARNING,
+        confidence=Confidence.MEDIUM if PAGES[reason.kind].is_vague else Confidence.HIGH,
+        title=rule_for(code).title,
+        summary=f"{reason.summary}.",
+        evidence=computed.evidence if computed is not None and computed.until is None else (),
+        next_steps=(reason.fix, reason.next_step),
+        subject=reason.objects[0],
+        lost_seconds=0.0 if computed is None else computed.lost_seconds,
+        is_stated=True,
+    )
