@@ -7,26 +7,33 @@ SHELL := /bin/bash
 MAKEFLAGS += --no-builtin-rules
 
 PYTHON ?= python3
-# `make demo DEMO_ARGS=--open` opens a browser as well, DEMO_ARGS=--check tells what was found and ends.
+# DEMO_ARGS=--open also opens a browser; DEMO_ARGS=--check prints the findings and exits.
 DEMO_ARGS ?=
-# Passed on to pytest, for example: make unit PYTEST_ARGS="-p randomly -p no:cacheprovider -p 'randomly_seed=1'"
+# Passed to pytest, for example: make unit PYTEST_ARGS="--randomly-seed=1 --durations=20"
 PYTEST_ARGS ?=
-# Processes that share the tests: they wait for servers much of the time, so one more than a small machine has cores. A file's tests
-# stay together, since they may share a server.
+# One more process than a small machine has cores, because tests often wait for servers.
 PYTEST_PROCESSES ?= 3
-# `make lock UPGRADE=--upgrade` moves every pin to the newest release; without it, pins that still fit stay.
+# The tests of `make unit`; `make test-all` runs all, with more examples for property tests.
+SELECTION ?= -m "not release"
+# `make lock UPGRADE=--upgrade` moves every pin to the newest release; otherwise valid pins stay.
 UPGRADE ?=
 DASHBOARDS_ARGS ?=
 FUZZ_ROUNDS ?= 20000
 # `make image IMAGE=registry.example/kuberay-advisor IMAGE_ARGS="--build-arg BASE_IMAGE=python:3.13-slim-bookworm@sha256:..."`
 IMAGE ?= kuberay-advisor
 IMAGE_ARGS ?=
-# The check that an environment is complete; one environment is incomplete on purpose, see there.
+# The pip command that verifies a new environment; .venv-dashboards overrides it.
 PIP_CHECK := check
 
-# "command:debian-package" for each tool beside Python that tests need. None has to run as a service.
-SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl:curl sqlite3:sqlite3 cc:build-essential docker-registry:docker-registry \
-  victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
+# The programs that tests need, as COMMAND:DEBIAN-PACKAGE. None has to run as a service.
+SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl:curl sqlite3:sqlite3 cc:build-essential \
+  docker-registry:docker-registry victoria-metrics:victoria-metrics prometheus-alertmanager:prometheus-alertmanager
+
+# Tests of the pure core, which start no process and no server.
+CORE_TESTS := $(addprefix tests/,model knowledge laws queueing signals diagnosis recommend)
+
+# Containers often set this variable, and then every process that a test starts compiles its modules again.
+unexport PYTHONDONTWRITEBYTECODE
 
 DEMO := .venv/bin
 TEST := .venv-test/bin
@@ -48,12 +55,21 @@ demo: .venv/.stamp build ## install into .venv and serve a demo with a simulated
 	$(DEMO)/python -m pip install --quiet --no-deps --force-reinstall dist/*.whl
 	$(DEMO)/kuberay-advisor demo $(DEMO_ARGS)
 
-# Two at a time: most checks use one core, and the tests wait for servers part of their time.
+.PHONY: quick
+quick: ## check style, types and layers, and test the core (a minute)
+	$(MAKE) --jobs=2 types core-tests lint layers
+
 .PHONY: test
-test: system-deps ## run every check and test, as CI does
-	$(MAKE) --jobs=2 lint types layers dashboards-check unit $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
-	$(MAKE) lab-smoke
+test: system-deps ## run all checks and tests that a change must pass (ten minutes)
+	$(MAKE) --jobs=2 unit types lint layers
 	@echo "test: passed"
+	@cat $(SKIP_SUMMARY)
+
+.PHONY: test-all
+test-all: system-deps ## as `test`, plus what a release needs: image, compiled wheel, lab and exhaustive tests
+	$(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
+	$(MAKE) lab-smoke
+	@echo "test-all: passed"
 	@cat $(SKIP_SUMMARY)
 
 .PHONY: lint
@@ -74,30 +90,36 @@ types: .venv-test/.stamp ## check types with mypy
 layers: .venv-test/.stamp ## check that imports follow the layers and the core stays pure
 	$(TEST)/lint-imports --no-logo
 
-# PYTHONSAFEPATH keeps the source tree off sys.path: what is tested is the wheel as a user installs it.
+.PHONY: core-tests
+core-tests: .venv-test/.stamp ## test the core in the source tree, without slow tests
+	PYTHONPATH="$(CURDIR)" $(TEST)/python -m pytest --quiet -m "not slow and not release" $(CORE_TESTS) $(PYTEST_ARGS)
+
+# PYTHONSAFEPATH keeps the source tree off sys.path, so the tests use the installed wheel.
+# A file's tests stay in one process (loadfile), because they may share a server.
 .PHONY: unit
-unit: .venv-test/.compiled .venv-sbom/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools ## pytest against the installed wheel, with branch coverage
+unit: .venv-test/.compiled .venv-sbom/.stamp .venv-dashboards/.stamp $(BROWSER)/node_modules/.stamp tools chart-tools
+unit: ## test the installed wheel, with branch coverage
 	$(TEST)/coverage erase
-	PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_SKIP_SUMMARY=$(SKIP_SUMMARY) $(TEST)/coverage run -m pytest --numprocesses $(PYTEST_PROCESSES) --dist loadfile \
-	  --no-loadscope-reorder $(PYTEST_ARGS)
+	PYTHONSAFEPATH=1 ADVISOR_EXPECT_WHEEL=1 ADVISOR_SKIP_SUMMARY=$(SKIP_SUMMARY) $(TEST)/coverage run -m pytest $(SELECTION) \
+	  --numprocesses $(PYTEST_PROCESSES) --dist loadfile --no-loadscope-reorder $(PYTEST_ARGS)
 	$(TEST)/coverage combine --quiet
 	$(TEST)/coverage report
 
 .PHONY: fuzz
-fuzz: .venv-test/.stamp ## feed randomly damaged files to every reader (FUZZ_ROUNDS=100000 for more)
+fuzz: .venv-test/.stamp ## give damaged files to every reader (FUZZ_ROUNDS=100000 for more), and new examples to property tests
 	MUTATED_ROUNDS=$(FUZZ_ROUNDS) MUTATED_SEED=$$RANDOM $(TEST)/python -m pytest -n0 tests/sources/test_mutated_input.py
+	$(TEST)/python -m pytest -m hypothesis --hypothesis-profile random
 
 .PHONY: wheel
 wheel: .venv-test/.stamp build
 	$(TEST)/python -m pip install --quiet --no-deps --force-reinstall dist/*.whl
 
-# The tests' byte code, once: else each process that shares the tests compiles them all, and where PYTHONDONTWRITEBYTECODE is set,
-# as in many containers, does so in each run. What is wrong with a test is seen when it runs.
+# Compile the tests once, instead of in each test process. Errors in a test show when it runs.
 .venv-test/.compiled: .venv-test/.stamp | wheel
-	env -u PYTHONDONTWRITEBYTECODE PYTHONSAFEPATH=1 $(TEST)/python -m pytest --collect-only --quiet >/dev/null || true
+	PYTHONSAFEPATH=1 $(TEST)/python -m pytest --collect-only --quiet >/dev/null || true
 	touch $@
 
-# Grafana's dashboards: YAML of grafana-dashboard-builder in dashboards/sources, which is needed to make them and for nothing else.
+# grafana-dashboard-builder generates the dashboards from the YAML files in dashboards/sources.
 .PHONY: dashboards
 dashboards: .venv-dashboards/.stamp ## write dashboards/*.json from their sources (DASHBOARDS_ARGS="--clusters --out DIR")
 	$(BUILDER)/python -m scripts.dashboards $(DASHBOARDS_ARGS)
@@ -106,17 +128,17 @@ dashboards: .venv-dashboards/.stamp ## write dashboards/*.json from their source
 dashboards-check: .venv-dashboards/.stamp ## fail if the dashboards are out of date
 	$(BUILDER)/python -m scripts.dashboards --check
 
-# Needs prometheus: what is drawn is what a real one answers for recordings of a real operator.
+# Needs prometheus, which answers the panels' queries for recordings of a real operator.
 .PHONY: dashboards-pictures
 dashboards-pictures: .venv-test/.stamp ## draw the dashboards for the docs into docs/pictures
 	$(TEST)/python -m scripts.dashboards.pictures
 
-# Needs chromium: the demo's pages as README and docs show them.
+# Needs chromium.
 .PHONY: pictures
 pictures: .venv-test/.stamp ## take screenshots of the demo into docs/pictures
 	$(TEST)/python -m tests.browser.pictures
 
-# The traces are stored, so tests need no Go; this plays them anew on the real queues.
+# The traces are committed, so tests need no Go.
 .PHONY: conformance
 conformance: ## record new traces of the real Go queues (needs Go)
 	go -C tests/conformance/go test -count=1 -run '^TestTraces$$' . -args -write
@@ -136,14 +158,14 @@ rules-replay: .venv-test/.stamp ## replay the rules over all recordings, and lis
 chart: .venv-test/.stamp ## update the chart's rules, dashboards, schema and README
 	$(TEST)/python -m scripts.chart
 
-# A Helm 4 on PATH, else conda-forge's through micromamba, else one built from its Go module, which takes some minutes once.
-# Without, the chart's tests are skipped; in CI that is a failure of theirs.
+# Uses Helm 4 from PATH, else from conda-forge, else builds it with Go, which takes some minutes once.
+# Without Helm, the chart's tests are skipped; in CI they fail.
 .PHONY: chart-tools
 chart-tools: .venv-test/.stamp ## get helm and an API server, which the chart's tests need
 	@$(LAB) build helm || echo "chart-tools: no helm, so tests of the chart are left out"
 	@$(LAB) build --ready-made controlplane || echo "chart-tools: no API server, so tests against a real one are left out"
 
-# Where they cannot be installed, those on PATH are used. Tests without theirs are skipped; in CI that is a failure.
+# The pins are for Linux on x86-64; elsewhere, programs on PATH are used. Tests that lack one are skipped; in CI they fail.
 .PHONY: tools
 tools: .venv-tools/.stamp ## install actionlint, cosign, crane, helm, kustomize and shellcheck (needs micromamba)
 .venv-tools/.stamp: requirements/tools.conda
@@ -194,8 +216,8 @@ lab-proxy: ## test the lab's fault proxy, if Go is installed
 lab-smoke: .venv-test/.stamp ## run one small scenario, if the lab is built
 	$(LAB) smoke
 
-# The date of everything in sdist and wheel, so that a second build gives the same bytes: that of the last commit, in an unpacked
-# sdist the date that this one was built with, else hatchling's own.
+# The date of all files in sdist and wheel, which makes builds reproducible: the last commit's date, in an unpacked sdist
+# the date of that sdist, otherwise hatchling's default.
 BUILD_DATE = $(shell git log -1 --format=%ct 2>/dev/null || $(PYTHON) -c 'import os; print(int(os.stat("PKG-INFO").st_mtime))' \
   2>/dev/null || echo 1580601600)
 
@@ -210,13 +232,13 @@ compiled-wheel: build .venv-compile/.stamp ## a wheel with a compiled simulator 
 	rm -rf build/compiled
 	$(COMPILE)/python -m pip install --quiet --disable-pip-version-check --no-deps --target build/compiled dist/compiled/*.whl
 
-# build/compiled hides the plain wheel of the environment; benchmarks use it too.
+# build/compiled comes before the environment's plain wheel on sys.path; benchmarks use it too.
 .PHONY: compiled-test
 compiled-test: compiled-wheel wheel ## test queues and simulator of the compiled wheel, and compare its results with the plain one's
 	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled" $(TEST)/python -m pytest -p no:cacheprovider tests/queueing tests/simulator \
 	  tests/runtime tests/test_moved_names.py tests/compiled/same_results.py
 
-# Licences are read from the environment of the tests, which has what an install brings in the same versions.
+# Licences are read from the test environment, which has the same versions as an installation.
 .PHONY: sbom
 sbom: .venv-sbom/.stamp .venv-test/.stamp build ## bills of materials (CycloneDX) of an install and of the image, in dist/; and docs/licences.md
 	SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH:-$(BUILD_DATE)} $(SBOM)/python -m scripts.sbom --installed .venv-test \
@@ -226,10 +248,10 @@ sbom: .venv-sbom/.stamp .venv-test/.stamp build ## bills of materials (CycloneDX
 	$(TEST)/python -m scripts.generate_docs
 
 FIND_ENGINE = engine=""; \
-  for one in docker podman; do if $$one info >/dev/null 2>&1; then engine=$$one; break; fi; done; \
+  for candidate in docker podman; do if $$candidate info >/dev/null 2>&1; then engine=$$candidate; break; fi; done; \
   [[ -n "$$engine" ]] || { echo "$@: neither docker nor podman answers here; start one, or build where one runs" >&2; exit 1; }
 
-# Its layers carry the time of the last commit where the engine can do that; docs/install.md.
+# Layers get the last commit's date if the engine supports it; see docs/install.md.
 .PHONY: image
 image: ## build the container image with docker or podman (IMAGE=NAME IMAGE_ARGS=...)
 	@$(FIND_ENGINE); \
@@ -267,8 +289,8 @@ clean: ## remove environments, builds and caches
 	  .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 
-# One environment per lock file, made anew when the file changes. A lock is complete, so pip resolves nothing (`--no-deps`): a
-# requirement that the lock pins in another form, such as one with extras, would otherwise bring whatever is newest that day.
+# One environment per lock file, recreated when the file changes. Lock files are complete, so pip must not resolve
+# dependencies (--no-deps): a requirement with extras would otherwise install the newest release instead of the pin.
 .venv/.stamp: requirements/runtime.txt
 .venv-test/.stamp: requirements/dev.txt
 .venv-build/.stamp: requirements/build.txt
@@ -276,7 +298,7 @@ clean: ## remove environments, builds and caches
 .venv-lock/.stamp: requirements/lock.txt
 .venv-sbom/.stamp: requirements/sbom.txt
 .venv-dashboards/.stamp: requirements/dashboards.txt
-# The builder declares a client to upload with, and Kerberos, which its lock leaves out: nothing is uploaded here.
+# `pip check` would fail: the lock file omits the builder's upload client and Kerberos, which we do not use.
 .venv-dashboards/.stamp: PIP_CHECK := --version
 .venv/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp:
 	rm -rf $(@D)
@@ -285,7 +307,7 @@ clean: ## remove environments, builds and caches
 	$(@D)/bin/python -m pip $(PIP_CHECK)
 	touch $@
 
-# What the browser tests need beside Chromium. Without npm they are skipped; in CI that is a failure of theirs.
+# JavaScript packages for the browser tests. Without npm those tests are skipped; in CI they fail.
 $(BROWSER)/node_modules/.stamp: $(BROWSER)/package-lock.json $(BROWSER)/package.json
 	@if command -v npm >/dev/null; then \
 	  npm ci --ignore-scripts --no-fund --no-audit --loglevel=error --prefix $(BROWSER) && touch $@; \

@@ -1,12 +1,12 @@
-# The steps of a release, in the order of .github/workflows/release.yaml. From release-push on they build no package and no
-# image: they publish the files in DIST, which have been tested.
+# The steps of a release, in the order of .github/workflows/release.yaml. The steps from release-push on build nothing:
+# they publish the tested files in DIST.
 
 # HOST/PATH, for REGISTRY/kuberay-advisor and REGISTRY/charts/kuberay-advisor.
 REGISTRY ?=
 # Address of the repository, for the image's label.
 SOURCE ?=
 DIST ?= dist
-# For a key, a registry or a package index of your own.
+# Options for a private key, registry or package index.
 COSIGN_ARGS ?=
 HELM_ARGS ?=
 PUBLISH_ARGS ?=
@@ -18,12 +18,12 @@ RELEASE_FILES := *.whl *.tar.gz *.tgz *.cdx.json *.ref
 RELEASE_NOTES = awk '/^\#\# / { is_ours = $$2 == "[$(VERSION)]"; next } is_ours' CHANGELOG.md
 
 .PHONY: release-check
-release-check: ## fail unless TAG=vX.Y.Z is the package's version, has a part in the changelog, and REGISTRY is set
+release-check: ## fail unless TAG=vX.Y.Z is the package's version, has a changelog section, and REGISTRY is set
 	@[[ "$${TAG:-}" == "v$(VERSION)" ]] || { echo "release-check: TAG is '$${TAG:-}', but advisor/__init__.py has $(VERSION)" >&2; exit 1; }
 	@[[ -n "$$($(RELEASE_NOTES))" ]] || { echo "release-check: CHANGELOG.md has no part [$(VERSION)]" >&2; exit 1; }
 	@echo "release-check: ready for $(REPOSITORY):$(VERSION)"
 
-# Base images are named by the digests that their tags have now, so that the label base.name identifies one.
+# Base images are pinned to their current digests, so that the label base.name identifies one image.
 .PHONY: release-image
 release-image: ## build this machine's image, run it, and save it in dist/ (needs docker or podman)
 	@$(FIND_ENGINE); \
@@ -40,7 +40,7 @@ release-image: ## build this machine's image, run it, and save it in dist/ (need
 	mkdir -p $(DIST); \
 	$$engine save --output "$(DIST)/image-$$($$engine image inspect --format '{{.Architecture}}' $(IMAGE):$(VERSION)).tar" $(IMAGE):$(VERSION)
 
-# Helm and cosign read the file that crane writes.
+# Helm and cosign use the login that crane stores.
 .PHONY: release-login
 release-login: tools ## log in to REGISTRY with REGISTRY_USER and REGISTRY_PASSWORD of the environment
 	@printf %s "$${REGISTRY_PASSWORD:?}" \
@@ -48,7 +48,7 @@ release-login: tools ## log in to REGISTRY with REGISTRY_USER and REGISTRY_PASSW
 
 .PHONY: release-push
 release-push: tools $(ARCHITECTURES:%=$(DIST)/image-%.tar) ## push the image for both architectures, and a chart that installs it
-	for one in $(ARCHITECTURES); do crane push $(DIST)/image-$$one.tar $(REPOSITORY):$(VERSION)-$$one; done
+	for arch in $(ARCHITECTURES); do crane push $(DIST)/image-$$arch.tar $(REPOSITORY):$(VERSION)-$$arch; done
 	crane index append --docker-empty-base $(ARCHITECTURES:%=--manifest $(REPOSITORY):$(VERSION)-%) --tag $(REPOSITORY):$(VERSION)
 	crane digest --full-ref $(REPOSITORY):$(VERSION) > $(DIST)/image.ref
 	rm -rf $(DIST)/chart && cp -R helm/kuberay-advisor $(DIST)/chart

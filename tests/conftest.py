@@ -1,18 +1,24 @@
 """Fixtures and settings that all tests share."""
 
+import contextlib
+import gc
 import importlib
 import os
 import signal
 import sys
+from collections.abc import Generator, Iterator
 from pathlib import Path
 from types import ModuleType
 from typing import Final
 
+import coverage
 import hypothesis
 import pytest
 
+from advisor.simulator.simulation import Simulation
 from tests.sources.servers import FastClock
 from tests.support import EXTERNAL, MISSING_PROGRAM, PATIENT_SCRAPES, ROOT, SHARED, Golden, golden_from, link_entries
+from tests.tracing import PROCESS_COVERAGE, untraced, without_coverage
 
 # Variables of the caller's shell that change what commands print or whom they ask.
 _LEAKING: Final = frozenset(
@@ -57,12 +63,15 @@ _LONGEST: Final = (
     "test_reproducible.py",
 )
 
-# Property tests try the same examples in each run; `make fuzz` tries new ones. Times vary on busy machines.
-hypothesis.settings.register_profile(
-    "random", deadline=None, print_blob=True, derandomize=False, suppress_health_check=[hypothesis.HealthCheck.too_slow]
+# Property tests try the same examples in each run. `make test-all` tries more of them, and `make fuzz` new ones.
+# Times vary on busy machines, so nothing is judged by them.
+_SEEDED: Final = hypothesis.settings(
+    max_examples=25, derandomize=True, deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow]
 )
-hypothesis.settings.register_profile("seeded", hypothesis.settings.get_profile("random"), derandomize=True)
-hypothesis.settings.load_profile("seeded")
+hypothesis.settings.register_profile("short", _SEEDED)
+hypothesis.settings.register_profile("thorough", _SEEDED, max_examples=150)
+hypothesis.settings.register_profile("random", _SEEDED, max_examples=150, derandomize=False, print_blob=True)
+hypothesis.settings.load_profile("short")
 
 
 @pytest.hookimpl(trylast=True)
@@ -70,6 +79,24 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Begin with the files that take longest; the rest stays as it was shuffled."""
     places = {ROOT / "tests" / name: place for place, name in enumerate(_LONGEST)}
     items.sort(key=lambda item: places.get(item.path, len(places)))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Keep the garbage collector from walking through all modules and tests again and again."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    """Run slow tests without coverage."""
+    with without_coverage() if item.get_closest_marker("slow") else contextlib.nullcontext():
+        return (yield)
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
@@ -89,6 +116,21 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
             monkeypatch.delenv(name)
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("LINES", "25")
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _fast_simulator(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Measure the coverage of the simulator's event loop only in the simulator's own tests."""
+    with pytest.MonkeyPatch.context() as patch:
+        if coverage.Coverage.current() and not request.path.is_relative_to(ROOT / "tests" / "simulator"):
+            patch.setattr(Simulation, "advance", untraced(Simulation.advance))
+        yield
+
+
+@pytest.fixture
+def unmeasured_processes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Start processes without coverage, for tests whose processes only simulate."""
+    monkeypatch.delenv(PROCESS_COVERAGE, raising=False)
 
 
 @pytest.fixture

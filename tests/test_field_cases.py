@@ -27,6 +27,7 @@ def call_in_process(_binary, case, folder, words):
 
 @pytest.mark.skipif(not TOOL.is_file(), reason="optional: no field cases outside the repository")
 @pytest.mark.timeout(900)
+@pytest.mark.slow
 def test_right_field_cases_stay_right(golden, capsys):
     spec = importlib.util.spec_from_file_location("field", TOOL)
     tool = importlib.util.module_from_spec(spec)

@@ -102,6 +102,7 @@ def test_each_lock_file_is_installed_somewhere() -> None:
 
 
 @pytest.mark.parametrize(("where", "options", "lock"), INSTALLS, ids=[f"{one[0]}-{one[2]}" for one in INSTALLS])
+@pytest.mark.release
 def test_newer_release_does_not_change_installed_versions(tmp_path: Path, where: str, options: str, lock: str) -> None:
     assert install(tmp_path, options, lock) == ("", read_pins(lock))
 

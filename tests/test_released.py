@@ -2,6 +2,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 
 def test_interfaces_of_earlier_releases_still_work(shared: Path, all_shared: Path) -> None:
     releases = sorted(path.parent for path in all_shared.glob("released/*/commands.json"))

@@ -13,6 +13,8 @@ import pytest
 
 from tests.support import ROOT
 
+pytestmark = pytest.mark.release
+
 BUILDER = ROOT / ".venv-build" / "bin" / "python"
 DATE = 1_767_225_600
 """2026-01-01 00:00 UTC."""

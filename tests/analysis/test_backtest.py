@@ -98,6 +98,7 @@ class TestSummary:
         assert "| noise |" in text
 
 
+@pytest.mark.slow
 class TestAgainstTheRealOperator:
     """Predictions of settings that the simulator has not seen, against what the operator did under them."""
 

@@ -1,7 +1,7 @@
 import math
 
 import msgspec
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.analysis.comparison import compare_reports
@@ -43,7 +43,6 @@ def reports(values: st.SearchStrategy[float | None]) -> st.SearchStrategy[Report
 
 
 @given(before=reports(ANYTHING), after=reports(ANYTHING))
-@settings(max_examples=150)
 def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
     result = verdict(before, after)
     assert result.reasons
@@ -53,7 +52,6 @@ def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
 
 
 @given(report=reports(AMOUNTS))
-@settings(max_examples=100)
 def test_a_report_does_not_differ_from_itself(report: Report) -> None:
     result = verdict(report, report)
     assert result.outcome in (Outcome.NO_CLEAR_CHANGE, Outcome.NOT_COMPARABLE)
@@ -61,7 +59,6 @@ def test_a_report_does_not_differ_from_itself(report: Report) -> None:
 
 
 @given(before=reports(AMOUNTS), after=reports(AMOUNTS))
-@settings(max_examples=150)
 def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report) -> None:
     forth, back = verdict(before, after), verdict(after, before)
     assert back.outcome is SWAPPED.get(forth.outcome, forth.outcome)
@@ -73,7 +70,6 @@ def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report
 @given(
     factor=st.floats(0.01, 100.0), before=st.floats(0.1, 1e3), pods=st.floats(0.7, 1.4), ready=st.floats(0.01, 100.0)
 )
-@settings(max_examples=150)
 def test_swapping_sides_with_similar_load_swaps_the_outcome(
     factor: float, before: float, pods: float, ready: float
 ) -> None:

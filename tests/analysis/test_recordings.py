@@ -58,6 +58,7 @@ def test_verdicts_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]
 
 
 @pytest.mark.parametrize("left_out", ["operator.log.gz", "objects.jsonl.gz"])
+@pytest.mark.slow
 def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left_out: str) -> None:
     rows = []
     for folder, answer in recordings_with_verdict(shared):
@@ -69,6 +70,7 @@ def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left
     assert right >= ENOUGH * len(rows), table(rows)
 
 
+@pytest.mark.slow
 def test_the_answer_key_is_never_read(shared: Path, tmp_path: Path) -> None:
     for number, (folder, _) in enumerate(recordings_with_verdict(shared)):
         stripped = tmp_path / f"r{number}"

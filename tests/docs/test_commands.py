@@ -24,6 +24,8 @@ from tests.docs.pages import BLOCK, PAGES, read_section
 from tests.lab.control_plane import free_ports
 from tests.support import ROOT, run
 
+pytestmark = pytest.mark.slow
+
 SECTIONS: Final = {
     f"{page.stem}: {text.splitlines()[0]}": text
     for page in PAGES

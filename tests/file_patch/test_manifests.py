@@ -30,7 +30,7 @@ def test_only_numbers_change_in_chart_output(all_shared: Path) -> None:
         assert re.sub(r"\d", "", after) == re.sub(r"\d", "", before)
 
 
-@settings(derandomize=True, max_examples=60, suppress_health_check=list(HealthCheck))
+@settings(derandomize=True, suppress_health_check=list(HealthCheck))
 @given(streams())
 def test_only_settings_change_in_any_yaml_style(before: str) -> None:
     after = patch(before, **ALL)

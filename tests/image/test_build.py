@@ -22,7 +22,11 @@ from tests.sources.servers import answer, serving
 from tests.support import ROOT, until
 
 # The first test waits for the build.
-pytestmark = [pytest.mark.skipif(bool(why_not()), reason=why_not() or "can be followed here"), pytest.mark.timeout(900)]
+pytestmark = [
+    pytest.mark.release,
+    pytest.mark.skipif(bool(why_not()), reason=why_not() or "can be followed here"),
+    pytest.mark.timeout(900),
+]
 
 VOLUME: Final = "/var/lib/kuberay-advisor"
 _MEMORY: Final = Path("/dev/shm")

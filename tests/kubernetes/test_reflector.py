@@ -8,7 +8,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.kubernetes.client import KubeClient
@@ -319,7 +319,6 @@ def do(api: ApiServer, run: Running, operation: tuple[str, object]) -> None:
             run.thread.join(0.01)
 
 
-@settings(max_examples=40)
 @given(OPERATIONS)
 def test_after_any_history_the_copy_is_what_the_server_has(operations: list[tuple[str, object]]) -> None:
     api = ApiServer()

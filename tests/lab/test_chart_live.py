@@ -12,6 +12,7 @@ from tests.lab.installed import NEEDED, NOT_SHOWN, Seen, commands, installed, ku
 
 _MISSING: Final = toolbox().missing(NEEDED)
 pytestmark = [
+    pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
     pytest.mark.skipif(bool(kubectl()), reason=kubectl() or "there is one"),
     pytest.mark.timeout(600),

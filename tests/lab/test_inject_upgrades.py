@@ -23,6 +23,7 @@ from tests.support import ROOT
 
 _MISSING: Final = [*toolbox().missing((*API_ONLY, "helm")), *(() if shutil.which("kubectl") else ("kubectl",))]
 pytestmark = [
+    pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
     pytest.mark.timeout(300),
 ]

@@ -33,6 +33,7 @@ _NEEDED: Final = (
 )
 _MISSING: Final = toolbox().missing(_NEEDED)
 pytestmark = [
+    pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
     pytest.mark.timeout(600),
 ]

@@ -21,6 +21,7 @@ from tests.lab.ray_objects import PLURALS, ray_object
 
 _MISSING: Final = toolbox().missing(API_ONLY)
 pytestmark = [
+    pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
     pytest.mark.timeout(300),
 ]

@@ -12,6 +12,7 @@ from tests.lab.sidecar_size import measure_size
 _NEEDED = ("etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kwok", "faultproxy")
 _MISSING = [name for name in (*_NEEDED, f"operator-{KUBERAY_RELEASES[-1]}") if name not in toolbox().places]
 pytestmark = [
+    pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
     pytest.mark.timeout(400),
 ]

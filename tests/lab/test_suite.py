@@ -18,6 +18,8 @@ from tests.lab.scenario import Expected, Scenario, load_scenario, names
 from tests.lab.suite import ADVISED, SUITE, Loop, Run, closed_loop, judge, read_runs
 from tests.support import ROOT
 
+pytestmark = pytest.mark.slow
+
 EXAMPLE: Final = ROOT / "advisor" / "examples" / "saturated-one-worker"
 RECORDINGS: Final = ROOT / "tests" / "data" / "recordings"
 SATURATED: Final = ADVISED.removesuffix("-advised")

@@ -186,9 +186,9 @@ class ComparisonBeyondTheCap(Comparison):
 
 
 TestComparison = Comparison.TestCase
-TestComparison.settings = settings(max_examples=80, stateful_step_count=60)
+TestComparison.settings = settings(stateful_step_count=60)
 TestComparisonBeyondTheCap = ComparisonBeyondTheCap.TestCase
-TestComparisonBeyondTheCap.settings = settings(max_examples=30, stateful_step_count=120)
+TestComparisonBeyondTheCap.settings = settings(stateful_step_count=120)
 
 DISTINCT_KEYS: Final = st.lists(st.sampled_from("abcdefghij"), max_size=10, unique=True)
 ADDS: Final = st.lists(st.tuples(options(st.sampled_from(FEW_PRIORITIES)), KEYS, st.integers(0, 3)), max_size=12)

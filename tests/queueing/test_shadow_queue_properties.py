@@ -181,8 +181,8 @@ class Losing(Shadowing):
 
 
 TestShadowing = Shadowing.TestCase
-TestShadowing.settings = settings(max_examples=80, stateful_step_count=50)
+TestShadowing.settings = settings(stateful_step_count=50)
 TestShadowingBeyondTheCap = ShadowingBeyondTheCap.TestCase
 TestShadowingBeyondTheCap.settings = settings(max_examples=20, stateful_step_count=100)
 TestLosing = Losing.TestCase
-TestLosing.settings = settings(max_examples=50, stateful_step_count=50)
+TestLosing.settings = settings(stateful_step_count=50)

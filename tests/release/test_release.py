@@ -17,6 +17,7 @@ from advisor import __version__
 from tests.support import ROOT, find_tool, until
 
 WORKFLOW = ROOT / ".github" / "workflows" / "release.yaml"
+PULL_REQUESTS = WORKFLOW.with_name("test.yaml")
 JOB = ROOT / "helm" / "gitops" / "pull-request" / "github-actions.yaml"
 LOGIN = "releaser:$2b$04$VpmSEGbQw1sYhfjChOz7XeVFuo8QF3/oCcwa21EbcTHngFPChrp2a"  # the password is "secret"
 MAKE = "make --silent --old-file tools"
@@ -75,7 +76,7 @@ def save_image(folder: Path, architecture: str) -> None:
             archive.add(path, path.name)
 
 
-@pytest.mark.parametrize("path", [WORKFLOW, JOB], ids=lambda path: path.name)
+@pytest.mark.parametrize("path", [WORKFLOW, PULL_REQUESTS, JOB], ids=lambda path: path.name)
 def test_workflow_passes_actionlint_and_pins_its_actions(path: Path) -> None:
     subprocess.run([find_tool("actionlint"), "-shellcheck", find_tool("shellcheck"), path], check=True)
     assert re.findall(r"uses: (?!\S+@[0-9a-f]{40} # v).*", path.read_text()) == []
@@ -86,6 +87,13 @@ def test_each_step_is_a_make_target(shell: Shell) -> None:
     jobs = yaml.safe_load(WORKFLOW.read_text())["jobs"].values()
     steps = {" ".join(step["run"].split()[:2]) for job in jobs for step in job["steps"] if "run" in step}
     assert {one for one in targets if "release-" in one} < steps < targets
+
+
+@pytest.mark.parametrize(("path", "command"), [(WORKFLOW, "make test-all"), (PULL_REQUESTS, "make test")])
+def test_workflow_runs_the_tests_without_write_access(path: Path, command: str) -> None:
+    workflow = yaml.safe_load(path.read_text())
+    (job,) = (job for job in workflow["jobs"].values() if {"run": command} in job["steps"])
+    assert job.get("permissions", workflow["permissions"]) == {"contents": "read"}
 
 
 def test_release_check_needs_tag_changelog_and_registry(shell: Shell) -> None:

@@ -114,4 +114,4 @@ class Following(RuleBasedStateMachine):
 
 
 TestFollowing = Following.TestCase
-TestFollowing.settings = settings(max_examples=100, stateful_step_count=40)
+TestFollowing.settings = settings(stateful_step_count=40)

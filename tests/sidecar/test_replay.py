@@ -129,6 +129,7 @@ QUEUELESS: Final = frozenset(
 """Recordings without ten ready keys of one priority at any scrape after the objects were listed."""
 
 
+@pytest.mark.slow
 class TestRecordings:
     """All recordings with a log."""
 

@@ -14,7 +14,6 @@ from tests.simulator.laws import DepthWatcher, check_laws
 SPREAD = (0.2, 0.6, 0.9, 1.3, 2.0)
 RATIOS = st.sampled_from([0.0, 0.0, 0.05, 0.3])
 SECONDS = st.sampled_from([0.0, 0.001, 0.0137, 0.2])
-EXAMPLES = settings(max_examples=60)
 
 
 @st.composite
@@ -92,7 +91,6 @@ def worlds() -> st.SearchStrategy[WorldParameters]:
     )
 
 
-@EXAMPLES
 @given(workloads(), operators(), worlds(), st.integers(0, 3))
 def test_conservation_laws_hold_throughout_any_run(
     workload: Workload, operator: OperatorSettings, world: WorldParameters, seed: int

@@ -4,7 +4,7 @@ import threading
 from math import ceil, floor
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.errors import StoreError, StoreUnreachableError
@@ -38,7 +38,6 @@ def test_chunks_cover_each_time_once(first: int, count: int, step_ms: int, most:
     assert len(parts) == ceil(count / most)
 
 
-@settings(max_examples=50)
 @given(st.integers(0, 600), st.integers(1, 300), st.integers(1, 20), st.integers(1, 3))
 def test_halving_covers_each_time_once(count: int, most: int, answered: int, in_flight: int) -> None:
     whole = Chunk(1000, 7, count)

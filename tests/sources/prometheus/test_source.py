@@ -85,6 +85,8 @@ def test_findings_and_figures_are_those_of_the_recording(tool: Tool, data: Path,
     assert compared(tool, data / "recordings" / name, tmp_path) == []
 
 
+@pytest.mark.release
+@pytest.mark.slow
 def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared: Path, tmp_path: Path) -> None:
     wrong = [one for folder in shared_recordings(shared).values() for one in compared(tool, folder, tmp_path)]
     assert wrong == []
