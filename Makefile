@@ -56,11 +56,11 @@ demo: .venv/.stamp build ## install into .venv and serve a demo with a simulated
 	$(DEMO)/kuberay-advisor demo $(DEMO_ARGS)
 
 .PHONY: quick
-quick: ## check style, types and layers, and test the core (a minute)
+quick: ## check style, types and layers, and test the core
 	$(MAKE) --jobs=2 types core-tests lint layers
 
 .PHONY: test
-test: system-deps ## run all checks and tests that a change must pass (ten minutes)
+test: system-deps ## run all checks and tests that a change must pass
 	$(MAKE) --jobs=2 unit types lint layers
 	@echo "test: passed"
 	@cat $(SKIP_SUMMARY)
