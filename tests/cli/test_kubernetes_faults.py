@@ -380,3 +380,31 @@ def test_first_answer_does_not_call_an_operator_healthy(cluster):
     with cluster.start("analyze") as process:
         assert "No cause found yet" in read_first_answer(process)
         wait_for_scrapes(cluster)
+
+
+def test_certain_cause_ends_the_observation(cluster):
+    crash_operator(cluster.api)
+    done = cluster.run("analyze", "--kubernetes", "--output", "json")
+    report = json.loads(done.stdout)
+    assert report["reasons"][0]["kind"] == "operator-oom-killed"
+    assert cluster.count_requests(get_metrics_path()) < 90
+
+
+def test_certain_cause_is_observed_on_with_for(cluster):
+    crash_operator(cluster.api)
+    with cluster.start("analyze", "--for", "5m", "--output", "json") as process:
+        verdict = read_first_answer(process)
+        wait_for_scrapes(cluster)
+    assert "memory" in verdict
+    assert "ended early" in get_notes(json.loads(process.output))["observation"]
+
+
+def test_observation_ends_once_late_events_make_the_cause_certain(cluster):
+    put_pending_pod(cluster.api)
+    put_warning(cluster.api, "head", "FailedMount", 'secret "tls" not found')
+    cluster.api.hangs = lambda asked: asked.path.endswith("/events")
+    with cluster.start("analyze", "--output", "json") as process:
+        read_first_answer(process)
+        cluster.api.hangs = lambda _: False
+        process.wait()
+    assert json.loads(process.output)["reasons"][0]["kind"] == "volume-failed"
