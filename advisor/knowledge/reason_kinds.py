@@ -24,7 +24,9 @@ class ReasonPage(NamedTuple):
 
 
 _FAILS, _WAITS = FindingCode.ERROR_RETRIES, FindingCode.BOTTLENECK_ELSEWHERE
-_LAST_LOG = "kubectl logs {pod} --namespace {namespace} --container {container} --previous"
+_LOG = "kubectl logs {pod} --namespace {namespace} --container {container} --tail 50"
+_LAST_LOGS = ("kubectl logs {pod} --namespace {namespace} --container {restarted_container} --previous", _LOG)
+_APPLY = "KubeRay does not replace a Pod when its template changes: delete the Pod, or submit the RayJob again."
 _USUAL_COMMANDS = (
     "kubectl describe pod {pod} --namespace {namespace}",
     "kubectl describe {kind} {name} --namespace {namespace}",
@@ -54,7 +56,7 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
             "the operator's code panics",
             "Look for the panic in KubeRay's issues, and upgrade to a release with the fix; until then change or "
             "delete the object that causes it.",
-            (_LAST_LOG,),
+            _LAST_LOGS,
         ),
         Kind.OPERATOR_OOM_KILLED: ReasonPage(
             _FAILS,
@@ -65,13 +67,13 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
             _FAILS,
             "its container exits",
             "Read the end of the last container's log: it says why.",
-            (_LAST_LOG,),
+            _LAST_LOGS,
         ),
         Kind.LEASE_LOST: ReasonPage(
             _FAILS,
             "it loses its leader lease and exits",
             "Find out why it could not renew the lease in time: a slow or unreachable API server, or its CPU limit.",
-            (_LAST_LOG,),
+            _LAST_LOGS,
         ),
         Kind.API_UNREACHABLE: ReasonPage(
             _FAILS,
@@ -144,8 +146,7 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
         Kind.IMAGE_PULL_FAILED: ReasonPage(
             _WAITS,
             "an image cannot be pulled",
-            "Correct the image in the Pod template and delete the Pod; if the image is right, the node needs an "
-            "imagePullSecret or a way to the registry.",
+            f"Correct the image; if it is right, add an imagePullSecret or let the node reach the registry. {_APPLY}",
         ),
         Kind.CONTAINER_CONFIG: ReasonPage(
             _WAITS,
@@ -166,12 +167,12 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
             _WAITS,
             "a container exits",
             "Read the end of the container's log, and correct the command or the image.",
-            (_LAST_LOG,),
+            _LAST_LOGS,
         ),
         Kind.CONTAINER_OOM_KILLED: ReasonPage(
             _WAITS,
             "a container is killed for exceeding its memory limit",
-            "Raise the container's memory limit in the Pod template; then delete the Pod.",
+            f"Raise the container's memory limit. {_APPLY}",
         ),
         Kind.PROBE_FAILS: ReasonPage(
             _WAITS,
@@ -183,7 +184,7 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
             _WAITS,
             "worker Pods cannot reach the head",
             "Check DNS, and that network policies let the workers reach the head's port 6379.",
-            ("kubectl logs {pod} --namespace {namespace} --container {container} --tail 20",),
+            (_LOG,),
         ),
         Kind.EVICTED: ReasonPage(
             _WAITS,

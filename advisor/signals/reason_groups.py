@@ -123,4 +123,5 @@ def _get_values(hold: Hold) -> dict[str, str]:
     values = {"namespace": namespace, role: name, "kind": kind.lower(), **dict(hold.match.values)}
     if hold.statement.source is StatementSource.CONTAINER:
         values["container"] = hold.statement.about
+        values["restarted_container"] = hold.statement.about if hold.statement.count else ""
     return values

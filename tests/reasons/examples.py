@@ -113,6 +113,11 @@ EXAMPLES = {
     ),
     "crash loop": ("container-crashes", "code 1, 4 restarts", broken(pod(container(BACKOFF, ended(20), 4)))),
     "crash loop while running": ("container-crashes", "4 restarts", broken(pod(container(running(2), ended(9), 4)))),
+    "head that may not restart": (
+        "container-crashes",
+        "code 1, 0 restarts",
+        broken(pod(container(ended(9)), status={"phase": "Failed"})),
+    ),
     "head out of memory": (
         "container-oom-killed",
         "OOMKilled",

@@ -82,6 +82,7 @@ def test_pseudonyms_keep_the_kind_and_hide_the_names(name):
         ("quota in the log", "kubectl describe resourcequota private-quota --namespace team-a"),
         ("dead webhook", "kubectl describe service private-hook --namespace private-system"),
         ("crash loop", "kubectl logs demo-head-x7k2p --namespace team-a --container ray-head --previous"),
+        ("head that may not restart", "kubectl logs demo-head-x7k2p --namespace team-a --container ray-head --tail 50"),
         ("unschedulable", "kubectl describe pod demo-head-x7k2p --namespace team-a"),
         ("suspended RayJob", "kubectl describe rayjob demo --namespace team-a"),
         ("Kueue without quota", "kubectl describe workloads.kueue.x-k8s.io rayjob-demo-1 --namespace team-a"),
