@@ -3,7 +3,7 @@
 from typing import Final
 
 from advisor.model.finding import FindingCode
-from advisor.model.formatting import format_age, format_names
+from advisor.model.formatting import format_names
 from advisor.model.report import Report
 from advisor.report.markup import printable
 
@@ -13,9 +13,8 @@ _NO_FAULT: Final = (FindingCode.HEALTHY, FindingCode.INSUFFICIENT_DATA)
 
 def format_first_answer(report: Report, *, is_complete: bool) -> str:
     """Return the verdict and the leading reason; a few seconds without a fault do not show that all is well."""
-    seconds = format_age(report.source.window.seconds)
-    caveat = "" if is_complete else " and before everything was read"
-    lines = [f"first answer, from {seconds}{caveat}; the observation goes on:"]
+    caveat = "" if is_complete else ", before everything was read"
+    lines = [f"first answer{caveat}; the observation goes on:"]
     lines.append("No cause found yet." if report.findings[0].code in _NO_FAULT else report.verdict)
     for reason in report.reasons[:1]:
         when = "" if reason.is_ongoing else f" (over, last seen {reason.last_seen})"
