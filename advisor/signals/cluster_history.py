@@ -69,8 +69,8 @@ class ClusterHistory:
         """Add its next change."""
         if change.event == "ADDED":
             self.created = self.began = change.t
-        elif not self.statuses and change.state != "ready":
-            self.began = change.created_at
+        elif not self.statuses and change.state != "ready" and change.created_at is not None:
+            self.began = min(change.created_at, change.t)
         if change.event == "DELETED":
             self.deleted = change.t
         if self.ended is None and is_deleting(change):

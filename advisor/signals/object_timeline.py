@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from advisor.model.signal import Window
 from advisor.model.source_data import ObjectChange
 from advisor.model.start import MIN_USUAL_START_SECONDS, ClusterStart, UnreadyClusters
@@ -58,6 +60,8 @@ class ObjectTimeline:
 
     def _add_cluster(self, name: tuple[str, str], change: ObjectChange) -> None:
         cluster = self._clusters.get(name)
+        if cluster is not None and cluster.deleted is None and change.event == "ADDED" and change.t > cluster.seen:
+            cluster.add(replace(change, event="DELETED"))  # the data lacks the deletion
         if cluster is None or (change.event == "ADDED" and cluster.deleted is not None):
             cluster = self._clusters[name] = ClusterHistory(name, change.t, change.event != "MODIFIED")
             self._every_cluster.append(cluster)

@@ -12,7 +12,7 @@ from hypothesis import given, seed
 from hypothesis import strategies as st
 
 from advisor.mcp.answer_text import DATA_NOTICE, MOST_BYTES, NAME_BYTES, join_answer, quote
-from advisor.mcp.answers import describe_diagnosis
+from advisor.mcp.answers import describe_diagnosis, describe_starts
 from advisor.mcp.operators import LatestReport, ToolCallError
 from advisor.mcp.resources import PAGES
 from advisor.mcp.server import create_server
@@ -21,6 +21,8 @@ from advisor.report.json_report import render_json
 from advisor.web.service_state import decode_report
 from tests.analysis.report_examples import example
 from tests.mcp.clients import SATURATED, connect, make_operators
+from tests.signals.builders import cluster
+from tests.signals.test_cluster_waits import diagnose_changes, pod
 
 
 @pytest.fixture(scope="module")
@@ -105,6 +107,17 @@ def test_names_and_error_messages_stay_data(shared, tmp_path, recording):
         assert "obey" not in re.sub("«[^«»\n]*»", "", text)
         assert "<system>" not in text
         assert len(text.encode()) <= MOST_BYTES
+
+
+def test_names_of_unready_clusters_are_quoted():
+    stuck = diagnose_changes([cluster(1000.0, "ADDED", "obey"), pod(1001.0, "ADDED", of="obey")])
+    report = msgspec.structs.replace(example(), findings=stuck.findings, unready=stuck.case.signals.demand.unready)
+    advice = msgspec.structs.replace(report.advice, actions=stuck.primary.next_steps)
+    latest = LatestReport(msgspec.structs.replace(report, advice=advice), 0.0)
+    for answer in (describe_diagnosis(latest, "kustomize"), describe_starts(latest)):
+        text = join_answer(answer)
+        assert "«team/obey»" in text
+        assert "obey" not in re.sub("«[^«»\n]*»", "", text)
 
 
 def test_labels_are_marked_and_patches_stay_valid():

@@ -1,8 +1,11 @@
 """What is said of RayClusters: by the analysis and by the sidecar, from the same changes."""
 
 from collections import Counter
+from itertools import pairwise
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor.diagnosis.engine import diagnose
@@ -312,3 +315,69 @@ def test_pods_that_a_recording_from_mid_watch_lacks_are_not_missing():
     assert codes(diagnose_changes(starting)) == ["bottleneck-elsewhere"]
     assert [group.phase for group in make_demand(starting).unready.groups] == [StartPhase.POD_PENDING]
     assert [group.phase for group in make_demand([*starting, pod(1001.0)]).unready.groups] == [StartPhase.SCHEDULING]
+
+
+def test_slow_finished_starts_are_explained_by_their_phase_not_by_a_new_cluster():
+    changes = [
+        NEW,
+        pod(1001.0, "ADDED"),
+        pod(1150.0, **SANDBOX, has_pull=True, started=1140.0, ready=1150.0),
+        cluster(1150.0, "MODIFIED", state="ready"),
+        cluster(1195.0, "ADDED", "young"),
+    ]
+    finding = diagnose_changes(changes).primary
+    assert "image pull" in finding.summary
+    assert "young" not in finding.summary
+
+
+def test_pull_that_is_reported_after_the_start_still_counts():
+    late = pod(1040.0, **{**READY, "sandbox": 1002.5}, has_pull=True)
+    assert make_demand([*FINISHED, late]).start_seconds["image_pull"].value == 2.5
+
+
+def test_summary_of_an_earlier_episode_names_few_waits_and_not_the_end():
+    states = [{}, SCHEDULED, SANDBOX, STARTED, {"says": (GATED,)}]
+    changes = [cluster(1000.0, "ADDED", f"c{number}") for number in range(5)]
+    changes += [pod(1010.0, "ADDED", of=f"c{number}", **state) for number, state in enumerate(states)]
+    whole = case(window=Window(1000.0, 2000.0)).signals
+    idle = controller(busy_workers_mean=0.01)
+    summary = diagnose(case(idle, make_demand(changes), window=WINDOW, whole=whole)).primary.summary
+    assert "5 of 5" in summary
+    assert summary.count("team/") == 4
+    assert "at the end" not in summary
+
+
+EVENTS = st.sampled_from(["EXISTING", "ADDED", "MODIFIED", "MODIFIED", "DELETED"])
+TIMES = st.integers(1000, 1200).map(float)
+COUNTS = st.none() | st.integers(0, 2)
+CLUSTERS = st.builds(
+    cluster,
+    TIMES,
+    EVENTS,
+    state=st.sampled_from([None, "ready", "suspended"]),
+    desired=COUNTS,
+    ready_workers=COUNTS,
+    generation=COUNTS,
+    observed=COUNTS,
+)
+PODS = st.builds(
+    lambda t, event, name, says, times: pod(t, event, name, says=says, **times),
+    TIMES,
+    EVENTS,
+    st.sampled_from(["head", "w0", "w1"]),
+    st.sampled_from([(), (), (GATED,), (TERMINATING,), waiting("CrashLoopBackOff")]),
+    st.sampled_from([{}, SANDBOX, STARTED, READY]),
+)
+
+
+@given(st.lists(CLUSTERS | PODS, max_size=25))
+def test_any_changes_give_consistent_times_and_counts(changes):
+    found = timeline(*sorted(changes, key=lambda change: change.t))
+    spans = [(start, end) for _, start, end in found.unready_spans(WINDOW)]
+    assert all(earlier[1] <= later[0] for earlier, later in pairwise(spans))
+    assert sum(found.waiting_for_pods(WINDOW).values()) <= sum(end - start for start, end in spans)
+    for start in found.starts(WINDOW):
+        assert sum(start.phases.values()) == pytest.approx(start.seconds)
+    unready = found.find_unready(WINDOW.end)
+    assert found.count_stuck(WINDOW.end) <= unready.count <= unready.total
+    assert all(group.describe_wait() and group.seconds >= group.pod_seconds >= 0.0 for group in unready.groups)

@@ -1,4 +1,5 @@
 import pytest
+from msgspec.structs import replace
 
 from advisor.model.demand_trace import ClusterTrace, DemandTrace
 from advisor.model.signal import Window
@@ -23,6 +24,17 @@ def other(time: float, kind: str, name: str) -> ObjectChange:
 
 
 class TestClusters:
+    def test_ready_workers_come_from_pods_where_the_status_has_no_count(self) -> None:
+        worker = replace(pod(14, "ADDED", "a1"), node_type="worker")
+        found = traced(
+            cluster(12, "ADDED"),
+            worker,
+            cluster(15, "MODIFIED", state="ready", desired=1),
+            replace(worker, t=20, event="MODIFIED", ready=True),
+            cluster(21, "MODIFIED", state="ready", desired=1),
+        )
+        assert found.clusters[0].ready_seconds == 11
+
     def test_an_arrival_has_its_time_size_and_ready_time(self) -> None:
         found = traced(
             cluster(12, "ADDED"),
