@@ -1,7 +1,7 @@
 """Peak memory of a running sidecar when every Pod is stuck, with messages and Events of its own.
 
 The API server is the tests' own, on loopback. The sidecar lists all objects, gets enough changes and errors to fill its
-histories, and serves its metrics and its recording.
+histories, which no memory limit shortens, and serves its metrics and its recording.
 """
 
 import time
@@ -36,7 +36,7 @@ def measure_stuck(pods: int) -> tuple[float, float]:
         log.write_text("".join(_list_errors(clusters)))
         kubeconfig = write_kubeconfig(Path(folder, "kubeconfig"), server)
         options = ("--operator-metrics", metrics, "--kubeconfig", str(kubeconfig), "--log-file", str(log))
-        with sidecar(*options, "--from-start") as (address, process):
+        with sidecar(*options, "--from-start", "--memory-limit", "1024") as (address, process):
             _wait_until_idle(address)
             for first in range(0, _HISTORY, _BATCH):
                 with api.changed:

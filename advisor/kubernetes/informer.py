@@ -58,7 +58,7 @@ class Reflector:
     """Lists and watches one kind.
 
     It reports to the receiver in the thread that calls `run`. ``wait`` sleeps between attempts, and returns whether to
-    end.
+    end. With ``by_page`` each page is reported as a list, which saves memory for a receiver that only adds.
     """
 
     def __init__(
@@ -68,12 +68,14 @@ class Reflector:
         receiver: Receiver,
         wait: Wait,
         *,
+        by_page: bool = False,
         clock: Callable[[], float] = time.time,
         random: Callable[[], float] = evenly,
     ) -> None:
         self._client = client
         self._selection = selection
         self._receiver = receiver
+        self._by_page = by_page
         self._wait = wait
         self._clock = clock
         self._random = random
@@ -112,6 +114,9 @@ class Reflector:
             objects += page.objects
             if not (token := page.continue_token):
                 break
+            if self._by_page:
+                self._receiver.listed(self._clock(), objects)
+                objects = []
         if not page.version:
             raise KubeError(f"the list of {self._selection.kind.plural} has no version")
         self._receiver.listed(self._clock(), objects)

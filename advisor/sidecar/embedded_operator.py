@@ -111,7 +111,9 @@ class EmbeddedOperator:
         for informer in self.informers.values():
             informer.start()
         for scope in list_scopes(self._settings.namespaces):
-            pulls = Reflector(self._client, Selection(PULL_EVENTS, scope), self._pulls, self._pause_events)
+            pulls = Reflector(
+                self._client, Selection(PULL_EVENTS, scope), self._pulls, self._pause_events, by_page=True
+            )
             threading.Thread(target=pulls.run, name="watch-Event", daemon=True).start()
 
     def stop(self, timeout_seconds: float = STOP_SECONDS) -> bool:

@@ -16,6 +16,7 @@ from advisor.queueing.informer import Change, ChangeType
 
 RECORDED_KINDS: Final = RAY_KINDS | {"Pod", OPERATOR_KIND, WORKLOAD_KIND}
 """Kinds that an analysis uses."""
+_CHARACTERS_PER_CHANGE: Final = 128
 
 EventLookup = Callable[[ObservedObject], tuple[Statement, ...]]
 """Returns the Warning Events of an object."""
@@ -29,6 +30,12 @@ class _Entry(msgspec.Struct, frozen=True, gc=False):
     observed: ObservedObject
     is_initial_list: bool = False
 
+    @property
+    def weight(self) -> int:
+        """The number of changes that it counts as: a stuck object's messages can be larger than the rest."""
+        characters = sum(len(statement.message) for statement in self.observed.statements)
+        return 1 + characters // _CHARACTERS_PER_CHANGE
+
     def as_change(self) -> Change[ObservedObject]:
         """Return it as an informer reports it."""
         if self.type is ChangeType.DELETE:
@@ -41,7 +48,8 @@ class ObjectRing:
 
     def __init__(self, most: int = 20_000) -> None:
         self._most = most
-        self._entries: deque[_Entry] = deque(maxlen=most)
+        self._entries: deque[_Entry] = deque()
+        self._limit, self._weight = most, 0
         # By kind and namespace, then by name, so that no key is built for each object.
         self._latest: dict[tuple[str, str], dict[str, _Entry]] = {}
         self._lock = threading.Lock()
@@ -49,7 +57,12 @@ class ObjectRing:
     def resize(self, share: float) -> None:
         """Limit the history to a share of its usual size."""
         with self._lock:
-            self._entries = deque(self._entries, maxlen=max(1, round(self._most * share)))
+            self._limit = max(1, round(self._most * share))
+            self._shrink()
+
+    def _shrink(self) -> None:
+        while self._weight > self._limit:
+            self._weight -= self._entries.popleft().weight
 
     def add(self, time: float, change: Change[ObservedObject]) -> None:
         """Add a change with its Unix time; ignores kinds that the analysis does not use."""
@@ -59,6 +72,8 @@ class ObjectRing:
         entry, group = _Entry(time, change.type, observed, change.is_initial_list), (observed.kind, observed.namespace)
         with self._lock:
             self._entries.append(entry)
+            self._weight += entry.weight
+            self._shrink()
             by_name = self._latest.setdefault(group, {})
             by_name[observed.name] = entry
             if change.new is None:

@@ -107,7 +107,7 @@ class ReasonWatcher:
         runs = [WorkloadWatch(client, scope, self._notify, stop.wait).run for scope in self._scopes]
         pause = partial(self._pause_events, stop)
         for scope in self._list_event_scopes():
-            runs.append(Reflector(client, Selection(WARNING_EVENTS, scope), self._events, pause).run)
+            runs.append(Reflector(client, Selection(WARNING_EVENTS, scope), self._events, pause, by_page=True).run)
         for run in runs:
             threading.Thread(target=run, name="watch-reasons", daemon=True).start()
         for selection in [] if self._operator is None else _select_pods(self._operator):

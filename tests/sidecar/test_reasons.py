@@ -55,6 +55,14 @@ def test_unchanged_object_outlasts_ring_until_deleted():
     assert [(change.event, change.name) for change in ring.changes(since=6.0)] == [("EXISTING", "other")]
 
 
+def test_long_messages_shorten_history():
+    ring = ObjectRing(most=100)
+    stuck = replace(POD, statements=(Statement(source=StatementSource.CONTAINER, message="x" * 4000),))
+    for seconds in range(100):
+        ring.add(float(seconds), Change(ChangeType.UPDATE, stuck, stuck))
+    assert [change.t for change in ring.changes()] == [97.0, 98.0, 99.0]
+
+
 def test_event_is_served_from_the_time_it_began():
     ring = ObjectRing()
     ring.add(10.0, Change(ChangeType.CREATE, None, POD))
@@ -155,6 +163,18 @@ def test_warning_event_becomes_series_and_reason_until_pod_is_ready(tmp_path):
         assert message in reason.message
         api.put(pod | {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}})
         until(lambda: list_blocked(address) == {})
+
+
+def test_events_of_every_page_are_counted(tmp_path):
+    api = ApiServer()
+    api.page_objects = 1
+    for name in ("a", "b", "c"):
+        api.put(raw("RayCluster", name, generation=1, creationTimestamp=stamp(900)))
+        event = {"type": "Warning", "reason": "FailedToCreateHeadPod", "message": "forbidden: exceeded quota: cpu"}
+        event |= {"firstTimestamp": stamp(800), "lastTimestamp": stamp(5)}
+        api.put(raw("Event", name) | event | {"involvedObject": {"kind": "RayCluster", "name": name, "uid": name}})
+    with operator() as metrics, watching(api, tmp_path, metrics) as address:
+        until(lambda: list_blocked(address) == {("RayCluster", "quota-exceeded"): 3})
 
 
 def test_workloads_are_watched_in_older_api_version(tmp_path, capfd):
