@@ -7,10 +7,11 @@ from pathlib import Path
 
 from prometheus_client import CollectorRegistry, generate_latest
 
-from advisor.kubernetes.kinds import KINDS, ObservedObject
+from advisor.kubernetes.kinds import KINDS, ObservedObject, as_object_change
 from advisor.model.signal import Quality
 from advisor.model.source_data import LogRecord, Selection
 from advisor.queueing.informer import Change
+from advisor.sidecar.blocked_objects import BlockedObjects
 from advisor.sidecar.history_rings import Peaks
 from advisor.sidecar.key_state import KeyState
 from advisor.sidecar.log_reader import LogBatch
@@ -111,7 +112,7 @@ def played(folder: Path, step: float = 5.0) -> Iterator[tuple[float, Exposition]
 
 def views(folder: Path, step: float) -> Iterator[tuple[float, SidecarView]]:
     """All that a sidecar beside the operator of a recording knows of it at each of some times."""
-    state, peaks = KeyState(), Peaks()
+    state, peaks, blocked = KeyState(), Peaks(), BlockedObjects()
     observer, reconciled = Observer(synced_kinds=lambda: KINDS, key_state=state), ReplayOperator(state)
     due, last, lines = None, 0.0, list[LogRecord]()
     for time, _, item in pieces(folder):
@@ -120,6 +121,7 @@ def views(folder: Path, step: float) -> Iterator[tuple[float, SidecarView]]:
         match item:
             case LogRecord():
                 lines.append(item)
+                blocked.add_records([item])
             case Exposition():
                 observer.add_log_batch(LogBatch(lines))
                 lines = []
@@ -128,15 +130,18 @@ def views(folder: Path, step: float) -> Iterator[tuple[float, SidecarView]]:
             case _:
                 observer.add_change(time, item)
                 reconciled.add_change(time, item)
+                blocked.add_change(as_object_change(time, item))
         if time >= due:
-            yield time, _known(observer, peaks, reconciled, time)
+            yield time, _known(observer, peaks, reconciled, blocked, time)
             due = time + step
     observer.add_log_batch(LogBatch(lines))
     # What has come is joined a little later, when nothing older can come any more.
-    yield last + step, _known(observer, peaks, reconciled, last + step)
+    yield last + step, _known(observer, peaks, reconciled, blocked, last + step)
 
 
-def _known(observer: Observer, peaks: Peaks, reconciled: ReplayOperator, time: float) -> SidecarView:
+def _known(
+    observer: Observer, peaks: Peaks, reconciled: ReplayOperator, blocked: BlockedObjects, time: float
+) -> SidecarView:
     reconciled.advance(time)
     found = observer.look(time)
     return SidecarView(
@@ -145,6 +150,7 @@ def _known(observer: Observer, peaks: Peaks, reconciled: ReplayOperator, time: f
         keys=found.keys,
         hot_keys=found.hot_keys,
         key_state=found.key_state,
+        blocked_objects=blocked.count(time),
     )
 
 
