@@ -204,6 +204,22 @@ lab-run: .venv-test/.stamp ## run SCENARIO=NAME in the lab and analyse it
 lab-test: .venv-test/.stamp ## run the lab's scenarios and check the product's verdicts (REPEAT=5 for five runs)
 	$(LAB) test --repeat $(REPEAT) $(LAB_ARGS)
 
+NODE_TOOLS := containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins buildah:buildah debootstrap:debootstrap \
+  busybox:busybox-static docker-registry:docker-registry iptables:iptables ip:iproute2 curl:curl
+
+.PHONY: lab-node-build
+lab-node-build: .venv-test/.stamp ## install and build what a real node needs (needs root, Go and micromamba)
+	@scripts/system-deps.sh $(NODE_TOOLS)
+	$(LAB).node build
+
+.PHONY: lab-node
+lab-node: lab-node-build ## start a real node with KubeRay and the chart; Ctrl-C stops it
+	$(LAB).node up
+
+.PHONY: lab-node-test
+lab-node-test: lab-node-build ## break real Ray on a real node and check the verdicts (CASES=NAME for one)
+	$(LAB).node test $(CASES) $(LAB_ARGS)
+
 .PHONY: lab-proxy
 lab-proxy: ## test the lab's fault proxy, if Go is installed
 	@if command -v go >/dev/null; then \
@@ -276,6 +292,8 @@ lock: .venv-lock/.stamp ## pin the dependencies again (UPGRADE=--upgrade for the
 	compile pyproject.toml requirements/dev.in --constraint requirements/runtime.txt --output-file requirements/dev.txt; \
 	compile pyproject.toml --extra kubernetes --extra mcp --constraint requirements/dev.txt --output-file requirements/image.txt; \
 	compile requirements/compile.in --constraint requirements/dev.txt --constraint requirements/build.txt --output-file requirements/compile.txt
+	$(LOCK)/uv pip compile --quiet --python-version 3.13 --python-platform linux --no-annotate --custom-compile-command "make lock" \
+	  $(UPGRADE) tests/lab/node/images/ray/requirements.in --output-file tests/lab/node/images/ray/requirements.txt
 	@if grep -n '://' requirements/*.txt; then echo "lock: a lock file names an address"; exit 1; fi
 
 .PHONY: system-deps

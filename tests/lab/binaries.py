@@ -190,17 +190,29 @@ def build(
     if compiles and any(module.programs.keys() - module.prebuilt.keys() for module in wanted):
         _require_go()
     for module in wanted:
-        place = _place(module, cache)
-        if place.is_dir():
-            say(f"{module.name}: built before, in {place}")
-            continue
-        begin = time.monotonic()
-        _make_module(module, place, say, compiles=compiles)
-        for old in cache.glob(f"{module.name}-*"):
-            if old != place and old.name.removeprefix(f"{module.name}-").isalnum():
-                shutil.rmtree(old)
-        say(f"{module.name}: ready after {time.monotonic() - begin:.0f} s, in {place}")
+        build_module(module, say, cache, compiles=compiles)
     return toolbox(cache)
+
+
+def build_module(module: Module, say: Callable[[str], None], cache: Path, *, compiles: bool) -> Path:
+    """Build one module unless it is built, and return its folder in the cache."""
+    place = _place(module, cache)
+    if place.is_dir():
+        say(f"{module.name}: built before, in {place}")
+        return place
+    begin = time.monotonic()
+    _make_module(module, place, say, compiles=compiles)
+    for old in cache.glob(f"{module.name}-*"):
+        if old != place and old.name.removeprefix(f"{module.name}-").isalnum():
+            shutil.rmtree(old)
+    say(f"{module.name}: ready after {time.monotonic() - begin:.0f} s, in {place}")
+    return place
+
+
+def find_operator_source(version: KubeRayRelease) -> Path:
+    """The folder of a KubeRay release's source in Go's module cache."""
+    module = next(module for module in MODULES if module.name == f"operator-{version}")
+    return Path(json.loads(_go(module, "mod", "download", "-json", _RAY_OPERATOR))["Dir"])
 
 
 def _make_module(module: Module, place: Path, say: Callable[[str], None], *, compiles: bool) -> None:

@@ -1,6 +1,7 @@
 """The lab's processes, which can be paused, killed and restarted, and end with the lab."""
 
 import os
+import shlex
 import shutil
 import signal
 import subprocess
@@ -31,6 +32,37 @@ def wait_until(what: str, is_true: Callable[[], bool], seconds: float, pause: fl
         if time.monotonic() > deadline:
             raise LabError(f"{what}: not within {seconds:.0f} s")
         time.sleep(pause)
+
+
+def run_command(
+    command: Sequence[str | Path],
+    *,
+    stdin: str = "",
+    environ: Mapping[str, str] | None = None,
+    timeout_seconds: float = 600.0,
+) -> str:
+    """Run a command to its end, and return its standard output.
+
+    Raises:
+        LabError: it is not installed, fails or takes too long.
+    """
+    words = [str(word) for word in command]
+    try:
+        done = subprocess.run(
+            words,
+            input=stdin,
+            env={**os.environ, **(environ or {})},
+            capture_output=True,
+            text=True,
+            timeout=timeout_seconds,
+            check=False,
+        )
+    except (OSError, subprocess.TimeoutExpired) as error:
+        raise LabError(f"{shlex.join(words)}: {error}") from error
+    if done.returncode:
+        output = (done.stderr or done.stdout)[-_TAIL_BYTES:].strip()
+        raise LabError(f"{shlex.join(words)} ended with {done.returncode}:\n{output}")
+    return done.stdout
 
 
 @dataclass(slots=True)

@@ -1,0 +1,109 @@
+"""The real node's command line; the Makefile's ``lab-node`` targets call it."""
+
+import contextlib
+import os
+import shutil
+import signal
+import sys
+import time
+from pathlib import Path
+
+import click
+
+from tests.lab.binaries import BuildError, cache_folder
+from tests.lab.node.cases import RECORDINGS, load_cases
+from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, install
+from tests.lab.node.images import build_images, list_images
+from tests.lab.node.machine import USER, Node, start_node
+from tests.lab.node.programs import build_programs
+from tests.lab.node.runner import run_case
+from tests.lab.processes import LabError
+
+
+def _say(text: str) -> None:
+    click.echo(text, err=True)
+
+
+def _open_node() -> Node:
+    return Node(build_programs(lambda _: None), cache_folder() / "running-node")
+
+
+def _prepare(stack: contextlib.ExitStack, node: Node) -> None:
+    """Build the images, start the node unless it runs, and install the source tree's product."""
+    tools = build_programs(_say)
+    images = list_images(tools)
+    build_images(images.values(), _say)
+    if node.find_pid() is None:
+        stack.enter_context(start_node(node))
+        _say(f"the node is Ready; its logs are in {node.folder / 'log'}")
+    install(node, tools, images)
+
+
+@click.group()
+def main() -> None:
+    """Kubernetes with a real kubelet, KubeRay, Ray and the chart, in namespaces of their own."""
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+
+
+@main.command()
+def build() -> None:
+    """Build the programs and images that are not in the cache."""
+    build_images(list_images(build_programs(_say)).values(), _say)
+
+
+@main.command()
+def up() -> None:
+    """Start the node and install everything; Ctrl-C stops it."""
+    node = _open_node()
+    with contextlib.ExitStack() as stack, contextlib.suppress(KeyboardInterrupt):
+        _prepare(stack, node)
+        click.echo("everything is up; try: python -m tests.lab.node exec kubectl get pods --all-namespaces")
+        while node.find_pid():
+            time.sleep(1.0)
+        raise LabError(f"the node has ended; see {node.folder / 'log/init.log'}")
+
+
+@main.command("list")
+def list_command() -> None:
+    """Name the cases."""
+    for name, case in load_cases().items():
+        click.echo(f"{name:22} {case.description}")
+
+
+@main.command()
+@click.argument("names", nargs=-1)
+@click.option("--out", type=click.Path(path_type=Path), default=Path("lab-recordings/node"), show_default=True)
+@click.option("--keep-recordings", is_flag=True, help="Copy the recordings of right cases into tests/data/node.")
+def test(names: tuple[str, ...], out: Path, keep_recordings: bool) -> None:
+    """Run all cases or the named ones, on the running node or on a new one, and check the product's reports."""
+    cases, node, faults = load_cases(names), _open_node(), []
+    with contextlib.ExitStack() as stack:
+        _prepare(stack, node)
+        node.run("helm", "test", RELEASE, IN_OPERATOR_NAMESPACE)
+        _say("helm test: passed")
+        for name, case in cases.items():
+            begin = time.monotonic()
+            found = run_case(node, case, out.resolve() / name)
+            _say(f"{name}: {'; '.join(found) or 'right'} ({time.monotonic() - begin:.0f} s)")
+            faults += found
+            if keep_recordings and not found:
+                shutil.rmtree(RECORDINGS / name, ignore_errors=True)
+                shutil.copytree(out / name / "recording", RECORDINGS / name)
+    click.echo(f"{len(cases)} cases, {len(faults)} faults; reports and evidence are in {out}")
+    sys.exit(1 if faults else 0)
+
+
+@main.command("exec", context_settings={"allow_interspersed_args": False})
+@click.option("--reader", is_flag=True, help="With the manual's read-only role, not as administrator.")
+@click.argument("command", nargs=-1, required=True)
+def exec_command(command: tuple[str, ...], reader: bool) -> None:
+    """Run a command in the running node's network, with its kubeconfig, kubectl and helm."""
+    words = _open_node().enter(*command, user=USER if reader else "super-admin")
+    os.execvp(words[0], words)
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (BuildError, LabError) as problem:
+        sys.exit(f"lab: {problem}")

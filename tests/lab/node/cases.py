@@ -1,0 +1,133 @@
+"""The node's cases as data, and the checks of a report against them.
+
+A case is one YAML file in ``cases/``; ``CONTRIBUTING.md`` describes its keys.
+"""
+
+import json
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+import yaml
+
+from tests.lab.processes import LabError
+from tests.support import ROOT
+
+RECORDINGS: Final = ROOT / "tests" / "data" / "node"
+_CASES: Final = Path(__file__).parent / "cases"
+_READ_VERBS: Final = frozenset({"get", "list", "watch"})
+_NOT_STORED: Final = frozenset({"portforward", "selfsubjectaccessreviews"})
+"""Creating these opens a connection or asks a question."""
+_SETTINGS: Final = ("concurrency", "qps", "burst", "cpu_cores", "memory_bytes")
+
+
+class _Record(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A mapping of the file; an unknown key is refused."""
+
+
+class RayObject(_Record, frozen=True, kw_only=True):
+    """A small Ray object named ``demo``. The mappings replace keys of the part that they are named after."""
+
+    kind: str = "RayCluster"
+    spec: dict[str, Any] = {}
+    cluster: dict[str, Any] = {}
+    worker_group: dict[str, Any] | None = None
+    """Without it the head is alone."""
+    head_pod: dict[str, Any] = {}
+    head_container: dict[str, Any] = {}
+    head_params: dict[str, str] = {}
+
+
+class Step(_Record, frozen=True, kw_only=True):
+    """One action. With ``until``, the command is repeated until its output matches that regular expression."""
+
+    ray: RayObject | None = None
+    apply: dict[str, Any] | None = None
+    run: str = ""
+    until: str = ""
+
+
+class ExpectedReason(_Record, frozen=True, kw_only=True):
+    """The report's first reason. ``object`` and ``message`` are regular expressions."""
+
+    kind: str
+    object: str
+    message: str
+
+
+class Case(_Record, frozen=True, kw_only=True):
+    """What happens on the node, and what the product has to say. Without ``expected``, that is no warning."""
+
+    description: str
+    before: tuple[Step, ...] = ()
+    meanwhile: tuple[Step, ...] = ()
+    after: tuple[Step, ...] = ()
+    observe_seconds: int | None = None
+    expected: ExpectedReason | None = None
+    may_raise: tuple[str, ...] = ()
+    """Settings whose increase is the fix, and no tuning."""
+    requests: tuple[str, ...] = ()
+    """Subresources that the command line must have used."""
+
+
+def load_cases(names: Iterable[str] = (), folder: Path = _CASES) -> dict[str, Case]:
+    """Read the named cases, or all.
+
+    Raises:
+        LabError: a name is unknown, or a file is invalid.
+    """
+    paths = {path.stem: path for path in sorted(folder.glob("*.yaml"))}
+    cases = {}
+    for name in tuple(names) or paths:
+        if name not in paths:
+            raise LabError(f"no case {name}; there are: {', '.join(paths)}")
+        try:
+            cases[name] = msgspec.convert(yaml.safe_load(paths[name].read_text(encoding="utf-8")), Case)
+        except (yaml.YAMLError, msgspec.ValidationError) as error:
+            raise LabError(f"{paths[name]}: {error}") from error
+    return cases
+
+
+def check_report(case: Case, report: Mapping[str, Any]) -> list[str]:
+    """What is wrong in a JSON report of a case."""
+    faults = [
+        f"advises to {report['advice'][setting]['direction']} {setting}"
+        for setting in _SETTINGS
+        if report["advice"][setting]["direction"] in (("lower",) if setting in case.may_raise else ("raise", "lower"))
+    ]
+    reasons = report.get("reasons", [])
+    warnings = [finding["code"] for finding in report["findings"] if finding["severity"] != "info"]
+    if case.expected is None:
+        faults += [f"warns of {code}" for code in warnings]
+        return faults + [f"gives the reason {reason['kind']}: {reason['message']}" for reason in reasons]
+    if not warnings:
+        faults.append(f"has no warning: {report['verdict']}")
+    return faults + (_check_reason(case.expected, reasons[0]) if reasons else ["gives no reason"])
+
+
+def _check_reason(expected: ExpectedReason, reason: Mapping[str, Any]) -> list[str]:
+    faults = []
+    if reason["kind"] != expected.kind:
+        faults.append(f"the first reason is {reason['kind']}, not {expected.kind}")
+    if not any(re.fullmatch(expected.object, name) for name in reason["objects"]):
+        faults.append(f"the first reason is about {reason['objects']}, not {expected.object!r}")
+    if not re.search(expected.message, reason["message"]):
+        faults.append(f"the first reason says {reason['message']!r}, not {expected.message!r}")
+    return faults
+
+
+def check_audit_log(case: Case, lines: Iterable[str], user: str) -> list[str]:
+    """What is wrong in the product's requests: an attempt to write, or a missing request of the user."""
+    faults, used = set(), set()
+    for event in map(json.loads, lines):
+        target = event.get("objectRef", {})
+        subresource = target.get("subresource", "")
+        name = event["user"]["username"]
+        if event["verb"] not in _READ_VERBS and (subresource or target.get("resource")) not in _NOT_STORED:
+            faults.add(f"{name} tried to {event['verb']} {event['requestURI']}")
+        if name == user:
+            used.add(subresource)
+    faults |= {f"{user} never requested {name or 'an object'}" for name in {"", *case.requests} - used}
+    return sorted(faults)

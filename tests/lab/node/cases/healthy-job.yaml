@@ -1,0 +1,15 @@
+description: A RayJob runs a task on a worker and succeeds, all while it is observed.
+meanwhile:
+  - ray:
+      kind: RayJob
+      spec:
+        entrypoint: python -c 'import ray; print(ray.get(ray.remote(lambda:42).remote()))'
+        shutdownAfterJobFinishes: true
+        submitterPodTemplate:
+          spec:
+            restartPolicy: Never
+            containers: [{name: submitter, image: "registry.test/ray:2.61.0", resources: {requests: {cpu: 100m}}}]
+      head_params: {num-cpus: "0"}
+      worker_group: {replicas: 1}
+  - {run: kubectl get rayjobs --namespace=team-a, until: SUCCEEDED +Complete}
+observe_seconds: 120

@@ -1,0 +1,7 @@
+description: The operator's memory limit is too low for it to start, and a RayCluster waits.
+before:
+  - run: kubectl set resources --namespace=kuberay deployment/kuberay-operator --limits=memory=8Mi --requests=memory=8Mi
+  - {run: kubectl get pods --namespace=kuberay --output=json, until: '"lastState": \{[^}]*OOMKilled'}
+  - ray: {}
+expected: {kind: operator-oom-killed, object: '\w+ kuberay/kuberay-operator.*', message: OOMKilled}
+may_raise: [memory_bytes]

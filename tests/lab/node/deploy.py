@@ -1,0 +1,84 @@
+"""What is installed on the node: images, KubeRay from its own manifests, the chart, and the documented role."""
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from tests.lab.binaries import KUBERAY_RELEASES, Toolbox, find_operator_source
+from tests.lab.control_plane import OPERATOR_NAMESPACE
+from tests.lab.manifests import CHART, Manifests, read_all
+from tests.lab.node.images import Image, buildah
+from tests.lab.node.machine import NODE_ADDRESS, REGISTRY, USER, Node
+from tests.lab.processes import LabError
+from tests.support import ROOT
+
+RELEASE: Final = "kuberay-advisor"
+RAY_VERSION: Final = "2.61.0"
+IN_OPERATOR_NAMESPACE: Final = f"--namespace={OPERATOR_NAMESPACE}"
+_KUBERAY: Final = KUBERAY_RELEASES[-1]
+_KUBERAY_FILES: Final = (
+    *("rbac/service_account", "rbac/role", "rbac/role_binding"),
+    *("rbac/leader_election_role", "rbac/leader_election_role_binding", "manager/service", "manager/manager"),
+)
+_VALUES: Final = {
+    "operator": {"selectorLabels": {"app.kubernetes.io/component": "kuberay-operator"}},
+    # The only change for the lab's sake: by default a case would wait five minutes for its report.
+    "serve": {"config": {"schedule": {"interval": "15s"}}},
+}
+
+
+def apply(node: Node, manifests: Manifests, namespace: str = OPERATOR_NAMESPACE) -> None:
+    """Create objects, or restore the fields that the manifests have."""
+    objects = json.dumps({"apiVersion": "v1", "kind": "List", "items": manifests})
+    options = ("--server-side", "--force-conflicts", f"--namespace={namespace}")
+    node.run("kubectl", "apply", *options, "--filename=-", stdin=objects)
+
+
+def install(node: Node, tools: Toolbox, images: Mapping[str, Image]) -> None:
+    """Install everything, or bring it up to date with the source tree."""
+    advisor_tag = images["kuberay-advisor"].tag()
+    tags = {"pause": "1", "ray": RAY_VERSION, "kuberay-operator": f"v{_KUBERAY}", "kuberay-advisor": advisor_tag}
+    for name, tag in tags.items():
+        target = f"docker://{NODE_ADDRESS}/{name}:{tag}"
+        node.run(*buildah("push", "--quiet", "--tls-verify=false", images[name].reference(), target))
+    node.run("kubectl", "apply", "--server-side", f"--filename={tools.path(f'crds-{_KUBERAY}')}")
+    apply(node, [create_namespace(OPERATOR_NAMESPACE), *_read_documented_role(), *read_kuberay()])
+    values = json.dumps(_VALUES | {"image": {"registry": REGISTRY, "tag": advisor_tag}})
+    options = (IN_OPERATOR_NAMESPACE, "--wait", "--values=-")
+    node.run("helm", "upgrade", "--install", RELEASE, CHART, *options, stdin=values)
+
+
+def create_namespace(name: str) -> dict[str, Any]:
+    """The manifest of a namespace."""
+    return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
+
+
+def read_kuberay() -> Manifests:
+    """KubeRay's plain manifests, with our namespace and image."""
+    config = find_operator_source(_KUBERAY) / "config"
+    manifests = [item for name in _KUBERAY_FILES for item in read_all((config / f"{name}.yaml").read_text("utf-8"))]
+    for manifest in manifests:
+        manifest["metadata"].pop("namespace", None)
+        for subject in manifest.get("subjects", ()):
+            subject["namespace"] = OPERATOR_NAMESPACE
+        if manifest["kind"] == "Deployment":
+            manifest["spec"]["template"]["spec"]["containers"][0]["image"] = f"{REGISTRY}/kuberay-operator:v{_KUBERAY}"
+    return manifests
+
+
+def _read_documented_role() -> Manifests:
+    """The manual's role for ``analyze --kubernetes``, and its binding to the product's user."""
+    pages = "\n".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "docs").rglob("*.md")))
+    blocks = [block for block in re.findall(r"```yaml\n(.*?)```", pages, re.DOTALL) if "pods/proxy" in block]
+    if not blocks:
+        raise LabError("the manual has no role with pods/proxy")
+    role = read_all(blocks[0])[0]
+    binding = {
+        "apiVersion": role["apiVersion"],
+        "kind": "ClusterRoleBinding",
+        "metadata": role["metadata"],
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role["metadata"]["name"]},
+        "subjects": [{"kind": "User", "name": USER}],
+    }
+    return [role, binding]
