@@ -1,13 +1,15 @@
 """Requests to observe an operator through the API server; imported only if they are used."""
 
+import shlex
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import click
+import msgspec
 
 from advisor.analysis.loading import LoadedInput, load_source
 from advisor.cli.first_answer import format_first_answer
@@ -77,7 +79,7 @@ class KubernetesRequest:
             assert analyse is not None
             try:
                 with self._record(snapshot, lambda: snapshot.details) as source:
-                    loaded = load_source(source, overrides=overrides)
+                    loaded = self._name_cluster(load_source(source, overrides=overrides))
             except NothingToAnalyseError:
                 return False
             report = analyse(loaded)
@@ -92,7 +94,17 @@ class KubernetesRequest:
         with self.open(overrides, reporter) as live:
             live.on_snapshot = None if analyse is None else answer
             with self._record(live, lambda: live.details) as source:
-                return certain[0] if certain else load_source(source, reporter.update, overrides)
+                return certain[0] if certain else self._name_cluster(load_source(source, reporter.update, overrides))
+
+    def _name_cluster(self, loaded: LoadedInput) -> LoadedInput:
+        """Let printed commands select the observed cluster; pasted, they would reach the current context."""
+        options = {"--kubeconfig": self.client.kubeconfig, "--context": self.client.context}
+        kubectl = shlex.join(("kubectl", *(f"{name}={value}" for name, value in options.items() if value)))
+        reasons = tuple(
+            msgspec.structs.replace(reason, next_step=reason.next_step.replace("kubectl", kubectl, 1))
+            for reason in loaded.reasons
+        )
+        return replace(loaded, reasons=reasons, placement=replace(loaded.placement, kubectl=kubectl))
 
     @contextmanager
     def _record(self, run: ScrapingRun, find_details: Callable[[], RecordingDetails]) -> Iterator[RecordingSource]:

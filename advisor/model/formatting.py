@@ -39,7 +39,7 @@ def format_names(names: Sequence[str], most: int) -> str:
 
 def format_instant(time: float) -> str:
     """Format a Unix time as RFC 3339 in UTC, in whole seconds; one outside of the calendar as its nearest end."""
-    return f"{datetime.fromtimestamp(max(0.0, min(time, _LAST_INSTANT)), UTC):%Y-%m-%dT%H:%M:%SZ}"
+    return f"{datetime.fromtimestamp(max(0.0, min(time, _LAST_INSTANT)), tz=UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def format_clock(instant: str, now: float) -> str:

@@ -11,6 +11,7 @@ class Placement:
     namespace: str | None = None
     deployment: str | None = None
     container: str | None = None
+    kubectl: str = "kubectl"  # with the quoted options that select the cluster
 
 
 UNKNOWN_PLACEMENT: Final = Placement()

@@ -32,7 +32,7 @@ class _Deployment:
     A place is the index of the flag's argument, and whether the value is in the same argument.
     """
 
-    namespace: str | None
+    placement: Placement
     name: str
     container: str
     args: tuple[str, ...]
@@ -103,7 +103,7 @@ def _kuberay_patches(
         yield _arguments(flags, title)
         flags = []
     names = (placement.deployment or CONTAINER_NAME, placement.container or CONTAINER_NAME)
-    yield from _deployment_patches(_Deployment(placement.namespace, *names, args, places), flags, limits)
+    yield from _deployment_patches(_Deployment(placement, *names, args, places), flags, limits)
 
 
 def profile_patches(
@@ -128,7 +128,7 @@ def _profile_patches(
     deployment_name, container = placement.deployment or profile.deployment, placement.container or profile.container
     if deployment_name and container:
         places = {flag: place for flag, _ in flags if (place := _place(args, flag)) is not None}
-        deployment = _Deployment(placement.namespace, deployment_name, container, args, places)
+        deployment = _Deployment(placement, deployment_name, container, args, places)
     if flags and not (args and deployment):
         known = "replace the present ones" if args else "the present ones are not known: replace them"
         yield _arguments(flags, f"arguments of {title}; {known}")
@@ -199,9 +199,8 @@ def _deployment_patches(
     deployment: _Deployment, flags: list[tuple[str, str]], limits: list[tuple[str, str]]
 ) -> Iterator[Patch]:
     """Yield patches of arguments and limits, and a kustomization with both."""
-    command = shlex.join(
-        ("kubectl", "--namespace", deployment.namespace or "NAMESPACE", "patch", "deployment", deployment.name)
-    )
+    words = ("--namespace", deployment.placement.namespace or "NAMESPACE", "patch", "deployment", deployment.name)
+    command = f"{deployment.placement.kubectl} {shlex.join(words)}"
     yaml_name, yaml_container = _quote_for_yaml(deployment.name), _quote_for_yaml(deployment.container)
     patches = []
     if flags:

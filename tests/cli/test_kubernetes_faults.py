@@ -390,6 +390,14 @@ def test_certain_cause_ends_the_observation(cluster):
     assert cluster.count_requests(get_metrics_path()) < 90
 
 
+def test_printed_commands_select_the_observed_cluster(cluster):
+    crash_operator(cluster.api)
+    report = json.loads(cluster.run("analyze", "--kubernetes", "--output", "json").stdout)
+    (patch,) = (patch for patch in report["advice"]["patches"] if patch["kind"] == "deployment-resources")
+    for command in (report["reasons"][0]["next_step"], patch["title"]):
+        assert command.startswith("kubectl --kubeconfig=")
+
+
 def test_certain_cause_is_observed_on_with_for(cluster):
     crash_operator(cluster.api)
     with cluster.start("analyze", "--for", "5m", "--output", "json") as process:

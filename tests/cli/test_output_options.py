@@ -166,7 +166,7 @@ INTERRUPTED = f"""
 import time
 from advisor.cli import analyze, main, output
 output._PATIENCE_SECONDS = 0.0
-def slow(given, progress, overrides):
+def slow(given, progress, *_):
     progress("reading metrics")
     time.sleep(30)
 import sys
