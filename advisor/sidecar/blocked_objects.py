@@ -10,6 +10,9 @@ from advisor.signals.reasons import ReasonTracker
 
 _FORGET_SECONDS: Final = 60.0
 """Interval at which what is over is dropped; only what lasts is counted."""
+_REUSE_SECONDS_PER_OBJECT: Final = 0.02
+_LONGEST_REUSE_SECONDS: Final = 30.0
+"""Counting 10,000 stuck Pods takes a quarter of a CPU second, so a large count is reused for some scrapes."""
 
 
 class BlockedObjects:
@@ -18,7 +21,8 @@ class BlockedObjects:
     def __init__(self) -> None:
         self._tracker = ReasonTracker()
         self._lock = threading.Lock()
-        self._forgotten_at = 0.0
+        self._forgotten_at = self._counted_at = 0.0
+        self._counts: dict[tuple[str, ReasonKind], int] = {}
 
     def add_change(self, change: ObjectChange) -> None:
         """Add one change of an object."""
@@ -36,7 +40,10 @@ class BlockedObjects:
     def count(self, now: float) -> dict[tuple[str, ReasonKind], int]:
         """Return the number of objects that are held up, by their kind and the kind of reason."""
         with self._lock:
-            return self._tracker.count_blocked(now)
+            reuse_seconds = min(_LONGEST_REUSE_SECONDS, _REUSE_SECONDS_PER_OBJECT * sum(self._counts.values()))
+            if not 0.0 <= now - self._counted_at < reuse_seconds:
+                self._counts, self._counted_at = self._tracker.count_blocked(now), now
+            return self._counts
 
     def _forget(self, now: float) -> None:
         if abs(now - self._forgotten_at) >= _FORGET_SECONDS:

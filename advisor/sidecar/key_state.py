@@ -31,6 +31,9 @@ _CLUSTER: Final = "raycluster"
 _START_BOUNDS_NS: Final = tuple(seconds * NANOSECONDS_PER_SECOND for seconds in (5, 30, 120, 600))
 _START_REQUEUE_SECONDS: Final = 10.0
 """An image pull or a quota's refusal changes the phase without a change of an object."""
+_LONGEST_START_REQUEUE_SECONDS: Final = 120.0
+_START_REQUEUE_SHARE: Final = 0.1
+"""Share of its age after which a start is due again, so that thousands of stuck ones cost little."""
 _SHORTEST_LAG_SECONDS: Final = 5.0
 _READY_WINDOW_SECONDS: Final = 600.0
 _MOST_READY_TIMES: Final = 2000
@@ -220,7 +223,8 @@ class KeyState:
         starts = [(pod, start) for pod in pods if pod.deleting_since is None and (start := cache.get_start(pod))]
         phases = state.start.reconcile(now, found, starts)
         if phases is None:
-            return now + _START_REQUEUE_SECONDS
+            by_age = 0.0 if state.start.ready_at else _START_REQUEUE_SHARE * (now - (found.created or now))
+            return now + min(_LONGEST_START_REQUEUE_SECONDS, max(_START_REQUEUE_SECONDS, by_age))
         state.start = None
         if found.created is not None and found.created >= self._since:
             for phase, seconds in phases.items():

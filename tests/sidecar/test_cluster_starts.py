@@ -109,3 +109,8 @@ def test_worker_waiting_for_head_is_in_the_phase_of_the_head() -> None:
     cluster.pods = [worker, PodStart(created=101.0, scheduled=102.0, is_head=True)]
     cluster.examine(130.0)
     assert cluster.waiting() == {StartPhase.SANDBOX: 1}
+
+
+def test_old_stuck_start_is_reconciled_less_often():
+    cluster = Cluster()
+    assert [cluster.examine(now) for now in (110.0, 600.0, 9000.0)] == [10.0, 50.0, 120.0]

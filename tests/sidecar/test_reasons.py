@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
+from msgspec import structs
 
 from advisor.analysis import Options, analyse
 from advisor.kubernetes.kinds import ObservedObject
@@ -14,6 +15,7 @@ from advisor.model.reason import Statement, StatementSource
 from advisor.model.source_data import LogRecord, Subject
 from advisor.queueing.informer import Change, ChangeType
 from advisor.sidecar import operator_log
+from advisor.sidecar.blocked_objects import BlockedObjects
 from advisor.sidecar.collected_data import CollectedData
 from advisor.sidecar.history_rings import RecordRing
 from advisor.sidecar.object_ring import ObjectRing
@@ -113,6 +115,16 @@ def test_recording_reaches_present_while_scrapes_fail(now, times, start):
     held = data.held(lambda: 5.0, get_outage_time=lambda: now)
     assert [seconds for series in held.series() for seconds in series.times] == times
     assert (held.setup().start, held.setup().end) == (start, now)
+
+
+def test_large_count_is_reused_for_seconds():
+    blocked = BlockedObjects()
+    errors = [record(1.0, Subject.ERROR, f"c{number}", "first") for number in range(500)]
+    blocked.add_records(structs.replace(error, detail="forbidden: exceeded quota: cpu") for error in errors)
+    assert blocked.count(100.0) == {("RayCluster", "quota-exceeded"): 500}
+    blocked.add_records(record(101.0, Subject.END, error.name, "second") for error in errors)
+    assert sum(blocked.count(105.0).values()) == 500
+    assert blocked.count(111.0) == {}
 
 
 def test_injected_sidecar_watches_its_own_pod(tmp_path, monkeypatch):
