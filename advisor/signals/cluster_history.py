@@ -12,8 +12,9 @@ raycluster_controller.go, and utils/consistency.go):
 import enum
 import math
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import groupby
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -86,9 +87,9 @@ class ClusterHistory:
         self.pods, self.first_ready, self.unready, self.suspended = pods, None, [], []
         replay, end = _Replay(self, worker_count), math.inf if self.ended is None else self.ended
         steps: list[_PodStep | _Status] = [*(step for pod in pods for step in _list_steps(pod)), *self.statuses]
-        for step in sorted(steps, key=attrgetter("time")):
-            if step.time < end:
-                replay.apply(step)
+        for time, simultaneous in groupby(sorted(steps, key=attrgetter("time")), attrgetter("time")):
+            if time < end:
+                replay.apply(time, simultaneous)
         _close(self.unready, end)
         _close(self.suspended, end)
 
@@ -141,15 +142,10 @@ class ClusterHistory:
 def _list_steps(pod: PodHistory) -> Iterator[_PodStep]:
     """Yield how a Pod changes the numbers."""
     if pod.left > pod.seen:
-        yield _PodStep(pod.there_since, pod.is_head, 1, pod.pending_until > pod.seen)
+        yield _PodStep(pod.there_since, pod.is_head, present=1)
         for start, end in pod.list_unready_spans():
-            if pod.ready_at is not None and start >= pod.ready_at:
-                yield _PodStep(start, pod.is_head, unready=1)
-            if end < pod.left:
-                yield _PodStep(end, pod.is_head, unready=-1)
-            else:
-                yield _PodStep(end, pod.is_head, -1, -1)
-                return
+            yield _PodStep(start, pod.is_head, unready=1)
+            yield _PodStep(end, pod.is_head, unready=-1)
         yield _PodStep(pod.left, pod.is_head, present=-1)
 
 
@@ -175,19 +171,20 @@ class _Replay:
         self._has_new_workers = False  # since the spec changed
         self._heads = self._unready_heads = self._workers = self._unready_workers = 0
 
-    def apply(self, step: _PodStep | _Status) -> None:
-        """Apply the next change."""
-        if isinstance(step, _Status):
-            self._apply_status(step)
-        elif step.is_head:
-            self._heads += step.present
-            self._unready_heads += step.unready
-        else:
-            self._workers += step.present
-            self._unready_workers += step.unready
-            self._has_new_workers |= step.present > 0 and self._status is not None
+    def apply(self, now: float, steps: Iterable[_PodStep | _Status]) -> None:
+        """Apply the changes of the next time."""
+        for step in steps:
+            if isinstance(step, _Status):
+                self._apply_status(step)
+            elif step.is_head:
+                self._heads += step.present
+                self._unready_heads += step.unready
+            else:
+                self._workers += step.present
+                self._unready_workers += step.unready
+                self._has_new_workers |= step.present > 0 and self._status is not None
         if self._status is not None:
-            self._write_spans(self._status, step.time)
+            self._write_spans(self._status, now)
 
     def _apply_status(self, status: _Status) -> None:
         before, self._status = self._status, status

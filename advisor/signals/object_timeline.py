@@ -225,7 +225,7 @@ class ObjectTimeline:
         waiting: dict[tuple[str, str], float] = {}
         for cluster in self._clusters_near(window):
             spans = [(start, end) for start, end in cluster.unready if window.overlap(start, end) > 0.0]
-            of_pods = [span for pod in cluster.pods for span in pod.list_unready_spans()] if spans else []
+            of_pods = [span for pod in cluster.pods for span in pod.list_waits()] if spans else []
             for start, end in spans:
                 if covered := _sum_covered_seconds(Window(max(start, window.start), min(end, window.end)), of_pods):
                     waiting[cluster.name] = waiting.get(cluster.name, 0.0) + covered

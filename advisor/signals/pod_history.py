@@ -105,7 +105,10 @@ class _Relapse:
 
 
 class PodHistory:
-    """One Pod; ``left`` is when it ceased to count for its RayCluster: it ended, or its deletion began."""
+    """One Pod; ``left`` is when it ceased to count for its RayCluster: it ended, or its deletion began.
+
+    Where the data begins in mid-watch, it exists from ``there_since`` on, and its state is known from ``known_since``.
+    """
 
     __slots__ = (
         "_ready_status",
@@ -117,6 +120,7 @@ class PodHistory:
         "deleted",
         "is_head",
         "is_ray_node",
+        "known_since",
         "left",
         "ready_at",
         "seen",
@@ -128,8 +132,11 @@ class PodHistory:
         self.is_head = first.node_type == "head"
         self.is_ray_node = first.node_type in (None, "head", "worker")  # not the Job that cleans up Redis
         self.seen = first.t
+        self.there_since = first.t if first.event == "ADDED" else -math.inf
+        if first.event in ("MODIFIED", "DELETED") and first.pod_start is not None:
+            self.there_since = min(first.pod_start.created, first.t)
         # The first lists of Pods and of RayClusters arrive in any order.
-        self.there_since = -math.inf if first.event == "EXISTING" else first.t
+        self.known_since = -math.inf if first.event == "EXISTING" else first.t
         self.created = first.t if first.event == "ADDED" else None
         self.ready_at: float | None = None
         self.deleted: float | None = None
@@ -197,9 +204,15 @@ class PodHistory:
         """Return from when until when it was seen starting."""
         return self.seen, self.pending_until
 
+    def list_waits(self) -> Iterator[tuple[float, float]]:
+        """Yield the times at which its RayCluster may have waited for it, also before its state is known."""
+        if self.there_since < self.known_since:
+            yield self.there_since, min(self.known_since, self.get_start().ready or math.inf)
+        yield from self.list_unready_spans()
+
     def list_unready_spans(self) -> Iterator[tuple[float, float]]:
         """Yield start and end of each time that it was not ready."""
         if self.pending_until > self.seen:
-            yield self.there_since, self.pending_until
+            yield self.known_since, self.pending_until
         for relapse in self._relapses:
             yield relapse.start, min(relapse.end, self.left)

@@ -53,7 +53,7 @@ def _find_wait(cluster: ClusterHistory, now: float, log: LogDigest | None) -> tu
         if cluster.first_ready is not None or not cluster.is_suspended_at(now):
             return None
         return _Wait(StartPhase.ADMISSION, is_suspended=True), _Member(name, now - cluster.suspended[0][0])
-    pods = [pod.get_start_at(now) for pod in cluster.pods if pod.seen <= now < pod.left]
+    pods = [pod.get_start_at(now) for pod in cluster.pods if pod.there_since <= now < pod.left]
     phase, pod = find_present_wait(
         _make_times(cluster, ClusterTimes(created=since, end=now, is_ready=False), pods, log), pods
     )

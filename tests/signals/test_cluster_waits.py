@@ -317,6 +317,13 @@ def test_pods_that_a_recording_from_mid_watch_lacks_are_not_missing():
     assert [group.phase for group in make_demand([*starting, pod(1001.0)]).unready.groups] == [StartPhase.SCHEDULING]
 
 
+def test_pod_that_first_shows_by_a_change_was_there_since_its_creation():
+    *listed, worker = running(ready_workers=None)
+    assert codes(diagnose_changes([*listed, replace(worker, t=1150.0, event="MODIFIED")])) == ["healthy"]
+    starting = [cluster(1000.0, "EXISTING"), pod(1190.0, created=900.0)]
+    assert make_demand(starting).missing_pod_cluster_seconds.value == 0.0
+
+
 def test_slow_finished_starts_are_explained_by_their_phase_not_by_a_new_cluster():
     changes = [
         NEW,
