@@ -252,7 +252,7 @@ compiled-wheel: build .venv-compile/.stamp ## a wheel with a compiled simulator 
 .PHONY: compiled-test
 compiled-test: compiled-wheel wheel ## test queues and simulator of the compiled wheel, and compare its results with the plain one's
 	PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled" $(TEST)/python -m pytest -p no:cacheprovider tests/queueing tests/simulator \
-	  tests/runtime tests/test_moved_names.py tests/compiled/same_results.py
+	  tests/runtime tests/legacy tests/compiled/same_results.py
 
 # Licences are read from the test environment, which has the same versions as an installation.
 .PHONY: sbom

@@ -10,5 +10,5 @@ pytestmark = pytest.mark.slow
 def test_interfaces_of_earlier_releases_still_work(shared: Path, all_shared: Path) -> None:
     releases = sorted(path.parent for path in all_shared.glob("released/*/commands.json"))
     command = [sys.executable, shared / "released" / "check.py", Path(sys.executable).with_name("kuberay-advisor")]
-    done = subprocess.run([*command, *releases], capture_output=True, text=True, check=False)
+    done = subprocess.run([*command, "--strict", *releases], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

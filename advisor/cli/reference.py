@@ -10,7 +10,8 @@ from advisor.cli.output import show_markdown
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.findings import RULES
 from advisor.errors import UnknownNameError, nearest
-from advisor.knowledge import METRICS, Metric, find_metric
+from advisor.knowledge import METRICS, find_metric
+from advisor.knowledge.metric import Metric
 from advisor.knowledge.profiles import PROFILES
 from advisor.report.json_report import format_json
 from advisor.report.reference_text import render_finding_page, render_metric, render_profile

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
-from advisor.knowledge import KubeRayVersion, infer_releases
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
+from advisor.knowledge.versions import KubeRayVersion, infer_releases
 from advisor.model.demand_trace import DemandTrace
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.settings import Settings

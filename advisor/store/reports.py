@@ -191,12 +191,6 @@ def recent_verdicts(
     return recent
 
 
-def queue_waits(connection: sqlite3.Connection, operators: Sequence[str], limit: int) -> dict[str, list[float | None]]:
-    """Return only the waits of `recent_verdicts`, as an earlier release did."""
-    recent = recent_verdicts(connection, operators, limit)
-    return {name: [one.queue_wait_seconds for one in verdicts] for name, verdicts in recent.items()}
-
-
 def add_changes(
     connection: sqlite3.Connection,
     operator_id: int,

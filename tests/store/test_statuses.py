@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from advisor.store.reports import queue_waits
 from advisor.store.store import Store
 from tests.store.store_examples import FAILURE, NOW, samples_of, verdict
 
@@ -62,8 +61,6 @@ def test_recent_verdicts_are_the_last_of_each_operator(name: str) -> None:
         }
         assert store.recent_verdicts([name], limit=1) == {name: [(NOW, "healthy", 9.0)]}
         assert store.recent_verdicts([], limit=3) == {}
-        with store._connections.read() as connection:
-            assert queue_waits(connection, ["a"], 2) == {"a": [3.0, 4.0]}
 
 
 def test_sent_notices_persist_until_cleared_or_pruned(tmp_path: Path) -> None:
