@@ -23,11 +23,14 @@ _TIMEOUT_SECONDS: Final = 900.0
 
 def measure_stuck(pods: int) -> tuple[float, float]:
     """Return the sidecar's peak resident memory in MiB, and the number of RayClusters that it counts as blocked."""
-    api, clusters = ApiServer(), pods // _PODS_PER_CLUSTER
-    since = datetime.fromtimestamp(time.time() - 1800.0, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    api, clusters = ApiServer(), max(1, pods // _PODS_PER_CLUSTER)
+    pods = clusters * _PODS_PER_CLUSTER
+    # One RayCluster was created each second, until ten minutes ago.
+    created = [_format_time(time.time() - 600.0 - clusters + number) for number in range(clusters)]
     for number in range(clusters):
-        api.put(raw("RayCluster", _name_cluster(number), generation=1, creationTimestamp=since))
+        api.put(raw("RayCluster", _name_cluster(number), generation=1, creationTimestamp=created[number]))
     for number in range(pods):
+        since = created[number // _PODS_PER_CLUSTER]
         api.put(_make_pod(number, since, "ErrImagePull"))
         _put_events(api, number, since)
     api.compact()
@@ -41,6 +44,7 @@ def measure_stuck(pods: int) -> tuple[float, float]:
             for first in range(0, _HISTORY, _BATCH):
                 with api.changed:
                     for number in range(first, first + _BATCH):
+                        since = created[number % pods // _PODS_PER_CLUSTER]
                         api.put(_make_pod(number % pods, since, "ImagePullBackOff"))
             _wait_until_idle(address)
             for name in ("metrics.om", "log.jsonl", "objects.jsonl"):
@@ -65,6 +69,10 @@ def _wait_until_idle(address: str) -> None:
             return
         before = used
     raise TimeoutError("the sidecar did not catch up")
+
+
+def _format_time(seconds: float) -> str:
+    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _name_cluster(number: int) -> str:
@@ -102,7 +110,7 @@ def _make_pod(number: int, since: str, reason: str) -> dict[str, Any]:
 
 def _put_events(api: ApiServer, number: int, since: str) -> None:
     """Put the Events that a kubelet writes for a failing pull."""
-    name, now = _name_pod(number), datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    name, now = _name_pod(number), _format_time(time.time() - number % 300)
     shared = {"involvedObject": {"kind": "Pod", "name": name, "uid": f"uid-{name}"}, "count": 5}
     shared |= {"firstTimestamp": since, "lastTimestamp": now}
     api.put(raw("Event", f"{name}.0") | shared | {"type": "Normal", "reason": "Pulling", "message": "Pulling image"})

@@ -146,4 +146,10 @@ def _match_text(text: str) -> Match | None:
     if pattern.kind is None:
         return None
     values = tuple((name, value) for name, value in found.groupdict().items() if value is not None)
-    return Match(pattern.kind, rank, pattern.usual_seconds, pattern.is_symptom, values)
+    return _share_match(Match(pattern.kind, rank, pattern.usual_seconds, pattern.is_symptom, values))
+
+
+@lru_cache(maxsize=1024)
+def _share_match(match: Match) -> Match:
+    """Return one object for equal matches: the messages of thousands of Pods differ only in their names."""
+    return match

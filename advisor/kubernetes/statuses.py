@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime
+from functools import lru_cache
 from typing import Final
 
 import msgspec
@@ -26,8 +27,9 @@ _BAD_CONDITIONS: Final = frozenset(
 _QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
 
 
+@lru_cache(maxsize=1024)
 def to_seconds(time: datetime | None) -> float | None:
-    """Return the Unix time, or None."""
+    """Return the Unix time, or None; equal times share one object, as most of a Pod's are."""
     return None if time is None else time.timestamp()
 
 
