@@ -557,16 +557,16 @@ groups:
             {{- else if eq $labels.reason "unschedulable" }}No node fits a Pod. Add nodes that fit, or change the requests, node selector or tolerations in the Pod template.
             {{- else if eq $labels.reason "finalizer-stays" }}A finalizer delays the deletion. Find out why the finalizer's controller does not finish; remove the finalizer by hand only if its clean-up is not needed.
             {{- else if eq $labels.reason "cluster-not-ready" }}Not ready, and nothing says why. Look at the Pods of its RayCluster and at their Events.
-            {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image's name or tag in the Pod template, or give it an imagePullSecret; then delete the Pod.
+            {{- else if eq $labels.reason "image-pull-failed" }}An image cannot be pulled. Correct the image; if it is right, add an imagePullSecret or let the node reach the registry. KubeRay does not replace a Pod when its template changes: delete the Pod, or submit the RayJob again.
             {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Create the Secret, ConfigMap or service account that the message names, or correct the Pod template.
             {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Create the claim, Secret or ConfigMap that the message names, or check the volume's storage driver.
             {{- else if eq $labels.reason "sandbox-failed" }}The node cannot set up a Pod's network or sandbox. Check the node's network plugin, its free addresses and its container runtime.
             {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log, and correct the command or the image.
-            {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit in the Pod template; then delete the Pod.
+            {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit. KubeRay does not replace a Pod when its template changes: delete the Pod, or submit the RayJob again.
             {{- else if eq $labels.reason "probe-fails" }}A container runs, but its probe fails. Read the container's log; if Ray is up, correct the probe, or add what it needs to the image.
             {{- else if eq $labels.reason "waits-for-head" }}Worker Pods cannot reach the head. Check DNS, and that network policies let the workers reach the head's port 6379.
             {{- else if eq $labels.reason "evicted" }}A Pod was evicted from its node. Request as much of the resource that the message names as the Pod uses, or give it a higher priority.
-            {{- else if eq $labels.reason "other" }}An error is reported. Fix what the message names.
+            {{- else if eq $labels.reason "other" }}An error is reported. Remove the cause that the message names.
             {{- end }}
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayobjectsblocked'
       - alert: KubeRaySpecNotHandled
