@@ -4,6 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor._legacy.object_store import KubeObject, ObjectStore
 from advisor.queueing.expectations import (
     CREATE_TIMEOUT_NS,
     HEAD_GROUP,
@@ -12,7 +13,6 @@ from advisor.queueing.expectations import (
     UnmetExpectation,
 )
 from advisor.queueing.informer import InformerCache
-from advisor.queueing.object_store import KubeObject, ObjectStore
 
 SECOND: Final = 1_000_000_000
 CLUSTER: Final = "ns/c"

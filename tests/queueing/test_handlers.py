@@ -4,6 +4,7 @@ from typing import Final
 
 import pytest
 
+from advisor._legacy.object_store import KubeObject
 from advisor.queueing.handlers import (
     KUBERAY_PREDICATES,
     LOW_PRIORITY,
@@ -24,7 +25,7 @@ from advisor.queueing.handlers import (
     with_low_priority_when_unchanged,
 )
 from advisor.queueing.informer import Change, ChangeType
-from advisor.queueing.object_store import KubeObject, ObjectMeta, OwnerReference
+from advisor.queueing.object_store import ObjectMeta, OwnerReference
 from advisor.queueing.types import IMMEDIATE, AddOptions
 
 SECOND: Final = 1_000_000_000

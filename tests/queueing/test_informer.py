@@ -5,8 +5,9 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, invariant, rule
 
+from advisor._legacy.object_store import Answer, ApiOutcome, KubeObject, ObjectStore
 from advisor.queueing.informer import RESYNC_PERIOD_NS, Change, ChangeType, InformerCache, jittered_resync_ns
-from advisor.queueing.object_store import Answer, ApiOutcome, EventType, KubeObject, ObjectStore, WatchEvent
+from advisor.queueing.object_store import EventType, WatchEvent
 
 SECOND: Final = 1_000_000_000
 

@@ -1,7 +1,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.queueing.leader_election import Elector, Lease, Role
+from advisor._legacy.leader_election import Elector, Lease, Role
 
 SECOND = 1_000_000_000
 

@@ -4,15 +4,8 @@ from typing import Final
 
 import pytest
 
-from advisor.queueing.object_store import (
-    Answer,
-    ApiOutcome,
-    EventType,
-    KubeObject,
-    ObjectStore,
-    OwnerReference,
-    WatchEvent,
-)
+from advisor._legacy.object_store import Answer, ApiOutcome, KubeObject, ObjectStore
+from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
 
 SECOND: Final = 1_000_000_000
 

@@ -2,9 +2,9 @@
 
 import pytest
 
+from advisor._legacy.event_sources import Sources
 from advisor.queueing.controller_loop import CACHE_SYNC_TIMEOUT_NS, ControllerLoop, StartupError
 from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.sources import Sources
 from advisor.queueing.types import IMMEDIATE
 
 SECOND = 1_000_000_000
