@@ -54,6 +54,7 @@ def tool() -> Tool:
 
 
 @pytest.mark.parametrize("name", recordings())
+@pytest.mark.slow
 def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool, shared: Path) -> None:
     folder = shared_recordings(shared)[name]
     found = firings(tool, folder, RECORDED_SCALE, sidecar=has_sidecar(folder))
@@ -70,6 +71,8 @@ def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool
 
 
 @pytest.mark.parametrize("name", sorted(HOURS))
+@pytest.mark.release
+@pytest.mark.slow
 def test_simulated_hour_fires_the_expected_alerts(name: str, tool: Tool) -> None:
     with simulated(WORKLOADS / f"{name}.yaml") as folder:
         found = {one.alert for one in firings(tool, folder, 1.0, sidecar=name in WITH_SIDECAR)}
