@@ -98,15 +98,12 @@ def package_names() -> list[str]:
 
 
 @pytest.mark.parametrize("name", package_names())
+@pytest.mark.filterwarnings("ignore:advisor:DeprecationWarning")  # __all__ also lists deprecated names
 def test_public_names_exist(name: str) -> None:
     module = importlib.import_module(name)
     names = list(getattr(module, "__all__", []))
     assert len(names) == len(set(names))
     assert [each for each in names if not hasattr(module, each)] == []
-
-
-def test_package_exports_only_its_version() -> None:
-    assert advisor.__all__ == ["__version__"]
 
 
 def test_each_direct_dependency_is_explained_in_contributing() -> None:
