@@ -8,4 +8,8 @@ after:
   - run: iptables --delete OUTPUT --protocol tcp --dport 8080 --match owner --gid-owner 6443 --jump DROP
 observe_seconds: 20
 requests: [portforward]
-expected: {kind: image-pull-failed, object: RayCluster team-a/demo, message: 'ray:2\.61\.O.*not found'}
+# When its mirror lacks a tag, containerd tries the registry's name, and reports that error instead of "not found".
+expected:
+  kind: image-pull-failed
+  object: RayCluster team-a/demo
+  message: failed to resolve reference "registry.test/ray:2.61.O"

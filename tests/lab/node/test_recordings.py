@@ -1,0 +1,16 @@
+"""Recordings from the real node, checked against the expectations of their cases."""
+
+import json
+
+import pytest
+
+from tests.lab.node.cases import RECORDINGS, check_report, load_cases
+from tests.support import run
+
+CASES = load_cases()
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_recording_gets_expected_verdict(name, capsys):
+    assert run("analyze", "--recording", str(RECORDINGS / name), "--output", "json") == 0
+    assert check_report(CASES[name], json.loads(capsys.readouterr().out)) == []
