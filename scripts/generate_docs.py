@@ -32,6 +32,7 @@ from scripts.rules import page as alerts
 from scripts.writing import write_files
 
 ROOT = Path(__file__).resolve().parent.parent
+_REPORT_PAGE = ROOT / "docs" / "report.md"
 _HELP_WIDTH = 100
 _SIDECAR_HEAD = """\
 # Sidecar metrics
@@ -57,6 +58,7 @@ def pages() -> Iterator[tuple[str, str]]:
     yield "docs/findings/README.md", _index()
     for rule in RULES:
         yield f"docs/findings/{rule.code.value}.md", render_finding_page(rule)
+    yield "docs/report.md", update_decision_table()
     yield "docs/reasons.md", _reasons()
     yield "docs/settings.md", _settings()
     yield "docs/cli.md", _commands()
@@ -79,6 +81,19 @@ def _index() -> str:
     rows = [f"| [`{rule.code.value}`]({rule.code.value}.md) | {rule.title} |" for rule in RULES]
     head = "# Findings\n\nEach page explains a finding and what to do, as does `kuberay-advisor explain CODE`.\n\n"
     return head + "\n".join(("| code | title |", "| --- | --- |", *rows)) + "\n"
+
+
+def update_decision_table() -> str:
+    """Return docs/report.md with the rules' rows in its decision table."""
+    head = "| Observation | Finding | Concurrency | QPS, burst | Other action |\n| --- | --- | --- | --- | --- |\n"
+    before, rest = _REPORT_PAGE.read_text(encoding="utf-8").split(head)
+    rows = "".join(
+        f"| {row.observation} | [{rule.code}](findings/{rule.code}.md) | "
+        f"{row.concurrency} | {row.limiter} | {row.action} |\n"
+        for rule in RULES
+        for row in rule.page.decisions
+    )
+    return before + head + rows.replace("|  |", "| |") + rest[rest.index("\n\n") + 1 :]
 
 
 def _reasons() -> str:

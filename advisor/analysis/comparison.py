@@ -7,6 +7,8 @@ from typing import NamedTuple
 from advisor.analysis.comparison_quantities import Scaling, compare_quantities
 from advisor.analysis.options import ComparisonRules
 from advisor.analysis.report_pair import LoadComparison, ReportFigures, ReportPair, compare_load, divide
+from advisor.diagnosis.engine import rule_for
+from advisor.diagnosis.rule import Role
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction
 from advisor.model.comparison import (
     Comparison,
@@ -19,26 +21,15 @@ from advisor.model.comparison import (
     Side,
     Trend,
 )
-from advisor.model.finding import FindingCode, Severity
+from advisor.model.finding import Severity
 from advisor.model.formatting import format_change, format_value
 from advisor.model.report import Report
 from advisor.model.settings import Setting, Settings
 from advisor.model.signals import EpisodeKind
 from advisor.model.start import MIN_USUAL_START_SECONDS
 
-_LIMITS = {
-    FindingCode.API_SERVER_SLOW: "the API server is now the limit",
-    FindingCode.CLIENT_THROTTLED: "the operator's own client limiter is now the limit",
-    FindingCode.CPU_LIMITED: "the CPU quota is now the limit",
-    FindingCode.EXTERNAL_CALL_SLOW: "slow external calls are now the limit",
-    FindingCode.HEALTHY: "nothing holds the operator back any more",
-    FindingCode.OVER_PROVISIONED: "nothing holds the operator back any more, and it has far more workers than it uses",
-    FindingCode.WORKERS_SATURATED: "the number of workers is now the limit",
-    FindingCode.WRITE_CONFLICTS: "conflicting writes are now the limit",
-}
 _ONE_LIMIT = {"qps", "burst"}
 """The two settings of a limiter, which usually change together."""
-_ALL_CLEAR = frozenset({FindingCode.HEALTHY, FindingCode.OVER_PROVISIONED})
 
 
 def describe_quantity(quantity: Quantity) -> str:
@@ -58,15 +49,15 @@ def describe_quantity(quantity: Quantity) -> str:
 
 def describe_load(measure: LoadMeasure) -> str:
     """Describe a measure of the load on both sides."""
-    ends = (measure.before, measure.after)
-    return (
-        f"{measure.title} {' -> '.join('unknown' if one is None else format_value(one, measure.unit) for one in ends)}"
-    )
+    ends = ("unknown" if end is None else format_value(end, measure.unit) for end in (measure.before, measure.after))
+    return f"{measure.title} {' -> '.join(ends)}"
 
 
 def list_costs(quantities: Sequence[Quantity]) -> tuple[str, ...]:
     """Yield what got worse, apart from the reasons of the verdict."""
-    return tuple(describe_quantity(one) for one in quantities if one.trend is Trend.WORSE and not one.decides)
+    return tuple(
+        describe_quantity(quantity) for quantity in quantities if quantity.trend is Trend.WORSE and not quantity.decides
+    )
 
 
 def list_notes(
@@ -79,14 +70,14 @@ def list_notes(
     comparable: bool,
 ) -> Iterator[str]:
     """Yield notes that help to read the verdict."""
-    changed = [one.name for one in settings if one.changed]
+    changed = [setting.name for setting in settings if setting.changed]
     if not changed:
         yield "no known setting changed between the two"
     elif len(changed) > 1 and set(changed) != _ONE_LIMIT:
         yield f"several settings changed at the same time ({', '.join(changed)}): the effect of each is unknown"
     if comparable:
         yield from _limit(pair)
-        yield from _yield_of_workers(load, settings, {one.name: one for one in quantities}, rules)
+        yield from _yield_of_workers(load, settings, {quantity.name: quantity for quantity in quantities}, rules)
     else:
         yield from _still_comparable(quantities)
     yield from _about_load(load)
@@ -95,16 +86,17 @@ def list_notes(
 def _limit(pair: ReportPair) -> Iterator[str]:
     """Name the limit after the change, if it differs from the one before."""
     before, after = (view.report.findings[0] for view in (pair.before, pair.after))
-    tells = after.severity is not Severity.INFO or after.code in _ALL_CLEAR
-    if after.code is not before.code and tells and after.code in _LIMITS:
-        yield f"{_LIMITS[after.code]} ({after.code.value}; before it was {before.code.value})"
+    rule = rule_for(after.code)
+    is_notable = after.severity is not Severity.INFO or rule.role is Role.ALL_CLEAR
+    if after.code is not before.code and is_notable and rule.as_new_limit:
+        yield f"{rule.as_new_limit} ({after.code.value}; before it was {before.code.value})"
 
 
 def _yield_of_workers(
     load: LoadComparison, settings: Sequence[SettingChange], quantities: Mapping[str, Quantity], rules: ComparisonRules
 ) -> Iterator[str]:
     """Say whether more workers raised the throughput; paced work has its own rate."""
-    workers = next(one for one in settings if one.name == "concurrency")
+    workers = next(setting for setting in settings if setting.name == "concurrency")
     throughput = quantities["pods_created_per_second"]
     if load.paced or throughput.ratio is None or isinstance(workers.before, str) or isinstance(workers.after, str):
         return
@@ -115,18 +107,18 @@ def _yield_of_workers(
 
 
 def _still_comparable(quantities: Sequence[Quantity]) -> Iterator[str]:
-    judged = [one for one in quantities if one.trend is not Trend.UNKNOWN]
-    moved = [describe_quantity(one) for one in judged if one.trend is not Trend.SAME]
+    judged = [quantity for quantity in quantities if quantity.trend is not Trend.UNKNOWN]
+    moved = [describe_quantity(quantity) for quantity in judged if quantity.trend is not Trend.SAME]
     if moved:
         yield f"still comparable: {'; '.join(moved)}"
     elif judged:
-        yield f"still comparable, and the same: {', '.join(one.title for one in judged)}"
+        yield f"still comparable, and the same: {', '.join(quantity.title for quantity in judged)}"
 
 
 def _about_load(load: LoadComparison) -> Iterator[str]:
-    for one in load.measures:
-        if (one.before is None) != (one.after is None) and one.name != "pods_per_cluster":
-            yield f"{one.title} are known {'after' if one.before is None else 'before'} only"
+    for measure in load.measures:
+        if (measure.before is None) != (measure.after is None) and measure.name != "pods_per_cluster":
+            yield f"{measure.title} are known {'after' if measure.before is None else 'before'} only"
     if load.reconciles_only and load.known:
         yield (
             "the load is known by reconciles alone, which are partly a result: a change counts only if it holds with "
@@ -134,17 +126,6 @@ def _about_load(load: LoadComparison) -> Iterator[str]:
         )
 
 
-_APART = frozenset(
-    {
-        FindingCode.BOTTLENECK_ELSEWHERE,
-        FindingCode.CACHE_LAG,
-        FindingCode.ERROR_RETRIES,
-        FindingCode.HOT_KEY,
-        FindingCode.QUEUE_LIMITER_BOUND,
-        FindingCode.RESYNC_LOAD,
-    }
-)
-"""Findings whose waits do not depend on workers or QPS."""
 _SUMMARIES = {
     Outcome.BETTER: "It got better",
     Outcome.WORSE: "It got worse",
@@ -168,11 +149,11 @@ def compare_reports(before: Report, after: Report, rules: ComparisonRules) -> Co
     pair = ReportPair(ReportFigures(before), ReportFigures(after))
     load = compare_load(pair, rules)
     obstacles = list(_obstacles(pair, load, rules))
-    unjudged = frozenset(scaling for one in obstacles for scaling in one.unjudged)
+    unjudged = frozenset(scaling for obstacle in obstacles for scaling in obstacle.unjudged)
     quantities = compare_quantities(pair, load, rules, unjudged)
     outcome, reasons = _decide(quantities, pair)
     if obstacles:
-        outcome, reasons = Outcome.NOT_COMPARABLE, tuple(one.text for one in obstacles)
+        outcome, reasons = Outcome.NOT_COMPARABLE, tuple(obstacle.text for obstacle in obstacles)
     comparable = outcome is not Outcome.NOT_COMPARABLE
     settings = tuple(_settings(before, after))
     return Comparison(
@@ -217,7 +198,7 @@ def _obstacles(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -
     """Yield each obstacle to the comparison."""
     sides = (("before", pair.before), ("after", pair.after))
     for name, view in sides:
-        refusal = next((one for one in view.report.findings if one.refuses), None)
+        refusal = next((finding for finding in view.report.findings if finding.refuses), None)
         if refusal is not None:
             yield _Obstacle(f"the analysis {name} refuses a verdict ({refusal.code.value})", _EVERYTHING)
     yield from _apart(pair)
@@ -236,24 +217,24 @@ def _apart(pair: ReportPair) -> Iterator[_Obstacle]:
     before, after = (view.report.findings[0] for view in (pair.before, pair.after))
     if before.code is after.code:
         return
-    for name, view, one in (("before", pair.before, before), ("after", pair.after, after)):
-        dominates = one.severity is not Severity.INFO or view.kind is EpisodeKind.STARTUP
-        if one.code in _APART and dominates:
-            text = f"{one.code.value} dominates {name} only, so waiting does not mean the same on both sides"
+    for name, view, finding in (("before", pair.before, before), ("after", pair.after, after)):
+        dominates = finding.severity is not Severity.INFO or view.kind is EpisodeKind.STARTUP
+        if rule_for(finding.code).has_unrelated_waits and dominates:
+            text = f"{finding.code.value} dominates {name} only, so waiting does not mean the same on both sides"
             yield _Obstacle(text, _BY_LOAD)
 
 
 def _load_differs(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> str:
-    differing = [one for one in load.measures if one.alike is False]
+    differing = [measure for measure in load.measures if measure.alike is False]
     factor = rules.reconciles_factor if differing[0].name == "reconciles" else rules.load_factor
     quiet = [name for name, view in (("before", pair.before), ("after", pair.after)) if view.kind is EpisodeKind.QUIET]
-    text = f"the loads differ by more than a factor {factor:g}: {', '.join(describe_load(one) for one in differing)}"
+    text = f"the loads differ by more than a factor {factor:g}: {', '.join(map(describe_load, differing))}"
     return f"{text} (the verdict {quiet[0]} is about a quiet episode)" if len(quiet) == 1 else text
 
 
 def _decide(quantities: Sequence[Quantity], pair: ReportPair) -> tuple[Outcome, tuple[str, ...]]:
     """Decide on the outcome by queue wait, ready time and errors, which must not contradict each other."""
-    by_name = {one.name: one for one in quantities}
+    by_name = {quantity.name: quantity for quantity in quantities}
     waits, ready = list(_wait_votes(quantities)), list(_ready_votes(by_name))
     if not waits and not ready:
         return Outcome.NOT_COMPARABLE, ("neither queue wait nor cluster ready time is known on both sides",)
@@ -299,7 +280,7 @@ def _count_unready(report: Report) -> int:
 def _wait_votes(quantities: Sequence[Quantity]) -> Iterator[tuple[Trend, str]]:
     """Judge the wait per unit of work, or the mean wait if keys only moved between queue and workers."""
     kinds = ("wait_seconds_per_", "operator_seconds_per_", "queue_wait_seconds_mean")
-    wait, both, mean = (next(one for one in quantities if one.name.startswith(kind)) for kind in kinds)
+    wait, both, mean = (next(quantity for quantity in quantities if quantity.name.startswith(kind)) for kind in kinds)
     if wait.trend is Trend.UNKNOWN:
         if mean.trend is not Trend.UNKNOWN:
             yield mean.trend, describe_quantity(mean)
@@ -313,10 +294,10 @@ def _wait_votes(quantities: Sequence[Quantity]) -> Iterator[tuple[Trend, str]]:
 def _ready_votes(quantities: Mapping[str, Quantity]) -> Iterator[tuple[Trend, str]]:
     """Judge mean and 0.95 quantile together: the mean alone depends on the order of the same work."""
     known = [quantities[name] for name in _READY_TIMES]
-    known = [one for one in known if one.trend is not Trend.UNKNOWN]
-    agreed = {one.trend for one in known}
-    for one in known:
-        yield (one.trend if len(agreed) == 1 else Trend.SAME), describe_quantity(one)
+    known = [quantity for quantity in known if quantity.trend is not Trend.UNKNOWN]
+    agreed = {quantity.trend for quantity in known}
+    for quantity in known:
+        yield (quantity.trend if len(agreed) == 1 else Trend.SAME), describe_quantity(quantity)
 
 
 _FIGURES = {
@@ -342,7 +323,9 @@ def check_predictions(pair: ReportPair, obstacle: str, *, is_paced: bool = False
     # With steady arrivals, the time to drain only reflects the length of the observation.
     obstacles = {"drain_seconds": "the load arrived over time, not as a burst"} if is_paced else {}
     predictions = pair.before.report.predictions
-    return tuple(_check(one, pair, reason or obstacles.get(one.quantity, "")) for one in predictions)
+    return tuple(
+        _check(prediction, pair, reason or obstacles.get(prediction.quantity, "")) for prediction in predictions
+    )
 
 
 def _check(prediction: Prediction, pair: ReportPair, reason: str) -> PredictionCheck:
@@ -389,7 +372,7 @@ def _describe_deviation(knob: KnobAdvice, setting: Setting) -> str:
     moved = knob.direction in _MOVES
     if setting.value is None:
         return f"was to become {knob.value:g} and is not known after" if moved else ""
-    bounds = sorted(_order(one) for one in (knob.value, knob.current) if one is not None)
+    bounds = sorted(_order(value) for value in (knob.value, knob.current) if value is not None)
     if bounds[0] <= _order(setting.value) <= bounds[-1]:
         return ""
     wanted = f"was to become {knob.value:g}" if moved else f"was to stay {knob.value:g}"

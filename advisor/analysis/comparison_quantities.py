@@ -52,12 +52,12 @@ def compare_quantities(
         *_costs(pair, rules),
         *_rates(pair, rules),
     )
-    return tuple(_quantity(one, pair, load, judged=one.scaling not in unjudged) for one in measures)
+    return tuple(_quantity(measure, pair, load, judged=measure.scaling not in unjudged) for measure in measures)
 
 
 def _waits(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> Iterator[_Measure]:
-    one = f"controllers.{pair.controller}"
-    waiting, busy, least = f"{one}.waiting_key_seconds", f"{one}.busy_worker_seconds", rules.least_seconds
+    prefix = f"controllers.{pair.controller}"
+    waiting, busy, least = f"{prefix}.waiting_key_seconds", f"{prefix}.busy_worker_seconds", rules.least_seconds
     per, name, tolerance = "reconcile", "reconcile", rules.tolerance_per_pass
     if load.by_pods:
         per, name, tolerance = "created Pod", "pod", rules.tolerance
@@ -91,7 +91,7 @@ def _waits(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> It
         ("queue_wait_seconds_mean", "queue wait, mean per key handed out", "queue_wait_seconds_mean"),
         ("oldest_wait_seconds", "oldest waiting key", "oldest_wait_seconds_peak"),
     ):
-        yield _Measure(name, title, (f"{one}.{field}",), rules.tolerance_per_pass, least, scaling=Scaling.WAIT)
+        yield _Measure(name, title, (f"{prefix}.{field}",), rules.tolerance_per_pass, least, scaling=Scaling.WAIT)
 
 
 def _ready(rules: ComparisonRules) -> Iterator[_Measure]:
@@ -112,8 +112,8 @@ def _ready(rules: ComparisonRules) -> Iterator[_Measure]:
 
 
 def _errors(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
-    one = f"controllers.{pair.controller}"
-    ratio = f"{one}.error_ratio_net" if pair.both(f"{one}.error_ratio_net") else f"{one}.error_ratio"
+    prefix = f"controllers.{pair.controller}"
+    ratio = f"{prefix}.error_ratio_net" if pair.both(f"{prefix}.error_ratio_net") else f"{prefix}.error_ratio"
     tolerance, least = rules.tolerance, rules.least_ratio
 
     def without_conflicts(view: ReportFigures) -> float | None:
@@ -121,7 +121,7 @@ def _errors(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
         failed, conflicts = view.figure(ratio), view.figure("log.conflicts")
         if conflicts is None:
             conflicts = (view.figure("client.conflicts_per_second") or 0.0) * view.seconds
-        refused = divide(conflicts, view.figure(f"{one}.reconciles")) or 0.0
+        refused = divide(conflicts, view.figure(f"{prefix}.reconciles")) or 0.0
         return None if failed is None else max(0.0, failed - refused)
 
     title = "failed reconciles (without conflicts)"
@@ -131,8 +131,8 @@ def _errors(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
 
 
 def _costs(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
-    one, least = f"controllers.{pair.controller}", rules.least_request_seconds
-    work, write, limiter = f"{one}.work_seconds_mean", "client.write_api_seconds_mean", "limiter_wait_seconds_mean"
+    prefix, least = f"controllers.{pair.controller}", rules.least_request_seconds
+    work, write, limiter = f"{prefix}.work_seconds_mean", "client.write_api_seconds_mean", "limiter_wait_seconds_mean"
     yield _Measure("work_seconds_mean", "work time per reconcile", (work,), rules.tolerance_per_pass, least)
     name, title = "write_api_seconds_mean", "API server time per write"
     if not pair.both(write) and pair.both("client.inferred_write_seconds_mean"):
@@ -143,7 +143,7 @@ def _costs(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
     yield _Measure(
         "cpu_seconds_per_reconcile",
         "CPU per reconcile",
-        ("process.cpu_seconds", f"{one}.reconciles"),
+        ("process.cpu_seconds", f"{prefix}.reconciles"),
         rules.tolerance_per_pass,
         0.0,
         lambda view: divide(view.figure("process.cpu_seconds"), view.reconciles),
@@ -151,11 +151,11 @@ def _costs(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
 
 
 def _rates(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
-    one = f"controllers.{pair.controller}"
+    prefix = f"controllers.{pair.controller}"
     yield _Measure(
         "reconciles_per_pod",
         "reconciles per created Pod",
-        (f"{one}.reconciles", "demand.pods_created"),
+        (f"{prefix}.reconciles", "demand.pods_created"),
         rules.tolerance_per_pass,
         0.0,
         lambda view: divide(view.reconciles, view.pods),
@@ -177,7 +177,7 @@ def _rates(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
     yield _Measure(
         "reconciles_per_second",
         "reconciles per second",
-        (f"{one}.reconciles_per_second",),
+        (f"{prefix}.reconciles_per_second",),
         rules.tolerance_per_pass,
         0.0,
         unit=Unit.PER_SECOND,
@@ -272,5 +272,5 @@ def _explain_missing(measure: _Measure, pair: ReportPair, before: float | None, 
     """Say which side lacks a quantity, and why."""
     for name, view, value in (("before", pair.before, before), ("after", pair.after, after)):
         if value is None:
-            absent = next((one for one in measure.sources if view.figure(one) is None), None)
+            absent = next((source for source in measure.sources if view.figure(source) is None), None)
             yield f"{name}: {'nothing to divide by' if absent is None else view.get_missing_reason(absent)}"

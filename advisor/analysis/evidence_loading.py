@@ -26,8 +26,9 @@ from advisor.model.facts import ClientFacts, ControllerFacts, Facts, OperatorFac
 from advisor.model.formatting import format_names
 from advisor.model.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Signal, Unit, Window
-from advisor.model.signals import ControllerSignals, OperatorSignals, TimeBudget
+from advisor.model.signals import ControllerSignals, TimeBudget
 from advisor.model.source_data import ReadNote, Setup
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.settings import get_flag_concurrency, resolve_settings
 from advisor.sources.profiles import select_profile
 

@@ -10,8 +10,8 @@ from advisor.errors import NothingToAnalyseError
 from advisor.model.comparison import BacktestRow
 from advisor.model.demand_trace import DemandTrace
 from advisor.model.signal import Signal, Unit, Window
-from advisor.model.signals import OperatorSignals
 from advisor.model.whatif import MeasuredValue
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.simulator.calibration import calibrate
 from advisor.simulator.forecast import Forecast, forecast, make_forecast_task
 from advisor.simulator.operating_point import OperatingPoint, make_operating_point

@@ -1,23 +1,24 @@
 """Makes a report of an observation, the same way for every source."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import msgspec
 
-from advisor.analysis.loading import LoadedInput, Progress, Source, ignore_progress, load_source
+from advisor.analysis.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.engine import Diagnosis, diagnose, verdict_index
-from advisor.diagnosis.present import Present, judge_present
+from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.present import Present, diagnose_observation
 from advisor.model.advice import Advice, Prediction
 from advisor.model.formatting import format_since, format_value
+from advisor.model.policy import Policy
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report, SourceInfo
 from advisor.model.signal import Quality, Signal, Window
-from advisor.model.signals import UNSTATED, ControllerSignals, Episode, OperatorSignals, PriorityDepth, VerbSignals
+from advisor.model.signals import UNSTATED, ControllerSignals, Episode, PriorityDepth, VerbSignals
 from advisor.recommend.advise import make_advice, predict, with_patches
 from advisor.recommend.concurrency import offered_workers
 from advisor.recommend.limits import bucket_demand_per_second
-from advisor.recommend.policy import Policy
+from advisor.signals.operator_signals import OperatorSignals
 
 _OF_CLUSTERS = frozenset(
     f"demand.{name}"
@@ -88,7 +89,7 @@ def _item_name(item: object) -> str:
 
 
 def _derive_figures(signals: OperatorSignals, policy: Policy) -> Iterator[tuple[str, Figure]]:
-    busiest = max(signals.controllers, key=lambda one: one.busy_worker_seconds.or_else(0.0), default=None)
+    busiest = max(signals.controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0), default=None)
     yield from _needed_qps(signals)
     if busiest is None:
         return
@@ -137,13 +138,13 @@ def _needed_qps(signals: OperatorSignals) -> Iterator[tuple[str, Figure]]:
     """Estimate the least QPS that the load needs, without headroom."""
     demand = signals.demand
     needs = []
-    for one in signals.controllers:
-        calls, period = one.api_calls_per_reconcile.value, demand.resync_seconds.value
+    for controller in signals.controllers:
+        calls, period = controller.api_calls_per_reconcile.value, demand.resync_seconds.value
         if calls is None:
             continue
-        objects = demand.objects.get(one.controller)
+        objects = demand.objects.get(controller.controller)
         periodic = objects.or_else(0.0) / period if objects is not None and period else 0.0
-        needs.append(max(one.adds_per_second.or_else(0.0), periodic) * calls)
+        needs.append(max(controller.adds_per_second.or_else(0.0), periodic) * calls)
     if needs:
         yield _estimate("needed_qps", max(needs), "per_second", "arrival rate x calls per reconcile, without headroom")
 
@@ -163,25 +164,12 @@ def analyse(source: Source, options: Options, progress: Progress = ignore_progre
 
 
 def make_report(loaded: LoadedInput, options: Options) -> Report:
-    """Make the report: episodes, findings, advice and figures."""
-    observed, whole = loaded.observed, loaded.info.window
-    everything = observed.signals(whole)
-
-    def examine(episode: Episode) -> Diagnosis:
-        signals = everything if episode.window == whole else observed.signals(episode.window)
-        scrapes = None if observed.scrapes is None else len(observed.scrapes)
-        return diagnose(
-            Case(signals=signals, whole=everything, episode=episode, scrapes=scrapes, thresholds=options.thresholds)
-        )
-
-    diagnoses = [examine(episode) for episode in observed.episodes(options.cut_rules)]
-    chosen = verdict_index(diagnoses)
-    verdict, last = diagnoses[chosen], diagnoses[-1]
-    tail = _cut_tail(last.case.episode, observed.scrapes)
-    present = judge_present(verdict, last, last if tail is None else examine(tail), loaded.reasons)
+    """Make the report in three steps: signals of each episode, diagnosis, advice."""
+    cases, tail = _make_cases(loaded.observed, loaded.info.window, options)
+    diagnoses, verdict, present = diagnose_observation(cases, tail, loaded.reasons)
     advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args, loaded.placement, present)
     advice, predictions = _simulate_advice(loaded, basis, advice, options)
-    signals, profile = verdict.case.signals, observed.choice.profile
+    signals, profile = verdict.case.signals, loaded.observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)
     is_open = present.findings[0].code is verdict.primary.code and present.reason is None
     return Report(
@@ -195,20 +183,20 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         missing=absent,
         episodes=tuple(
             EpisodeReport(
-                episode=one.case.episode,
-                findings=one.findings,
-                lost_seconds=one.case.lost_seconds,
-                is_verdict=index == chosen,
+                episode=diagnosis.case.episode,
+                findings=diagnosis.findings,
+                lost_seconds=diagnosis.case.lost_seconds,
+                is_verdict=diagnosis is verdict,
             )
-            for index, one in enumerate(diagnoses)
+            for diagnosis in diagnoses
         ),
         settings=signals.settings,
         keys=signals.keys,
         namespaces=signals.namespaces,
         starts=loaded.starts,
-        unready=everything.demand.unready,
+        unready=verdict.case.whole.demand.unready,
         timeline=loaded.timeline,
-        profile=ProfileUsed(name=profile.name, title=profile.title, why=observed.choice.why),
+        profile=ProfileUsed(name=profile.name, title=profile.title, why=loaded.observed.choice.why),
         candidates=verdict.candidates if is_open else (),
         ask=verdict.questions if is_open else (),
         reasons=loaded.reasons,
@@ -216,12 +204,22 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     )
 
 
-def _cut_tail(last: Episode, scrapes: Sequence[float] | None) -> Episode | None:
-    """Return the end of the last episode; None if that is all of it."""
-    if scrapes is None:
-        return None
-    start = min(last.window.end - _TAIL_SECONDS, scrapes[-_TAIL_SCRAPES:][0])
-    return Episode(last.kind, Window(start, last.window.end), last.reason) if start > last.window.start else None
+def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple[list[Case], Case | None]:
+    """Compute the signals of each episode, and of the last one's end unless that is all of it."""
+    everything, scrapes = observed.signals(whole), observed.scrapes
+
+    def make_case(episode: Episode) -> Case:
+        signals = everything if episode.window == whole else observed.signals(episode.window)
+        return Case(signals, everything, episode, None if scrapes is None else len(scrapes), options.thresholds)
+
+    cases = [make_case(episode) for episode in observed.episodes(options.cut_rules)]
+    last = cases[-1].episode
+    if (
+        scrapes is None
+        or (start := min(last.window.end - _TAIL_SECONDS, scrapes[-_TAIL_SCRAPES:][0])) <= last.window.start
+    ):
+        return cases, None
+    return cases, make_case(Episode(last.kind, Window(start, last.window.end), last.reason))
 
 
 def _simulate_advice(

@@ -12,12 +12,13 @@ from advisor.knowledge.recognition import ProfileChoice
 from advisor.model.facts import ClientFacts, ControllerFacts, DemandFacts, Facts, OperatorFacts, ProcessFacts
 from advisor.model.formatting import format_value
 from advisor.model.signal import Signal, Window
-from advisor.model.signals import ClientSignals, ControllerSignals, OperatorSignals, ProcessSignals
+from advisor.model.signals import ClientSignals, ControllerSignals, ProcessSignals
 from advisor.model.source_data import ReadNote, Series, SeriesStore, Setup
 from advisor.signals.demand import TraceBuilder
 from advisor.signals.log_signals import LogDigest
 from advisor.signals.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.series_names import SELECTION
 from advisor.sources.pasted_metrics import LAST_GC, PastedScrape, read_pasted_metrics
 

@@ -2,20 +2,19 @@
 
 from typing import Final
 
-from advisor.model.finding import FindingCode
+from advisor.diagnosis.engine import rule_for
 from advisor.model.formatting import format_names
 from advisor.model.report import Report
 from advisor.report.markup import printable
 
 _MAX_MESSAGE_CHARACTERS: Final = 400
-_NO_FAULT: Final = (FindingCode.HEALTHY, FindingCode.INSUFFICIENT_DATA)
 
 
 def format_first_answer(report: Report, *, is_complete: bool) -> str:
     """Return the verdict and the leading reason; a few seconds without a fault do not show that all is well."""
     caveat = "" if is_complete else ", before everything was read"
     lines = [f"first answer{caveat}; the observation goes on:"]
-    lines.append("No cause found yet." if report.findings[0].code in _NO_FAULT else report.verdict)
+    lines.append(report.verdict if rule_for(report.findings[0].code).needs_attention else "No cause found yet.")
     for reason in report.reasons[:1]:
         when = "" if reason.is_ongoing else f" (over, last seen {reason.last_seen})"
         more = f" and {reason.object_count - 1} more" if reason.object_count > 1 else ""

@@ -19,8 +19,8 @@ from advisor.demo.demo_operator import (
 )
 from advisor.demo.story import CLOSING_CHAPTER, Story
 from advisor.errors import AdvisorError
+from advisor.model.policy import Policy
 from advisor.model.report import Report
-from advisor.recommend.policy import Policy
 from advisor.signals.series_names import SELECTION
 from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.exposition_parser import Exposition

@@ -6,7 +6,8 @@ from functools import cached_property
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.laws import Ranges, derive_ranges
 from advisor.model.finding import Severity
-from advisor.model.signals import ControllerSignals, Episode, KeyLoad, OperatorSignals
+from advisor.model.signals import ControllerSignals, Episode, KeyLoad
+from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
 """A reconcile this long while none is known to end is stuck: no client waits that long for an answer."""
@@ -40,16 +41,18 @@ class Case:
     @cached_property
     def longest_waiting(self) -> ControllerSignals | None:
         """The controller whose keys waited longest in total; None if none waited."""
-        waited = [one for one in self.signals.controllers if one.waiting_key_seconds.or_else(0.0) > 0.0]
-        return max(waited, key=lambda one: one.waiting_key_seconds.or_else(0.0), default=None)
+        waited = [
+            controller for controller in self.signals.controllers if controller.waiting_key_seconds.or_else(0.0) > 0.0
+        ]
+        return max(waited, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
 
     @cached_property
     def backlog_key_seconds(self) -> float:
         """How long keys waited for a worker, over all controllers."""
         seconds = self.signals.window.seconds
         return sum(
-            min(one.waiting_key_seconds.or_else(0.0), one.backlog_mean.or_else(0.0) * seconds)
-            for one in self.signals.controllers
+            min(controller.waiting_key_seconds.or_else(0.0), controller.backlog_mean.or_else(0.0) * seconds)
+            for controller in self.signals.controllers
         )
 
     @cached_property
@@ -57,14 +60,14 @@ class Case:
         """How long keys waited behind their own reconcile."""
         seconds = self.signals.window.seconds
         return sum(
-            max(0.0, one.waiting_key_seconds.or_else(0.0) - one.backlog_mean.or_else(0.0) * seconds)
-            for one in self.signals.controllers
+            max(0.0, controller.waiting_key_seconds.or_else(0.0) - controller.backlog_mean.or_else(0.0) * seconds)
+            for controller in self.signals.controllers
         )
 
     @cached_property
     def busy_seconds(self) -> float:
         """Busy worker seconds of all controllers."""
-        return sum(one.busy_worker_seconds.or_else(0.0) for one in self.signals.controllers)
+        return sum(controller.busy_worker_seconds.or_else(0.0) for controller in self.signals.controllers)
 
     @cached_property
     def busy_workers(self) -> float:
@@ -74,13 +77,13 @@ class Case:
     @cached_property
     def idle(self) -> bool:
         """Whether workers are known to be idle and no key waits for one."""
-        known = any(one.busy_workers_mean.known for one in self.signals.controllers)
+        known = any(controller.busy_workers_mean.known for controller in self.signals.controllers)
         return known and self.busy_workers < self.thresholds.idle_workers and not self.backlogged
 
     @cached_property
     def backlogged(self) -> bool:
         """Whether keys waited for a worker, which they only do while every worker is busy."""
-        return any(self.has_backlog(one) for one in self.signals.controllers)
+        return any(self.has_backlog(controller) for controller in self.signals.controllers)
 
     def has_backlog(self, controller: ControllerSignals) -> bool:
         """Whether keys of a controller waited for a worker, measured or by long waits and busy workers."""
@@ -93,7 +96,10 @@ class Case:
     @cached_property
     def operator_seconds(self) -> float:
         """Time of waiting keys and busy workers."""
-        return sum(one.waiting_key_seconds.or_else(0.0) for one in self.signals.controllers) + self.busy_seconds
+        return (
+            sum(controller.waiting_key_seconds.or_else(0.0) for controller in self.signals.controllers)
+            + self.busy_seconds
+        )
 
     @cached_property
     def lost_seconds(self) -> float:
@@ -104,7 +110,9 @@ class Case:
     def harm(self) -> Severity:
         """Severity of the queue wait, for the controller whose keys wait longest."""
         return min(
-            (self.harm_of(one) for one in self.signals.controllers), key=lambda one: one.rank, default=Severity.INFO
+            (self.harm_of(controller) for controller in self.signals.controllers),
+            key=lambda severity: severity.rank,
+            default=Severity.INFO,
         )
 
     @property
@@ -135,11 +143,11 @@ class Case:
     def waiting_is_known(self) -> bool:
         """Whether the queue wait of every controller is known, or it had no keys."""
         return bool(self.signals.controllers) and all(
-            one.waiting_key_seconds.known
-            or one.queue_wait_seconds_mean.known
-            or one.adds_per_second.value == 0.0
-            or one.reconciles.value == 0.0
-            for one in self.signals.controllers
+            controller.waiting_key_seconds.known
+            or controller.queue_wait_seconds_mean.known
+            or controller.adds_per_second.value == 0.0
+            or controller.reconciles.value == 0.0
+            for controller in self.signals.controllers
         )
 
     @cached_property
@@ -148,10 +156,10 @@ class Case:
         external, profile = self.signals.external, self.signals.profile
         seen = external.call_seconds_mean.known or external.timeouts_per_second.at_least(0.001)
         return tuple(
-            one
-            for one in self.signals.controllers
-            if one.controller in profile.external_callers
-            or (one.controller not in profile.known_callers and (seen or _may_hang(one)))
+            controller
+            for controller in self.signals.controllers
+            if controller.controller in profile.external_callers
+            or (controller.controller not in profile.known_callers and (seen or _may_hang(controller)))
         )
 
     @cached_property
@@ -162,13 +170,17 @@ class Case:
     @cached_property
     def reconciles(self) -> float:
         """Reconciles of all controllers."""
-        return sum(one.reconciles.or_else(0.0) for one in self.signals.controllers)
+        return sum(controller.reconciles.or_else(0.0) for controller in self.signals.controllers)
 
     @cached_property
     def errors(self) -> float | None:
         """Failed reconciles of all controllers; None if unknown."""
-        known = [one.errors_per_second.value for one in self.signals.controllers if one.errors_per_second.known]
-        return sum(one or 0.0 for one in known) * self.signals.window.seconds if known else None
+        known = [
+            controller.errors_per_second.value
+            for controller in self.signals.controllers
+            if controller.errors_per_second.known
+        ]
+        return sum(rate or 0.0 for rate in known) * self.signals.window.seconds if known else None
 
     @cached_property
     def conflicts(self) -> float:
@@ -187,12 +199,15 @@ class Case:
     @cached_property
     def failed_ratio(self) -> float | None:
         """Share of failed reconciles: counted, else the largest known error ratio."""
-        if all(one.reconciles.value == 0.0 for one in self.signals.controllers):
+        if all(controller.reconciles.value == 0.0 for controller in self.signals.controllers):
             return 0.0 if self.signals.controllers else None
         if self.true_errors is not None and self.reconciles:
             return self.true_errors / self.reconciles
-        ratios = (*(one.error_ratio for one in self.signals.controllers), self.signals.external.refused_ratio)
-        return max((one.or_else(0.0) for one in ratios if one.known), default=None)
+        ratios = (
+            *(controller.error_ratio for controller in self.signals.controllers),
+            self.signals.external.refused_ratio,
+        )
+        return max((ratio.or_else(0.0) for ratio in ratios if ratio.known), default=None)
 
     @property
     def failures(self) -> str:

@@ -12,9 +12,10 @@ from advisor.knowledge.versions import find_controller, lookup
 from advisor.laws import STUCK_RUNS
 from advisor.model.facts import ScalingPoint
 from advisor.model.finding import Severity
-from advisor.model.signals import ControllerSignals, OperatorSignals
+from advisor.model.signals import ControllerSignals
+from advisor.signals.operator_signals import OperatorSignals
 
-MOST_CONFLICTS = 0.5
+MAX_CONFLICT_RATIO = 0.5
 """Largest share of failed reconciles that conflicts explain: a retry with the new object usually succeeds."""
 _MATERIALLY_MORE = 1.5
 """Factor in workers between two measured points from which a gain would show above the noise."""
@@ -108,7 +109,7 @@ def _at_ceiling(case: Case) -> bool:
         return abs(pods - qps) <= tolerance * qps
     if _limiter_excluded(case):
         return False
-    known = any(signals.profile.program(one.controller) is not None for one in signals.controllers)
+    known = any(signals.profile.program(controller.controller) is not None for controller in signals.controllers)
     if known:
         return _inferred_slow(case)
     requests = case.ranges["client.requests_per_second"].low
@@ -120,7 +121,7 @@ def _limiter_excluded(case: Case) -> bool:
     signals = case.signals
     qps = signals.settings.qps.value or ZERO_QPS_MEANS
     rates = (signals.demand.sustained_pods_per_second, signals.client.post_requests_per_second)
-    fastest = next((one.or_else(0.0) for one in rates if one.known), case.ranges["client.requests_per_second"].high)
+    fastest = next((rate.or_else(0.0) for rate in rates if rate.known), case.ranges["client.requests_per_second"].high)
     return fastest < (1.0 - case.thresholds.plateau_tolerance) * qps
 
 
@@ -172,7 +173,7 @@ def errors_dominate(case: Case) -> bool | None:
     ratio, errors, limits = case.failed_ratio, case.true_errors, case.thresholds
     client = case.signals.client
     uncounted = client.conflict_ratio.at_least(limits.conflict_ratio) and not client.conflicts_per_second.known
-    if ratio is None or (uncounted and ratio < MOST_CONFLICTS):
+    if ratio is None or (uncounted and ratio < MAX_CONFLICT_RATIO):
         return None
     return ratio >= limits.error_ratio and (errors is None or errors >= limits.fewest_errors)
 
@@ -220,14 +221,16 @@ def api_slow(case: Case) -> bool | None:
 def one_at_a_time(case: Case) -> bool:
     """Whether each busy controller has a single worker, so slow answers are latency, not contention."""
     workers = [
-        one.max_concurrent_reconciles.or_else(0.0) for one in case.signals.controllers if one.backlog_peak.at_least(1.0)
+        controller.max_concurrent_reconciles.or_else(0.0)
+        for controller in case.signals.controllers
+        if controller.backlog_peak.at_least(1.0)
     ]
     return bool(workers) and max(workers) <= 1.0 and not server_sheds_load(case)
 
 
 def more_workers_are_slower(case: Case) -> bool:
     """Whether fewer workers had a higher measured throughput."""
-    return any(best_workers(one, case.thresholds) is not None for one in case.signals.controllers)
+    return any(best_workers(controller, case.thresholds) is not None for controller in case.signals.controllers)
 
 
 def best_workers(controller: ControllerSignals, thresholds: Thresholds) -> float | None:
@@ -248,9 +251,9 @@ def levelled_off(controller: ControllerSignals, thresholds: Thresholds) -> bool:
         return True
     points = _measured_points(controller)
     return any(
-        one.items_per_second >= (1.0 - thresholds.slower_with_more_ratio) * points[0].items_per_second
-        for one in points
-        if one.workers * _MATERIALLY_MORE <= points[0].workers
+        point.items_per_second >= (1.0 - thresholds.slower_with_more_ratio) * points[0].items_per_second
+        for point in points
+        if point.workers * _MATERIALLY_MORE <= points[0].workers
     )
 
 
@@ -338,16 +341,16 @@ def excess_share(case: Case) -> float:
 
 def external_controllers_busy_share(case: Case) -> float:
     """Return the share of busy worker time of controllers with external calls."""
-    busy = sum(one.busy_worker_seconds.or_else(0.0) for one in case.external_controllers)
+    busy = sum(controller.busy_worker_seconds.or_else(0.0) for controller in case.external_controllers)
     return busy / case.busy_seconds if case.busy_seconds > 0 else 0.0
 
 
 def calls_never_end(case: Case) -> bool:
     """Whether reconciles with external calls never end, or most of these calls time out."""
     outside = case.external_controllers
-    rate = sum(one.reconciles_per_second.or_else(0.0) for one in outside)
+    rate = sum(controller.reconciles_per_second.or_else(0.0) for controller in outside)
     timeouts = case.signals.external.timeouts_per_second
-    hang = any(stuck_workers(one) >= 1.0 for one in outside)
+    hang = any(stuck_workers(controller) >= 1.0 for controller in outside)
     return hang or (rate > 0.0 and timeouts.at_least(case.thresholds.external_share * rate))
 
 
@@ -374,7 +377,7 @@ def _slower_than_their_writes(case: Case) -> bool:
         return False
     writing = rate * case.signals.window.seconds * case.thresholds.slow_write_seconds
     computing = case.signals.process.cpu_seconds.or_else(0.0)
-    busy = sum(one.busy_worker_seconds.or_else(0.0) for one in case.external_controllers)
+    busy = sum(controller.busy_worker_seconds.or_else(0.0) for controller in case.external_controllers)
     return writing + computing < (1.0 - case.thresholds.external_share) * busy
 
 
@@ -397,8 +400,8 @@ def one_key_decides(case: Case) -> bool:
         decides = hottest.busy_share >= limits.hot_key_share or rate >= limits.hot_key_loop_per_second
         return decides and not others_wait(case)
     return any(
-        one.blocked_ratio.at_least(limits.hot_key_share)
-        and one.busy_workers_mean.or_else(0.0) <= 1.0 + limits.idle_workers
-        and one.longest_running_seconds.at_least(limits.wait_target_seconds)
-        for one in case.signals.controllers
+        controller.blocked_ratio.at_least(limits.hot_key_share)
+        and controller.busy_workers_mean.or_else(0.0) <= 1.0 + limits.idle_workers
+        and controller.longest_running_seconds.at_least(limits.wait_target_seconds)
+        for controller in case.signals.controllers
     )

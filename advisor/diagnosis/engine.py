@@ -1,55 +1,20 @@
 """Diagnosis of an episode: apply every rule, rank the findings, choose the verdict."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 import msgspec
 
-from advisor.diagnosis.candidates import Candidate, best_questions, open_causes
+from advisor.diagnosis.candidates import Candidate, best_questions
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings import RULES, insufficient_data
-from advisor.diagnosis.rule import Rule
+from advisor.diagnosis.rule import Role, Rule
 from advisor.errors import UnknownNameError, nearest
 from advisor.model.finding import Confidence, Finding, FindingCode, PossibleCause, Question, Severity
 from advisor.model.signals import EpisodeKind
 
-_CONTEXT = frozenset({FindingCode.METRICS_MISSING, FindingCode.HEALTHY})
-"""Findings about the data, and the one that nothing is wrong."""
-_PLACE = {FindingCode.HEALTHY: 0, FindingCode.OVER_PROVISIONED: 0, FindingCode.METRICS_MISSING: 2}
-"""Order among findings of one severity; 1 for those that are not listed."""
-
-_WITHOUT_QUEUE = frozenset(
-    {
-        FindingCode.CPU_LIMITED,
-        FindingCode.ERROR_RETRIES,
-        FindingCode.HOT_KEY,
-        FindingCode.MEMORY_LIMITED,
-        FindingCode.NOT_LEADER,
-        FindingCode.QUEUE_LIMITER_BOUND,
-        FindingCode.RESYNC_LOAD,
-        FindingCode.WRITE_CONFLICTS,
-    }
-)
-"""Causes that do not show as a queue or as busy workers."""
-_BY_EXCLUSION = {
-    FindingCode.WORKERS_SATURATED: frozenset(
-        {
-            FindingCode.API_SERVER_SLOW,
-            FindingCode.CLIENT_THROTTLED,
-            FindingCode.CONTENTION,
-            FindingCode.CPU_LIMITED,
-            FindingCode.ERROR_RETRIES,
-            FindingCode.WRITE_CONFLICTS,
-        }
-    ),
-    FindingCode.API_SERVER_SLOW: frozenset({FindingCode.CPU_LIMITED}),
-    FindingCode.HEALTHY: _WITHOUT_QUEUE,
-    FindingCode.OVER_PROVISIONED: _WITHOUT_QUEUE,
-    FindingCode.ERROR_RETRIES: frozenset({FindingCode.WRITE_CONFLICTS}),
-}
-"""Findings that need the absence of other causes, and those causes."""
 _DOUBT = 0.45
-"""Total weight of the open causes from which such a finding is a guess, and none is reported."""
+"""Total weight of the open causes from which a finding that they exclude is a guess, and none is reported."""
 _SLIGHT_DOUBT = 0.15
 """Total weight from which such a finding has no high confidence."""
 
@@ -73,7 +38,7 @@ class Diagnosis:
     @property
     def refuses(self) -> bool:
         """Whether this episode allows no advice."""
-        return any(one.refuses for one in self.findings)
+        return any(finding.refuses for finding in self.findings)
 
     @property
     def is_undecided(self) -> bool:
@@ -88,7 +53,7 @@ class Diagnosis:
     @property
     def candidates(self) -> tuple[PossibleCause, ...]:
         """The possible causes, for a report."""
-        return tuple(PossibleCause(code=one.code, reason=one.reason) for one in self.open_causes)
+        return tuple(PossibleCause(code=candidate.code, reason=candidate.reason) for candidate in self.open_causes)
 
     @property
     def questions(self) -> tuple[Question, ...]:
@@ -113,24 +78,28 @@ def diagnose(case: Case) -> Diagnosis:
     A refusal is returned only with what explains it. ``healthy`` is returned only without any problem; without it and
     without a problem, keys wait for an unknown reason and the diagnosis is undecided.
     """
-    found = {rule.code: one for rule in RULES if (one := rule.examine(case)) is not None}
-    problem = any(_is_problem(one) and not one.refuses for code, one in found.items() if code not in _CONTEXT)
+    found = {rule.code: finding for rule in RULES if (finding := rule.examine(case)) is not None}
+    problem = any(is_cause(finding) for finding in found.values())
     if problem and not case.too_few_scrapes:
         found.pop(FindingCode.INSUFFICIENT_DATA, None)  # figures of the process alone are enough
-    refusals = [one for one in found.values() if one.refuses]
+    refusals = [finding for finding in found.values() if finding.refuses]
     if refusals:
-        context = [one for code, one in found.items() if code is FindingCode.METRICS_MISSING and not one.refuses]
-        left = () if refusals[0].code is FindingCode.NOT_LEADER else (*_early_signs(found.values()), *open_causes(case))
+        context = [
+            finding for finding in found.values() if get_role(finding) is Role.ABOUT_DATA and not finding.refuses
+        ]
+        is_explained = get_role(refusals[0]) is Role.CAUSE
+        left = () if is_explained else (*_early_signs(found.values()), *_list_candidates(case))
         return Diagnosis(case, (*refusals, *context), left)
-    if problem or FindingCode.OVER_PROVISIONED in found:
+    if problem:
         found.pop(FindingCode.HEALTHY, None)
-    elif FindingCode.HEALTHY not in found:
-        return _undecided(case, found.values(), open_causes(case))
-    claim, *others = sorted(found.values(), key=_order)
-    refuting = _BY_EXCLUSION.get(claim.code, frozenset())
-    left = open_causes(case) if refuting else ()
-    rivals = [one for one in left if one.code in refuting]
-    doubt = sum(one.weight for one in rivals)
+    elif not any(get_role(finding) is Role.ALL_CLEAR for finding in found.values()):
+        return _undecided(case, found.values(), _list_candidates(case))
+    claim, *others = sorted(_drop_refined(found), key=_order)
+    claimed = {claim.code, rule_for(claim.code).refines}
+    refuting = {rule.code for rule in RULES if not claimed.isdisjoint(rule.excludes)}
+    left = _list_candidates(case) if refuting else ()
+    rivals = [candidate for candidate in left if candidate.code in refuting]
+    doubt = sum(candidate.weight for candidate in rivals)
     if doubt >= _DOUBT:
         return _undecided(case, others, _with_claim(claim, rivals, left))
     if doubt >= _SLIGHT_DOUBT and claim.confidence is Confidence.HIGH:
@@ -138,32 +107,54 @@ def diagnose(case: Case) -> Diagnosis:
     return Diagnosis(case, (claim, *others))
 
 
+def get_role(finding: Finding) -> Role:
+    """Return the role of a finding's rule."""
+    return rule_for(finding.code).role
+
+
+def is_cause(finding: Finding) -> bool:
+    """Whether a finding names a problem of the operator or its clusters."""
+    return _is_problem(finding) and not finding.refuses and get_role(finding) is not Role.ABOUT_DATA
+
+
+def _list_candidates(case: Case) -> tuple[Candidate, ...]:
+    """Return the causes that are neither proven nor excluded, the likeliest first."""
+    found = (candidate for rule in RULES if (candidate := rule.suspect(case)) is not None)
+    return tuple(sorted(found, key=lambda candidate: (-candidate.weight, rule_for(candidate.code).causal_order)))
+
+
+def _drop_refined(found: Mapping[FindingCode, Finding]) -> list[Finding]:
+    """Return the findings without those that a refinement replaces."""
+    pairs = (
+        (finding, found[general])
+        for finding in found.values()
+        if (general := rule_for(finding.code).refines) and general in found
+    )
+    replaced = {general.code for special, general in pairs if special.severity.rank <= general.severity.rank}
+    return [finding for finding in found.values() if finding.code not in replaced]
+
+
 def _early_signs(found: Iterable[Finding]) -> tuple[Candidate, ...]:
     """Return findings from too little data as candidates."""
-    claims = (one for one in found if not one.refuses and one.code is not FindingCode.METRICS_MISSING)
+    claims = (finding for finding in found if is_cause(finding) or finding.code is FindingCode.HEALTHY)
     return tuple(
-        Candidate(one.code, 1.0, f"the few samples point to it: {one.title}", ())
-        for one in sorted(claims, key=_order)
-        if _is_problem(one) or one.code is FindingCode.HEALTHY
+        Candidate(claim.code, 1.0, f"the few samples point to it: {claim.title}", ())
+        for claim in sorted(claims, key=_order)
     )
 
 
 def _undecided(case: Case, others: Iterable[Finding], candidates: tuple[Candidate, ...]) -> Diagnosis:
     """Return a diagnosis without a cause; notes and missing series are kept."""
-    notes = [
-        one
-        for one in others
-        if one.code is FindingCode.METRICS_MISSING or not (_is_problem(one) or one.code is FindingCode.HEALTHY)
-    ]
+    notes = [finding for finding in others if not is_cause(finding) and finding.code is not FindingCode.HEALTHY]
     refusal = insufficient_data.undecided(case, candidates)
     return Diagnosis(case, (refusal, *sorted(notes, key=_order)), candidates)
 
 
 def _with_claim(claim: Finding, rivals: Iterable[Candidate], left: Iterable[Candidate]) -> tuple[Candidate, ...]:
     """Return an uncertain finding and its rivals as candidates, the likeliest first."""
-    reason = next((one.reason for one in left if one.code == claim.code), claim.title)
+    reason = next((candidate.reason for candidate in left if candidate.code == claim.code), claim.title)
     claimed = Candidate(claim.code, 1.0 - _DOUBT, reason, ())
-    return tuple(sorted((claimed, *rivals), key=lambda one: -one.weight))
+    return tuple(sorted((claimed, *rivals), key=lambda candidate: -candidate.weight))
 
 
 def _is_problem(finding: Finding) -> bool:
@@ -171,8 +162,7 @@ def _is_problem(finding: Finding) -> bool:
 
 
 def _order(finding: Finding) -> tuple[int, int, float, str]:
-    place = _PLACE.get(finding.code, 1)
-    return (finding.severity.rank, place, -finding.lost_seconds, finding.code.value)
+    return (finding.severity.rank, get_role(finding), -finding.lost_seconds, finding.code.value)
 
 
 def verdict_index(diagnoses: Sequence[Diagnosis]) -> int:
@@ -183,11 +173,11 @@ def verdict_index(diagnoses: Sequence[Diagnosis]) -> int:
     """
 
     def weight(index: int) -> tuple[int, float, float]:
-        one = diagnoses[index]
-        severe = one.primary.severity is not Severity.INFO and not one.refuses
-        settled = one.case.episode.kind is not EpisodeKind.STARTUP
+        diagnosis = diagnoses[index]
+        severe = diagnosis.primary.severity is not Severity.INFO and not diagnosis.refuses
+        settled = diagnosis.case.episode.kind is not EpisodeKind.STARTUP
         if severe:
-            return (2, one.case.lost_seconds, 0.0)
-        return (1 if settled else 0, one.case.busy_seconds, one.case.signals.window.seconds)
+            return (2, diagnosis.case.lost_seconds, 0.0)
+        return (1 if settled else 0, diagnosis.case.busy_seconds, diagnosis.case.signals.window.seconds)
 
     return max(range(len(diagnoses)), key=weight)

@@ -2,21 +2,16 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Final
 
 import msgspec
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.engine import Diagnosis, rule_for
+from advisor.diagnosis.engine import Diagnosis, diagnose, get_role, is_cause, rule_for, verdict_index
+from advisor.diagnosis.rule import Role
 from advisor.knowledge.reason_kinds import PAGES
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Reason, ReasonKind, State
-
-_ALL_CLEAR: Final = frozenset({FindingCode.HEALTHY, FindingCode.OVER_PROVISIONED})
-_ABOUT_DATA: Final = frozenset({FindingCode.INSUFFICIENT_DATA, FindingCode.METRICS_MISSING})
-_STUCK: Final = frozenset({FindingCode.BOTTLENECK_ELSEWHERE, FindingCode.ERROR_RETRIES})
-"""Findings about objects that no setting helps."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +29,15 @@ class Present:
     overrules: bool = False
 
 
+def diagnose_observation(
+    cases: Sequence[Case], tail: Case | None, reasons: Sequence[Reason]
+) -> tuple[list[Diagnosis], Diagnosis, Present]:
+    """Return the diagnosis of each episode, the verdict's, and what holds at the end, which ``tail`` shows."""
+    diagnoses = [diagnose(case) for case in cases]
+    verdict, last = diagnoses[verdict_index(diagnoses)], diagnoses[-1]
+    return diagnoses, verdict, judge_present(verdict, last, last if tail is None else diagnose(tail), reasons)
+
+
 def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons: Sequence[Reason]) -> Present:
     """Put what lasts to the end before what is over.
 
@@ -47,47 +51,44 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
         return Present(verdict.findings, None, verdict)
     lasting = _find_lasting(last, tail)
     ongoing = [reason for reason in reasons if reason.is_ongoing]
-    if any(_is_cause(finding) for finding in lasting):
+    if any(is_cause(finding) for finding in lasting):
         ongoing = [reason for reason in ongoing if not PAGES[reason.kind].is_vague]
     findings = _join(verdict, lasting)
     if ongoing:
         return _add_reasons(verdict, last, findings, ongoing)
     first = findings[0]
     basis = last if any(first is finding for finding in lasting) else verdict
-    window = (last if first.until is None and _is_cause(first) else basis).case.episode.window
+    window = (last if first.until is None and is_cause(first) else basis).case.episode.window
     state = State(
         is_ongoing=first.until is None,
-        since=format_instant(window.start if _is_cause(first) else verdict.case.whole.window.start),
+        since=format_instant(window.start if is_cause(first) else verdict.case.whole.window.start),
         until=None if first.until is None else format_instant(first.until),
     )
     stuck = last.case.signals.demand.stuck_clusters.or_else(0.0)
-    overrules = first.until is None and first.code in _STUCK and stuck >= max(1.0, _count_waiting(verdict.case))
+    is_stuck = first.until is None and rule_for(first.code).is_about_stuck_objects
+    overrules = is_stuck and stuck >= max(1.0, _count_waiting(verdict.case))
     return Present(findings, state, basis, overrules=overrules)
-
-
-def _is_cause(finding: Finding) -> bool:
-    return finding.severity is not Severity.INFO and not finding.refuses and finding.code not in _ABOUT_DATA
 
 
 def _find_lasting(last: Diagnosis, tail: Diagnosis) -> list[Finding]:
     """Return the causes of the last episode that its end still shows."""
-    codes = {finding.code for finding in (last if tail.refuses else tail).findings if _is_cause(finding)}
+    codes = {finding.code for finding in (last if tail.refuses else tail).findings if is_cause(finding)}
     if last.case.signals.demand.stuck_clusters.value == 0.0:
-        codes.discard(FindingCode.BOTTLENECK_ELSEWHERE)
-    return [finding for finding in last.findings if _is_cause(finding) and finding.code in codes]
+        codes = {code for code in codes if not rule_for(code).lists_unready_clusters}
+    return [finding for finding in last.findings if is_cause(finding) and finding.code in codes]
 
 
 def _join(verdict: Diagnosis, lasting: Sequence[Finding]) -> tuple[Finding, ...]:
     """Return the lasting causes, then the verdict's other findings; its causes among those are over."""
-    own = {finding.code: finding for finding in verdict.findings if _is_cause(finding)}
+    own = {finding.code: finding for finding in verdict.findings if is_cause(finding)}
     by_code = {finding.code: finding for finding in lasting}
     # With the verdict's figures, which the advice follows from; but the clusters that wait now are not those of then.
     now = [finding for code, finding in own.items() if code in by_code]
-    now = [by_code[finding.code] if finding.code is FindingCode.BOTTLENECK_ELSEWHERE else finding for finding in now]
+    now = [by_code[finding.code] if rule_for(finding.code).lists_unready_clusters else finding for finding in now]
     now += [finding for finding in lasting if finding.code not in own]
     end = verdict.case.episode.window.end
     others = [
-        msgspec.structs.replace(finding, until=end) if _is_cause(finding) else finding
+        msgspec.structs.replace(finding, until=end) if is_cause(finding) else finding
         for finding in verdict.findings
         if finding.code not in by_code
     ]
@@ -96,7 +97,7 @@ def _join(verdict: Diagnosis, lasting: Sequence[Finding]) -> tuple[Finding, ...]
 
 def _demote(findings: Iterable[Finding]) -> list[Finding]:
     """Return findings that follow a lasting one, without what would contradict it: checks of an earlier time."""
-    kept = (finding for finding in findings if finding.code not in _ALL_CLEAR and not finding.refuses)
+    kept = (finding for finding in findings if get_role(finding) is not Role.ALL_CLEAR and not finding.refuses)
     return [finding if finding.until is None else msgspec.structs.replace(finding, checks=()) for finding in kept]
 
 
@@ -108,13 +109,13 @@ def _add_reasons(verdict: Diagnosis, last: Diagnosis, found: Sequence[Finding], 
         code = _get_code(other)
         stated.setdefault(code, _make_finding(code, other, by_code.get(code)))
     rest = [finding for finding in found if finding.code not in stated]
-    is_lasting = bool(rest) and rest[0].until is None and (_is_cause(rest[0]) or verdict.is_undecided)
+    is_lasting = bool(rest) and rest[0].until is None and (is_cause(rest[0]) or verdict.is_undecided)
     if is_lasting and not reason.is_operator and _count_waiting(last.case) > reason.object_count:
         since = format_instant(last.case.episode.window.start)
         basis = last if rest[0] in last.findings else verdict
         return Present((rest[0], *stated.values(), *rest[1:]), State(is_ongoing=True, since=since, until=None), basis)
-    rest = [finding for finding in _demote(rest) if not (reason.is_operator and finding.code in _ABOUT_DATA)]
-    needs_tuning = any(_is_cause(finding) and finding.until is None for finding in rest)
+    rest = [finding for finding in _demote(rest) if not (reason.is_operator and get_role(finding) is Role.ABOUT_DATA)]
+    needs_tuning = any(is_cause(finding) and finding.until is None for finding in rest)
     needs_tuning = needs_tuning or _count_waiting(verdict.case) > reason.object_count
     state = State(is_ongoing=True, since=reason.first_seen, until=None)
     overrules = reason.is_operator or verdict.refuses or not needs_tuning

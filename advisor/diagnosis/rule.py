@@ -1,12 +1,37 @@
-"""Rules: the condition of a finding and its documentation page."""
+"""Rules: everything that the program knows about a finding."""
 
+import enum
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass, replace
+from typing import Literal, NamedTuple, TypeAlias
 
+from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.case import Case
+from advisor.model.advice import KnobAdvice
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_signal
+from advisor.model.policy import Policy
 from advisor.model.signal import Quality, Signal
+
+Resource: TypeAlias = Literal["concurrency", "limiter", "cpu", "memory"]
+"""What the advice can change; the limiter is QPS and Burst."""
+
+
+class Role(enum.IntEnum):
+    """What a finding is about, in the order of findings of equal severity."""
+
+    ALL_CLEAR = 0
+    CAUSE = 1
+    ABOUT_DATA = 2
+
+
+class Decision(NamedTuple):
+    """A row of the decision table in the manual."""
+
+    observation: str
+    action: str = ""
+    concurrency: str = "keep"
+    limiter: str = "keep"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -15,6 +40,7 @@ class Page:
 
     code: FindingCode
     title: str
+    decisions: tuple[Decision, ...]
     meaning: str
     condition: str
     refuted_by: str
@@ -26,14 +52,52 @@ class Page:
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One possible cause.
-
-    ``examine`` returns the finding if the figures meet its condition, else None. A rule without one is found by
-    stated reasons alone.
-    """
+    """One finding. The defaults are those of a cause that changes no setting."""
 
     page: Page
     examine: Callable[[Case], Finding | None] = lambda _case: None
+    """Returns the finding if the figures meet its condition. Without it, only stated reasons lead to the finding."""
+    _: KW_ONLY
+
+    role: Role = Role.CAUSE
+    refines: FindingCode | None = None
+    """A more general finding that this one replaces, unless that is more severe. What excludes it excludes this one."""
+    excludes: tuple[FindingCode, ...] = ()
+    """Findings that need the absence of this cause: they are in doubt while it is a candidate."""
+    suspect: Callable[[Case], Candidate | None] = lambda _case: None
+    """Returns a candidate if the figures neither prove nor exclude the cause."""
+    causal_order: int = 100
+    """Order among candidates of equal weight: a cause comes before those that it can explain."""
+    is_about_stuck_objects: bool = False
+    """Whether it is about objects that no setting helps."""
+    lists_unready_clusters: bool = False
+    """Whether it names the clusters that wait at the end of the data, and so is over when none does."""
+
+    fixed_by: Resource | None = None
+    """The setting whose value can fix it."""
+    is_bottleneck: bool = False
+    """Whether the load needs more of ``fixed_by``."""
+    yields_to_bottleneck: bool = False
+    """Whether a bottleneck in another episode decides the advice instead."""
+    keep_workers: str = ""
+    """Why concurrency stays; by default the finding's summary."""
+    forbids_more_workers: bool = False
+    """Whether concurrency stays even if another finding comes first: more workers would share what is short."""
+    lower_workers: Callable[[Case, float | None, Policy], KnobAdvice] | None = None
+    """Returns the advice on concurrency from its current value, where fewer workers may be the fix."""
+
+    as_new_limit: str = ""
+    """What a comparison notes if this finding comes first only after a change."""
+    has_unrelated_waits: bool = False
+    """Whether its waits depend on neither workers nor QPS, and so cannot be compared with those of another finding."""
+    needs_attention: bool = True
+    """Whether there is anything to notify users of."""
+    no_alert: str = ""
+    """Why no alert covers it. Otherwise ``KubeRayAdvisorFinding`` does, unless it has an alert of its own."""
+
+    def refine(self, page: Page, examine: Callable[[Case], Finding | None]) -> "Rule":
+        """Return the rule of a special case of this finding, with the same meaning for settings and comparisons."""
+        return replace(self, page=page, examine=examine, refines=self.code, suspect=lambda _case: None)
 
     @property
     def code(self) -> FindingCode:
@@ -86,7 +150,7 @@ def finding(
     lost_seconds: float = 0.0,
 ) -> Finding:
     """Return a finding with its share of the lost time; estimated evidence lowers a high confidence."""
-    if confidence is Confidence.HIGH and shown and all(one.quality is Quality.ESTIMATED for one in shown):
+    if confidence is Confidence.HIGH and shown and all(figure.quality is Quality.ESTIMATED for figure in shown):
         confidence = Confidence.MEDIUM
     lost_ratio = min(1.0, lost_seconds / case.lost_seconds) if case.lost_seconds > 0 else 0.0
     return Finding(

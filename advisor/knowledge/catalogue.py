@@ -108,7 +108,12 @@ METRICS: Final[tuple[Metric, ...]] = (
 _BY_SAMPLE: Final = (
     {metric.name.removesuffix("_total"): metric for metric in METRICS}
     | {f"{metric.name.removesuffix('_total')}_created": metric for metric in METRICS if metric.kind != "gauge"}
-    | {f"{one.name}_{suffix}": one for one in METRICS if one.buckets for suffix in ("bucket", "sum", "count")}
+    | {
+        f"{metric.name}_{suffix}": metric
+        for metric in METRICS
+        if metric.buckets
+        for suffix in ("bucket", "sum", "count")
+    }
     | {metric.name: metric for metric in METRICS}
 )
 """Series by the names of their samples; an exact name wins."""

@@ -50,7 +50,7 @@ class Knob(_Part, frozen=True, kw_only=True):
     @property
     def default(self) -> Default | None:
         """The default for all controllers; None if unknown or different between releases."""
-        general = [one for one in self.defaults if not one.controller]
+        general = [default for default in self.defaults if not default.controller]
         return general[0] if len(general) == 1 else None
 
 
@@ -102,21 +102,23 @@ class Profile(_Part, frozen=True, kw_only=True):
     @property
     def fixed_workers(self) -> dict[str, int]:
         """Controllers with a fixed number of workers, and that number."""
-        return {one.name: one.workers for one in self.controllers if one.workers is not None}
+        return {
+            controller.name: controller.workers for controller in self.controllers if controller.workers is not None
+        }
 
     @property
     def external_callers(self) -> frozenset[str]:
         """Controllers whose workers may wait for services other than the API server."""
-        return frozenset(one.name for one in self.controllers if one.external_calls)
+        return frozenset(controller.name for controller in self.controllers if controller.external_calls)
 
     @property
     def known_callers(self) -> frozenset[str]:
         """Controllers whose external calls are known, also if they have none."""
-        return frozenset(one.name for one in self.controllers if one.external_calls is not None)
+        return frozenset(controller.name for controller in self.controllers if controller.external_calls is not None)
 
     def stays_inside(self, controller: str) -> bool:
         """Whether a controller is known to call only the API server."""
-        return any(one.name == controller and one.external_calls is False for one in self.controllers)
+        return any(known.name == controller and known.external_calls is False for known in self.controllers)
 
     def program(self, controller: str) -> ReconcileProgram | None:
         """Return the requests of a controller's reconciles; None if unknown."""

@@ -13,7 +13,7 @@ from advisor.knowledge.profile import Profile, matches_pattern
 from advisor.knowledge.profiles import GENERIC, KUBERAY, PROFILES
 from advisor.model.formatting import format_names
 
-_MOST_NAMED: Final = 4
+_MAX_NAMED: Final = 4
 
 
 class SeenOperator(msgspec.Struct, frozen=True, kw_only=True):
@@ -36,19 +36,21 @@ class ProfileChoice(msgspec.Struct, frozen=True, kw_only=True):
 def recognise_profile(seen: SeenOperator) -> ProfileChoice:
     """Return the profile that fits an operator best."""
     if seen.operator is not None:
-        named = next((one for one in PROFILES if seen.operator.lower() in one.recognised_by.operators), None)
+        named = next(
+            (profile for profile in PROFILES if seen.operator.lower() in profile.recognised_by.operators), None
+        )
         if named is not None:
             return ProfileChoice(profile=named, why=f"it is called {seen.operator}")
-    best, found = max(((one, list_matches(one, seen)) for one in PROFILES), key=lambda pair: _rank(pair[1]))
+    best, found = max(((profile, list_matches(profile, seen)) for profile in PROFILES), key=lambda pair: _rank(pair[1]))
     if any(found.values()):
         what, names = next((what, names) for what, names in found.items() if names)
-        return ProfileChoice(profile=best, why=f"{what} {format_names(names, _MOST_NAMED)}")
+        return ProfileChoice(profile=best, why=f"{what} {format_names(names, _MAX_NAMED)}")
     if seen.operator is not None:
         return ProfileChoice(profile=GENERIC, why=f"no profile is for an operator called {seen.operator}")
     if seen.controllers:
         return ProfileChoice(
             profile=GENERIC,
-            why=f"no profile knows its controllers {format_names(sorted(seen.controllers), _MOST_NAMED)}",
+            why=f"no profile knows its controllers {format_names(sorted(seen.controllers), _MAX_NAMED)}",
         )
     return ProfileChoice(profile=KUBERAY, why="no controller was seen, and nothing indicates another operator")
 
@@ -60,13 +62,13 @@ def list_matches(profile: Profile, seen: SeenOperator) -> dict[str, list[str]]:
         "by its controllers": sorted(set(signs.controllers).intersection(seen.controllers)),
         "by its lease": [profile.lease] if profile.lease in seen.leases and profile.lease is not None else [],
         "by its series": sorted(
-            name for name in seen.series if any(matches_pattern(one, name) for one in signs.series)
+            name for name in seen.series if any(matches_pattern(pattern, name) for pattern in signs.series)
         ),
         "by its labels": sorted(
             f"{label}={value}"
             for label, patterns in signs.labels.items()
             for value in seen.labels.get(label, ())
-            if any(matches_pattern(one, value) for one in patterns)
+            if any(matches_pattern(pattern, value) for pattern in patterns)
         ),
     }
 

@@ -265,7 +265,10 @@ def infer_releases(
         version
         for version in VERSIONS
         if _exposes_series(version, names)
-        and all(version.has_priority_queue if one else "" in version.depth_priorities for one in depth_priorities or ())
+        and all(
+            version.has_priority_queue if priority else "" in version.depth_priorities
+            for priority in depth_priorities or ()
+        )
         and (not queue_has_controller_label or "controller" in version.depth_labels)
         and _runs_controllers(version, controllers)
     )
@@ -287,7 +290,10 @@ def common_version(compatible: Sequence[KubeRayVersion]) -> str | None:
     """
     if len(compatible) == 1:
         return compatible[0].series
-    traits = {(one.queue, one.default_qps, one.default_burst, one.has_client_histograms) for one in compatible}
+    traits = {
+        (release.queue, release.default_qps, release.default_burst, release.has_client_histograms)
+        for release in compatible
+    }
     return f"{compatible[0].series}+" if len(traits) == 1 and compatible[-1] is latest() else None
 
 

@@ -55,19 +55,26 @@ class DemandTrace:
     @property
     def arrivals(self) -> tuple[ClusterTrace, ...]:
         """Clusters created in the period."""
-        return tuple(one for one in self.clusters if one.created_seconds is not None)
+        return tuple(cluster for cluster in self.clusters if cluster.created_seconds is not None)
 
     @property
     def was_idle(self) -> bool:
         """Whether every cluster that existed before was ready then."""
-        return not any(one.created_seconds is None and one.ready_seconds is not None for one in self.clusters)
+        return not any(
+            cluster.created_seconds is None and cluster.ready_seconds is not None for cluster in self.clusters
+        )
 
     @property
     def last_ready_seconds(self) -> float | None:
         """When all created or scaled clusters were ready; None if one was not, or there were none."""
-        changes = sum(1 + len(one.scaled) for one in self.arrivals)
-        changes += sum(len(one.scaled) for one in self.clusters if one.created_seconds is None)
-        ready = [one.ready_seconds for one in self.arrivals if one.ready_seconds is not None]
-        settled = [time for one in self.clusters for time in one.settled_seconds[-len(one.scaled) :] if one.scaled]
+        changes = sum(1 + len(arrival.scaled) for arrival in self.arrivals)
+        changes += sum(len(cluster.scaled) for cluster in self.clusters if cluster.created_seconds is None)
+        ready = [arrival.ready_seconds for arrival in self.arrivals if arrival.ready_seconds is not None]
+        settled = [
+            time
+            for cluster in self.clusters
+            for time in cluster.settled_seconds[-len(cluster.scaled) :]
+            if cluster.scaled
+        ]
         times = [*ready, *settled]
         return max(times) if times and len(times) >= changes else None

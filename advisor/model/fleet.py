@@ -101,8 +101,8 @@ class Fleet(msgspec.Struct, frozen=True, kw_only=True):
 
     def analysed(self) -> tuple[tuple[FleetOperator, FleetVerdict], ...]:
         """Return the operators with a verdict."""
-        return tuple((one, one.verdict) for one in self.operators if one.verdict is not None)
+        return tuple((operator, operator.verdict) for operator in self.operators if operator.verdict is not None)
 
     def failed(self) -> tuple[tuple[FleetOperator, FleetFailure], ...]:
         """Return the operators whose analysis failed."""
-        return tuple((one, one.failure) for one in self.operators if one.failure is not None)
+        return tuple((operator, operator.failure) for operator in self.operators if operator.failure is not None)

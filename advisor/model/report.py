@@ -38,7 +38,7 @@ class Timeline(msgspec.Struct, frozen=True, kw_only=True):
 
     def find(self, quantity: str, controller: str = "") -> TimelineSeries | None:
         """Return the series of a quantity, or None."""
-        return next((one for one in self.series if (one.controller, one.quantity) == (controller, quantity)), None)
+        return next((line for line in self.series if (line.controller, line.quantity) == (controller, quantity)), None)
 
 
 class SourceInfo(msgspec.Struct, frozen=True, kw_only=True):

@@ -5,8 +5,6 @@ from typing import Final
 
 import msgspec
 
-from advisor.knowledge.profile import Profile
-from advisor.knowledge.profiles import KUBERAY
 from advisor.model.facts import ConcurrencyChange, ScalingPoint
 from advisor.model.settings import Settings
 from advisor.model.signal import Signal, Unit, Window, missing
@@ -90,7 +88,7 @@ class ControllerSignals(msgspec.Struct, frozen=True, kw_only=True):
 
     def depth_at(self, priority: int) -> PriorityDepth | None:
         """Return the queue depth at one priority; None if unknown."""
-        return next((one for one in self.depth_by_priority if one.priority == str(priority)), None)
+        return next((depth for depth in self.depth_by_priority if depth.priority == str(priority)), None)
 
 
 class VerbSignals(msgspec.Struct, frozen=True, kw_only=True):
@@ -254,21 +252,3 @@ class Figures(msgspec.Struct, frozen=True, kw_only=True):
     client: ClientSignals
     process: ProcessSignals
     demand: DemandSignals
-
-
-class OperatorSignals(Figures, frozen=True, kw_only=True, omit_defaults=True):
-    """All signals of one operator in one window."""
-
-    log: LogSignals
-    external: ExternalSignals
-    budget: TimeBudget
-    keys: tuple[KeyLoad, ...]
-    namespaces: tuple[NamespaceLoad, ...]
-    queue: str  # ``priority``, ``classic`` or ``unknown``
-    absent_series: tuple[str, ...]  # missing series that this operator should expose
-    api_server: ApiServerSignals | None = None  # None if the input has no series of the API server
-    profile: Profile = KUBERAY
-
-    def controller(self, name: str) -> ControllerSignals | None:
-        """Return the controller with this label, or None."""
-        return next((one for one in self.controllers if one.controller == name), None)

@@ -42,8 +42,8 @@ class SeriesStore:
     def __init__(self, series: Iterable[Series] = (), *, origin: str = "") -> None:
         self.origin = origin
         self._by_name: dict[str, list[Series]] = {}
-        for one in series:
-            self._by_name.setdefault(one.name, []).append(one)
+        for added in series:
+            self._by_name.setdefault(added.name, []).append(added)
 
     def get(self, name: str) -> tuple[Series, ...]:
         """Return all series of one name, in the order of arrival."""
@@ -60,7 +60,7 @@ class SeriesStore:
 
     def window(self) -> Window | None:
         """Return the time from the first to the last sample; None without samples."""
-        filled = [one.times for one in self if len(one)]
+        filled = [series.times for series in self if len(series)]
         return Window(min(times[0] for times in filled), max(times[-1] for times in filled)) if filled else None
 
     def sample_count(self) -> int:

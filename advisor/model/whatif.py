@@ -39,7 +39,7 @@ class SettingsCell(msgspec.Struct, frozen=True, kw_only=True):
 
     def estimate(self, quantity: str) -> Interval | None:
         """Return one quantity; None if it did not occur."""
-        return next((one for one in self.estimates if one.quantity == quantity), None)
+        return next((estimate for estimate in self.estimates if estimate.quantity == quantity), None)
 
 
 class BestSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -105,7 +105,7 @@ class WhatIf(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def now(self) -> SettingsCell | None:
         """The cell of the present settings; None if it is not finished."""
-        return next((one for one in self.cells if one.is_now), None)
+        return next((cell for cell in self.cells if cell.is_now), None)
 
     @property
     def is_complete(self) -> bool:

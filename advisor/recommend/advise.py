@@ -7,24 +7,25 @@ and need s seconds for a request is max(0, c / QPS - s), since together they sen
 
 import math
 from collections.abc import Iterator, Sequence
-from typing import Final, Literal
 
 import msgspec
 
 from advisor.diagnosis import causes
-from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
+from advisor.diagnosis.rule import Resource
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
+from advisor.model.policy import Policy
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.signal import Signal
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.concurrency import concurrency_advice
 from advisor.recommend.limits import burst_advice, qps_advice
 from advisor.recommend.patches import profile_patches, render_patches
-from advisor.recommend.policy import Policy
 
+_MAX_ACTIONS = 6
 _CPU_STEP_CORES = 0.1
 _MEBIBYTE = 1024.0**2
 _MEMORY_STEP_BYTES = 64.0 * _MEBIBYTE
@@ -79,43 +80,6 @@ def _more_memory(current: float, needed: float, policy: Policy, reason: str) -> 
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
 
 
-_MOST_ACTIONS = 6
-_SETTLES_NOTHING = frozenset(
-    {
-        FindingCode.HEALTHY,
-        FindingCode.OVER_PROVISIONED,
-        FindingCode.BOTTLENECK_ELSEWHERE,
-        FindingCode.CACHE_LAG,
-        FindingCode.RESYNC_LOAD,
-        FindingCode.HOT_KEY,
-    }
-)
-"""Findings after which the settings stay as they are, unless another episode asks for a change."""
-_MOVED_BY: Final = {
-    "concurrency": frozenset(
-        {
-            FindingCode.CONTENTION,
-            FindingCode.EXTERNAL_CALL_SLOW,
-            FindingCode.OVER_PROVISIONED,
-            FindingCode.PRIORITY_STARVATION,
-            FindingCode.WORKERS_SATURATED,
-        }
-    ),
-    "limiter": frozenset({FindingCode.CLIENT_THROTTLED}),
-    "cpu": frozenset({FindingCode.CPU_LIMITED}),
-    "memory": frozenset({FindingCode.MEMORY_LIMITED}),
-}
-"""The causes that another value of a setting would fix."""
-_ASKS_FOR_CHANGE = frozenset(
-    {
-        FindingCode.WORKERS_SATURATED,
-        FindingCode.EXTERNAL_CALL_SLOW,
-        FindingCode.CLIENT_THROTTLED,
-        FindingCode.CPU_LIMITED,
-    }
-)
-
-
 def make_advice(
     diagnoses: Sequence[Diagnosis],
     verdict: Diagnosis,
@@ -136,7 +100,7 @@ def make_advice(
     else:
         decisive = _get_decisive_diagnosis(diagnoses, verdict)
         advice = _advise(decisive, policy)
-    actions = tuple(dict.fromkeys(step for finding in findings for step in finding.next_steps))[:_MOST_ACTIONS]
+    actions = tuple(dict.fromkeys(step for finding in findings for step in finding.next_steps))[:_MAX_ACTIONS]
     return with_patches(msgspec.structs.replace(advice, actions=actions), decisive, args, placement), decisive
 
 
@@ -160,16 +124,16 @@ def _keep_settings(verdict: Diagnosis, reason: Reason | None, policy: Policy) ->
 
 
 def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) -> Diagnosis:
-    if verdict.refuses or verdict.primary.code not in _SETTLES_NOTHING:
+    if verdict.refuses or not rule_for(verdict.primary.code).yields_to_bottleneck:
         return verdict
     asking = [
-        one
-        for one in diagnoses
-        if one.primary.code in _ASKS_FOR_CHANGE
-        and one.primary.severity is not Severity.INFO
-        and one.case.episode.kind is EpisodeKind.LOAD
+        diagnosis
+        for diagnosis in diagnoses
+        if rule_for(diagnosis.primary.code).is_bottleneck
+        and diagnosis.primary.severity is not Severity.INFO
+        and diagnosis.case.episode.kind is EpisodeKind.LOAD
     ]
-    return max(asking, key=lambda one: one.case.lost_seconds, default=verdict)
+    return max(asking, key=lambda diagnosis: diagnosis.case.lost_seconds, default=verdict)
 
 
 def _advise(verdict: Diagnosis, policy: Policy) -> Advice:
@@ -187,17 +151,14 @@ def _advise(verdict: Diagnosis, policy: Policy) -> Advice:
     )
 
 
-def _refuse(
-    verdict: Diagnosis, setting: Literal["concurrency", "limiter", "cpu", "memory"], current: float | None
-) -> KnobAdvice | None:
+def _refuse(verdict: Diagnosis, setting: Resource, current: float | None) -> KnobAdvice | None:
     """Return advice for a diagnosis without a cause; None if there is a cause.
 
     The setting can stay if none of the possible causes depends on it; else there is no number.
     """
     if not verdict.refuses and verdict.primary.code is not FindingCode.INSUFFICIENT_DATA:
         return None
-    left = {one.code for one in verdict.open_causes}
-    if verdict.is_undecided and not left & _MOVED_BY[setting]:
+    if verdict.is_undecided and all(rule_for(cause.code).fixed_by != setting for cause in verdict.open_causes):
         return keep_setting(current, "another value would fix none of the possible causes")
     return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=verdict.primary.summary)
 

@@ -6,53 +6,16 @@ to the workers as long as a reconcile takes the same time.
 """
 
 import math
-from collections.abc import Callable
 
-from advisor.diagnosis.causes import (
-    best_workers,
-    calls_never_end,
-    flag_reaches,
-    levelled_off,
-    peak_workers,
-    stuck_workers,
-)
-from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.causes import calls_never_end, flag_reaches, levelled_off, stuck_workers
+from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
-from advisor.model.finding import FindingCode, Severity
+from advisor.model.finding import Severity
 from advisor.model.formatting import format_value
+from advisor.model.policy import Policy
 from advisor.model.signals import ControllerSignals
-from advisor.recommend.policy import Policy
-
-_RAISES = frozenset({FindingCode.WORKERS_SATURATED, FindingCode.EXTERNAL_CALL_SLOW})
-_GUARDS = frozenset(
-    {
-        FindingCode.CPU_LIMITED,
-        FindingCode.MEMORY_LIMITED,
-        FindingCode.API_SERVER_SLOW,
-        FindingCode.CLIENT_THROTTLED,
-    }
-)
-"""Findings that forbid a raise even where another comes first: more workers would only share what is short."""
-_HOLDS = {
-    FindingCode.CLIENT_THROTTLED: "the client limiter delays the workers; more workers would wait in it as well",
-    FindingCode.API_SERVER_SLOW: "the API server is slow; more parallel requests would make it slower",
-    FindingCode.HOT_KEY: "one key takes the time, and two workers never reconcile the same key at the same time",
-    FindingCode.ERROR_RETRIES: "failures dominate; more workers would only fail faster",
-    FindingCode.WRITE_CONFLICTS: "conflicts are not caused or cured by the number of workers",
-    FindingCode.CPU_LIMITED: "the CPU quota stops all workers; raise it first and measure again",
-    FindingCode.RESYNC_LOAD: "the initial list drains by itself; judge the setting under load",
-    FindingCode.BOTTLENECK_ELSEWHERE: "the operator is idle; clusters wait for something else",
-    FindingCode.CACHE_LAG: "the operator is idle and waits for its cache to show Pods",
-    FindingCode.HEALTHY: "keys are processed without delay",
-    FindingCode.NOT_LEADER: "the operator keeps restarting; fix that before you tune anything",
-    FindingCode.MEMORY_LIMITED: "each busy worker needs memory of its own; raise the memory limit first",
-    FindingCode.QUEUE_LIMITER_BOUND: "the queue's own retry bucket is the limit, whatever the workers do",
-    FindingCode.PRIORITY_STARVATION: "changes keep the workers busy; low-priority keys need free ones",
-    FindingCode.SETTING_NOT_APPLIED: "the setting does not take effect; find out why before it is changed",
-    FindingCode.METRICS_MISSING: "series that would show the cause are missing; complete the metrics first",
-}
 
 
 def offered_workers(controller: ControllerSignals, profile: Profile = KUBERAY) -> float | None:
@@ -91,11 +54,10 @@ def needed_workers(controller: ControllerSignals, policy: Policy, profile: Profi
 def concurrency_advice(verdict: Diagnosis, policy: Policy) -> KnobAdvice:
     """Return advice on the number of workers, from the verdict's episode."""
     current = verdict.case.signals.settings.concurrency.value
-    primary = verdict.primary
-    lower = _LOWERS.get(primary.code)
+    lower = rule_for(verdict.primary.code).lower_workers
     if lower is not None:
-        return lower(verdict, current, policy)
-    held = _reason_tokeep_setting(verdict)
+        return lower(verdict.case, current, policy)
+    held = _find_reason_to_keep(verdict)
     if held is not None:
         return keep_setting(current, held)
     if current is None:
@@ -104,29 +66,40 @@ def concurrency_advice(verdict: Diagnosis, policy: Policy) -> KnobAdvice:
     return _raise(verdict, current, policy)
 
 
-def _reason_tokeep_setting(verdict: Diagnosis) -> str | None:
+def _find_reason_to_keep(verdict: Diagnosis) -> str | None:
     """Return why more workers would not help; None if they would."""
-    primary = verdict.primary
-    if primary.code not in _RAISES or primary.severity is Severity.INFO:
-        return _HOLDS.get(primary.code, primary.summary)
-    stuck = max((stuck_workers(one) for one in verdict.case.signals.controllers), default=0.0)
+    primary, rule = verdict.primary, rule_for(verdict.primary.code)
+    if not (rule.is_bottleneck and rule.fixed_by == "concurrency") or primary.severity is Severity.INFO:
+        return rule.keep_workers or primary.summary
+    stuck = max((stuck_workers(controller) for controller in verdict.case.signals.controllers), default=0.0)
     if stuck >= 1.0:
         return f"{stuck:.0f} workers are blocked by reconciles that never end; more workers would be blocked as well"
     if calls_never_end(verdict.case):
         return "calls to others time out; more workers would wait for them as well"
-    level = next((one for one in verdict.case.signals.controllers if levelled_off(one, verdict.case.thresholds)), None)
+    level = next(
+        (
+            controller
+            for controller in verdict.case.signals.controllers
+            if levelled_off(controller, verdict.case.thresholds)
+        ),
+        None,
+    )
     if level is not None:
         return f"by the measured points {level.controller} gets no more done with more workers"
-    guard = next((one for one in verdict.findings if one.code in _GUARDS and one.severity is not Severity.INFO), None)
-    return None if guard is None else _HOLDS[guard.code]
+    for finding in verdict.findings:
+        if (rule := rule_for(finding.code)).forbids_more_workers and finding.severity is not Severity.INFO:
+            return rule.keep_workers or finding.summary
+    return None
 
 
 def _raise(verdict: Diagnosis, current: float, policy: Policy) -> KnobAdvice:
     signals = verdict.case.signals
     needs = [
-        (need, one) for one in signals.controllers if (need := needed_workers(one, policy, signals.profile)) is not None
+        (need, controller)
+        for controller in signals.controllers
+        if (need := needed_workers(controller, policy, signals.profile)) is not None
     ]
-    reached = [(need, one) for need, one in needs if flag_reaches(signals, one.controller)]
+    reached = [(need, controller) for need, controller in needs if flag_reaches(signals, controller.controller)]
     if not reached and needs:
         return keep_setting(current, f"the flag does not reach the workers of {needs[0][1].controller} in this release")
     if not reached:
@@ -145,7 +118,7 @@ def _raise(verdict: Diagnosis, current: float, policy: Policy) -> KnobAdvice:
         reason = f"{controller} needs {wanted:.0f} workers for a wait of {policy.wait_target_seconds:g} s"
         if worth < wanted:
             reason = f"keys of {controller} wait so briefly that one more worker would hardly shorten it"
-        others = [one.controller for _, one in needs if not flag_reaches(signals, one.controller)]
+        others = [controller.controller for _, controller in needs if not flag_reaches(signals, controller.controller)]
         if others:
             reason += f"; the flag does not reach {', '.join(others)} in this release"
         return keep_setting(current, reason)
@@ -173,43 +146,3 @@ def _get_worthwhile_workers(controller: ControllerSignals, current: float, polic
     while workers < current * policy.largest_step and wait * current / (workers * (workers + 1.0)) >= smallest:
         workers += 1.0
     return math.inf if workers >= current * policy.largest_step else workers
-
-
-def _back_to_best(verdict: Diagnosis, current: float | None, _: Policy) -> KnobAdvice:
-    """Advise the number of workers with the highest measured throughput."""
-    case = verdict.case
-    best = [found for one in case.signals.controllers if (found := best_workers(one, case.thresholds)) is not None]
-    reason = f"{best[0]:g} workers got more done than the present number"
-    return KnobAdvice(direction=Direction.LOWER, current=current, value=best[0], reason=reason)
-
-
-def _lower_for_memory(verdict: Diagnosis, current: float | None, policy: Policy) -> KnobAdvice:
-    """Advise no more workers than the load needs after a kill for memory."""
-    case = verdict.case
-    busy = max((one.busy_workers_mean.or_else(0.0) for one in case.signals.controllers), default=0.0)
-    needed = math.ceil(busy / policy.target_utilisation - 1e-9)
-    killed = case.whole.process.oom_kills.at_least(1.0)
-    if not killed or current is None or needed <= 1 or needed >= current:
-        return keep_setting(current, _HOLDS[FindingCode.MEMORY_LIMITED])
-    reason = f"the load needs {needed} workers; at peaks all {current:.0f} need memory at the same time"
-    return KnobAdvice(direction=Direction.LOWER, current=current, value=float(needed), reason=reason)
-
-
-def _lower(verdict: Diagnosis, current: float | None, policy: Policy) -> KnobAdvice:
-    peak = max(
-        (peak_workers(one, verdict.case.thresholds) or 0.0 for one in verdict.case.whole.controllers),
-        default=0.0,
-    )
-    value = max(policy.fewest_workers, float(math.ceil(peak * policy.lower_headroom)))
-    if current is None or value >= current:
-        return keep_setting(current, "the workers seen busy leave no room to lower it")
-    reason = f"at most {peak:.0f} workers were seen busy; {value:.0f} leaves {policy.lower_headroom:g} x that"
-    return KnobAdvice(direction=Direction.LOWER, current=current, value=value, reason=reason)
-
-
-_LOWERS: dict[FindingCode, Callable[[Diagnosis, float | None, Policy], KnobAdvice]] = {
-    FindingCode.OVER_PROVISIONED: _lower,
-    FindingCode.CONTENTION: _back_to_best,
-    FindingCode.MEMORY_LIMITED: _lower_for_memory,
-}
-"""Findings after which fewer workers may be the answer."""

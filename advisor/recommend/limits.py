@@ -8,12 +8,12 @@ c / s requests a second.
 import math
 
 from advisor.diagnosis.causes import requests_refused
-from advisor.diagnosis.engine import Diagnosis
+from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.knowledge.versions import lookup
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
-from advisor.model.finding import FindingCode, Severity
-from advisor.model.signals import OperatorSignals
-from advisor.recommend.policy import Policy
+from advisor.model.finding import Severity
+from advisor.model.policy import Policy
+from advisor.signals.operator_signals import OperatorSignals
 
 _TESTED_QPS = 100.0
 """KubeRay's own default since 1.5, so it is safe to go up to it in one step."""
@@ -77,7 +77,8 @@ def _keep_after_refusals(verdict: Diagnosis, current: float | None, policy: Poli
 
 def _limiter_binds(verdict: Diagnosis) -> bool:
     return any(
-        one.code is FindingCode.CLIENT_THROTTLED and one.severity is not Severity.INFO for one in verdict.findings
+        rule_for(finding.code).fixed_by == "limiter" and finding.severity is not Severity.INFO
+        for finding in verdict.findings
     )
 
 

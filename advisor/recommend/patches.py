@@ -204,7 +204,7 @@ def _deployment_patches(
     yaml_name, yaml_container = _quote_for_yaml(deployment.name), _quote_for_yaml(deployment.container)
     patches = []
     if flags:
-        lines = ",\n".join(f"  {json.dumps(one)}" for one in _argument_operations(deployment, flags))
+        lines = ",\n".join(f"  {json.dumps(operation)}" for operation in _argument_operations(deployment, flags))
         title = f"{command} --type=json --patch-file FILE"
         patches.append(Patch(kind="deployment-args", title=title, text=f"[\n{lines}\n]\n"))
     if limits:

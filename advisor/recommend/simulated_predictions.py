@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 import msgspec
 
 from advisor.model.advice import Advice, Direction, Prediction
-from advisor.recommend.policy import Policy
+from advisor.model.policy import Policy
 from advisor.simulator.calibration import UNKNOWN_REQUEST_SECONDS, RandomSource, calibrate, describe_assumed_capacity
 from advisor.simulator.forecast import Forecast, forecast, make_forecast_task
 from advisor.simulator.operating_point import MeasuredFigures, OperatingPoint
@@ -21,7 +21,7 @@ _DRAWS = 12
 _CLOSE = 0.25
 """Largest relative difference between the simulated and the measured present."""
 _NOISE_SECONDS = 0.2
-_LEAST_SECONDS = 0.001
+_MIN_SECONDS = 0.001
 """Times that are and stay shorter are not reported."""
 _METHOD = "runs of a simulated operator calibrated on what was measured; low and high are an 80 % interval"
 _GUESS = "; so far beyond the workers that were measured that it is a guess: measure again after each step"
@@ -40,8 +40,8 @@ def simulate_advice(
 ) -> SimulatedAdvice | None:
     """Simulate the advised settings; None without a change, or if the present is not reproduced."""
     load = point.workload
-    created = sum(one.workers + 1 for one in load.arrivals) + sum(one.workers for one in load.scalings)
-    standing = sum(one.workers + 1 for one in load.existing)
+    created = sum(arrival.workers + 1 for arrival in load.arrivals) + sum(scaling.workers for scaling in load.scalings)
+    standing = sum(cluster.workers + 1 for cluster in load.existing)
     if not advice.changes_settings or not created or created + standing > policy.most_simulated_pods:
         return None
     calibration = calibrate([point], random)
@@ -55,7 +55,7 @@ def simulate_advice(
         return None
     if calibration.only_settings is not None:
         return SimulatedAdvice(_add_action(advice, UNKNOWN_REQUEST_SECONDS), predictions=())
-    advice = _take_fewest_workers(advice, lambda one: _cost(run(_settings(point.settings, one)).result), policy)
+    advice = _take_fewest_workers(advice, lambda fewer: _cost(run(_settings(point.settings, fewer)).result), policy)
     made = run(_settings(point.settings, advice), _DRAWS)
     if made.assumes_capacity:
         advice = _add_action(advice, describe_assumed_capacity(calibration.world))
@@ -129,7 +129,7 @@ def _predictions(made: Forecast, now: RunResult, measured: MeasuredFigures) -> I
     }
     for quantity, present in names.items():
         estimate = made.estimate("makespan_seconds" if quantity == "drain_seconds" else quantity)
-        if estimate is None or present is None or max(estimate.value, present) < _LEAST_SECONDS:
+        if estimate is None or present is None or max(estimate.value, present) < _MIN_SECONDS:
             continue
         yield Prediction(
             quantity=quantity,
@@ -146,7 +146,7 @@ def _predictions(made: Forecast, now: RunResult, measured: MeasuredFigures) -> I
 
 def _rates(then: RunResult, now: RunResult, measured: MeasuredFigures, method: str) -> Iterator[Prediction]:
     """Yield rates of requests and CPU, which rise as the same work takes less time."""
-    before, after = (sum(sent.requests for sent in one.requests) / one.run_seconds for one in (now, then))
+    before, after = (sum(sent.requests for sent in result.requests) / result.run_seconds for result in (now, then))
     yield _between("api_requests_per_second", "per_second", before, after, method)
     if measured.cpu_seconds is not None and now.cpu_seconds > 0.0:
         cores = measured.cpu_seconds / now.run_seconds

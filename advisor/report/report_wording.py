@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
+from advisor.diagnosis.engine import rule_for
 from advisor.knowledge.profile import KUBERAY_NAME
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction
 from advisor.model.finding import Check, Evidence, Finding, FindingCode
@@ -59,7 +60,6 @@ _BUDGET = (
     ("external", "external calls"),
     ("rest", "unexplained"),
 )
-_NO_SETTING_HELPS = frozenset({FindingCode.BOTTLENECK_ELSEWHERE, FindingCode.ERROR_RETRIES})
 _MOST_KEYS = 5
 _FEWEST_SHOWN_SHARE = 0.01
 _CHECK_MARKS = {False: "ruled out", True: "refuted", None: "not known"}
@@ -130,7 +130,7 @@ def summarise_advice(report: Report) -> str:
     knobs = report.advice.knobs()
     changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if _changes(knob)]
     first = report.findings[0]
-    if changed and first.until is None and first.code in _NO_SETTING_HELPS:
+    if changed and first.until is None and rule_for(first.code).is_about_stuck_objects:
         return f"No operator setting helps this. For the load on the operator, set {', '.join(changed)}."
     if changed:
         return f"Set {', '.join(changed)}; keep the rest."

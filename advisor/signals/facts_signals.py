@@ -29,12 +29,12 @@ from advisor.model.signals import (
     Figures,
     KeyLoad,
     LogSignals,
-    OperatorSignals,
     PriorityDepth,
     ProcessSignals,
     TimeBudget,
 )
 from advisor.signals.episodes import CutRules
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.time_budget import inferred_write_seconds, time_budget
 
 _Group = TypeVar("_Group", bound=msgspec.Struct)

@@ -10,7 +10,7 @@ from advisor.model.demand_trace import DemandTrace
 from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.settings import Settings
 from advisor.model.signal import Unit, Window
-from advisor.model.signals import Episode, OperatorSignals
+from advisor.model.signals import Episode
 from advisor.model.source_data import SeriesStore, Setup
 from advisor.model.start import ClusterStart
 from advisor.signals.binned_series import Intervals, round_value
@@ -30,6 +30,7 @@ from advisor.signals.log_signals import (
     namespace_loads,
 )
 from advisor.signals.object_timeline import ObjectTimeline
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.process import ProcessSeries
 from advisor.signals.series_names import CORE_SERIES
 from advisor.signals.settings import get_flag_concurrency, resolve_settings

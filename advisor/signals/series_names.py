@@ -1,73 +1,93 @@
 """Names of the series that the signals need, and of those that are stored of a sidecar (docs/sidecar.md)."""
 
-from typing import Final
+import enum
+from collections.abc import Mapping
+from typing import Final, NamedTuple
 
 from advisor.model.source_data import Selection
 
 
-def _histogram(name: str) -> tuple[str, str, str]:
-    return f"{name}_bucket", f"{name}_sum", f"{name}_count"
+class Scope(enum.Enum):
+    """What a series is about; a query to a store selects each scope by other labels."""
+
+    CONTROLLER = enum.auto()
+    PROCESS = enum.auto()
+    SCRAPE = enum.auto()
+    CONTAINER = enum.auto()
+    RAY_OBJECTS = enum.auto()
+    API_SERVER = enum.auto()
 
 
-API_SERVER_SERIES = {
-    "apiserver_request_duration_seconds_sum": ("verb", "instance"),
-    "apiserver_request_duration_seconds_count": ("verb", "instance"),
-    "apiserver_request_total": ("code", "instance"),
+class SeriesFamily(NamedTuple):
+    """A metric that is read."""
+
+    name: str
+    scope: Scope
+    suffixes: tuple[str, ...] = ("",)
+    """The series to read of a histogram."""
+    sum_by: tuple[str, ...] = ()
+    """The labels to keep of Ray objects and the API server. Counters need the instance: they reset with it."""
+    matchers: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    """Labels and their values, of which a store is asked for the API server's series."""
+
+
+_MEAN: Final = ("_sum", "_count")
+_HISTOGRAM: Final = ("_bucket", *_MEAN)
+_WRITES: Final = (
+    ("verb", ("APPLY", "PATCH", "POST", "PUT")),
+    ("resource", ("pods", "rayclusters", "rayjobs", "rayservices", "services")),
+)
+
+FAMILIES: Final = (
+    SeriesFamily("controller_runtime_reconcile_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_errors_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_terminal_reconcile_errors_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_panics_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_timeouts_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_max_concurrent_reconciles", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_active_workers", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_time_seconds", Scope.CONTROLLER, _HISTOGRAM),
+    SeriesFamily("workqueue_depth", Scope.CONTROLLER),
+    SeriesFamily("workqueue_adds_total", Scope.CONTROLLER),
+    SeriesFamily("workqueue_retries_total", Scope.CONTROLLER),
+    SeriesFamily("workqueue_unfinished_work_seconds", Scope.CONTROLLER),
+    SeriesFamily("workqueue_longest_running_processor_seconds", Scope.CONTROLLER),
+    SeriesFamily("workqueue_queue_duration_seconds", Scope.CONTROLLER, _MEAN),
+    SeriesFamily("workqueue_work_duration_seconds", Scope.CONTROLLER, _MEAN),
+    SeriesFamily("rest_client_requests_total", Scope.PROCESS),
+    SeriesFamily("rest_client_request_duration_seconds", Scope.PROCESS, _MEAN),
+    SeriesFamily("rest_client_rate_limiter_duration_seconds", Scope.PROCESS, _HISTOGRAM),
+    SeriesFamily("rest_client_request_retries_total", Scope.PROCESS),
+    SeriesFamily("leader_election_master_status", Scope.PROCESS),
+    SeriesFamily("process_cpu_seconds_total", Scope.PROCESS),
+    SeriesFamily("process_resident_memory_bytes", Scope.PROCESS),
+    SeriesFamily("process_start_time_seconds", Scope.PROCESS),
+    SeriesFamily("up", Scope.SCRAPE),
+    SeriesFamily("container_cpu_usage_seconds_total", Scope.CONTAINER),
+    SeriesFamily("container_cpu_cfs_periods_total", Scope.CONTAINER),
+    SeriesFamily("container_cpu_cfs_throttled_periods_total", Scope.CONTAINER),
+    SeriesFamily("container_cpu_cfs_throttled_seconds_total", Scope.CONTAINER),
+    SeriesFamily("container_memory_working_set_bytes", Scope.CONTAINER),
+    SeriesFamily("kube_pod_container_resource_limits", Scope.CONTAINER),
+    SeriesFamily("kuberay_cluster_info", Scope.RAY_OBJECTS, sum_by=("owner_kind", "instance", "pod")),
+    SeriesFamily("kuberay_cluster_condition_provisioned", Scope.RAY_OBJECTS, sum_by=("condition", "instance", "pod")),
+    SeriesFamily("kuberay_job_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
+    SeriesFamily("kuberay_service_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
+    SeriesFamily("apiserver_request_duration_seconds", Scope.API_SERVER, _MEAN, ("verb", "instance"), _WRITES),
+    SeriesFamily(
+        "apiserver_request_total", Scope.API_SERVER, sum_by=("code", "instance"), matchers=(("code", ("429",)),)
+    ),
+)
+SERIES: Final[Mapping[str, SeriesFamily]] = {
+    family.name + suffix: family for family in FAMILIES for suffix in family.suffixes
 }
-"""Names and the labels to keep. The instance is kept because its counters reset at the same time."""
-_CONTROLLER = (
-    "controller_runtime_reconcile_total",
-    "controller_runtime_reconcile_errors_total",
-    "controller_runtime_terminal_reconcile_errors_total",
-    "controller_runtime_reconcile_panics_total",
-    "controller_runtime_reconcile_timeouts_total",
-    "controller_runtime_max_concurrent_reconciles",
-    "controller_runtime_active_workers",
-    *_histogram("controller_runtime_reconcile_time_seconds"),
-)
-_QUEUE = (
-    "workqueue_depth",
-    "workqueue_adds_total",
-    "workqueue_retries_total",
-    "workqueue_unfinished_work_seconds",
-    "workqueue_longest_running_processor_seconds",
-    "workqueue_queue_duration_seconds_sum",
-    "workqueue_queue_duration_seconds_count",
-    "workqueue_work_duration_seconds_sum",
-    "workqueue_work_duration_seconds_count",
-)
-_CLIENT = (
-    "rest_client_requests_total",
-    "rest_client_request_duration_seconds_sum",
-    "rest_client_request_duration_seconds_count",
-    *_histogram("rest_client_rate_limiter_duration_seconds"),
-    "rest_client_request_retries_total",
-)
-_PROCESS = (
-    "up",
-    "leader_election_master_status",
-    "process_cpu_seconds_total",
-    "process_resident_memory_bytes",
-    "process_start_time_seconds",
-    "container_cpu_usage_seconds_total",
-    "container_cpu_cfs_periods_total",
-    "container_cpu_cfs_throttled_periods_total",
-    "container_cpu_cfs_throttled_seconds_total",
-    "container_memory_working_set_bytes",
-    "kube_pod_container_resource_limits",
-)
-
-SELECTION = Selection(
-    names=frozenset((*_CONTROLLER, *_QUEUE, *_CLIENT, *_PROCESS)),
-    aggregated={
-        "kuberay_cluster_info": ("owner_kind", "instance", "pod"),
-        "kuberay_cluster_condition_provisioned": ("condition", "instance", "pod"),
-        "kuberay_job_info": ("instance", "pod"),
-        "kuberay_service_info": ("instance", "pod"),
-        **API_SERVER_SERIES,
-    },
+"""The family of each series that is read."""
+SELECTION: Final = Selection(
+    names=frozenset(name for name, family in SERIES.items() if not family.sum_by),
+    aggregated={name: family.sum_by for name, family in SERIES.items() if family.sum_by},
 )
 """The samples that a source has to read; series of single objects are summed."""
+API_SERVER_SERIES: Final = {name: family.sum_by for name, family in SERIES.items() if family.scope is Scope.API_SERVER}
 
 CORE_SERIES = (
     "controller_runtime_max_concurrent_reconciles",
@@ -81,7 +101,6 @@ CORE_SERIES = (
     "rest_client_requests_total",
 )
 """Series that every controller-runtime operator exposes; a missing one is a finding."""
-
 
 OTHER: Final = "other"
 """Object name in the sum of all keys without series of their own; its namespace is empty."""

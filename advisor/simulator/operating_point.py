@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from advisor.model.demand_trace import DemandTrace
-from advisor.model.signals import OperatorSignals
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.simulator.burst_contention import BurstContention, find_arrival_contention, find_burst_contention
 from advisor.simulator.hidden_limiter import find_hidden_limiter
 from advisor.simulator.parameters import OperatorSettings, QueueKind

@@ -8,15 +8,12 @@ import enum
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Final
 
 import msgspec
 
+from advisor.diagnosis.engine import rule_for
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.report import Report
-
-_NO_PROBLEM: Final = frozenset({FindingCode.HEALTHY, FindingCode.INSUFFICIENT_DATA})
-"""Codes without notices: no problem, or not enough data to judge."""
 
 
 class NoticeKind(enum.StrEnum):
@@ -109,7 +106,7 @@ def _present(findings: Iterable[Finding]) -> dict[FindingCode, Finding]:
     """Return findings by code, the most severe for each."""
     found: dict[FindingCode, Finding] = {}
     for one in findings:
-        if one.code in _NO_PROBLEM:
+        if not rule_for(one.code).needs_attention:
             continue
         if one.code not in found or one.severity.rank < found[one.code].severity.rank:
             found[one.code] = one

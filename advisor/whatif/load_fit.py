@@ -19,7 +19,8 @@ from advisor.diagnosis.case import Case
 from advisor.errors import NothingToAnalyseError
 from advisor.model.formatting import format_value
 from advisor.model.signal import Window
-from advisor.model.signals import ControllerSignals, Episode, EpisodeKind, OperatorSignals
+from advisor.model.signals import ControllerSignals, Episode, EpisodeKind
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.simulator.calibration import solve
 from advisor.simulator.operating_point import MeasuredFigures, OperatingPoint, get_settings
 from advisor.simulator.parameters import OperatorSettings, WorldParameters

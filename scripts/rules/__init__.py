@@ -15,16 +15,6 @@ ALERTS: Final[Mapping[str, Alert]] = MappingProxyType(
 )
 """All alerts by name."""
 
-WITHOUT: Final[Mapping[FindingCode, str]] = MappingProxyType(
-    {
-        FindingCode.OVER_PROVISIONED: (
-            "Idle workers cost almost nothing, so there is no urgent action; `KubeRayAdviceOpen` reports the advice."
-        ),
-        FindingCode.HEALTHY: "There is nothing to do.",
-    }
-)
-"""Findings without an alert, with the reason."""
-
 
 def alerts_of(code: FindingCode) -> tuple[Alert, ...]:
     """Return the alerts of a finding."""

@@ -2,10 +2,12 @@
 
 from typing import Final
 
+from advisor.diagnosis.findings import RULES
 from advisor.knowledge.reason_kinds import PAGES
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.reason import OPERATOR_KIND, ReasonKind
 from advisor.model.start import OPERATOR_PHASES
+from scripts.rules import operator_alerts, process_alerts
 from scripts.rules.model import Alert, Group
 from scripts.rules.recording import LIMITS
 
@@ -13,13 +15,6 @@ _SIDECAR: Final = "cluster, namespace, job, controller"
 _OPERATOR: Final = "cluster, namespace, job"
 _WHO: Final = "{{ $labels.job }} in {{ $labels.namespace }}"
 _SERVICE: Final = "cluster, namespace, job, operator"
-BY_SERVICE: Final = (
-    FindingCode.CONTENTION,
-    FindingCode.METRICS_MISREAD,
-    FindingCode.QUEUE_LIMITER_BOUND,
-    FindingCode.SETTING_NOT_APPLIED,
-)
-"""Findings that only an analysis can make and that deserve a ticket."""
 
 _KEYS: Final = (
     Alert(
@@ -248,28 +243,38 @@ _ADVICE: Final = (
         labels=("cluster", "namespace", "job", "operator", "setting"),
         need="service",
     ),
-    Alert(
-        name="KubeRayAdvisorFinding",
-        expr=(
-            f"max by ({_SERVICE}, code) (kuberay_advisor_finding{{"
-            f'code=~"{"|".join(code.value for code in BY_SERVICE)}",severity=~"critical|warning"}}) == 1'
-        ),
-        hold="30m",
-        severity=Severity.WARNING,
-        summary="The advisor has a finding that no single metric shows.",
-        description=(
-            "{{ $labels.operator }}: {{ $labels.code }}. `kuberay-advisor explain {{ $labels.code }}` and the "
-            "operator's page say what it means and what to do."
-        ),
-        labels=("cluster", "namespace", "job", "operator", "code"),
-        findings=BY_SERVICE,
-        need="service",
+)
+
+_OTHERS: Final = (
+    *(rule for group in (*operator_alerts.GROUPS, *process_alerts.GROUPS) for rule in group.rules),
+    *_KEYS,
+    *_HEALTH,
+    *_ADVICE,
+)
+_COVERED: Final = {code for alert in _OTHERS if isinstance(alert, Alert) for code in alert.findings}
+_UNCOVERED: Final = tuple(sorted(rule.code for rule in RULES if not rule.no_alert and rule.code not in _COVERED))
+"""Findings that only an analysis can make and that deserve a ticket."""
+_FINDING: Final = Alert(
+    name="KubeRayAdvisorFinding",
+    expr=(
+        f"max by ({_SERVICE}, code) (kuberay_advisor_finding{{"
+        f'code=~"{"|".join(code.value for code in _UNCOVERED)}",severity=~"critical|warning"}}) == 1'
     ),
+    hold="30m",
+    severity=Severity.WARNING,
+    summary="The advisor has a finding that no single metric shows.",
+    description=(
+        "{{ $labels.operator }}: {{ $labels.code }}. `kuberay-advisor explain {{ $labels.code }}` and the "
+        "operator's page say what it means and what to do."
+    ),
+    labels=("cluster", "namespace", "job", "operator", "code"),
+    findings=_UNCOVERED,
+    need="service",
 )
 
 GROUPS: Final = (
     Group("kuberay-advisor.alerts.keys", _KEYS),
     Group("kuberay-advisor.alerts.advisor", _HEALTH),
-    Group("kuberay-advisor.alerts.advice", _ADVICE),
+    Group("kuberay-advisor.alerts.advice", (*_ADVICE, _FINDING)),
 )
 """Alerts about keys, the advisor itself and its advice."""

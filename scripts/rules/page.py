@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Final
 
 from advisor.diagnosis.findings import RULES
-from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, WITHOUT, alerts_of
+from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, alerts_of
 from scripts.rules.model import NEEDS, Alert, Record
 from scripts.rules.rendering import GUIDE, Settings, runbook
 
@@ -98,7 +98,7 @@ def _findings() -> list[str]:
     rows = []
     for rule in RULES:
         alerts = ", ".join(f"[`{alert.name}`](#{alert.name.lower()})" for alert in alerts_of(rule.code))
-        code, why = rule.code.value, WITHOUT.get(rule.code, "")
+        code, why = rule.code.value, rule.no_alert
         rows.append(f"| [`{code}`](findings/{code}.md) | {alerts or 'none'} | {why} |\n")
     return rows
 

@@ -21,11 +21,11 @@ from advisor.model.signals import (
     ExternalSignals,
     KeyLoad,
     LogSignals,
-    OperatorSignals,
     PriorityDepth,
     ProcessSignals,
     TimeBudget,
 )
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.time_budget import inferred_write_seconds, time_budget
 
 _S = TypeVar("_S", bound=msgspec.Struct)

@@ -1,5 +1,6 @@
 """The decision table (docs/report.md), row by row: situation, primary finding, direction of each setting."""
 
+from pathlib import Path
 from typing import Final
 
 import msgspec
@@ -9,9 +10,9 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
+from advisor.model.policy import Policy
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.advise import make_advice
-from advisor.recommend.policy import Policy
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     budget,
@@ -323,7 +324,7 @@ def test_each_row_gives_its_finding_and_directions(row: Row) -> None:
     assert all(knob.reason for knob in knobs)
 
 
-def test_each_finding_is_in_the_table() -> None:
-    missing = {code for code in FindingCode if code not in {row.primary for row in ROWS}}
-    from_reasons = FindingCode.OPERATOR_FAILS  # see tests/reasons
-    assert missing == {FindingCode.METRICS_MISSING, FindingCode.METRICS_MISREAD, from_reasons}
+def test_each_finding_has_a_row_or_a_test_file_of_its_own() -> None:
+    tested = {path.stem.removeprefix("test_").upper() for path in Path(__file__).parent.glob("findings/test_*.py")}
+    missing = {code for code in FindingCode if code.name not in tested} - {row.primary for row in ROWS}
+    assert missing == {FindingCode.OPERATOR_FAILS}  # see tests/reasons

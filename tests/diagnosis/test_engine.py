@@ -13,9 +13,9 @@ from advisor.diagnosis.rule import Rule
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import UnknownNameError
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
-from advisor.recommend.policy import Policy
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     a_finding,
@@ -39,13 +39,8 @@ from tests.support import ROOT
 
 def ranked(*wanted: tuple[FindingCode, Severity, float], monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Codes in rank order of rules that always find the given."""
-    rules = [
-        Rule(
-            dataclasses.replace(RULES[0].page, code=code),
-            lambda _, code=code, severity=severity, lost=lost: a_finding(code, severity, lost_seconds=lost),
-        )
-        for code, severity, lost in wanted
-    ]
+    findings = {code: a_finding(code, severity, lost_seconds=lost) for code, severity, lost in wanted}
+    rules = (dataclasses.replace(rule, examine=lambda _, code=rule.code: findings.get(code)) for rule in RULES)
     monkeypatch.setattr(engine, "RULES", tuple(rules))
     return codes(diagnose(case()))
 
@@ -120,7 +115,8 @@ def test_no_matching_rule_gives_insufficient_data(monkeypatch: pytest.MonkeyPatc
 
 
 def test_waiting_with_only_info_findings_is_insufficient_data(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(engine, "RULES", (rule_for("write-conflicts"),))
+    rules = (rule if rule.code == "write-conflicts" else Rule(rule.page, role=rule.role) for rule in RULES)
+    monkeypatch.setattr(engine, "RULES", tuple(rules))
     one = case(saturated(), loaded_client(conflict_ratio=0.2, conflicts_per_second=1.0), key(share=0.1))
     assert codes(diagnose(one)) == ["insufficient-data", "write-conflicts"]
 

@@ -9,8 +9,8 @@ import pytest
 from advisor.analysis import load_facts
 from advisor.laws import derive_ranges
 from advisor.model.facts import Facts
-from advisor.model.signals import OperatorSignals
 from advisor.signals.facts_signals import FactsObservation
+from advisor.signals.operator_signals import OperatorSignals
 from tests.diagnosis.generated import KINDS, without_each
 
 

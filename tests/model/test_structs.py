@@ -42,6 +42,7 @@ from advisor.model.facts import (
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
 from advisor.model.fleet import FleetFinding, FleetForecast
 from advisor.model.gate import AllowedRange, AllowedRanges, CheckedFigure
+from advisor.model.policy import Policy
 from advisor.model.reason import Reason, ReasonKind, State, Statement, StatementSource
 from advisor.model.report import (
     EpisodeReport,
@@ -55,17 +56,10 @@ from advisor.model.report import (
 )
 from advisor.model.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
-from advisor.model.signals import (
-    ApiServerSignals,
-    Episode,
-    EpisodeKind,
-    Figures,
-    KeyLoad,
-    NamespaceLoad,
-    OperatorSignals,
-)
+from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
 from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Series, Setup, Subject
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
+from advisor.signals.operator_signals import OperatorSignals
 from tests.model import history_examples
 from tests.report import fleet_examples, whatif_examples
 from tests.signals.builders import controller, every, histogram, observations, record, requests
@@ -282,6 +276,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
         write_seconds_mean=measured(0.05, Unit.SECONDS, origin="o", window=WINDOW),
         rejected_per_second=missing(Unit.PER_SECOND, "none"),
     ),
+    Policy(),
     fleet_examples.example(),
     FleetFinding(code=FindingCode.HOT_KEY, severity=Severity.WARNING, lost_ratio=0.5),
     FleetForecast(then=1.0, low=0.5, high=2.0, simulated=True),

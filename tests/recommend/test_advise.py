@@ -10,9 +10,9 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.policy import Policy
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.advise import make_advice
-from advisor.recommend.policy import Policy
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     Value,

@@ -8,8 +8,8 @@ from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
 from advisor.model.facts import ScalingPoint
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.policy import Policy
 from advisor.recommend.concurrency import concurrency_advice, needed_workers, offered_workers
-from advisor.recommend.policy import Policy
 from tests.diagnosis.builders import (
     Given,
     a_finding,

@@ -3,8 +3,8 @@ import pytest
 
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.policy import Policy
 from advisor.recommend.limits import bucket_demand_per_second, burst_advice, qps_advice
-from advisor.recommend.policy import Policy
 from tests.diagnosis.builders import (
     Given,
     a_finding,

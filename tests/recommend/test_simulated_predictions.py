@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from advisor.model.advice import Advice, Direction, KnobAdvice
-from advisor.recommend.policy import Policy
+from advisor.model.policy import Policy
 from advisor.recommend.simulated_predictions import SimulatedAdvice, simulate_advice
 from advisor.simulator.operating_point import OperatingPoint
 from advisor.simulator.parameters import OperatorSettings

@@ -11,7 +11,7 @@ import yaml
 from advisor.diagnosis.findings import RULES as FINDINGS
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.finding import Severity
-from scripts.rules import ALERTS, WITHOUT, alerts_of
+from scripts.rules import ALERTS, alerts_of
 from scripts.rules.__main__ import main
 from scripts.rules.model import Alert
 from scripts.rules.rendering import Settings, expression, runbook, seconds
@@ -80,7 +80,7 @@ def test_time_scale_changes_durations_but_not_thresholds_or_names() -> None:
 
 @pytest.mark.parametrize("rule", FINDINGS, ids=lambda rule: rule.code.value)
 def test_each_finding_has_an_alert_or_a_reason(rule: Any) -> None:
-    assert bool(alerts_of(rule.code)) != (rule.code in WITHOUT)
+    assert bool(alerts_of(rule.code)) != bool(rule.no_alert)
 
 
 @pytest.mark.parametrize("alert", ALERTS.values(), ids=lambda alert: alert.name)

@@ -28,13 +28,13 @@ from advisor.model.signals import (
     ExternalSignals,
     KeyLoad,
     LogSignals,
-    OperatorSignals,
     PriorityDepth,
     ProcessSignals,
     TimeBudget,
 )
 from advisor.signals.episodes import CutRules
 from advisor.signals.facts_signals import FactsObservation
+from advisor.signals.operator_signals import OperatorSignals
 from tests.messages import Mentions
 
 HOUR: Final = 3600.0

@@ -1,14 +1,23 @@
 """The API server answers slowly or sheds load."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    LIKELY,
+    REMOTE,
+    SLIGHT,
+    Candidate,
+    estimate_request_seconds,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.signals import ApiServerSignals
 
 _PAGE = Page(
     code=FindingCode.API_SERVER_SLOW,
     title="The API server is slow or sheds load",
+    decisions=(Decision("Slow writes, or 429 responses", "check the API server"),),
     meaning=(
         "Reconciles take long because each write takes long at the API server, or because the server refuses part of "
         "the requests with 429 and the client waits as long as Retry-After demands. The operator is not the cause."
@@ -49,7 +58,9 @@ def _severity(case: Case) -> Severity:
         return Severity.INFO  # a single worker waits for latency, and a second one would help
     if case.harm is not Severity.INFO:
         return case.harm
-    mostly_busy = any(one.utilisation.at_least(case.thresholds.target_utilisation) for one in case.signals.controllers)
+    mostly_busy = any(
+        controller.utilisation.at_least(case.thresholds.target_utilisation) for controller in case.signals.controllers
+    )
     return Severity.WARNING if mostly_busy or causes.server_sheds_load(case) else Severity.INFO
 
 
@@ -114,4 +125,29 @@ def _server_evidence(server: ApiServerSignals | None) -> tuple[Evidence, ...]:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    if causes.api_slow(case) is not None:
+        return None
+    client, weight, reason = case.signals.client, SLIGHT, "how long the API server takes for a request is not known"
+    if causes.one_at_a_time(case):
+        weight = REMOTE  # a single worker waits for latency, and another one would help
+    elif client.request_seconds_mean.at_least(case.thresholds.slow_write_seconds):
+        weight, reason = LIKELY, "requests take long, at the API server or in the client's limiter"
+    elif client.request_seconds_p99.at_least(case.thresholds.wait_warning_seconds):
+        weight, reason = LIKELY, "some requests take seconds"
+    elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds:
+        weight, reason = EVEN, "each request takes a worker long, and the API server may be why"
+    figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
+    return Candidate(_PAGE.code, weight, reason, figures)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.WORKERS_SATURATED,),
+    suspect=_suspect,
+    causal_order=50,
+    forbids_more_workers=True,
+    keep_workers="the API server is slow; more parallel requests would make it slower",
+    as_new_limit="the API server is now the limit",
+)

@@ -4,8 +4,13 @@ import shlex
 from typing import NamedTuple
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    LIKELY,
+    Candidate,
+    name_figures,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
@@ -14,6 +19,7 @@ from advisor.model.start import OPERATOR_PHASES, START_PHASES, StartPhase, Unrea
 _PAGE = Page(
     code=FindingCode.BOTTLENECK_ELSEWHERE,
     title="Clusters wait for something other than the operator",
+    decisions=(Decision("Operator idle, Pods pending", "check scheduler, nodes, images"),),
     meaning=(
         "Clusters are not ready, and the operator has little to do: their Pods wait for a queue, the scheduler, a node "
         "or an image, or their containers do not start or stay up. The finding names the RayClusters that do not get "
@@ -208,4 +214,23 @@ def _checks(case: Case) -> tuple[Check, ...]:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    demand = case.signals.demand
+    waiting = max(demand.clusters_pending.or_else(0.0), demand.pods_pending.or_else(0.0))
+    if not waiting or case.waiting_is_known:
+        return None
+    reason = f"{waiting:.0f} objects exist and are pending, which the operator cannot change"
+    return Candidate(_PAGE.code, LIKELY, reason, name_figures(case, "queue_wait_seconds_mean"))
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    suspect=_suspect,
+    causal_order=120,
+    yields_to_bottleneck=True,
+    has_unrelated_waits=True,
+    is_about_stuck_objects=True,
+    lists_unready_clusters=True,
+    keep_workers="the operator is idle; clusters wait for something else",
+)

@@ -2,7 +2,7 @@
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import RAYCLUSTER_SETTLE_SECONDS
 from advisor.model.finding import Confidence, Finding, FindingCode
 from advisor.model.start import StartPhase
@@ -10,6 +10,7 @@ from advisor.model.start import StartPhase
 _PAGE = Page(
     code=FindingCode.CACHE_LAG,
     title="Groups are skipped until the cache catches up",
+    decisions=(Decision("Operator idle, Pods missing", "look for Terminating Pods"),),
     meaning=(
         "The operator remembers each Pod that it created or deleted until its cache shows it. While such an "
         "expectation is unmet the worker group is skipped: no error, no retry, workers idle. A delete has no time-out: "
@@ -126,4 +127,10 @@ def _skipped_groups(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+RULE = Rule(
+    _PAGE,
+    _examine,
+    yields_to_bottleneck=True,
+    has_unrelated_waits=True,
+    keep_workers="the operator is idle and waits for its cache to show Pods",
+)

@@ -1,8 +1,15 @@
 """The operator's own client limiter takes the workers' time."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    SLIGHT,
+    Candidate,
+    estimate_request_seconds,
+    name_figures,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
@@ -10,6 +17,7 @@ from advisor.model.signal import Unit
 _PAGE = Page(
     code=FindingCode.CLIENT_THROTTLED,
     title="The operator's own client limiter takes the time",
+    decisions=(Decision("Requests wait in the client limiter", limiter="raise"),),
     meaning=(
         "Requests wait in the operator's own token bucket (`--qps`, `--burst`) before they are sent. There is one "
         "bucket for each kind of object, so Pods can wait while the total rate looks harmless. A worker that waits "
@@ -68,8 +76,10 @@ def _severity(case: Case, share: float) -> Severity:
     working = case.busy_workers >= case.thresholds.idle_workers
     longest = max(
         (
-            max(signal.or_else(0.0) for signal in (one.longest_running_seconds, one.reconcile_seconds_p99))
-            for one in case.signals.controllers
+            max(
+                signal.or_else(0.0) for signal in (controller.longest_running_seconds, controller.reconcile_seconds_p99)
+            )
+            for controller in case.signals.controllers
         ),
         default=0.0,
     )
@@ -134,4 +144,31 @@ def _shown(value: float | None) -> str:
     return "unknown" if value is None else f"{value:g}"
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    """Likely if the workers, each with one request after the other, can send more than QPS."""
+    if causes.limiter_bound(case) is not None:
+        return None
+    qps = case.signals.settings.qps.value
+    quick = 0.0 < estimate_request_seconds(case) < case.thresholds.slow_write_seconds
+    weight, reason = SLIGHT if quick else EVEN, "QPS and the limiter's wait are not known"
+    if qps:
+        workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
+        most = max(1.0, workers) / case.thresholds.usual_write_seconds
+        weight = 0.9 * most / (most + qps)
+        reason = f"{workers:.0f} workers can send some {most:.0f} requests a second, and QPS is {qps:g}"
+    figures = ("client.limiter_wait_seconds_mean", "client.requests_per_second")
+    return Candidate(_PAGE.code, weight, reason, (*figures, *name_figures(case, "api_calls_per_reconcile")))
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.WORKERS_SATURATED,),
+    suspect=_suspect,
+    causal_order=40,
+    fixed_by="limiter",
+    is_bottleneck=True,
+    forbids_more_workers=True,
+    keep_workers="the client limiter delays the workers; more workers would wait in it as well",
+    as_new_limit="the operator's own client limiter is now the limit",
+)

@@ -1,13 +1,23 @@
 """More workers get less done."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    LONG_RECONCILE_SECONDS,
+    SLIGHT,
+    Candidate,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding, warning_at_least
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
+from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Evidence, Finding, FindingCode
+from advisor.model.formatting import format_value
+from advisor.model.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.CONTENTION,
     title="More workers get less done",
+    decisions=(Decision("Fewer workers were faster", "find the shared resource", concurrency="lower"),),
     meaning=(
         "Throughput has gone down as workers were added: they compete for something that gets slower when shared - a "
         "disk, a lock, an API server, a remote service."
@@ -22,13 +32,14 @@ _PAGE = Page(
     ),
     thresholds=("slower_with_more_ratio",),
 )
+_MANY_WORKERS = 8.0
 
 
 def _examine(case: Case) -> Finding | None:
     found = [
-        (one, best)
-        for one in case.signals.controllers
-        if (best := causes.best_workers(one, case.thresholds)) is not None
+        (controller, best)
+        for controller in case.signals.controllers
+        if (best := causes.best_workers(controller, case.thresholds)) is not None
     ]
     if not found:
         return None
@@ -54,4 +65,36 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    if case.signals.external.call_seconds_mean.known:
+        return None
+    for controller in case.signals.controllers:
+        workers = controller.max_concurrent_reconciles.or_else(1.0)
+        if workers > 1.0 and controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS) and not controller.scaling:
+            work = format_value(controller.work_seconds_mean.or_else(0.0), "seconds")
+            reason = f"{workers:.0f} workers may slow each other down: a reconcile takes {work}"
+            weight = EVEN if workers >= _MANY_WORKERS else SLIGHT
+            return Candidate(_PAGE.code, weight, reason, (f"controllers.{controller.controller}.scaling",))
+    return None
+
+
+def _lower_workers(case: Case, current: float | None, _: Policy) -> KnobAdvice:
+    """Advise the number of workers with the highest measured throughput."""
+    best = [
+        found
+        for controller in case.signals.controllers
+        if (found := causes.best_workers(controller, case.thresholds)) is not None
+    ]
+    reason = f"{best[0]:g} workers got more done than the present number"
+    return KnobAdvice(direction=Direction.LOWER, current=current, value=best[0], reason=reason)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.WORKERS_SATURATED,),
+    suspect=_suspect,
+    causal_order=60,
+    fixed_by="concurrency",
+    lower_workers=_lower_workers,
+)

@@ -1,13 +1,22 @@
 """A CPU quota stops the operator."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    REMOTE,
+    SLIGHT,
+    USUAL_CALLS,
+    Candidate,
+    estimate_request_seconds,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding, warning_at_least
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.CPU_LIMITED,
     title="A CPU quota stops the operator",
+    decisions=(Decision("CPU is throttled", "raise the CPU limit"),),
     meaning=(
         "The container uses its whole CPU limit and the kernel stops it for part of each period. All workers stop at "
         "the same time, so the operator measures slow reconciles and slow requests. KubeRay's chart limits the "
@@ -26,6 +35,9 @@ _PAGE = Page(
     ),
     thresholds=("cpu_used_ratio", "cpu_throttled_ratio", "idle_workers"),
 )
+_HALF_EXPLAINED = 0.4
+"""A weight that is enough for a question, but not to put a finding by exclusion in doubt."""
+_SMALL_QUOTA_CORES = 0.2
 
 
 def _examine(case: Case) -> Finding | None:
@@ -60,4 +72,43 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    if causes.cpu_bound(case) is not None:
+        return None
+    quota = case.signals.process.cpu_limit_cores.value
+    slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.backlogged
+    slow |= _time_is_unexplained(case) and not case.signals.external.call_seconds_mean.known
+    if causes.api_slow(case) and not causes.server_sheds_load(case):
+        weight = EVEN  # both make requests look slow
+    elif slow:
+        weight = _HALF_EXPLAINED
+    else:
+        weight = SLIGHT if quota is not None and quota <= _SMALL_QUOTA_CORES else REMOTE
+    known = f"the CPU limit is {quota:g} cores" if quota else "CPU limit and use are not known"
+    reason = f"{known}, and it is not known whether the process is throttled"
+    return Candidate(_PAGE.code, weight, reason, ("process.cpu_throttled_ratio", "process.cpu_cores"))
+
+
+def _time_is_unexplained(case: Case) -> bool:
+    """Whether reconciles take long and known requests explain less than half of it."""
+    client = case.signals.client
+    return client.request_seconds_mean.known and any(
+        controller.work_seconds_mean.at_least(USUAL_CALLS * case.thresholds.slow_write_seconds)
+        and controller.api_calls_per_reconcile.or_else(USUAL_CALLS) * client.request_seconds_mean.or_else(0.0)
+        < (1.0 - case.thresholds.external_share) * controller.work_seconds_mean.or_else(0.0)
+        for controller in case.signals.controllers
+    )
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.WORKERS_SATURATED, FindingCode.API_SERVER_SLOW, FindingCode.HEALTHY),
+    suspect=_suspect,
+    causal_order=30,
+    fixed_by="cpu",
+    is_bottleneck=True,
+    forbids_more_workers=True,
+    keep_workers="the CPU quota stops all workers; raise it first and measure again",
+    as_new_limit="the CPU quota is now the limit",
+)

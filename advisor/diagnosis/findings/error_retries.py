@@ -1,13 +1,21 @@
 """Reconciles fail and are retried."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    REMOTE,
+    SLIGHT,
+    Candidate,
+    name_figures,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.ERROR_RETRIES,
     title="Reconciles fail and are retried",
+    decisions=(Decision("Reconciles fail and retry", "fix the error"),),
     meaning=(
         "A large part of the reconciles fails and is retried with a growing delay (5 ms doubling to 1000 s a key). "
         "While a key is in backoff it is in no gauge: depth is near zero and workers are idle, yet nothing moves."
@@ -40,7 +48,7 @@ def _examine(case: Case) -> Finding | None:
     if ratio is None or not causes.errors_dominate(case):
         return None
     signals = case.signals
-    worst = max(signals.controllers, key=lambda one: one.errors_per_second.or_else(0.0))
+    worst = max(signals.controllers, key=lambda controller: controller.errors_per_second.or_else(0.0))
     unready = signals.demand.unready_cluster_seconds.or_else(0.0)
     from_log = signals.log.control_flow_errors.known
     shown = [
@@ -80,4 +88,22 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    if causes.errors_dominate(case) is not None:
+        return None
+    weight, reason = REMOTE if case.backlogged else SLIGHT, "how many reconciles fail is not known"
+    if case.signals.external.timeouts_per_second.at_least(0.001):
+        weight, reason = EVEN, "calls to other services fail"
+    return Candidate(_PAGE.code, weight, reason, name_figures(case, "error_ratio"))
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.WORKERS_SATURATED, FindingCode.HEALTHY),
+    suspect=_suspect,
+    causal_order=70,
+    has_unrelated_waits=True,
+    is_about_stuck_objects=True,
+    keep_workers="failures dominate; more workers would only fail faster",
+)

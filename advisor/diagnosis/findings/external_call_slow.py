@@ -1,13 +1,22 @@
 """Workers wait for external calls, such as those to Ray dashboards."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    LIKELY,
+    LONG_RECONCILE_SECONDS,
+    REMOTE,
+    Candidate,
+    name_figures,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.EXTERNAL_CALL_SLOW,
     title="Workers wait for slow external calls",
+    decisions=(Decision("Workers wait for Ray dashboards", "fix the slow heads", concurrency="raise"),),
     meaning=(
         "RayJob and RayService reconciles call the Ray dashboard or Serve over HTTP while they occupy a worker. These "
         "calls are in no `rest_client_*` series and pass no limiter. Slow or dead heads keep workers busy while the "
@@ -56,7 +65,7 @@ def _examine(case: Case) -> Finding | None:
     if not causes.external_bound(case):
         return None
     signals = case.signals
-    worst = max(case.external_controllers, key=lambda one: one.busy_worker_seconds.or_else(0.0))
+    worst = max(case.external_controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0))
     measured = signals.budget.external.known
     share = signals.budget.external.or_else(causes.external_controllers_busy_share(case))
     if causes.calls_never_end(case):
@@ -92,4 +101,32 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    signals = case.signals
+    outside = [
+        controller for controller in signals.controllers if not signals.profile.stays_inside(controller.controller)
+    ]
+    if causes.external_bound(case) or not outside or signals.budget.external.known:
+        return None
+    weight, reason = REMOTE, "the operator may call other services, and no series shows it"
+    if signals.external.call_seconds_mean.known:
+        weight, reason = LIKELY, "reconciles call something outside the cluster's API"
+    elif any(
+        controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS)
+        or controller.longest_running_seconds.at_least(LONG_RECONCILE_SECONDS)
+        for controller in outside
+    ):
+        weight, reason = EVEN, "reconciles run for longer than requests and CPU usually explain"
+    figures = ("external.call_seconds_mean", *name_figures(case, "reconcile_seconds_mean"))
+    return Candidate(_PAGE.code, weight, reason, figures)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    suspect=_suspect,
+    causal_order=130,
+    fixed_by="concurrency",
+    is_bottleneck=True,
+    as_new_limit="slow external calls are now the limit",
+)

@@ -1,8 +1,14 @@
 """One key takes most of the busy time, and workers cannot share it."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    LIKELY,
+    REMOTE,
+    Candidate,
+    name_figures,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.signals import KeyLoad
@@ -10,6 +16,7 @@ from advisor.model.signals import KeyLoad
 _PAGE = Page(
     code=FindingCode.HOT_KEY,
     title="One key takes the time",
+    decisions=(Decision("One key causes the load", "find its writer"),),
     meaning=(
         "One object causes most of the work: a very large cluster that is scaled, or an object that another client "
         "writes to all the time. Its reconciles run one after another, whatever the number of workers. If its key "
@@ -132,4 +139,30 @@ def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
     return f"{name} takes most of the time by itself, and two workers never reconcile the same key at the same time."
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    if case.hottest is not None or case.backlogged or not case.signals.controllers:
+        return None
+    limits, objects = case.thresholds, sum(count.or_else(0.0) for count in case.signals.demand.objects.values())
+    least = objects * limits.hot_key_per_second if objects else limits.hot_key_loop_per_second
+    by_timers = sum(
+        controller.reconciles.or_else(0.0) * controller.requeue_after_ratio.or_else(0.0)
+        for controller in case.signals.controllers
+        if case.signals.profile.program(controller.controller) is not None
+    )
+    weight, reason = REMOTE, "the load of single keys is not known"
+    if case.reconciles - by_timers >= least * case.signals.window.seconds and causes.foreign_writer(case):
+        weight, reason = LIKELY, "reconciles come far more often than the operator writes"
+    figures = name_figures(case, "hottest_key_share", "reconciles_per_second", "distinct_keys")
+    return Candidate(_PAGE.code, weight, reason, figures)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.HEALTHY,),
+    suspect=_suspect,
+    causal_order=90,
+    yields_to_bottleneck=True,
+    has_unrelated_waits=True,
+    keep_workers="one key takes the time, and two workers never reconcile the same key at the same time",
+)

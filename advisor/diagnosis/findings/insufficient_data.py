@@ -2,14 +2,18 @@
 
 from collections.abc import Sequence
 
-from advisor.diagnosis.candidates import Candidate, best_questions
+from advisor.diagnosis.candidates import (
+    Candidate,
+    best_questions,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, evidence, finding, warning_at_least
+from advisor.diagnosis.rule import Decision, Page, Role, Rule, evidence, finding, warning_at_least
 from advisor.model.finding import Evidence, Finding, FindingCode
 
 _PAGE = Page(
     code=FindingCode.INSUFFICIENT_DATA,
     title="Too little was observed",
+    decisions=(Decision("Too little data", "collect more", concurrency="no number", limiter="no number"),),
     meaning=(
         "There are too few samples, or the figures fit several causes that ask for different settings. The report "
         "names the likeliest ones and the figure that would decide between them."
@@ -26,7 +30,7 @@ _PAGE = Page(
 )
 
 
-_MOST_SHOWN = 3
+_MAX_SHOWN = 3
 
 
 def _examine(case: Case) -> Finding | None:
@@ -55,7 +59,7 @@ def _examine(case: Case) -> Finding | None:
 def undecided(case: Case, candidates: Sequence[Candidate]) -> Finding:
     """Return the finding for figures that fit several causes, with the two likeliest."""
     waits = case.longest_waiting
-    likeliest = " or ".join(one.code.value for one in candidates[:2]) or "a cause that no figure here shows"
+    likeliest = " or ".join(candidate.code.value for candidate in candidates[:2]) or "a cause that no figure here shows"
     return finding(
         case,
         _PAGE,
@@ -64,11 +68,13 @@ def undecided(case: Case, candidates: Sequence[Candidate]) -> Finding:
         refuses=True,
         summary=f"The figures do not decide why. Most likely: {likeliest}.",
         shown=(
-            *(Evidence(text=f"{one.code.value}: {one.reason}") for one in candidates[:_MOST_SHOWN]),
+            *(Evidence(text=f"{candidate.code.value}: {candidate.reason}") for candidate in candidates[:_MAX_SHOWN]),
             *((evidence("queue wait, mean", waits.queue_wait_seconds_mean),) if waits is not None else ()),
         ),
-        next_steps=tuple(f"find out {one.figure}: {one.how}" for one in best_questions(candidates, case)),
+        next_steps=tuple(
+            f"find out {question.figure}: {question.how}" for question in best_questions(candidates, case)
+        ),
     )
 
 
-RULE = Rule(_PAGE, _examine)
+RULE = Rule(_PAGE, _examine, role=Role.ABOUT_DATA, needs_attention=False)

@@ -1,12 +1,22 @@
 """The operator runs into its memory limit."""
 
+import math
+
+from advisor.diagnosis.candidates import (
+    EVEN,
+    SLIGHT,
+    Candidate,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.MEMORY_LIMITED,
     title="The operator runs into its memory limit",
+    decisions=(Decision("OOM kills", "raise the memory limit", concurrency="keep or lower"),),
     meaning=(
         "The operator's working set is close to its memory limit, or the kernel has already killed it for memory. Each "
         "kill restarts it and puts every object into the queue. KubeRay caches every Pod of the watched namespaces "
@@ -26,6 +36,7 @@ _PAGE = Page(
     ),
     thresholds=("memory_used_ratio",),
 )
+_KEEP_WORKERS = "each busy worker needs memory of its own; raise the memory limit first"
 
 
 def _examine(case: Case) -> Finding | None:
@@ -62,4 +73,40 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    process = case.signals.process
+    if process.oom_kills.known or (process.memory_bytes.known and process.memory_limit_bytes.known):
+        return None
+    if case.signals.absent_series and not case.signals.controllers:
+        weight, reason = EVEN, "no controller has any series, as if the process never started to work"
+    elif process.restarts.at_least(1.0):
+        weight, reason = EVEN, "the process restarted for an unknown reason"
+    elif process.memory_limit_bytes.known:
+        weight, reason = SLIGHT, "there is a limit, and use is not known"
+    else:
+        return None
+    return Candidate(_PAGE.code, weight, reason, ("process.oom_kills", "process.memory_bytes"))
+
+
+def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdvice:
+    """Advise no more workers than the load needs after a kill for memory."""
+    busy = max((controller.busy_workers_mean.or_else(0.0) for controller in case.signals.controllers), default=0.0)
+    needed = math.ceil(busy / policy.target_utilisation - 1e-9)
+    killed = case.whole.process.oom_kills.at_least(1.0)
+    if not killed or current is None or needed <= 1 or needed >= current:
+        return keep_setting(current, _KEEP_WORKERS)
+    reason = f"the load needs {needed} workers; at peaks all {current:.0f} need memory at the same time"
+    return KnobAdvice(direction=Direction.LOWER, current=current, value=float(needed), reason=reason)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.HEALTHY,),
+    suspect=_suspect,
+    causal_order=20,
+    fixed_by="memory",
+    forbids_more_workers=True,
+    keep_workers=_KEEP_WORKERS,
+    lower_workers=_lower_workers,
+)

@@ -3,13 +3,14 @@
 from collections.abc import Iterator
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, evidence, finding
 from advisor.knowledge.catalogue_controller import QUEUE_BUCKETS_SECONDS
 from advisor.model.finding import Evidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.METRICS_MISREAD,
     title="A figure is easily misread",
+    decisions=(Decision("A harmless figure looks alarming", "use means and busy time"),),
     meaning=(
         "A figure looks alarming and is not: limiter waits of callers that are not workers, or a quantile that is "
         "interpolated within a very wide bucket."
@@ -39,14 +40,14 @@ def _misreadings(case: Case) -> Iterator[tuple[str, Evidence]]:
             "requests wait in the limiter, but workers are idle: other callers sent them",
             evidence("requests that waited", client.limited_share),
         )
-    for one in case.signals.controllers:
-        quantile, mean = one.queue_wait_seconds_p99.value, one.queue_wait_seconds_mean.value
+    for controller in case.signals.controllers:
+        quantile, mean = controller.queue_wait_seconds_p99.value, controller.queue_wait_seconds_mean.value
         if quantile is None or not mean or quantile < limits.misread_quantile_factor * mean:
             continue
         above = [bound for bound in QUEUE_BUCKETS_SECONDS if bound >= quantile]
         if above and quantile >= limits.wait_warning_seconds:
             reading = f"the 0.99 quantile of the queue wait is interpolated within a bucket up to {above[0]:g} s"
-            shown = evidence(f"queue wait of {one.controller}, 0.99 quantile", one.queue_wait_seconds_p99)
+            shown = evidence(f"queue wait of {controller.controller}, 0.99 quantile", controller.queue_wait_seconds_p99)
             yield f"{reading}; the mean is exact", shown
 
 
@@ -59,7 +60,7 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=Severity.INFO,
         summary=f"{'; '.join(text for text, _ in found)}.".capitalize(),
-        shown=tuple(one for _, one in found),
+        shown=tuple(figure for _, figure in found),
     )
 
 

@@ -1,12 +1,13 @@
 """Series that this kind of operator exposes are missing."""
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, evidence, finding
+from advisor.diagnosis.rule import Page, Role, Rule, evidence, finding
 from advisor.model.finding import Evidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.METRICS_MISSING,
     title="Series are missing",
+    decisions=(),
     meaning=(
         "Series that every controller-runtime operator has are missing, or series that this release should have. A "
         "missing series is not a zero: every figure that needs it is unknown."
@@ -31,8 +32,9 @@ def _blind(case: Case) -> bool:
     if not any(name.startswith("workqueue_") for name in case.signals.absent_series):
         return False
     return any(
-        one.reconciles.or_else(0.0) > 0.0 and not (one.waiting_key_seconds.known or one.queue_wait_seconds_mean.known)
-        for one in case.signals.controllers
+        controller.reconciles.or_else(0.0) > 0.0
+        and not (controller.waiting_key_seconds.known or controller.queue_wait_seconds_mean.known)
+        for controller in case.signals.controllers
     )
 
 
@@ -64,4 +66,9 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+RULE = Rule(
+    _PAGE,
+    _examine,
+    role=Role.ABOUT_DATA,
+    keep_workers="series that would show the cause are missing; complete the metrics first",
+)

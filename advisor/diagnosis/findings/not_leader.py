@@ -1,12 +1,21 @@
 """The scraped replica is a standby."""
 
+from advisor.diagnosis.candidates import (
+    EVEN,
+    LIKELY,
+    Candidate,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Finding, FindingCode
 
 _PAGE = Page(
     code=FindingCode.NOT_LEADER,
     title="The scraped replica is a standby",
+    decisions=(
+        Decision("The lease is lost repeatedly", "stabilise the operator"),
+        Decision("The replica is a standby", "scrape the leader", concurrency="no number", limiter="no number"),
+    ),
     meaning=(
         "Only the replica that holds the lease reconciles. A standby has no controller and queue series at all, so its "
         "metrics look perfectly quiet. A leader that loses its lease ends and restarts."
@@ -86,4 +95,21 @@ def _losing_the_lease(case: Case) -> Finding:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    process = case.signals.process
+    if process.leader.known or not process.replicas.at_least(2.0) or case.reconciles > 0:
+        return None
+    weight, reason = EVEN, "only one of the replicas works"
+    if any(controller.reconciles.value == 0.0 for controller in case.signals.controllers):
+        weight, reason = LIKELY, "there are several replicas, and the observed one does nothing"
+    return Candidate(_PAGE.code, weight, reason, ("process.leader",))
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.HEALTHY,),
+    suspect=_suspect,
+    causal_order=10,
+    keep_workers="the operator keeps restarting; fix that before you tune anything",
+)

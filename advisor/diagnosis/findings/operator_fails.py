@@ -1,11 +1,12 @@
 """The operator does not run, or cannot work."""
 
-from advisor.diagnosis.rule import Page, Rule
+from advisor.diagnosis.rule import Decision, Page, Rule
 from advisor.model.finding import FindingCode
 
 _PAGE = Page(
     code=FindingCode.OPERATOR_FAILS,
     title="The operator does not run, or cannot work",
+    decisions=(Decision("The operator crashes, or lacks a right or a CRD", "follow its reason"),),
     meaning=(
         "Its Pod does not start, its container exits again and again, or it cannot read what it has to watch. "
         "Meanwhile no Ray object is created, scaled or deleted, although the metrics may look idle and healthy."

@@ -1,13 +1,18 @@
 """Far more workers than were ever busy."""
 
+import math
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Role, Rule, check, evidence, finding
+from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.OVER_PROVISIONED,
     title="Far more workers than were ever busy",
+    decisions=(Decision("Most workers never used", concurrency="lower"),),
     meaning=(
         "The operator has many more workers than were ever busy. Idle workers cost next to nothing, but after a "
         "restart or an outage all of them call the API server at the same time."
@@ -32,14 +37,18 @@ _PAGE = Page(
 def _examine(case: Case) -> Finding | None:
     limits = case.thresholds
     controllers = case.whole.controllers
-    workers = max((one.max_concurrent_reconciles.or_else(0.0) for one in controllers), default=0.0)
+    workers = max((controller.max_concurrent_reconciles.or_else(0.0) for controller in controllers), default=0.0)
     if workers < limits.over_provisioned_workers or case.harm is not Severity.INFO:
         return None
-    peak = max(workers if (seen := causes.peak_workers(one, limits)) is None else seen for one in controllers)
-    long_wait = any(one.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds) for one in controllers)
+    peak = max(
+        workers if (seen := causes.peak_workers(controller, limits)) is None else seen for controller in controllers
+    )
+    long_wait = any(
+        controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds) for controller in controllers
+    )
     if peak > limits.over_provisioned_ratio * workers or long_wait:
         return None
-    busiest = max(controllers, key=lambda one: one.busy_workers_mean.or_else(0.0))
+    busiest = max(controllers, key=lambda controller: controller.busy_workers_mean.or_else(0.0))
     return finding(
         case,
         _PAGE,
@@ -63,4 +72,28 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdvice:
+    peak = max(
+        (causes.peak_workers(controller, case.thresholds) or 0.0 for controller in case.whole.controllers),
+        default=0.0,
+    )
+    value = max(policy.fewest_workers, float(math.ceil(peak * policy.lower_headroom)))
+    if current is None or value >= current:
+        return keep_setting(current, "the workers seen busy leave no room to lower it")
+    reason = f"at most {peak:.0f} workers were seen busy; {value:.0f} leaves {policy.lower_headroom:g} x that"
+    return KnobAdvice(direction=Direction.LOWER, current=current, value=value, reason=reason)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    role=Role.ALL_CLEAR,
+    refines=FindingCode.HEALTHY,
+    fixed_by="concurrency",
+    yields_to_bottleneck=True,
+    lower_workers=_lower_workers,
+    as_new_limit="nothing holds the operator back any more, and it has far more workers than it uses",
+    no_alert=(
+        "Idle workers cost almost nothing, so there is no urgent action; `KubeRayAdviceOpen` reports the advice."
+    ),
+)

@@ -1,7 +1,7 @@
 """Keys at low priority wait for ever behind others."""
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding, warning_at_least
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.knowledge.defaults import PRIORITY_EVENT, PRIORITY_INITIAL_LIST
 from advisor.model.finding import Finding, FindingCode
 from advisor.model.signals import EpisodeKind
@@ -9,6 +9,7 @@ from advisor.model.signals import EpisodeKind
 _PAGE = Page(
     code=FindingCode.PRIORITY_STARVATION,
     title="Low-priority keys are never processed",
+    decisions=(Decision("Only priority -100 waits", "size workers for the changes"),),
     meaning=(
         "The priority queue (KubeRay 1.7) hands out priority 0 before -100 without ageing. While changes keep the "
         "workers busy, keys of the initial list and of resyncs wait for ever, and no histogram shows their wait until "
@@ -58,4 +59,9 @@ def _examine(case: Case) -> Finding | None:
     return None
 
 
-RULE = Rule(_PAGE, _examine)
+RULE = Rule(
+    _PAGE,
+    _examine,
+    fixed_by="concurrency",
+    keep_workers="changes keep the workers busy; low-priority keys need free ones",
+)

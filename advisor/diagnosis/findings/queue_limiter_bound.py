@@ -1,13 +1,18 @@
 """The classic queue's retry bucket limits a controller to ten a second."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    Candidate,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Finding, FindingCode
 
 _PAGE = Page(
     code=FindingCode.QUEUE_LIMITER_BOUND,
     title="The queue's retry bucket is full",
+    decisions=(Decision("Ten adds per second, idle workers", "fix the errors, or upgrade to 1.7"),),
     meaning=(
         "Up to KubeRay 1.6 rate-limited adds of a controller (retries after errors, plain requeues) pass one bucket of "
         "10 a second with a burst of 100, in addition to the growing delay of each key. When many keys fail or requeue "
@@ -33,7 +38,9 @@ _PAGE = Page(
 
 
 def _examine(case: Case) -> Finding | None:
-    controller = next((one for one in case.signals.controllers if causes.retry_bucket_bound(case, one)), None)
+    controller = next(
+        (controller for controller in case.signals.controllers if causes.retry_bucket_bound(case, controller)), None
+    )
     if controller is None:
         return None
     classic = case.signals.queue == "classic"
@@ -64,4 +71,28 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    name = next(
+        (
+            controller.controller
+            for controller in case.signals.controllers
+            if causes.retry_bucket_bound(case, controller) is None
+        ),
+        None,
+    )
+    if name is None:
+        return None
+    reason = f"{name} reconciles at the rate of the queue's retry bucket while workers are idle"
+    figures = (f"controllers.{name}.retries_per_second", f"demand.objects.{name}", "demand.resync_seconds")
+    return Candidate(_PAGE.code, EVEN, reason, figures)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.HEALTHY,),
+    suspect=_suspect,
+    causal_order=100,
+    has_unrelated_waits=True,
+    keep_workers="the queue's own retry bucket is the limit, whatever the workers do",
+)

@@ -1,7 +1,14 @@
 """Load without changes: the initial list after a start, and periodic resyncs."""
 
+from advisor.diagnosis.candidates import (
+    EVEN,
+    LIKELY,
+    Candidate,
+    get_main_controller,
+    name_figures,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
 from advisor.model.finding import Confidence, Finding, FindingCode
 from advisor.model.signals import ControllerSignals, EpisodeKind
@@ -9,6 +16,7 @@ from advisor.model.signals import ControllerSignals, EpisodeKind
 _PAGE = Page(
     code=FindingCode.RESYNC_LOAD,
     title="The initial list is being processed",
+    decisions=(Decision("All keys queued after a start", "find out why it restarted"),),
     meaning=(
         "After a start or a change of leader every object enters the queue immediately (at priority -100 from KubeRay "
         "1.7), and the queue's depth equals the number of objects. It drains by itself. Objects that change meanwhile "
@@ -48,15 +56,16 @@ def _examine(case: Case) -> Finding | None:
 def _after_restart(case: Case) -> Finding | None:
     """Find restarts together with a queue that contains nearly every object."""
     limits = case.thresholds
-    listed = [(one, _objects_of(case, one)) for one in case.signals.controllers]
+    listed = [(controller, _objects_of(case, controller)) for controller in case.signals.controllers]
     deep = [
-        one
-        for one, objects in listed
-        if objects and one.depth_peak.at_least(max(limits.initial_list_keys, limits.initial_list_ratio * objects))
+        controller
+        for controller, objects in listed
+        if objects
+        and controller.depth_peak.at_least(max(limits.initial_list_keys, limits.initial_list_ratio * objects))
     ]
     if not deep or not case.signals.process.restarts.at_least(1.0):
         return None
-    controller = max(deep, key=lambda one: one.depth_peak.or_else(0.0))
+    controller = max(deep, key=lambda controller: controller.depth_peak.or_else(0.0))
     return finding(
         case,
         _PAGE,
@@ -79,7 +88,7 @@ def _objects_of(case: Case, controller: ControllerSignals) -> float:
     """Objects that a controller lists: its own kind where that is known, else all."""
     objects = case.signals.demand.objects
     own = objects.get(controller.controller)
-    return sum(one.or_else(0.0) for one in objects.values()) if own is None else own.or_else(0.0)
+    return sum(count.or_else(0.0) for count in objects.values()) if own is None else own.or_else(0.0)
 
 
 def _late_period(case: Case) -> Finding | None:
@@ -123,9 +132,9 @@ def _at_start(case: Case) -> Finding | None:
         return None
     fewest = case.thresholds.initial_list_keys
     found = [
-        (one, depth)
-        for one in case.signals.controllers
-        if (depth := one.depth_at(PRIORITY_INITIAL_LIST)) is not None and depth.peak.at_least(fewest)
+        (controller, depth)
+        for controller in case.signals.controllers
+        if (depth := controller.depth_at(PRIORITY_INITIAL_LIST)) is not None and depth.peak.at_least(fewest)
     ]
     if not found:
         return None
@@ -153,4 +162,29 @@ def _at_start(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    demand, main = case.signals.demand, get_main_controller(case)
+    period = demand.resync_seconds.value
+    rate_is_known = main is not None and main.reconciles_per_second.known
+    if period and demand.objects and not (rate_is_known and case.waiting_is_known):
+        count = sum(objects.or_else(0.0) for objects in demand.objects.values())
+        reason = (
+            f"{count:.0f} objects every {period:g} s are {count / period:.3g} reconciles a second without any change"
+        )
+        return Candidate(_PAGE.code, EVEN, reason, name_figures(case, "reconciles_per_second", "utilisation"))
+    if case.signals.process.restarts.at_least(1.0) and not case.waiting_is_short:
+        reason = "after a restart every object enters the queue"
+        return Candidate(_PAGE.code, LIKELY, reason, name_figures(case, "depth_max"))
+    return None
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.HEALTHY,),
+    suspect=_suspect,
+    causal_order=110,
+    yields_to_bottleneck=True,
+    has_unrelated_waits=True,
+    keep_workers="the initial list drains by itself; judge the setting under load",
+)

@@ -2,12 +2,13 @@
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding, warning_at_least
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
 from advisor.model.finding import Finding, FindingCode
 
 _PAGE = Page(
     code=FindingCode.SETTING_NOT_APPLIED,
     title="A setting did not take effect",
+    decisions=(Decision("Flag and actual workers differ", "fix the configuration"),),
     meaning=(
         "The flag or values file sets a number of workers that the controller does not have. Up to KubeRay 1.1 the "
         "flag reached RayClusters only; with a configuration file flags are ignored; an argument after an empty one is "
@@ -29,16 +30,16 @@ _PAGE = Page(
 
 def _examine(case: Case) -> Finding | None:
     differing = [
-        one
-        for one in case.signals.controllers
-        if one.configured_concurrency.value is not None
-        and one.max_concurrent_reconciles.value is not None
-        and one.configured_concurrency.value != one.max_concurrent_reconciles.value
-        and one.controller not in case.signals.profile.fixed_workers
+        controller
+        for controller in case.signals.controllers
+        if controller.configured_concurrency.value is not None
+        and controller.max_concurrent_reconciles.value is not None
+        and controller.configured_concurrency.value != controller.max_concurrent_reconciles.value
+        and controller.controller not in case.signals.profile.fixed_workers
     ]
     if not differing:
         return None
-    worst = max(differing, key=lambda one: one.waiting_key_seconds.or_else(0.0))
+    worst = max(differing, key=lambda controller: controller.waiting_key_seconds.or_else(0.0))
     unreached = not causes.flag_reaches(case.signals, worst.controller)
     return finding(
         case,
@@ -64,4 +65,4 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+RULE = Rule(_PAGE, _examine, keep_workers="the setting does not take effect; find out why before it is changed")

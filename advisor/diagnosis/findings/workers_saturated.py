@@ -1,14 +1,22 @@
 """All workers are busy and keys wait: more concurrency helps."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    LIKELY,
+    SLIGHT,
+    Candidate,
+    get_main_controller,
+    name_figures,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Check, Evidence, Finding, FindingCode, Severity
 from advisor.model.signals import ClientSignals, ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.WORKERS_SATURATED,
     title="All workers are busy and keys wait for one",
+    decisions=(Decision("All workers busy, many keys wait, requests are fast", concurrency="raise"),),
     meaning=(
         "Every worker of a controller is busy and other keys wait for one. Reconciles take a normal time, so the "
         "number of workers is the bottleneck. Each cluster needs several reconciles and waits before each one: its "
@@ -96,9 +104,9 @@ def _lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
 
 def _worst(case: Case) -> ControllerSignals | None:
     """Return the controller whose keys wait longest in total, among those with a noticeable wait."""
-    backlogged = [one for one in case.signals.controllers if _lasting_backlog(case, one)]
-    noticed = [one for one in backlogged if case.harm_of(one) is not Severity.INFO]
-    return max(noticed, key=lambda one: one.waiting_key_seconds.or_else(0.0), default=None)
+    backlogged = [controller for controller in case.signals.controllers if _lasting_backlog(case, controller)]
+    noticed = [controller for controller in backlogged if case.harm_of(controller) is not Severity.INFO]
+    return max(noticed, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
 
 
 def _examine(case: Case) -> Finding | None:
@@ -106,7 +114,7 @@ def _examine(case: Case) -> Finding | None:
     if worst is None:
         return None
     checks = _checks(case)
-    if any(one.refuted for one in checks) or causes.cause_hidden(case) or causes.more_workers_are_slower(case):
+    if any(result.refuted for result in checks) or causes.cause_hidden(case) or causes.more_workers_are_slower(case):
         return None
     excess = 0.0 if causes.one_at_a_time(case) else causes.excess_share(case)
     elsewhere = excess + case.signals.budget.external.or_else(0.0)
@@ -138,4 +146,30 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    main = get_main_controller(case)
+    if case.waiting_is_short or (main is not None and causes.levelled_off(main, case.thresholds)):
+        return None
+    workers = 1.0 if main is None else main.max_concurrent_reconciles.or_else(1.0)
+    weight = LIKELY * min(1.0, 4.0 / (3.0 + workers))
+    if case.backlogged:
+        reason = "keys wait for a worker"
+    elif main is not None and main.utilisation.below(case.thresholds.target_utilisation):
+        weight, reason = SLIGHT, "workers are idle on average, but may be short at times"
+    elif workers <= 1.0:
+        reason = "a single worker serves all keys, one after the other"
+    else:
+        reason = f"{workers:.0f} workers may be too few"
+    figures = name_figures(case, "queue_wait_seconds_mean", "utilisation")
+    return Candidate(_PAGE.code, weight, reason, figures)
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    suspect=_suspect,
+    causal_order=140,
+    fixed_by="concurrency",
+    is_bottleneck=True,
+    as_new_limit="the number of workers is now the limit",
+)

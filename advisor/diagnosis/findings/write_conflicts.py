@@ -1,13 +1,21 @@
 """Writes are refused because the object has changed since it was read."""
 
 from advisor.diagnosis import causes
+from advisor.diagnosis.candidates import (
+    EVEN,
+    LIKELY,
+    REMOTE,
+    SLIGHT,
+    Candidate,
+)
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.WRITE_CONFLICTS,
     title="Updates are refused because the object changed",
+    decisions=(Decision("Updates fail with 409", "find the other writer"),),
     meaning=(
         "Status writes are refused with 409 because the object has changed since it was read: another client writes "
         "to the same objects, or the operator read its own stale cache. Each refusal costs the whole reconcile and a "
@@ -89,4 +97,30 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine)
+def _suspect(case: Case) -> Candidate | None:
+    """Likely if a moderate part of the reconciles fails: a retry after a conflict usually succeeds."""
+    known = case.ranges["client.conflict_ratio"].at_least(case.thresholds.conflict_ratio)
+    if known is not None or case.signals.log.conflicts.known:
+        return None
+    least, failed = case.thresholds.surplus_ratio, case.failed_ratio
+    if case.conflicts and case.conflicts >= least * case.reconciles:
+        reason = "writes are refused with 409; how many writes there are is not known"
+        return Candidate(_PAGE.code, LIKELY, reason, ("client.write_requests_per_second",))
+    if failed == 0.0:
+        return None
+    weight = REMOTE if failed or case.backlogged else SLIGHT
+    reason = "how many writes are refused with 409 is not known"
+    if failed is not None and least <= failed < causes.MAX_CONFLICT_RATIO:
+        weight, reason = EVEN, "reconciles fail, and conflicts may be why"
+    return Candidate(_PAGE.code, weight, reason, ("client.conflict_ratio",))
+
+
+RULE = Rule(
+    _PAGE,
+    _examine,
+    excludes=(FindingCode.WORKERS_SATURATED, FindingCode.ERROR_RETRIES, FindingCode.HEALTHY),
+    suspect=_suspect,
+    causal_order=80,
+    keep_workers="conflicts are not caused or cured by the number of workers",
+    as_new_limit="conflicting writes are now the limit",
+)

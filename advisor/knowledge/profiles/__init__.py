@@ -73,4 +73,4 @@ PROFILES: Final = (KUBERAY, FLUX, KUEUE, CERT_MANAGER, ARGO_CD, ARGO_WORKFLOWS, 
 
 def get_profile(name: str) -> Profile | None:
     """The profile of a name; None where there is none."""
-    return next((one for one in PROFILES if one.name == name), None)
+    return next((profile for profile in PROFILES if profile.name == name), None)

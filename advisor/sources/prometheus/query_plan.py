@@ -6,14 +6,15 @@ month costs as much as a week.
 """
 
 import math
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import groupby, starmap
 from typing import Final
 
 from advisor.model.signal import Window
 from advisor.model.source_data import Selection
-from advisor.signals.instances import is_foreign
 from advisor.signals.process import OPERATOR_CONTAINERS
+from advisor.signals.series_names import FAMILIES, SERIES, Scope
 from advisor.sources.prometheus.client import Query, make_sample_query
 from advisor.sources.prometheus.copies import COMPARED
 from advisor.sources.prometheus.limits import Limits
@@ -32,17 +33,9 @@ MOST_SPANS: Final = 3
 """Most spans in the fine pass."""
 OBJECTS: Final = "kuberay_"
 """Prefix of series on Ray objects."""
-_WRITES: Final = ("APPLY", "PATCH", "POST", "PUT")
-_WRITTEN: Final = ("pods", "rayclusters", "rayjobs", "rayservices", "services")
 POD_INFO: Final = "kube_pod_container_info"
-_NATIVE: Final = (
-    "controller_runtime_reconcile_time_seconds",
-    "workqueue_queue_duration_seconds",
-    "workqueue_work_duration_seconds",
-    "rest_client_request_duration_seconds",
-    "rest_client_rate_limiter_duration_seconds",
-)
-"""Histograms that a store may hold in native form, with the family's name."""
+_OWN: Final = {Scope.CONTROLLER: "workers, queue and reconciles", Scope.PROCESS: "API client, process and leadership"}
+"""The scopes of the operator's own series, and the purpose of their queries."""
 
 _COUNTERS: Final = ("_total", "_sum", "_count", "_bucket")
 _SERIES_LABELS: Final = (
@@ -151,30 +144,27 @@ class _Queries:
     def __init__(self, operator: Operator, selection: Selection, labels: Collection[str] = ()) -> None:
         self._operator = operator
         self._labels = labels
-        own = sorted(name for name in selection.names if not is_foreign(name) and name != "up")
-        self._plain = [name for name in own if not name.endswith("_bucket")]
-        self._buckets = [name for name in own if name.endswith("_bucket")]
-        self._foreign = sorted(name for name in selection.names if is_foreign(name))
-        self._objects = {name: kept for name, kept in selection.aggregated.items() if name.startswith(OBJECTS)}
-        self._server = {name: kept for name, kept in selection.aggregated.items() if not name.startswith(OBJECTS)}
+        self._sum_by = selection.aggregated
+        self._names: dict[Scope, list[str]] = {scope: [] for scope in Scope}
+        for name in sorted({*selection.names, *selection.aggregated}):
+            undeclared = Scope.RAY_OBJECTS if name in selection.aggregated else Scope.PROCESS
+            self._names[SERIES[name].scope if name in SERIES else undeclared].append(name)
 
     def plain(self) -> tuple[Query, ...]:
         """Return queries for the operator's counters and gauges."""
-        names = (*self._plain, *_NATIVE)
-        queue = [name for name in names if name.startswith(("controller_runtime_", "workqueue_"))]
-        other = [name for name in names if name not in queue]
-        return (
-            self._make_query(queue, "workers, queue and reconciles"),
-            self._make_query(other, "API client, process and leadership"),
+        return tuple(
+            self._make_query((*self._list_plain(scope), *self._list_native(scope)), purpose)
+            for scope, purpose in _OWN.items()
         )
 
     def buckets(self) -> Query:
         """Return the query for histogram buckets."""
-        return self._make_query(self._buckets, "distribution of reconcile time and limiter wait")
+        return self._make_query(self._list_buckets(), "distribution of reconcile time and limiter wait")
 
     def get_all(self) -> Query:
         """Return the query for all series of the operator itself."""
-        return self._make_query((*self._plain, *self._buckets, *_NATIVE), "the same as scraped, with distributions")
+        names = (*self._list_plain(*_OWN), *self._list_buckets(), *self._list_native(*_OWN))
+        return self._make_query(names, "the same as scraped, with distributions")
 
     def container(self) -> Query:
         """Return the query for kubelet's and kube-state-metrics' series on the container."""
@@ -182,41 +172,43 @@ class _Queries:
         about = Matcher.one_of("pod", pods) if pods else Matcher.one_of("container", OPERATOR_CONTAINERS)
         matchers = (*self._operator.place(), about)
         purpose = "CPU, memory, limits and image of the container"
-        return make_query((*self._foreign, POD_INFO), matchers, purpose, self._labels)
+        return make_query((*self._names[Scope.CONTAINER], POD_INFO), matchers, purpose, self._labels)
 
     def objects(self) -> Query:
         """Return the query for the number of Ray objects by kind."""
-        matchers, names = self._operator.objects(), sorted(self._objects)
-        texts = [
-            self._sum_by_labels(selector(some, matchers), self._objects)
-            for some in (names, *([name] for name in names))
-        ]
-        return Query(texts[0], "how many Ray objects there are", tuple(texts[1:]))
+        matchers, names = self._operator.objects(), self._names[Scope.RAY_OBJECTS]
+        parts = tuple(self._sum(Scope.RAY_OBJECTS, [name], matchers) for name in names)
+        return Query(self._sum(Scope.RAY_OBJECTS, names, matchers), "how many Ray objects there are", parts)
 
     def api_server(self) -> Query:
-        """Return the query for the API server's write times and rejections (429)."""
-        cluster = tuple(one for one in self._operator.place() if one.label != "namespace")
-        durations = [name for name in sorted(self._server) if "_duration_" in name]
-        writes = (Matcher.one_of("verb", _WRITES), Matcher.one_of("resource", _WRITTEN))
-        counts = [name for name in self._server if name not in durations]
+        """Return the query for the API server's series, each with its declared matchers."""
+        cluster = [matcher for matcher in self._operator.place() if matcher.label != "namespace"]
+        texts, parts = [], []
+        for family, group in groupby(self._names[Scope.API_SERVER], key=SERIES.__getitem__):
+            names, matchers = list(group), [*starmap(Matcher.one_of, family.matchers), *cluster]
+            texts.append(self._sum(Scope.API_SERVER, names, matchers))
+            parts += [self._sum(Scope.API_SERVER, [name], matchers) for name in names]
+        return Query(" or ".join(texts), "the API server's own time for writes, and 429", tuple(parts))
 
-        def make_text(names: Sequence[str], matchers: Sequence[Matcher]) -> str:
-            return self._sum_by_labels(selector(names, (*matchers, *cluster)), self._server)
+    def _list_plain(self, *scopes: Scope) -> list[str]:
+        return sorted(name for scope in scopes for name in self._names[scope] if not name.endswith("_bucket"))
 
-        rejected = (Matcher("code", "=", "429"),)
-        return Query(
-            f"{make_text(durations, writes)} or {make_text(counts, rejected)}",
-            "the API server's own time for writes, and 429",
-            (*(make_text([name], writes) for name in durations), *(make_text([name], rejected) for name in counts)),
-        )
+    def _list_buckets(self) -> list[str]:
+        return [name for scope in _OWN for name in self._names[scope] if name.endswith("_bucket")]
+
+    def _list_native(self, *scopes: Scope) -> list[str]:
+        """Return the names of histograms, under which a store may hold them in native form."""
+        return [family.name for family in FAMILIES if family.scope in scopes and "_sum" in family.suffixes]
 
     def _make_query(self, names: Iterable[str], purpose: str) -> Query:
         return make_query(names, self._operator.matchers(), purpose, self._labels)
 
-    def _sum_by_labels(self, text: str, kept: Mapping[str, Iterable[str]]) -> str:
+    def _sum(self, scope: Scope, names: Sequence[str], matchers: Sequence[Matcher]) -> str:
         # Copies are not added up: one of them is chosen afterwards.
-        labels = sorted({label for labels in kept.values() for label in labels}.union(self._operator.copy_labels))
-        return f"sum by (__name__, {', '.join(map(format_label, labels))}) ({text})"
+        labels = {label for name in self._names[scope] for label in self._sum_by[name]}.union(
+            self._operator.copy_labels
+        )
+        return f"sum by (__name__, {', '.join(map(format_label, sorted(labels)))}) ({selector(names, matchers)})"
 
 
 def select_spans(spans: Sequence[Window], points: int, interval: float, margin: float) -> tuple[Window, ...]:
@@ -229,7 +221,7 @@ def select_spans(spans: Sequence[Window], points: int, interval: float, margin: 
             break
         chosen.append(Window(span.start - margin, span.start + length))
         left -= length + margin
-    return tuple(sorted(chosen, key=lambda one: one.start))
+    return tuple(sorted(chosen, key=lambda window: window.start))
 
 
 @dataclass(frozen=True, slots=True)
@@ -255,15 +247,19 @@ def plan_queries(operator: Operator, selection: Selection, span: Window, interva
     probe = make_sample_query(probe_query(operator), probed)
     yield PlannedQuery("query", probe.purpose, probe.text, math.ceil(probed / interval), 1)
     plan = make_plan(operator, selection, span, interval)
-    for one in (*plan.first, *plan.further):
-        if one.step is None:
-            query = make_sample_query(one.query, span.seconds)
+    for planned in (*plan.first, *plan.further):
+        if planned.step is None:
+            query = make_sample_query(planned.query, span.seconds)
             yield PlannedQuery("query", query.purpose, query.text, math.ceil(span.seconds / interval), 1)
         else:
-            points = math.floor(span.seconds / one.step) + 1
+            points = math.floor(span.seconds / planned.step) + 1
             requests = math.ceil(points / Limits().points)
             yield PlannedQuery(
-                "query_range", f"{one.query.purpose}, step {one.step:.0f} s", one.query.text, points, requests
+                "query_range",
+                f"{planned.query.purpose}, step {planned.step:.0f} s",
+                planned.query.text,
+                points,
+                requests,
             )
     if plan.fine is not None:
         query = plan.fine.query

@@ -5,9 +5,9 @@ from typing import Final
 
 import msgspec
 
-from advisor.diagnosis.findings import RULES
+from advisor.diagnosis.engine import rule_for
 from advisor.model.advice import Direction
-from advisor.model.finding import FindingCode, Severity
+from advisor.model.finding import Severity
 from advisor.model.formatting import UNKNOWN, describe_quantity, format_value
 from advisor.model.report import Report
 from advisor.model.signal import Unit
@@ -46,7 +46,6 @@ _FEWEST: Final = 2
 _SAME: Final = 0.05
 """Smaller relative differences count as no change."""
 _SETTINGS: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst", "cpu_limit_cores": "the CPU limit"}
-_HEALTHY: Final = frozenset({FindingCode.HEALTHY, FindingCode.INSUFFICIENT_DATA})
 
 
 def get_candidate_cell(answer: WhatIf) -> SettingsCell | None:
@@ -173,9 +172,9 @@ def _advice(report: Report, now: SettingsCell, then: SettingsCell) -> Iterator[s
     for name, knob in against:
         if knob.reason:
             yield f"The report does not recommend raising {name}: {knob.reason}."
-    first = next((one for one in report.findings if one.code not in _HEALTHY), None)
+    first = next((one for one in report.findings if rule_for(one.code).needs_attention), None)
     if against and first is not None and first.severity is not Severity.INFO:
-        page = next(rule.page for rule in RULES if rule.code is first.code)
+        page = rule_for(first.code).page
         yield f"The report finds: {first.summary} {page.what_not_to_do}"
 
 
