@@ -561,7 +561,7 @@ spec:
               {{- else if eq $labels.reason "container-config" }}A container cannot be started as it is configured. Create the Secret, ConfigMap or service account that the message names, or correct the Pod template.
               {{- else if eq $labels.reason "volume-failed" }}A volume is missing or cannot be mounted. Create the claim, Secret or ConfigMap that the message names, or check the volume's storage driver.
               {{- else if eq $labels.reason "sandbox-failed" }}The node cannot set up a Pod's network or sandbox. Check the node's network plugin, its free addresses and its container runtime.
-              {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log, and correct the command or the image.
+              {{- else if eq $labels.reason "container-crashes" }}A container exits. Read the end of the container's log, and correct the rayStartParams, the command or the image.
               {{- else if eq $labels.reason "container-oom-killed" }}A container is killed for exceeding its memory limit. Raise the container's memory limit. KubeRay does not replace a Pod when its template changes: delete the Pod, or submit the RayJob again.
               {{- else if eq $labels.reason "probe-fails" }}A container runs, but its probe fails. Read the container's log; if Ray is up, correct the probe, or add what it needs to the image.
               {{- else if eq $labels.reason "waits-for-head" }}Worker Pods cannot reach the head. Check DNS, and that network policies let the workers reach the head's port 6379.

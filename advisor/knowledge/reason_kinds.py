@@ -166,7 +166,7 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
         Kind.CONTAINER_CRASHES: ReasonPage(
             _WAITS,
             "a container exits",
-            "Read the end of the container's log, and correct the command or the image.",
+            "Read the end of the container's log, and correct the rayStartParams, the command or the image.",
             _LAST_LOGS,
         ),
         Kind.CONTAINER_OOM_KILLED: ReasonPage(

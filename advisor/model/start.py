@@ -53,7 +53,7 @@ OPERATOR_PHASES: Final = frozenset({StartPhase.OPERATOR_QUEUE, StartPhase.POD_CR
 MIN_USUAL_START_SECONDS: Final = 60.0
 """No shorter wait counts as stuck: with the image on the node, Ray needs over half of this to pass its probes."""
 _WAITS: Final = {
-    StartPhase.ADMISSION: "queued (suspended, scheduling gates or a quota)",
+    StartPhase.ADMISSION: "not admitted (suspended, gated, or refused by a quota)",
     StartPhase.OPERATOR_QUEUE: "the operator's next reconcile is due",
     StartPhase.POD_CREATION: "Pods are missing",
     StartPhase.POD_PENDING: "{pod} is not ready",

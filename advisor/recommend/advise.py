@@ -14,6 +14,7 @@ from advisor.diagnosis import causes
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.diagnosis.present import Present
 from advisor.diagnosis.rule import Resource
+from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
@@ -112,6 +113,9 @@ def _keep_settings(verdict: Diagnosis, reason: Reason | None, policy: Policy) ->
         memory = memory_advice(verdict, policy)
     elif limit:
         memory = _more_memory(limit, limit, policy, "killed for memory at this limit; its need is unknown")
+        if verdict.case.signals.profile.is_kuberay and (memory.value or 0.0) < CHART_MEMORY_LIMIT_BYTES:
+            enough = "killed for memory at this limit; KubeRay's chart allows this much by default"
+            memory = msgspec.structs.replace(memory, value=float(CHART_MEMORY_LIMIT_BYTES), reason=enough)
     else:
         memory = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="killed for memory")
     return Advice(

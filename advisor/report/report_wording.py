@@ -208,12 +208,14 @@ def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
 
 
 def budget_shares(report: Report) -> list[BudgetShare]:
-    """Return the known causes of busy workers' time."""
+    """Return the known causes of busy workers' time; a share that may be anything from none to all is not known."""
     found = ((part, name, report.figures.get(f"budget.{part}")) for part, name in _BUDGET)
     return [
         BudgetShare(part, name, figure.value, figure.low, figure.high)
         for part, name, figure in found
-        if figure is not None and (figure.high or figure.value) >= _FEWEST_SHOWN_SHARE
+        if figure is not None
+        and (figure.high or figure.value) >= _FEWEST_SHOWN_SHARE
+        and (figure.high or 0.0) - (figure.low or 0.0) < 1.0 - _FEWEST_SHOWN_SHARE
     ]
 
 

@@ -16,6 +16,8 @@ _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
 """The operator as a whole, which its log is about."""
 _KIND_BY_CONTROLLER: Final = {spec.controller: spec.key_field for spec in LOGGERS}
 _RAY_KINDS: Final = ("RayCluster", "RayJob", "RayService")
+_HEAD_CONDITION: Final = "HeadPodReady"
+"""A RayCluster's copy of a part of its head Pod's status."""
 _RETRY_SECONDS: Final = 1060.0
 """A failed reconcile is retried after at most 1000 s."""
 _REPEAT_SECONDS: Final = 120.0
@@ -175,7 +177,8 @@ class ReasonTracker:
     def _make_past(self, held: ObjectId, hold: Hold, time: float) -> Blocked | None:
         """Return a hold that is over, if it is worth a mention."""
         last = hold.get_last(time)
-        if hold.match.is_symptom or max(0.0, last - hold.first) < _PAST_FACTOR * hold.match.usual_seconds:
+        is_indirect = hold.match.is_symptom or hold.statement.about == _HEAD_CONDITION
+        if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.match.usual_seconds:
             return None
         return Blocked.from_holds(self._get_top(held), [hold], time, is_ongoing=False)
 
@@ -288,7 +291,7 @@ def _is_outdated(hold: Hold, known: _RayObject) -> bool:
     statement = hold.statement
     if hold.match.kind is ReasonKind.WAITS_FOR_HEAD:
         return known.is_head_ready is False  # then it is the head that needs a reason
-    if statement.about == "HeadPodReady":
+    if statement.about == _HEAD_CONDITION:
         return known.is_head_ready is not None
     is_event = statement.source is StatementSource.EVENT and hold.subject.kind in _RAY_KINDS
     return is_event and (statement.at or 0.0) + _SKEW_SECONDS < known.progress

@@ -172,17 +172,22 @@ def test_replaced_operator_is_followed_with_its_new_settings(cluster, tmp_path):
     assert [(change.event, change.name) for change in read().changes()][1:] == [("ADDED", "new"), ("DELETED", POD)]
 
 
-@pytest.mark.parametrize(
-    ("container_age", "cause"), [(3600, "only the current log file"), (42, "the container started")]
-)
-def test_short_log_is_noted_with_its_length(cluster, container_age, cause):
-    now = cluster.api.now()
-    container = {"name": "kuberay-operator", "state": {"running": {"startedAt": format_time(now - container_age)}}}
+def put_short_log(cluster, state):
+    container = {"name": "kuberay-operator", "state": state}
     put_operator_pod(cluster.api, status={"phase": "Running", "containerStatuses": [container]})
-    cluster.api.replace_log(KEY, make_log_line(now - 40, "first line of this file"))
-    note = cluster.read_notes()[LOG]
-    assert cause in note
-    assert 40 <= int(note.split(" s,")[0].split()[-1]) < 90
+    cluster.api.replace_log(KEY, make_log_line(cluster.api.now() - 40, "first line of this file"))
+
+
+def test_rotated_log_is_noted_with_its_length(cluster):
+    put_short_log(cluster, {"running": {"startedAt": format_time(cluster.api.now() - 3600)}})
+    assert 40 <= int(cluster.read_notes()[LOG].split(" s:")[0].split()[-1]) < 90
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_whole_log_of_a_young_container_gets_no_note(cluster, is_running):
+    started = {"running": {"startedAt": format_time(cluster.api.now() - 42)}}
+    put_short_log(cluster, started if is_running else {"waiting": {"reason": "CrashLoopBackOff"}})
+    assert LOG not in cluster.read_notes()
 
 
 @pytest.mark.parametrize("fault", ["hangs", "fails", "is forbidden"])

@@ -11,9 +11,10 @@ from advisor.analysis import Options, analyse
 from advisor.mcp.answer_text import join_answer
 from advisor.mcp.answers import describe_diagnosis
 from advisor.mcp.operators import LatestReport
-from advisor.model.report import Report
+from advisor.model.report import Figure, Report
 from advisor.report.html_report import render_html
 from advisor.report.markdown_report import render_markdown_report
+from advisor.report.report_wording import budget_shares
 from advisor.report.text_report import plain_report
 from advisor.sources.recording import RecordingSource
 from advisor.web.notices import NotifyRules, decide_notices
@@ -23,6 +24,7 @@ from tests.reasons.examples import BACKOFF, PULL, job
 from tests.support import ROOT
 
 BURST = ROOT / "advisor" / "examples" / "saturated-one-worker"
+NODE = ROOT / "tests" / "data" / "node"
 
 
 @pytest.fixture
@@ -172,3 +174,16 @@ def test_reasons_beyond_the_first_five_need_verbose(report_with):
     assert plain_report(report, width=120).count("ErrImagePull") == 5
     assert plain_report(report, width=120, verbose=True).count("ErrImagePull") == 7
     assert render_markdown_report(report).count("ErrImagePull") == 5
+
+
+def test_operator_killed_below_the_charts_default_is_advised_that_default():
+    report = analyse(RecordingSource(NODE / "oom-killed-operator"), Options())
+    assert report.advice.memory_bytes.value == 512 * 2**20
+    assert not [note for note in report.source.notes if "no samples" in note.message]
+
+
+def test_share_that_may_be_anything_is_not_shown():
+    report = analyse(RecordingSource(NODE / "proxy-unreachable"), Options())
+    unknown = Figure(value=0.5, unit="ratio", quality="estimated", origin="bounds", low=0.0, high=1.0)
+    figures = {"budget.cpu": unknown, "budget.api_server": msgspec.structs.replace(unknown, low=0.4)}
+    assert [share.part for share in budget_shares(msgspec.structs.replace(report, figures=figures))] == ["api_server"]

@@ -9,6 +9,7 @@ from tests.reasons.cluster import (
     NOW,
     Cluster,
     ago,
+    condition,
     container,
     decode,
     ended,
@@ -125,6 +126,13 @@ class TestChoice:
         assert [(reason.kind, reason.objects) for reason in cluster.reasons] == [
             ("container-oom-killed", ("RayJob team-a/demo",))
         ]
+
+    def test_condition_of_a_killed_head_leaves_no_crash_behind(self):
+        status = {"conditions": [condition("HeadPodReady", "False", 60, "CrashLoopBackOff", "back-off 10s")]}
+        cluster = Cluster(
+            make("RayCluster", "demo", status=status), pod(container(BACKOFF, ended(9, 137, "OOMKilled"), 3))
+        )
+        assert [reason.kind for reason in cluster.put(make("RayCluster", "demo")).reasons] == ["container-oom-killed"]
 
     def test_unknown_error_says_more_than_a_wait(self):
         assert Cluster(job("Initializing")).reconcile(99, error="odd", key="rayjob/demo").ongoing == ["other"]

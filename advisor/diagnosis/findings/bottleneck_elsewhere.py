@@ -232,5 +232,5 @@ RULE = Rule(
     has_unrelated_waits=True,
     is_about_stuck_objects=True,
     lists_unready_clusters=True,
-    keep_workers="the operator is idle; clusters wait for something else",
+    keep_workers="clusters wait for something other than the operator",
 )

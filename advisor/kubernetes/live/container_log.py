@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from advisor.kubernetes.client import KubeClient
-from advisor.kubernetes.kinds import PODS, ObservedObject
+from advisor.kubernetes.kinds import PODS
 from advisor.kubernetes.permissions import describe_failure, format_rule, is_forbidden
 from advisor.kubernetes.pod_log import LogSource, PodLog, parse_time, split_time
 from advisor.kubernetes.reader import KubeError, Wait
@@ -104,22 +104,16 @@ class ContainerLog:
             self._written_bytes += file.write(lines)
 
     def _describe_shortfall(self, beginning: bytes) -> str:
-        """Say how far back the current log file reaches, if that is less than was asked for."""
+        """Say how far back the current log file reaches, if the kubelet has rotated recent lines away."""
         first = parse_time(split_time(beginning)[0])
         if first is None:
             return "the container's current log file was empty at the start"
-        seconds = self._client.now() - first
-        if seconds >= PAST_SECONDS:
+        seconds, start = self._client.now() - first, self._source.pod.pod_start
+        # A container that waits for its restart has no start time, and has run too briefly for a rotation.
+        started = None if start is None else start.started
+        if seconds >= PAST_SECONDS or started is None or first - started <= _START_SECONDS:
             return ""
-        cause = "the kubelet serves only the current log file"
-        if first - _get_start_time(self._source.pod) <= _START_SECONDS:
-            cause = "the container started then"
-        asked = format_age(PAST_SECONDS)
-        return f"the latest container's log reaches back {format_age(seconds)}, not the {asked} asked for: {cause}"
-
-
-def _get_start_time(pod: ObservedObject) -> float:
-    return (pod.pod_start and pod.pod_start.started) or 0.0
+        return f"it reaches back only {format_age(seconds)}: the kubelet serves only the current log file"
 
 
 def merge_logs(logs: Sequence[ContainerLog], path: Path) -> None:
