@@ -12,6 +12,7 @@ from advisor.knowledge.reason_kinds import PAGES
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_instant
 from advisor.model.reason import Reason, ReasonKind, State
+from advisor.model.start import MIN_USUAL_START_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +50,7 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     """
     if verdict.case.scrapes is None:
         return Present(verdict.findings, None, verdict)
-    lasting = _find_lasting(last, tail)
+    lasting = _find_lasting(verdict, last, tail)
     ongoing = [reason for reason in reasons if reason.is_ongoing]
     if any(is_cause(finding) for finding in lasting):
         ongoing = [reason for reason in ongoing if not PAGES[reason.kind].is_vague]
@@ -70,11 +71,15 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     return Present(findings, state, basis, overrules=overrules)
 
 
-def _find_lasting(last: Diagnosis, tail: Diagnosis) -> list[Finding]:
+def _find_lasting(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -> list[Finding]:
     """Return the causes of the last episode that its end still shows."""
     codes = {finding.code for finding in (last if tail.refuses else tail).findings if is_cause(finding)}
-    if last.case.signals.demand.stuck_clusters.value == 0.0:
+    stuck = last.case.signals.demand.stuck_clusters
+    if stuck.value == 0.0:
         codes = {code for code in codes if not rule_for(code).lists_unready_clusters}
+    if last.case.episode.window.seconds < MIN_USUAL_START_SECONDS and not stuck.at_least(1.0):
+        # The first seconds after a load show its last starts, not a new cause.
+        codes &= {finding.code for finding in verdict.findings}
     return [finding for finding in last.findings if is_cause(finding) and finding.code in codes]
 
 

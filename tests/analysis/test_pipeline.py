@@ -80,7 +80,7 @@ def test_a_gap_in_the_scrapes_is_noted(tmp_path: Path) -> None:
     path = tmp_path / "gap.om"
     path.write_text("\n".join([*lines, "# EOF", ""]), encoding="utf-8")
     (note,) = analyse(RecordingSource(path), Options()).source.notes
-    assert (note.where, note.message) == ("gap.om", Mentions("no samples ... 54 s ... after 6"))
+    assert (note.where, note.message) == ("gap.om", Mentions("no samples ... 54 s ... after 00:00:06"))
 
 
 def test_staggered_replica_scrapes_do_not_distort_gap_detection(tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_staggered_replica_scrapes_do_not_distort_gap_detection(tmp_path: Path) 
     path = tmp_path / "replicas.om"
     path.write_text("\n".join([*lines, "# EOF", ""]), encoding="utf-8")
     (note,) = analyse(RecordingSource(path), Options()).source.notes
-    assert note.message == Mentions("no samples ... 10 s ... after 18")
+    assert note.message == Mentions("no samples ... 10 s ... after 00:00:18")
 
 
 def test_one_scrape_is_nothing_to_analyse(tmp_path: Path) -> None:

@@ -213,6 +213,9 @@ class TestRecording:
             "end": 2.5,
             "profile": None,
             "configuration": None,
+            "namespace": None,
+            "deployment": None,
+            "container": None,
             "scrape_interval_seconds": 5.0,
         }
 
