@@ -136,8 +136,11 @@ def test_cluster_keys_work_as_in_kubectl(api, tmp_path, keys, expected):
 def test_proxy_url_works_as_in_kubectl(api, tmp_path, scheme):
     with proxying(scheme, api._ports.api) as (url, requests):
         config = write_context(tmp_path / "config", api.make_cluster() | {"proxy-url": url}, {"token": api._token})
+        with open_client(config) as client:
+            client.get_text(PATH, "ConfigMap")
+        assert len(requests) == 1
         assert ask_both(config) == ("allowed", "allowed")
-    assert len(requests) == 2
+    assert len(requests) >= 3  # kubectl may open several connections
 
 
 @pytest.mark.parametrize(("user", "status"), [("forwarder", 404), ("bob", 403)])
