@@ -3,6 +3,7 @@
 import contextlib
 import json
 import random
+import socket
 import threading
 
 import pytest
@@ -42,6 +43,12 @@ class ForwardingApi(ApiOnly):
         wait_until(
             "the Pod", lambda: self._nodes_are_ready() and self.cluster.get(path)["status"]["phase"] == "Running", 120
         )
+        # kwok opens its port only after its controllers have started.
+        wait_until("kwok's port", self._is_kwok_listening, 120)
+
+    def _is_kwok_listening(self):
+        with socket.socket() as connection:
+            return connection.connect_ex(("127.0.0.1", self._ports.kwok)) == 0
 
 
 def test_port_forward_returns_whole_body_or_reason(tmp_path):

@@ -224,7 +224,7 @@ def test_unknown_busy_time_gives_no_number() -> None:
         (FindingCode.WRITE_CONFLICTS, "conflicts are not caused"),
         (FindingCode.CPU_LIMITED, "raise it first"),
         (FindingCode.RESYNC_LOAD, "drains by itself"),
-        (FindingCode.BOTTLENECK_ELSEWHERE, "the operator is idle"),
+        (FindingCode.BOTTLENECK_ELSEWHERE, "other than the operator"),
         (FindingCode.CACHE_LAG, "waits for its cache"),
         (FindingCode.HEALTHY, "processed without delay"),
         (FindingCode.METRICS_MISSING, "missing"),
