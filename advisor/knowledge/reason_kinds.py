@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Mapping
+from string import Formatter
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
@@ -206,4 +207,4 @@ def format_command(kind: Kind, values: Mapping[str, str]) -> str:
 
 
 def _get_fields(command: str) -> set[str]:
-    return {part.partition("}")[0] for part in command.split("{")[1:]}
+    return {field for _, field, _, _ in Formatter().parse(command) if field}

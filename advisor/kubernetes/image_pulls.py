@@ -4,7 +4,6 @@ A Pod's status does not say so: the condition ``PodReadyToStartContainers`` is m
 set only after the pull by kubelets without https://github.com/kubernetes/kubernetes/pull/134660.
 """
 
-import logging
 import math
 import threading
 from collections.abc import Callable
@@ -12,15 +11,14 @@ from typing import Final
 
 import msgspec
 
+from advisor.kubernetes.event_receiver import EventReceiver
 from advisor.kubernetes.kinds import ObservedObject
 from advisor.model.start import PodStart
-from advisor.queueing.object_store import WatchEvent
 
-_LOGGER = logging.getLogger("advisor.sidecar")
 _MOST_PODS: Final = 10_000
 
 
-class ImagePulls:
+class ImagePulls(EventReceiver):
     """The first pull of each of the latest Pods; a thread-safe `Receiver` of Events.
 
     Args:
@@ -28,11 +26,10 @@ class ImagePulls:
     """
 
     def __init__(self, on_pull: Callable[[float, str], None] = lambda _time, _key: None) -> None:
+        super().__init__("image pulls count as container creation")
         self._on_pull = on_pull
         self._lock = threading.Lock()
         self._began_by_uid: dict[str, float] = {}
-        self._has_listed = False
-        self.is_readable = True
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:
         """Return the times of a Pod's start; its sandbox was ready when the pull began."""
@@ -48,22 +45,8 @@ class ImagePulls:
             return msgspec.structs.replace(start, sandbox=None)
         return start
 
-    def listed(self, time: float, objects: list[ObservedObject]) -> None:
-        """Process a full list."""
-        self.is_readable = self._has_listed = True
-        for one in sorted(objects, key=lambda one: one.created or 0.0):
-            self._add(time, one)
-
-    def event(self, time: float, event: WatchEvent[ObservedObject]) -> None:
-        """Process one event."""
-        if event.new is not None:
-            self._add(time, event.new)
-
-    def failed(self, text: str) -> None:
-        """Log the first failed list; a watch that ends is usual, as Events may be rare."""
-        if self.is_readable and not self._has_listed:
-            self.is_readable = False
-            _LOGGER.warning("Event: %s; meanwhile image pulls count as container creation", text)
+    def _get_time(self, event: ObservedObject) -> float:
+        return event.created or 0.0
 
     def _add(self, time: float, event: ObservedObject) -> None:
         if event.created is None:

@@ -1,21 +1,19 @@
 """Warning Events, kept as statements about the objects that they name."""
 
-import logging
 import threading
 from collections.abc import Callable
 from typing import Final
 
+from advisor.kubernetes.event_receiver import EventReceiver
 from advisor.kubernetes.kinds import RAY_KINDS, ObservedObject
 from advisor.model.reason import OPERATOR_KIND, Statement
-from advisor.queueing.object_store import WatchEvent
 
-_LOGGER = logging.getLogger("advisor.sidecar")
 _MAX_OBJECTS: Final = 10_000
 _MAX_STATEMENTS: Final = 4
 """For one object."""
 
 
-class WarningEvents:
+class WarningEvents(EventReceiver):
     """The latest Warning Events of the latest objects; a thread-safe `Receiver` of Events.
 
     Events of all Pods arrive, but only those of an observed object are handed out. The Pods that submit a RayJob have
@@ -26,11 +24,10 @@ class WarningEvents:
     """
 
     def __init__(self, on_event: Callable[[float, str, str], None] = lambda _time, _kind, _key: None) -> None:
+        super().__init__("reasons are known by the status of objects only")
         self._on_event = on_event
         self._lock = threading.Lock()
         self._statements: dict[tuple[str, str], tuple[Statement, ...]] = {}
-        self._has_listed = False
-        self.is_readable = True
 
     def get_statements(self, observed: ObservedObject) -> tuple[Statement, ...]:
         """Return the Events of an object, without those of an earlier one of its name."""
@@ -38,22 +35,8 @@ class WarningEvents:
         found = self._statements.get((kind, observed.key), ())
         return tuple(statement for statement in found if (statement.at or 0.0) >= (observed.created or 0.0))
 
-    def listed(self, time: float, objects: list[ObservedObject]) -> None:
-        """Process a full list."""
-        self.is_readable = self._has_listed = True
-        for event in sorted(objects, key=lambda event: event.statements[0].at or 0.0):
-            self._add(time, event)
-
-    def event(self, time: float, event: WatchEvent[ObservedObject]) -> None:
-        """Process one event."""
-        if event.new is not None:
-            self._add(time, event.new)
-
-    def failed(self, text: str) -> None:
-        """Log the first failed list; a watch that ends is usual, as Events may be rare."""
-        if self.is_readable and not self._has_listed:
-            self.is_readable = False
-            _LOGGER.warning("Event: %s; meanwhile reasons are known by the status of objects only", text)
+    def _get_time(self, event: ObservedObject) -> float:
+        return event.statements[0].at or 0.0
 
     def _add(self, time: float, event: ObservedObject) -> None:
         (involved,), (statement,) = event.owners, event.statements
