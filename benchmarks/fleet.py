@@ -33,11 +33,12 @@ print(json.dumps([seconds, cpu, own.ru_maxrss / 1024, workers.ru_maxrss / 1024])
 _FLEET = _MEASURE.format(
     setup="from advisor.analysis.fleet import FleetPlan, analyse_fleet\n"
     "from advisor.engines.local import LocalEngine\n"
-    "from advisor.report.fleet_text import plain_fleet\n"
+    "from advisor.report.fleet_document import make_fleet_document\n"
+    "from advisor.report.text_renderer import render_text\n"
     "from advisor.sources.fleet_file import read_fleet",
     work="run = analyse_fleet(FleetPlan(read_fleet(folder / 'fleet.yaml'), out, Options()), LocalEngine())\n"
     "assert len(run.fleet.analysed()) == operators\n"
-    "plain_fleet(run.fleet, width=120)",
+    "render_text(make_fleet_document(run.fleet), width=120)",
 )
 _ALONE = _MEASURE.format(
     setup="from advisor.analysis import analyse\n"

@@ -21,7 +21,8 @@ from advisor.analysis.loading import load_source
 from advisor.analysis.operating_points import get_operating_point, make_rows
 from advisor.model.comparison import BacktestRow
 from advisor.model.source_data import Selection, SeriesStore
-from advisor.report.comparison_text import NOISE_SECONDS, backtest_markdown, drop_noise, summarise_rows
+from advisor.report.backtest_document import NOISE_SECONDS, drop_noise, make_backtest_document, summarise_rows
+from advisor.report.markdown_renderer import render_markdown
 from advisor.report.markdown_text import markdown_table
 from advisor.signals.client import LIMITER, REQUEST_DURATION
 from advisor.simulator.calibration import calibrate
@@ -344,7 +345,7 @@ def make_section(table: Table, rows: Sequence[BacktestRow]) -> str:
     if failed:
         cells = ", ".join(f"{row.recording} {row.quantity} ({row.relative_error or 0.0:+.0%})" for row in failed)
         lines += [f"Off by more than {_WORST:.0%}, or outside the interval: {cells}. {table.why}".rstrip(), ""]
-    table_text = backtest_markdown(rows).rpartition("\n\n")[0]
+    table_text = render_markdown(make_backtest_document(rows)).rpartition("\n\n")[0]
     return "\n".join([*lines, table_text, ""])
 
 

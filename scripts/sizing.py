@@ -28,7 +28,7 @@ from advisor.whatif.sizing import (
     simulate_settings,
     size_operator,
 )
-from advisor.whatif.sizing_text import format_makespan, format_range
+from advisor.whatif.sizing_document import format_makespan, format_range
 from scripts.fidelity import RECORDINGS
 
 ROOT: Final = Path(__file__).resolve().parent.parent

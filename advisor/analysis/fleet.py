@@ -90,12 +90,6 @@ def discard_partials(folder: Path, names: Iterable[str]) -> None:
 
 
 def _render(report: Report, form: str) -> str:
-    # Imported on demand: most fleets want JSON alone.
-    if form == "text":
-        from advisor.report.text_layout import PIPE_WIDTH
-        from advisor.report.text_report import plain_report
-
-        return plain_report(report, width=PIPE_WIDTH)
     from advisor.report.renderers import render
 
     return render(report, form)

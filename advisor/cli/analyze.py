@@ -1,6 +1,7 @@
 """The command ``analyze``: reads an input and prints a report."""
 
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -11,13 +12,12 @@ from advisor.cli.entry import FOUND
 from advisor.cli.fleet_options import FleetOptions, fleet_options
 from advisor.cli.input_options import InputOptions, input_options, load_input, override_options
 from advisor.cli.option_types import option_group, output_option
-from advisor.cli.output import delayed_progress, show_result
+from advisor.cli.output import delayed_progress, show_document
 from advisor.model.finding import Severity
 from advisor.model.report import Report
 from advisor.model.source_data import Setup
 from advisor.report.renderers import FORMS, render
-from advisor.report.text_layout import PIPE_WIDTH
-from advisor.report.text_report import plain_report, print_report
+from advisor.report.report_document import make_report_document
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,15 +32,8 @@ class ReportOutput:
         """Write or print the report: text is styled on a terminal, plain elsewhere."""
         if self.file is not None and self.file.is_dir():
             raise click.UsageError(f"--out: {self.file} is a folder; name a file in it.")
-
-        def render_report() -> str:
-            if self.form == "text":
-                return plain_report(report, width=PIPE_WIDTH, verbose=self.verbose)
-            return render(report, self.form)
-
-        show_result(
-            self.form, render_report, lambda console: print_report(report, console, verbose=self.verbose), self.file
-        )
+        document, as_json = partial(make_report_document, report), partial(render, report, "json")
+        show_document(self.form, document, as_json, verbose=self.verbose, file=self.file)
 
 
 def _take_output(values: dict[str, Any]) -> ReportOutput:

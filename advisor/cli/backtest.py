@@ -7,7 +7,7 @@ import click
 
 from advisor.analysis.loading import Progress
 from advisor.cli.option_types import output_option
-from advisor.cli.output import delayed_progress, show_parts
+from advisor.cli.output import delayed_progress, show_document
 
 if TYPE_CHECKING:
     from advisor.simulator.operating_point import OperatingPoint
@@ -35,13 +35,14 @@ def backtest(targets: tuple[Path, ...], calibration: tuple[Path, ...], draws: in
     used: which clusters of which size were created when.
     """
     from advisor.analysis.operating_points import backtest as rows_of
-    from advisor.report.comparison_text import backtest_markdown, backtest_parts
+    from advisor.report.backtest_document import make_backtest_document
+    from advisor.report.json_report import format_json
 
     with delayed_progress("reading") as progress:
         calibrated_on = [_point(path, progress) for path in calibration]
         points = [_point(path, progress) for path in targets]
         rows = list(rows_of(calibrated_on, points, draws=draws, progress=progress))
-    show_parts(output, rows, lambda: backtest_parts(rows), lambda: backtest_markdown(rows))
+    show_document(output, lambda: make_backtest_document(rows), lambda: format_json(rows))
 
 
 def _point(path: Path, progress: Progress) -> "OperatingPoint":

@@ -10,14 +10,13 @@ from advisor.analysis.comparison import compare_reports
 from advisor.analysis.loading import Progress
 from advisor.cli.input_options import InputOptions, load_input, profile_option
 from advisor.cli.option_types import output_option
-from advisor.cli.output import delayed_progress, show_result
+from advisor.cli.output import delayed_progress, show_document
 from advisor.errors import InputFormatError, InputNotFoundError
-from advisor.model.comparison import Comparison, Outcome
+from advisor.model.comparison import Outcome
 from advisor.model.report import Report
 from advisor.model.source_data import Setup
-from advisor.report.comparison_text import comparison_markdown, plain_comparison, print_comparison
+from advisor.report.comparison_document import make_comparison_document
 from advisor.report.json_report import format_json
-from advisor.report.text_layout import PIPE_WIDTH
 from advisor.sources.text_stream import plain_text
 
 WORSE = 1
@@ -58,10 +57,8 @@ def compare(
     with delayed_progress("reading") as progress:
         first, second = (load_report(path, options, progress, overrides) for path in (before, after))
     comparison = compare_reports(first, second, options.comparison)
-    show_result(
-        output,
-        lambda: _render(comparison, output, verbose=verbose),
-        lambda console: print_comparison(comparison, console, verbose=verbose),
+    show_document(
+        output, lambda: make_comparison_document(comparison, verbose=verbose), lambda: format_json(comparison)
     )
     return WORSE if fail_on_worse and comparison.outcome is Outcome.WORSE else 0
 
@@ -90,15 +87,3 @@ def _read_report(path: Path) -> Report:
     if not report.findings:
         raise InputFormatError("the report has no finding", where=str(path), hint="write one with analyze")
     return report
-
-
-def _render(comparison: Comparison, form: str, *, verbose: bool) -> str:
-    if form == "json":
-        return format_json(comparison)
-    if form == "markdown":
-        return comparison_markdown(comparison, verbose=verbose)
-    if form == "html":
-        from advisor.report.comparison_html import render_comparison_html
-
-        return render_comparison_html(comparison, verbose=verbose)
-    return plain_comparison(comparison, width=PIPE_WIDTH, verbose=verbose)

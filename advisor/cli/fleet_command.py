@@ -13,13 +13,12 @@ from advisor.analysis.options import Options
 from advisor.cli.entry import FOUND, INTERRUPTED
 from advisor.cli.fleet_options import FleetOptions
 from advisor.cli.input_options import InputOptions
-from advisor.cli.output import delayed_progress, show_result
+from advisor.cli.output import delayed_progress, show_document
 from advisor.engines.base import get_engine
 from advisor.model.finding import Severity
 from advisor.model.fleet import Fleet
 from advisor.model.source_data import Setup
 from advisor.report.report_wording import format_utc
-from advisor.report.text_layout import PIPE_WIDTH
 from advisor.sources.fleet_file import FleetEntry, read_fleet
 
 ALL_FAILED: Final = 3
@@ -93,15 +92,10 @@ def run_fleet(request: FleetRequest) -> int:
 
 
 def _show(fleet: Fleet, form: str) -> None:
-    from advisor.report.fleet_text import plain_fleet, print_fleet, render_fleet_markdown
+    from advisor.report.fleet_document import make_fleet_document
     from advisor.report.json_report import render_fleet_json
 
-    renderers = {
-        "text": lambda: plain_fleet(fleet, width=PIPE_WIDTH),
-        "markdown": lambda: render_fleet_markdown(fleet),
-        "json": lambda: render_fleet_json(fleet),
-    }
-    show_result(form, renderers[form], lambda console: print_fleet(fleet, console))
+    show_document(form, lambda: make_fleet_document(fleet), lambda: render_fleet_json(fleet))
 
 
 def _exit_code(fleet: Fleet, fail_on: str | None) -> int:

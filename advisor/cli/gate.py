@@ -9,7 +9,7 @@ from advisor.analysis import Options
 from advisor.analysis.loading import Progress
 from advisor.cli.compare import WORSE, load_report
 from advisor.cli.option_types import output_option
-from advisor.cli.output import delayed_progress, show_parts
+from advisor.cli.output import delayed_progress, show_document
 from advisor.model.report import Report
 from advisor.model.source_data import Setup
 
@@ -30,7 +30,8 @@ def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output:
     if (measured is None) == (workload is None):
         raise click.UsageError("Give either MEASURED or --workload FILE.")
     from advisor.analysis.gate import check_ranges
-    from advisor.report.gate_text import gate_markdown, gate_parts
+    from advisor.report.gate_document import make_gate_document
+    from advisor.report.json_report import format_json
     from advisor.sources.allowed_ranges import read_allowed_ranges
 
     ranges = read_allowed_ranges(allowed)
@@ -41,7 +42,7 @@ def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output:
             assert measured is not None
             report = load_report(measured, Options(), progress, Setup())
     checked = check_ranges(report, ranges)
-    show_parts(output, checked, lambda: gate_parts(checked), lambda: gate_markdown(checked))
+    show_document(output, lambda: make_gate_document(checked), lambda: format_json(checked))
     return 0 if all(one.is_allowed for one in checked) else WORSE
 
 

@@ -2,7 +2,7 @@
 
 import sys
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING
 import click
 
 from advisor.analysis.loading import Progress, ignore_progress
+from advisor.report.document_model import Document
+from advisor.report.renderers import render_document
 
 if TYPE_CHECKING:
-    from rich.console import Console, RenderableType
+    from rich.console import Console
 
 _PATIENCE_SECONDS = 1.0
 """Shorter runs show nothing, so that they do not flicker."""
@@ -44,47 +46,41 @@ def delayed_progress(first: str) -> Iterator[Progress]:
         TERMINAL.set_display(None)
 
 
-def show_result(
-    form: str, render: Callable[[], str], print_styled: "Callable[[Console], None]", file: Path | None = None
+def show_document(
+    form: str,
+    make_document: Callable[[], Document],
+    make_json: Callable[[], str],
+    *,
+    verbose: bool = False,
+    file: Path | None = None,
 ) -> None:
-    """Write or print a result; text is styled on a terminal (NO_COLOR is honoured)."""
-    if file is not None:
+    """Write or print a result in a form of ``--output``; text is styled on a terminal (NO_COLOR is honoured)."""
+    if file is None and form == "text" and (console := _get_terminal()):
+        from advisor.report.text_renderer import print_document
+
+        print_document(make_document(), console, verbose=verbose)
+        return
+    text = make_json() if form == "json" else render_document(make_document(), form, verbose=verbose)
+    if file is None:
+        click.echo(text, nl=False)
+    else:
         from advisor.report.atomic_write import write_whole
 
-        write_whole(file, render())
-        return
-    if form == "text":
-        from rich.console import Console
-
-        console = Console(highlight=False)
-        if console.is_terminal:
-            print_styled(console)
-            return
-    click.echo(render(), nl=False)
-
-
-def show_parts(
-    form: str,
-    value: object,
-    make_parts: "Callable[[], Iterable[RenderableType]]",
-    make_markdown: Callable[[], str],
-) -> None:
-    """Print a value as text of these parts, as Markdown, or as JSON."""
-    from rich.console import Group
-
-    from advisor.report.json_report import format_json
-    from advisor.report.text_layout import PIPE_WIDTH, render_plain
-
-    renderers = {
-        "text": lambda: render_plain(make_parts(), width=PIPE_WIDTH),
-        "markdown": make_markdown,
-        "json": lambda: format_json(value),
-    }
-    show_result(form, renderers[form], lambda console: console.print(Group(*make_parts())))
+        write_whole(file, text)
 
 
 def show_markdown(text: str) -> None:
     """Render Markdown on a terminal, or print its source to a pipe."""
     from advisor.report.terminal_markdown import TerminalMarkdown
 
-    show_result("text", lambda: text, lambda console: console.print(TerminalMarkdown(text)))
+    if console := _get_terminal():
+        console.print(TerminalMarkdown(text))
+    else:
+        click.echo(text, nl=False)
+
+
+def _get_terminal() -> "Console | None":
+    from rich.console import Console
+
+    console = Console(highlight=False)
+    return console if console.is_terminal else None

@@ -3,7 +3,7 @@
 import click
 
 from advisor.cli.option_types import Duration, NumberRange, output_option
-from advisor.cli.output import delayed_progress, show_parts
+from advisor.cli.output import delayed_progress, show_document
 
 
 @click.command()
@@ -54,12 +54,13 @@ def size(
     A model of the operator runs the load with KubeRay's defaults and with higher settings. For an operator that runs
     already, whatif says more.
     """
+    from advisor.report.json_report import format_json
     from advisor.whatif.sizing import MOST_PODS, PlannedLoad, size_operator
-    from advisor.whatif.sizing_text import sizing_markdown, sizing_parts
+    from advisor.whatif.sizing_document import make_sizing_document
 
     if clusters * (workers + 1) > MOST_PODS:
         raise click.UsageError(f"These are more than {MOST_PODS:,} Pods, head Pods included: give a part of the load.")
     load = PlannedLoad(clusters, workers, per_second, request_ms / 1000.0, pod_start, api_writes_per_second)
     with delayed_progress("simulating") as progress:
         sizing = size_operator(load, progress)
-    show_parts(output, sizing, lambda: sizing_parts(sizing), lambda: sizing_markdown(sizing))
+    show_document(output, lambda: make_sizing_document(sizing), lambda: format_json(sizing))

@@ -12,13 +12,12 @@ from advisor.analysis.options import Options
 from advisor.cli.entry import INTERRUPTED
 from advisor.cli.input_options import InputOptions, load_input, override_options, scrape_options
 from advisor.cli.option_types import NumberRange, option_group, output_option
-from advisor.cli.output import delayed_progress, show_result
+from advisor.cli.output import delayed_progress, show_document
 from advisor.model.source_data import Setup
 
 if TYPE_CHECKING:
     from advisor.analysis.loading import LoadedInput
     from advisor.cli.scrape_request import ScrapeRequest
-    from advisor.model.whatif import WhatIf
     from advisor.whatif.scenario import Scenario
 
 _PATH = click.Path(path_type=Path)
@@ -221,27 +220,10 @@ def whatif(
             raise click.UsageError(f"{error}.") from error
         except WhatIfInterruptedError as error:
             result, code = error.finished, INTERRUPTED
-    from advisor.whatif.rendering import print_whatif
+    from advisor.report.json_report import format_json
+    from advisor.whatif.rendering import make_whatif_document
 
-    show_result(
-        form,
-        lambda: _render(result, form, verbose=verbose),
-        lambda console: print_whatif(result, console, verbose=verbose),
-        file,
-    )
+    show_document(form, lambda: make_whatif_document(result), lambda: format_json(result), verbose=verbose, file=file)
     if code == INTERRUPTED:
         click.echo("interrupted", err=True)
     return code
-
-
-def _render(result: "WhatIf", form: str, *, verbose: bool) -> str:
-    from advisor.report.text_layout import PIPE_WIDTH
-    from advisor.whatif import rendering
-
-    if form == "json":
-        return rendering.render_whatif_json(result)
-    if form == "html":
-        return rendering.render_whatif_html(result)
-    if form == "markdown":
-        return rendering.render_whatif_markdown(result)
-    return rendering.plain_whatif(result, width=PIPE_WIDTH, verbose=verbose)

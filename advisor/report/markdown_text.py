@@ -18,7 +18,12 @@ _BROKEN = "<!-- -->"
 
 def escape_markdown(text: str) -> str:
     """Escape text for the begin or the inside of a line."""
-    return _NUMBERED.sub(rf"\g<0>{_BROKEN}", _LEADING.sub(r"\\", escape_inline(text)))
+    return escape_line_start(escape_inline(text))
+
+
+def escape_line_start(line: str) -> str:
+    """Keep a line of Markdown from starting a list, a heading or a quotation."""
+    return _NUMBERED.sub(rf"\g<0>{_BROKEN}", _LEADING.sub(r"\\", line))
 
 
 def escape_inline(text: str) -> str:
@@ -191,7 +196,7 @@ def _inlines(children: list[_Node | str], root: str) -> str:
 
 def _inline(child: _Node | str, root: str) -> str:
     if isinstance(child, str):
-        return _escape_with_spaces(child)
+        return keep_spaces(child, escape_markdown(child))
     if child.name in _LEFT_OUT:
         return ""
     if child.name == "svg":
@@ -210,9 +215,8 @@ def _style_text(node: _Node, text: str, root: str) -> str:
     return f"**{text}**" if is_strong else text
 
 
-def _escape_with_spaces(text: str) -> str:
-    """Escape text, and keep a space towards the neighbouring elements."""
-    shown = escape_markdown(text)
+def keep_spaces(text: str, shown: str) -> str:
+    """Return the escaped text ``shown`` with the spaces that ``text`` has towards its neighbours."""
     if not shown:
         return " " if text else ""
     return f"{' ' if text[:1].isspace() else ''}{shown}{' ' if text[-1:].isspace() else ''}"

@@ -58,9 +58,14 @@ def blocks(parts: Iterable[Child]) -> Markup:
     return Markup("\n".join(_content(part) for part in parts if part))
 
 
+def join(parts: Iterable[Child]) -> Markup:
+    """Join text and elements within a line."""
+    return Markup("".join(map(_content, parts)))
+
+
 def bullets(items: Iterable[Child], style: str | None = None) -> Markup:
     """Render a list; ``style`` is its class."""
-    return element("ul", blocks(element("li", one) for one in items), class_=style)
+    return element("ul", blocks(element("li", item) for item in items), class_=style)
 
 
 def wrap_name(name: str) -> Markup:

@@ -1,21 +1,34 @@
-"""The forms of a report, and the function that renders each."""
-
-from importlib import import_module
+"""The forms of a result, and the renderer of each; only the one that is used is imported."""
 
 from advisor.model.report import Report
+from advisor.report.document_model import Document
 
-_RENDERERS = {
-    "json": ("advisor.report.json_report", "render_json"),
-    "markdown": ("advisor.report.markdown_report", "render_markdown_report"),
-    "html": ("advisor.report.html_report", "render_html"),
-}
-
-FORMS = tuple(_RENDERERS)
+FORMS = ("json", "markdown", "html")
 """Values of ``--output`` except ``text``, which depends on the terminal."""
+PIPE_WIDTH = 120
+"""Width of text that does not go to a terminal."""
+
+
+def render_document(document: Document, form: str, *, verbose: bool = False, width: int = PIPE_WIDTH) -> str:
+    """Render a document as ``text``, ``markdown`` or ``html``; ``verbose`` and ``width`` apply to text."""
+    if form == "markdown":
+        from advisor.report.markdown_renderer import render_markdown
+
+        return render_markdown(document)
+    if form == "html":
+        from advisor.report.html_renderer import render_page
+
+        return render_page(document)
+    if form != "text":
+        raise KeyError(form)
+    from advisor.report.text_renderer import render_text
+
+    return render_text(document, width=width, verbose=verbose)
 
 
 def render(report: Report, form: str) -> str:
-    """Render the report in one of the ``FORMS``; only that form's module is imported."""
-    module, name = _RENDERERS[form]
-    text: str = getattr(import_module(module), name)(report)
-    return text
+    """Render a report as ``text`` or in one of the ``FORMS``."""
+    from advisor.report.json_report import render_json
+    from advisor.report.report_document import make_report_document
+
+    return render_json(report) if form == "json" else render_document(make_report_document(report), form)

@@ -20,8 +20,8 @@ from advisor.cli.output import delayed_progress
 from advisor.errors import OutputError
 from advisor.report.atomic_write import write_whole
 from advisor.report.renderers import FORMS
-from advisor.report.text_report import plain_report
 from advisor.sources.recording import RecordingSource
+from tests.report.forms import plain_report
 from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"

@@ -38,5 +38,5 @@ def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> N
     assert "advisor.sources.facts" in modules
     unneeded = {"ssl", "http.client", "rich.markdown", "advisor.sources.recording", "advisor.sources.scraping"}
     assert not modules & (
-        unneeded | {"advisor.report.html_report", "advisor.report.markdown_report", "advisor.cli.compare"}
+        unneeded | {"advisor.report.html_renderer", "advisor.report.markdown_renderer", "advisor.cli.compare"}
     )

@@ -11,7 +11,7 @@ from advisor.cli.entry import FOUND
 from advisor.cli.fleet_command import ALL_FAILED
 from advisor.cli.fleet_options import fleet_options
 from advisor.model import fleet
-from advisor.report.fleet_text import HEADS
+from advisor.report.fleet_document import HEADS
 from advisor.sources import fleet_file
 from advisor.sources.fleet_file import read_fleet
 from tests.docs.pages import read_example, read_section

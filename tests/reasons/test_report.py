@@ -12,15 +12,13 @@ from advisor.mcp.answer_text import join_answer
 from advisor.mcp.answers import describe_diagnosis
 from advisor.mcp.operators import LatestReport
 from advisor.model.report import Figure, Report
-from advisor.report.html_report import render_html
-from advisor.report.markdown_report import render_markdown_report
 from advisor.report.report_wording import budget_shares
-from advisor.report.text_report import plain_report
 from advisor.sources.recording import RecordingSource
 from advisor.web.notices import NotifyRules, decide_notices
 from tests.reasons import cluster as objects
 from tests.reasons.cluster import Cluster, container, ended, make, operator_pod, pod, running, waiting
 from tests.reasons.examples import BACKOFF, PULL, job
+from tests.report.forms import plain_report, render_html, render_markdown_report
 from tests.support import ROOT
 
 BURST = ROOT / "advisor" / "examples" / "saturated-one-worker"

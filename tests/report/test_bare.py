@@ -8,8 +8,8 @@ import pytest
 from advisor.analysis import Options, analyse
 from advisor.model.report import Report
 from advisor.report.renderers import render
-from advisor.report.text_report import plain_report
 from advisor.sources.recording import RecordingSource
+from tests.report.forms import plain_report
 from tests.support import ROOT
 
 

@@ -11,11 +11,12 @@ from advisor.analysis.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
 from advisor.model.comparison import Comparison
 from advisor.model.finding import FindingCode
-from advisor.report.comparison_html import render_comparison_html
-from advisor.report.comparison_text import comparison_markdown, plain_comparison, print_comparison
+from advisor.report.comparison_document import make_comparison_document
 from advisor.report.json_report import comparison_schema, format_json
+from advisor.report.text_renderer import print_document
 from tests.analysis.report_examples import CONTROLLER, DEMAND, after_ten, example, made
 from tests.messages import Mentions
+from tests.report.forms import comparison_markdown, plain_comparison, render_comparison_html
 from tests.report.hostile import TEXT, hostile_value
 from tests.report.test_html import ALLOWED, Document
 from tests.support import ROOT, Golden
@@ -114,7 +115,10 @@ def test_text_fits_60_columns(worked: Comparison) -> None:
 
 def test_a_terminal_gets_colour(worked: Comparison) -> None:
     printed = StringIO()
-    print_comparison(worked, Console(file=printed, width=WIDTH, force_terminal=True, color_system="standard"))
+    print_document(
+        make_comparison_document(worked),
+        Console(file=printed, width=WIDTH, force_terminal=True, color_system="standard"),
+    )
     assert "\x1b[1;32mIt got better" in printed.getvalue()
 
 

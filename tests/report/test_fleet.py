@@ -13,17 +13,12 @@ from rich.text import Text
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.fleet import Fleet
 from advisor.model.formatting import format_age
-from advisor.report.fleet_text import (
-    HEADS,
-    make_cells,
-    plain_fleet,
-    print_fleet,
-    render_fleet_markdown,
-    summarise_fleet,
-)
+from advisor.report.fleet_document import HEADS, make_cells, make_fleet_document, summarise_fleet
 from advisor.report.json_report import fleet_schema, render_fleet_json
+from advisor.report.text_renderer import print_document
 from tests.messages import Mentions
 from tests.report.fleet_examples import BEGAN, DOWN, analysed, example, failed, verdict
+from tests.report.forms import plain_fleet, render_fleet_markdown
 from tests.support import ROOT, Golden
 
 
@@ -69,7 +64,7 @@ def on_a_terminal(fleet: Fleet, width: int) -> str:
     """What a terminal of this width gets."""
     console = Console(file=StringIO(), force_terminal=True, color_system="standard", width=width)
     with console.capture() as capture:
-        print_fleet(fleet, console)
+        print_document(make_fleet_document(fleet), console)
     return capture.get()
 
 

@@ -10,8 +10,8 @@ import pytest
 
 from advisor.analysis import Options, analyse
 from advisor.model.report import Report
-from advisor.report.html_report import render_html
 from advisor.sources.recording import RecordingSource
+from tests.report.forms import render_html
 from tests.report.hostile import TEXT, hostile
 from tests.support import ROOT, Golden
 

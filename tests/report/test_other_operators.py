@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from advisor.analysis import Options, load_facts, make_report
 from advisor.report.json_report import render_json
-from advisor.report.text_report import plain_report
 from advisor.sources.facts import read_facts
+from tests.report.forms import plain_report
 
 OF_KUBERAY: Final = re.compile(
     r"KubeRay|(?<!-)kuberay(?!-advisor)|raycluster|rayjob|rayservice|reconcileConcurrency|kubeClient|--reconcile-concurrency",

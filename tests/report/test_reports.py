@@ -15,9 +15,11 @@ from advisor.model.report import Report
 from advisor.model.source_data import ReadNote
 from advisor.report.json_report import render_json, report_schema
 from advisor.report.reference_text import render_finding_page
-from advisor.report.text_report import plain_report, print_report
+from advisor.report.report_document import make_report_document
+from advisor.report.text_renderer import print_document
 from advisor.sources.recording import RecordingSource
 from tests.messages import Mentions
+from tests.report.forms import plain_report
 from tests.support import ROOT, Golden
 
 WIDTH = 120
@@ -44,15 +46,18 @@ def test_text_of_other_recordings_matches_golden(name: str, data: Path, golden: 
     golden.check(f"report/{name}.txt", plain_report(report, width=WIDTH))
 
 
-def test_text_fits_60_columns(example: Report) -> None:
+def test_text_fits_60_columns_except_for_patches(example: Report) -> None:
     text = plain_report(example, width=60)
-    assert max(len(line) for line in text.splitlines()) <= 60
-    assert "reconcileConcurrency: 4" in text
+    patches = "".join(patch.title + patch.text for patch in example.advice.patches)
+    assert all(line.removeprefix("Patch:").strip() in patches for line in text.splitlines() if len(line) > 60)
+    assert all(line in text for patch in example.advice.patches for line in (patch.title, *patch.text.splitlines()))
 
 
 def test_a_terminal_gets_colour_and_a_pipe_none(example: Report) -> None:
     coloured = StringIO()
-    print_report(example, Console(file=coloured, width=WIDTH, force_terminal=True, color_system="standard"))
+    print_document(
+        make_report_document(example), Console(file=coloured, width=WIDTH, force_terminal=True, color_system="standard")
+    )
     assert "\x1b[" in coloured.getvalue()
     assert "\x1b[" not in plain_report(example, width=WIDTH)
 

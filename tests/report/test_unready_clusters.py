@@ -3,8 +3,8 @@ from msgspec.structs import replace
 
 from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.report.renderers import render
-from advisor.report.text_report import plain_report
 from tests.analysis.report_examples import example
+from tests.report.forms import plain_report
 
 
 @pytest.mark.parametrize("has_finished_starts", [True, False])

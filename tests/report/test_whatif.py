@@ -11,17 +11,13 @@ import pytest
 from rich.console import Console
 
 from advisor.model.whatif import BestSettings, Interval, LoadSummary, WhatIf
+from advisor.report.json_report import format_json
+from advisor.report.text_renderer import print_document
 from advisor.whatif.charts import draw_heat_maps
-from advisor.whatif.rendering import (
-    plain_whatif,
-    print_whatif,
-    render_whatif_html,
-    render_whatif_json,
-    render_whatif_markdown,
-    whatif_schema,
-)
+from advisor.whatif.rendering import make_whatif_document, whatif_schema
 from advisor.whatif.wording import describe_load, format_interval, make_rows, summarise_result
 from tests.messages import Mentions
+from tests.report.forms import plain_whatif, render_whatif_html, render_whatif_markdown
 from tests.report.whatif_examples import cell, example
 from tests.support import ROOT, Golden
 
@@ -49,7 +45,7 @@ def test_html_matches_golden_and_loads_nothing(golden: Golden) -> None:
 
 
 def test_json_matches_golden_and_schema(golden: Golden) -> None:
-    text = render_whatif_json(example())
+    text = format_json(example())
     golden.check("whatif/example.json", text)
     published = json.loads((ROOT / "advisor" / "schemas" / "whatif-v1.schema.json").read_text(encoding="utf-8"))
     assert published == whatif_schema()
@@ -60,7 +56,7 @@ def test_json_matches_golden_and_schema(golden: Golden) -> None:
 def test_a_terminal_gets_colour() -> None:
     console = Console(file=StringIO(), force_terminal=True, color_system="standard", width=140)
     with console.capture() as capture:
-        print_whatif(example(), console)
+        print_document(make_whatif_document(example()), console)
     assert "\x1b[1;32m" in capture.get()
 
 

@@ -8,9 +8,11 @@ from flask import Blueprint, url_for
 from advisor.model.comparison import ChangeState, Comparison, PredictionCheck, PredictionResult
 from advisor.model.formatting import describe_quantity, format_age, format_setting_change
 from advisor.report.charts import Interval, draw_before_after
-from advisor.report.comparison_html import load_table, outcome_badge, word
+from advisor.report.comparison_document import make_load_table, make_outcome_badge
 from advisor.report.comparison_wording import RESULTS, format_figure, make_lists, select_quantities, unchecked_lines
+from advisor.report.document_model import Span
 from advisor.report.html_document import Section, wide_table
+from advisor.report.html_renderer import render_block, render_line
 from advisor.report.markup import Child, Markup, blocks, bullets, element
 from advisor.report.report_wording import format_utc, prediction_cells, prediction_origin
 from advisor.web.change_log import Change, list_changes
@@ -87,7 +89,7 @@ def _waits(change: Change) -> tuple[str, str]:
 def describe_outcome(change: Change) -> Markup:
     """Describe the result in one or two words."""
     if change.state is ChangeState.MEASURED and change.measured is not None:
-        return outcome_badge(change.measured.comparison.outcome)
+        return render_line(make_outcome_badge(change.measured.comparison.outcome))
     return element("span", change.state.value, class_="stale")
 
 
@@ -113,7 +115,7 @@ def _state_line(change: Change) -> Markup:
     match change.state:
         case ChangeState.MEASURED if change.measured is not None:
             comparison = change.measured.comparison
-            return element("span", outcome_badge(comparison.outcome), " ", comparison.summary)
+            return element("span", render_line(make_outcome_badge(comparison.outcome)), " ", comparison.summary)
         case ChangeState.NOT_COMPARABLE if change.measured is not None:
             text = f"{change.measured.comparison.summary} A later comparable report will replace this one."
         case ChangeState.OVERTAKEN:
@@ -145,7 +147,7 @@ def _effect(change: Change) -> Iterator[Markup]:
     yield from _before_and_after(comparison)
     for head, lines in make_lists(comparison):
         yield element("details", element("summary", head), bullets(lines))
-    yield load_table(comparison)
+    yield render_block(make_load_table(comparison))
     yield from _reports(change)
 
 
@@ -171,7 +173,7 @@ def _check_cells(check: PredictionCheck, before: float | None) -> tuple[Child, .
         format_figure(check.then, check.unit),
         f"{format_figure(check.low, check.unit)} to {format_figure(check.high, check.unit)}",
         format_figure(check.measured, check.unit),
-        word(RESULTS[check.result]),
+        render_line(Span(RESULTS[check.result], "word")),
     )
 
 
@@ -194,7 +196,7 @@ def _before_and_after(comparison: Comparison) -> Iterator[Markup]:
                 draw_before_after(one.before, one.after),
                 format_figure(one.before, one.unit),
                 format_figure(one.after, one.unit),
-                word(one.trend.value),
+                render_line(Span(one.trend.value, "word")),
             )
             for one in decisive
         )

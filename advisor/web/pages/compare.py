@@ -8,8 +8,9 @@ from typing import Final, NamedTuple
 from flask import Blueprint, abort, request, url_for
 
 from advisor.analysis.comparison import compare_reports
-from advisor.report.comparison_html import comparison_header, comparison_sections
+from advisor.report.comparison_document import make_comparison_document
 from advisor.report.html_document import Section
+from advisor.report.html_renderer import render_header, render_sections
 from advisor.report.markup import Markup, blocks, element
 from advisor.report.report_wording import format_utc
 from advisor.store.errors import StoreReadError
@@ -76,11 +77,12 @@ def _compare(service: Service) -> View:
         return View(title="Compare", header=blocks([about, form]), sections=sections, data=data)
     comparison = compare_reports(*reports, service.change_rules().comparison)
     titles = element("div", *_titles(first, second), role="region", aria_label="Compared reports")
-    header = blocks([form, titles, comparison_header(comparison)])
+    document = make_comparison_document(comparison)
+    header = blocks([form, titles, render_header(document)])
     return View(
         title=f"{first.operator} at {format_utc(first.time)} and {second.operator} at {format_utc(second.time)}",
         header=header,
-        sections=list(comparison_sections(comparison)),
+        sections=render_sections(document),
         skip="Skip to the reasons",
         data=data | {"comparison": comparison},
         operator=first.operator if first.operator == second.operator else "",

@@ -9,8 +9,9 @@ from werkzeug.exceptions import NotFound
 
 from advisor.model.formatting import format_age
 from advisor.report.html_document import Section, wide_table
-from advisor.report.html_report import report_header, report_sections
+from advisor.report.html_renderer import render_header, render_sections
 from advisor.report.markup import Markup, blocks, element, wrap_name
+from advisor.report.report_document import make_report_document
 from advisor.report.report_wording import format_utc
 from advisor.store.errors import StoreReadError
 from advisor.store.records import OperatorStatus, ReportRow
@@ -43,7 +44,8 @@ def make_report_cache(service: Service) -> "Draw":
         report = service.report(row)
         if report is None:
             abort_unknown_report(row.id)
-        return RenderedReport(report_header(report), tuple(report_sections(report)))
+        document = make_report_document(report)
+        return RenderedReport(render_header(document), tuple(render_sections(document)))
 
     return draw
 

@@ -1,4 +1,4 @@
-"""Layout of text on a terminal and in a pipe: titles, bullets, tables."""
+"""Parts of text as objects of rich, from before the document model."""
 
 from collections.abc import Iterable
 from io import StringIO
@@ -7,9 +7,6 @@ from rich.console import Console, RenderableType
 from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
-
-PIPE_WIDTH = 120
-"""Width of text that does not go to a terminal."""
 
 
 def render_plain(parts: Iterable[RenderableType], *, width: int) -> str:

@@ -1,0 +1,180 @@
+"""The document model: what a result says, apart from the form in which it is shown.
+
+All text is plain and may be untrusted: the renderers escape it. Empty blocks are left out, so builders need not check.
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from enum import Flag
+from typing import Literal
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+
+class View(Flag):
+    """Where a block or span is shown."""
+
+    BRIEF = 1  # a terminal or pipe, without --verbose
+    VERBOSE = 2
+    MARKDOWN = 4
+    HTML = 8
+    TEXT = BRIEF | VERBOSE
+    ALL = TEXT | MARKDOWN | HTML
+
+
+class Span(Struct, frozen=True):
+    """Styled text within a line. A terminal does not wrap a line with a command, nor a page a word."""
+
+    text: str
+    style: Literal["", "strong", "code", "command", "badge", "word", "mark"] = ""
+    tone: str = ""  # a severity's value, which gives the colour
+    anchor: str = ""  # its ID on a page
+    link: str = ""  # the anchor that it links to on a page
+    views: View = View.ALL
+
+
+Line = str | Span | tuple[str | Span, ...]
+
+
+class Block(Struct, frozen=True, kw_only=True):
+    """A part of a document. With a ``detail`` title it needs ``--verbose`` in a terminal, and is folded elsewhere."""
+
+    detail: str = ""
+    views: View = View.ALL
+
+
+class Heading(Block, frozen=True):
+    """A title within a section."""
+
+    text: str
+    note: str = ""
+
+
+class Paragraph(Block, frozen=True):
+    """Running text; a note is less prominent."""
+
+    text: Line
+    is_note: bool = False
+
+
+class Bullets(Block, frozen=True):
+    """A list; notes are less prominent."""
+
+    items: Sequence[Line]
+    is_note: bool = False
+
+
+class Code(Block, frozen=True):
+    """Text to copy, which a terminal does not wrap; or, in the language ``text``, a quoted message."""
+
+    text: str
+    language: str = ""
+    prompt: str = ""  # precedes it in a terminal
+
+
+class Chart(Block, frozen=True):
+    """A picture, as a block or a table cell. Only pages call ``draw``, which returns markup or ""."""
+
+    draw: Callable[[], str]
+
+
+Row = Sequence[Line | Chart]
+
+
+class Table(Block, frozen=True):
+    """Rows below column heads; ``label`` names it for screen readers."""
+
+    label: str
+    heads: Sequence[str]
+    rows: Sequence[Row]
+    numbers: Sequence[int] = ()  # columns that a page aligns right
+    row_styles: Sequence[str | None] = ()
+    optional: Sequence[str] = ()  # heads that a narrow terminal drops, in order; a pipe gets whole rows
+    is_listed: bool = False  # too wide for columns in a terminal: each row is running text there
+
+
+class Group(Block, frozen=True):
+    """Blocks below a title."""
+
+    title: Line
+    blocks: Sequence[Block]
+
+
+class Card(Group, frozen=True):
+    """One of several things of a kind, such as a finding."""
+
+    note: str = ""
+    tone: str = ""
+
+
+class Fold(Group, frozen=True):
+    """Blocks that open on demand; a terminal shows them, and does not wrap the title."""
+
+    is_open: bool = False
+    is_appendix: bool = False  # stays closed on paper
+
+
+class Section(Group, frozen=True):
+    """A top-level part of a document; ``name`` is its anchor. Without a title it only sets its blocks apart."""
+
+    name: str = "result"
+
+
+class Headline(Struct, frozen=True):
+    """The answer, with what it is about (``context``) and what follows from it (``lead``)."""
+
+    text: Line = ""
+    tone: str = ""
+    badge: str = ""
+    context: Sequence[Line] = ()
+    lead: str = ""
+
+
+class Document(Struct, frozen=True):
+    """A result for people."""
+
+    headline: Headline
+    sections: Sequence[Section]
+    title: str = ""
+    first_in_text: Sequence[str] = ()  # names of the sections that a terminal shows before the others
+    skip: str = "Skip to the result"  # text of a page's link past the headline
+    style_sheets: Sequence[str] = ()  # in addition to style.css
+
+
+def select_spans(line: Line, view: View) -> list[Span]:
+    """Return the parts of a line that a view shows."""
+    if isinstance(line, str):
+        return [Span(line)] if line else []
+    parts = (Span(part) if isinstance(part, str) else part for part in (line if isinstance(line, tuple) else (line,)))
+    return [span for span in parts if view in span.views and (span.text or span.style == "mark")]
+
+
+def select_blocks(blocks: Iterable[Block], view: View) -> Iterator[Block]:
+    """Yield the blocks that a view shows: none that is empty, details in a fold, and charts only on pages."""
+    for block in blocks:
+        if view not in block.views or (block.detail and view is View.BRIEF):
+            continue
+        match block:
+            case Paragraph(text="") | Code(text="") | Bullets(items=[]) | Table(rows=[]):
+                continue
+            case Chart() if view is not View.HTML:
+                continue
+            case Table() if view is not View.HTML:
+                shown: Block = _drop_charts(block)
+            case Group():
+                content = list(select_blocks(block.blocks, view))
+                if not content and not isinstance(block, Card):
+                    continue
+                shown = replace(block, blocks=content)
+            case _:
+                shown = block
+        if block.detail and isinstance(shown, Section):
+            yield replace(shown, blocks=[Fold(block.detail, shown.blocks, is_appendix=True)])
+        else:
+            yield Fold(block.detail, [shown], is_appendix=True) if block.detail else shown
+
+
+def _drop_charts(table: Table) -> Table:
+    kept = [column for column, cell in enumerate(table.rows[0]) if not isinstance(cell, Chart)]
+    rows = [[row[column] for column in kept] for row in table.rows]
+    return replace(table, heads=[table.heads[column] for column in kept], rows=rows)

@@ -1,0 +1,195 @@
+"""A report as a document."""
+
+from collections.abc import Iterator, Mapping
+from functools import partial
+
+from advisor.model.finding import Finding
+from advisor.model.formatting import format_names, format_value
+from advisor.model.report import Report
+from advisor.report import document_model as model
+from advisor.report import report_wording as wording
+from advisor.report.charts import draw_range, draw_shares
+from advisor.report.document_model import Block, Bullets, Chart, Code, Paragraph, Section, Span, Table, View
+from advisor.report.reason_wording import describe_time, name_objects
+from advisor.report.timeline_charts import draw_timeline
+
+_MAX_REASONS = 5
+_MAX_MISSING_REASONS = 2
+_MAX_COMMENT_EPISODES = 20
+_LANGUAGES = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
+_ABOUT_CHECKS = "Checks that would refute a finding. Ruled out: the data says no, so the finding stands."
+
+
+def make_report_document(report: Report) -> model.Document:
+    """Build the document of a report."""
+    severity = report.findings[0].severity.value
+    profile = Span(wording.profile_line(report, verbose=True), views=View.VERBOSE)
+    context = [wording.source_line(report), wording.profile_line(report) or profile]
+    anchors = {(figure.value, figure.origin): f"figure-{row}" for row, figure in enumerate(report.figures.values())}
+    findings = [_make_finding(finding, place, anchors) for place, finding in enumerate(report.findings)]
+    keys: list[model.Row] = [(Span(name, "code"), *cells) for name, *cells in wording.key_cells(report)]
+    notes: list[model.Line] = [(Span(note.where, "code"), f": {note.message}") for note in report.source.notes]
+    stated = Span(" that Kubernetes and the operator state", views=~View.HTML)
+    sections = [
+        Section(("Reasons", stated), list(_make_reasons(report)), "reasons"),
+        Section("Advice", list(_make_advice(report)), "advice"),
+        Section("Over time", [Chart(partial(draw_timeline, report))], "timeline"),
+        Section("Findings", findings, "findings"),
+        _make_checks(report),
+        Section("Busy workers' time by cause", list(_make_budget(report)), "budget"),
+        Section("Start of RayClusters", list(_make_starts(report)), "start"),
+        Section(
+            "Top keys and namespaces", [Table("Top keys and namespaces", wording.KEY_HEADS, keys, range(1, 6))], "keys"
+        ),
+        Section("Episodes", list(_make_episodes(report)), "episodes"),
+        Section("About the input", [Bullets(notes)], "notes"),
+        Section(
+            ("What is missing", Span(", and how to get it", views=View.HTML)), list(_make_missing(report)), "missing"
+        ),
+        Section("Figures", [_make_figures(report)], "figures"),
+    ]
+    return model.Document(
+        model.Headline(report.verdict, severity, severity, context, wording.summarise_advice(report)),
+        sections,
+        title=f"{report.operator} operator: {report.verdict}",
+        first_in_text=("reasons", "findings"),
+        skip="Skip to the advice",
+    )
+
+
+def _make_reasons(report: Report) -> Iterator[Block]:
+    """Yield the reasons; a brief report and a Markdown comment have only the first ones, with their first objects."""
+    short = View.BRIEF | View.MARKDOWN
+    for reasons, views in ((report.reasons[:_MAX_REASONS], short), (report.reasons, ~short)):
+        for reason in reasons:
+            blocks: list[Block] = [Code(reason.message, "text")]
+            if reason.is_ongoing:
+                blocks += [
+                    Paragraph((Span("Fix: ", views=View.TEXT), reason.fix)),
+                    Code(reason.next_step, "sh", "See: "),
+                ]
+            note = f"{name_objects(reason, verbose=views is not short)}; {describe_time(reason, report)}"
+            tone = "warning" if reason.is_ongoing else ""
+            yield model.Card(Span(reason.kind.value, "code"), blocks, note, tone, views=views)
+    if (omitted := len(report.reasons) - _MAX_REASONS) > 0:
+        yield Paragraph(f"{omitted} more in the JSON report, and with --verbose.", is_note=True, views=short)
+
+
+def _make_advice(report: Report) -> Iterator[Block]:
+    rows = [
+        (row.setting, row.now, Span(row.to_set, "strong"), row.direction.value, row.reason)
+        for row in wording.knob_rows(report.advice)
+    ]
+    yield Table("Advice on each setting", ("setting", "now", "set", "do", "why"), rows, (1, 2))
+    yield Paragraph("" if rows else f"No number: {report.advice.concurrency.reason}")
+    shown = {step for reason in report.reasons[:_MAX_REASONS] for step in (reason.fix, reason.next_step)}
+    actions = [action for action in report.advice.actions if action not in shown]
+    yield Bullets([Span(action, "command") if action.startswith("kubectl ") else action for action in actions])
+    if report.predictions:
+        yield model.Heading("Expected effect", wording.prediction_origin(report.predictions))
+        effects = list(map(wording.prediction_cells, report.predictions))
+        yield Table("Expected effect", wording.PREDICTION_HEADS, effects, range(1, 5))
+    if report.advice.patches:
+        yield model.Heading("Patches", views=View.HTML)
+    for place, patch in enumerate(report.advice.patches):
+        code = Code(patch.text, _LANGUAGES.get(patch.kind, ""))
+        yield model.Fold((Span("Patch: ", views=~View.HTML), patch.title), [code], is_open=place == 0)
+
+
+def _make_finding(finding: Finding, place: int, anchors: Mapping[tuple[float, str], str]) -> Block:
+    """Build a finding whose evidence links to its origin: a row of the figures, or a line below the finding."""
+    known = list(wording.select_evidence(finding))
+    lines, origins = [], []
+    for number, evidence in enumerate(finding.evidence):
+        own = f"origin-{place}-{number}" if evidence.origin else ""
+        if evidence in known:
+            link = own if evidence.value is None else anchors.get((evidence.value, evidence.origin), own)
+            lines.append(Span(evidence.text, link=link))
+        if own or evidence not in known:
+            origins.append(Span(f"{evidence.text}: {evidence.origin}" if own else evidence.text, anchor=own))
+    severity = finding.severity.value
+    blocks = [
+        Paragraph(finding.summary),
+        Bullets(lines),
+        Bullets(list(map(wording.check_line, finding.checks)), is_note=True, views=~View.HTML),
+        Bullets(origins, detail="Where these figures come from"),
+    ]
+    title = (Span(severity, "badge", severity), " ", Span(finding.code.value, "code"))
+    return model.Card(title, blocks, wording.describe_finding(finding), severity)
+
+
+def _make_checks(report: Report) -> Section:
+    """Build the page's table of all checks; the other forms list them below their findings."""
+    title, heads = "What was ruled out, and why", ("check", "outcome", "what the data says", "finding")
+    rows = [cells for finding in report.findings for cells in wording.check_cells(finding)]
+    blocks = [Paragraph(_ABOUT_CHECKS if rows else "", is_note=True), Table(title, heads, rows)]
+    return Section(title, blocks, "checks", views=View.HTML)
+
+
+def _make_budget(report: Report) -> Iterator[Block]:
+    if shares := wording.budget_shares(report):
+        summary = ", ".join(f"{cause.name} {cause.share:.0%}" for cause in shares)
+        yield Chart(partial(draw_shares, shares, f"Busy workers' time: {summary}"))
+        rows = [(cause.name, Chart(partial(draw_range, cause)), f"{cause.share:.0%}", cause.bounds) for cause in shares]
+        yield Table("Shares of busy workers' time", ("part", "", "share", "bounds"), rows, (2, 3))
+
+
+def _make_starts(report: Report) -> Iterator[Block]:
+    if unready := wording.unready_cells(report):
+        yield Paragraph(wording.describe_unready(report))
+        yield Table("RayClusters that are not ready", wording.UNREADY_HEADS, unready, (2,))
+    if starts := wording.start_cells(report):
+        yield Paragraph(wording.describe_start(report))
+        yield Table("Start of RayClusters", wording.START_HEADS, starts, (1, 2))
+
+
+def _make_episodes(report: Report) -> Iterator[Block]:
+    """Yield the episodes, if there are several; a Markdown comment has room only for those that lost most."""
+    if len(report.episodes) <= 1:
+        return
+    ranked = sorted(report.episodes, key=lambda episode: (not episode.is_verdict, -episode.lost_seconds))
+    costliest = sorted(ranked[:_MAX_COMMENT_EPISODES], key=lambda episode: episode.episode.window.start)
+    for episodes, views in ((report.episodes, ~View.MARKDOWN), (costliest, View.MARKDOWN)):
+        rows = []
+        for episode in episodes:
+            kind, *cells = wording.episode_cells(episode, report.source.window.start)
+            rows.append(((Span(kind, "strong"), " (verdict)") if episode.is_verdict else kind, *cells))
+        yield Table("Episodes", ("episode", "from", "to", "lost", "findings"), rows, (1, 2, 3), views=views)
+    if omitted := len(ranked) - len(costliest):
+        yield Paragraph(f"{omitted} more episodes lost less.", views=View.MARKDOWN)
+
+
+def _make_missing(report: Report) -> Iterator[Block]:
+    """Yield the figures that can be had, on a page by what to do for them; then those of what did not happen."""
+    missing = wording.group_missing_figures(report)
+    by_hint: dict[str, list[str]] = {}
+    for reason in missing:
+        by_hint.setdefault(wording.get_hint(reason, is_kuberay=report.settings.is_kuberay), []).append(reason)
+
+    def list_names(reasons: list[str]) -> Span:
+        return Span(", ".join(name for reason in reasons for name in missing[reason]), "code")
+
+    absent = by_hint.pop("", [])
+    absent_count = sum(len(missing[reason]) for reason in absent)
+    title = f"Figures that you can add ({len(report.missing) - absent_count})"
+    rows = [(hint, list_names(group), format_names(group, _MAX_MISSING_REASONS)) for hint, group in by_hint.items()]
+    heads = ("how to get them", "figures", "why they are missing")
+    yield Table("What is missing", heads, rows, detail=title, views=View.HTML)
+    lines: dict[str, model.Line] = {reason: (f"{reason}: ", list_names([reason])) for reason in missing}
+    yield Bullets([line for reason, line in lines.items() if reason not in absent], detail=title, views=~View.HTML)
+    yield Bullets([lines[reason] for reason in absent], detail=f"Figures of what did not happen ({absent_count})")
+
+
+def _make_figures(report: Report) -> Table:
+    """Build the table of all figures, which would make a Markdown comment too long."""
+    rows = [
+        (
+            Span(name, "code", anchor=f"figure-{row}"),
+            format_value(figure.value, figure.unit),
+            wording.describe_quality(figure),
+            figure.origin,
+        )
+        for row, (name, figure) in enumerate(report.figures.items())
+    ]
+    title, heads = f"All figures of the verdict's episode ({len(rows)})", ("figure", "value", "quality", "origin")
+    return Table("All figures", heads, rows, (1,), is_listed=True, detail=title, views=~View.MARKDOWN)
