@@ -46,7 +46,8 @@ def keep_setting(current: float | None, reason: str) -> KnobAdvice:
 class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     """Predicted effect of a change on one quantity, with an interval.
 
-    ``simulated`` means that the simulator predicted it, with an 80 % interval.
+    ``simulated`` means that the simulator predicted it, with an 80 % interval. ``controller`` is the one whose queue
+    wait is meant.
     """
 
     quantity: str
@@ -57,6 +58,26 @@ class Prediction(msgspec.Struct, frozen=True, kw_only=True):
     high: float
     method: str
     simulated: bool = False
+    controller: str = ""
+
+
+class Contribution(msgspec.Struct, frozen=True, kw_only=True):
+    """What one setting adds: the advice's goal with all changes, and with all but this one.
+
+    ``setting`` is concurrency, qps (with its burst) or cpu_cores.
+    """
+
+    setting: str
+    with_seconds: float
+    without_seconds: float
+
+
+class Risk(msgspec.Struct, frozen=True, kw_only=True):
+    """What may get worse with the advice, the figure that shows it, and the values to go back to by setting."""
+
+    summary: str
+    watch: str
+    rollback: dict[str, float]
 
 
 class Patch(msgspec.Struct, frozen=True, kw_only=True):
@@ -81,6 +102,11 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
     memory_bytes: KnobAdvice
     actions: tuple[str, ...] = ()  # steps in addition to or instead of a change of settings
     patches: tuple[Patch, ...] = ()
+    goal: str = ""  # the quantity of the prediction that the settings were chosen for
+    contributions: tuple[Contribution, ...] = ()  # the largest first; empty unless several settings change
+    next_limit: str = ""  # a sentence on what limits the operator once it has these settings
+    risk: Risk | None = None
+    is_settled: bool = False  # whether keys wait, but other settings would gain little
 
     @property
     def changes_settings(self) -> bool:
