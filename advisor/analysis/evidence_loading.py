@@ -4,8 +4,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
-from pathlib import Path
-from typing import Any, Final, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar, cast
 
 import msgspec
 
@@ -18,19 +17,25 @@ from advisor.analysis.loading import (
     name_of,
     stated_profile,
 )
+from advisor.errors import InputError, InputFormatError
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import find_controller
 from advisor.model.facts import ClientFacts, ControllerFacts, Facts, OperatorFacts
 from advisor.model.formatting import format_names
+from advisor.model.reason import Reason
 from advisor.model.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Signal, Unit, Window
 from advisor.model.signals import ControllerSignals, TimeBudget
-from advisor.model.source_data import ReadNote, Setup
+from advisor.model.source_data import ObjectChange, ReadNote, Setup
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.settings import get_flag_concurrency, resolve_settings
+from advisor.sources.forms.contents import Contents
 from advisor.sources.profiles import select_profile
+
+if TYPE_CHECKING:
+    from advisor.sources.log_excerpt import LogExcerpt
 
 _MATERIAL: Final = 1.5
 """Factor between two figures from which their difference is reported."""
@@ -124,54 +129,44 @@ def revise_signals(observed: Observation, revise: Callable[[OperatorSignals], Op
     return revised
 
 
-def load_evidence(
-    facts: tuple[str, Facts] | None = None,
-    scrapes: Sequence[Path] = (),
-    logs: Sequence[Path] = (),
-    setup: Setup | None = None,
-    progress: Progress = ignore_progress,
-) -> LoadedInput:
-    """Load everything that files and options say about one operator.
+def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_progress) -> LoadedInput:
+    """Load everything that files without time series and the options say about one operator.
 
     Raises:
-        InputError: a file cannot be read, or has nothing about an operator.
+        InputError: no file is usable.
         UnknownNameError: there is no profile of that name.
     """
-    setup = Setup() if setup is None else setup
-    stated = Facts() if facts is None else facts[1]
-    chosen = select_profile(setup.profile) or stated_profile("the facts say so", stated.operator.profile)
+    stated = [Evidence(*named) for named in contents.facts]
+    operator = combine(stated).facts.operator
+    chosen = select_profile(setup.profile) or stated_profile("the facts say so", operator.profile)
+    contents, excerpts = _read_logs(contents, progress)
+    if not contents.kind:
+        raise contents.errors[0] if contents.errors else InputFormatError("the input has nothing about an operator")
     # From the most precise to the least.
     precise, rough = [Evidence(_OPTIONS, Facts(operator=OperatorFacts(version=setup.version)))], []
     notes: list[ReadNote] = []
     groups: set[str] = set()
-    if logs:
-        from advisor.sources.log_excerpt import read_log_excerpt  # a slow import
+    for path, excerpt in zip(contents.logs, excerpts, strict=True):
+        groups |= excerpt.groups
+        precise.append(Evidence(path.name, msgspec.structs.replace(excerpt.facts, controllers={})))
+        rough.append(Evidence(path.name, Facts(controllers=excerpt.facts.controllers)))
+        notes += excerpt.notes
+    if contents.scrapes:
+        from advisor.analysis.scrape_evidence import derive_scrape_evidence
 
-        progress("reading the log")
-        for path in logs:
-            excerpt = read_log_excerpt(path)
-            groups |= excerpt.groups
-            precise.append(Evidence(path.name, msgspec.structs.replace(excerpt.facts, controllers={})))
-            rough.append(Evidence(path.name, Facts(controllers=excerpt.facts.controllers)))
-            notes += excerpt.notes
-    if scrapes:
-        from advisor.analysis.scrape_evidence import read_scrape_evidence
-
-        progress("reading metrics")
-        scraped = read_scrape_evidence(scrapes, setup, chosen)
+        scraped = derive_scrape_evidence(contents.scrapes, setup, chosen)
         precise.append(Evidence(scraped.source, scraped.exact))
         rough.insert(0, Evidence(f"{scraped.source}, averages since the process started", scraped.average))
         notes += scraped.notes
-        if chosen is None and stated.operator.name is None:
+        if chosen is None and operator.name is None:
             chosen = scraped.choice
-    precise += [] if facts is None else [Evidence(*facts)]
-    combined = combine((*precise, *rough))
+    combined = combine((*precise, *stated, *rough))
     is_named = combined.facts.operator.name is not None or combined.facts.controllers
     if chosen is None and not is_named and groups and _KUBERAY_GROUP not in groups:
         chosen = ProfileChoice(profile=GENERIC, why=f"its requests are for {format_names(sorted(groups), 1)}")
     if setup.args:
         by_flags, assumed = _arguments(combined.facts, chosen, setup)
-        combined = combine((by_flags, *precise, *rough, assumed))
+        combined = combine((by_flags, *precise, *stated, *rough, assumed))
     loaded = load_facts(combined.facts, chosen=chosen)
 
     def revise(signals: OperatorSignals) -> OperatorSignals:
@@ -179,9 +174,39 @@ def load_evidence(
         return msgspec.structs.replace(named, settings=_settings(named, setup))
 
     observed = revise_signals(loaded.observed, revise)
-    kinds = [kind for kind, given in (("facts", facts), ("log", logs), ("scrape", scrapes)) if given]
-    info = msgspec.structs.replace(loaded.info, kind=" and ".join(kinds), notes=(*notes, *combined.notes))
-    return LoadedInput(stated.operator.name or name_of(observed.choice.profile), observed, setup.args, info)
+    notes += (*combined.notes, *contents.list_notes())
+    info = msgspec.structs.replace(
+        loaded.info, kind=contents.kind, object_changes=len(contents.changes), notes=tuple(notes)
+    )
+    name = operator.name or name_of(observed.choice.profile)
+    return LoadedInput(name, observed, setup.args, info, reasons=_find_reasons(contents.changes))
+
+
+def _read_logs(contents: Contents, progress: Progress) -> "tuple[Contents, list[LogExcerpt]]":
+    """Return the contents without unusable logs, and the excerpt of each other log."""
+    logs, excerpts, errors = [], [], list(contents.errors)
+    for path in contents.logs:
+        from advisor.sources.log_excerpt import read_log_excerpt  # a slow import
+
+        progress("reading the log")
+        try:
+            excerpts.append(read_log_excerpt(path))
+            logs.append(path)
+        except InputError as error:
+            errors.append(error)
+    return replace(contents, logs=tuple(logs), errors=tuple(errors)), excerpts
+
+
+def _find_reasons(changes: Sequence[ObjectChange]) -> tuple[Reason, ...]:
+    """Return what holds objects up at the time of the last change."""
+    if not changes:
+        return ()
+    from advisor.signals.reasons import ReasonTracker
+
+    tracker, ordered = ReasonTracker(), sorted(changes, key=lambda change: change.t)
+    for change in ordered:
+        tracker.add_change(change)
+    return tracker.list_reasons(ordered[0].t, ordered[-1].t)
 
 
 def _arguments(facts: Facts, chosen: ProfileChoice | None, setup: Setup) -> tuple[Evidence, Evidence]:
@@ -276,7 +301,9 @@ def fill_with_stated(loaded: LoadedInput, stated: LoadedInput) -> LoadedInput:
     if differences:
         notes = (*notes, disagreement(loaded.info.kind, differences, stated.info.kind))
     info = msgspec.structs.replace(loaded.info, notes=notes)
-    return replace(loaded, observed=observed, info=info)
+    kinds = {reason.kind for reason in loaded.reasons}
+    reasons = (*loaded.reasons, *(reason for reason in stated.reasons if reason.kind not in kinds))
+    return replace(loaded, observed=observed, info=info, reasons=reasons)
 
 
 def _fill(measured: _Value, stated: _Value, name: str, differences: list[str]) -> _Value:

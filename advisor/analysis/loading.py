@@ -1,7 +1,7 @@
 """Loads a source as an observation, which has episodes and signals."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from itertools import pairwise
 from typing import TYPE_CHECKING, Protocol, TypeAlias
@@ -169,6 +169,11 @@ def load_facts(facts: Facts, profile: str | None = None, *, chosen: ProfileChoic
     notes = tuple(ReadNote(where=one.name, message=_describe_contradiction(one)) for one in observed.contradictions)
     info = SourceInfo(kind="facts", samples=0, log_lines=0, object_changes=0, window=observed.window, notes=notes)
     return LoadedInput(facts.operator.name or "unnamed", observed, (), info)
+
+
+def add_notes(loaded: LoadedInput, notes: Iterable[ReadNote]) -> LoadedInput:
+    """Return a loaded input with more notes."""
+    return replace(loaded, info=msgspec.structs.replace(loaded.info, notes=(*loaded.info.notes, *notes)))
 
 
 def _describe_contradiction(found: Contradiction) -> str:

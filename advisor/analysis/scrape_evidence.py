@@ -2,8 +2,6 @@
 
 import math
 from collections.abc import Sequence
-from dataclasses import replace
-from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeVar
 
 import msgspec
@@ -19,8 +17,7 @@ from advisor.signals.log_signals import LogDigest
 from advisor.signals.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.series_names import SELECTION
-from advisor.sources.pasted_metrics import LAST_GC, PastedScrape, read_pasted_metrics
+from advisor.sources.pasted_metrics import LAST_GC, PastedScrape, SavedScrapes
 
 _START: Final = "process_start_time_seconds"
 _WORK: Final = "controller_runtime_reconcile_total", "rest_client_requests_total", "workqueue_adds_total"
@@ -31,7 +28,6 @@ _TIMED: Final = 1.25
 """Largest possible duration by the smallest, up to which it counts as known; rates are then right within an eighth."""
 _NOMINAL_SECONDS: Final = 3600.0
 """Length of a window of unknown duration; no rates are computed in it."""
-_SELECTION: Final = replace(SELECTION, names=SELECTION.names | {LAST_GC})
 
 
 class Span(msgspec.Struct, frozen=True, kw_only=True):
@@ -69,20 +65,17 @@ class _Scrape(NamedTuple):
         return sum(one.value for one in self.samples.samples if one.name in _WORK)
 
 
-def read_scrape_evidence(paths: Sequence[Path], setup: Setup, chosen: ProfileChoice | None = None) -> ScrapeEvidence:
-    """Read files with one or more scrapes each, in any order; without a chosen profile it is recognised.
-
-    Raises:
-        InputError: a file cannot be read, or holds no sample of an operator.
-    """
-    scrapes: list[_Scrape] = []
-    notes: list[ReadNote] = []
-    for path in paths:
-        found, said = read_pasted_metrics(path, _SELECTION)
-        notes += said
-        written = path.stat().st_mtime
-        scrapes += [_timed(one, written if one is found[-1] else None) for one in found]
-    where = ", ".join(path.name for path in paths)
+def derive_scrape_evidence(
+    files: Sequence[SavedScrapes], setup: Setup, chosen: ProfileChoice | None = None
+) -> ScrapeEvidence:
+    """Return the facts of scrapes in any order; without a chosen profile it is recognised."""
+    scrapes = [
+        _timed(scrape, file.written if scrape is file.scrapes[-1] else None)
+        for file in files
+        for scrape in file.scrapes
+    ]
+    notes = [note for file in files for note in file.notes]
+    where = ", ".join(file.name for file in files)
     process = _one_process(scrapes)
     if len(process) < len(scrapes):
         notes.append(

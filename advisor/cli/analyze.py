@@ -65,7 +65,7 @@ output_options = option_group(
 """Adds the argument ``output``; inside of ``fleet_options``."""
 
 
-@click.command(context_settings={"allow_extra_args": True})
+@click.command()
 @input_options
 @override_options
 @fleet_options
@@ -104,8 +104,10 @@ def analyze(
     fail_on: str | None,
     patched: Path | None,
 ) -> int:
-    """Analyse one or many operators, and print findings and advice."""
-    _reject_unknown_words(click.get_current_context().args)
+    """Analyse one or many operators, and print findings and advice.
+
+    Each FILE is recognised by its content: a recording, a scrape, a log or facts. - is standard input.
+    """
     if explain_queries:
         if given.prometheus is None:
             raise click.UsageError("--explain-queries belongs to --prometheus URL.")
@@ -145,19 +147,3 @@ def _check_patched(path: Path, output: ReportOutput, *, is_fleet: bool) -> None:
     if output.file is not None and output.file.resolve() == path.resolve():
         raise click.UsageError(f"--out would overwrite {path}, the file of --write-patch.")
     open_checkout(path)
-
-
-def _reject_unknown_words(words: list[str]) -> None:
-    """Reject arguments without an option, and suggest the option they need."""
-    if not words:
-        return
-    word = words[0]
-    if "://" in word:
-        hint = f"name it by its kind: --prometheus, --scrape or --sidecar {word}"
-    elif word.endswith((".yaml", ".yml")):
-        hint = f"did you mean --facts {word}?"
-    elif word.endswith(".log"):
-        hint = f"did you mean --log {word}?"
-    else:
-        hint = f"did you mean --recording {word}?" if Path(word).exists() else "inputs are named by options"
-    raise click.UsageError(f"Got unexpected extra argument ({word}); {hint}")

@@ -17,6 +17,7 @@ from advisor.model.report import Report
 from advisor.model.source_data import Setup
 from advisor.report.comparison_document import make_comparison_document
 from advisor.report.json_report import format_json
+from advisor.sources.forms import FileSpec
 from advisor.sources.text_stream import plain_text
 
 WORSE = 1
@@ -68,8 +69,8 @@ def load_report(path: Path, options: Options, progress: Progress, overrides: Set
     if path.suffix == ".json" and not path.is_dir():
         return _read_report(path)
     is_facts = path.suffix in (".yaml", ".yml") and not path.is_dir()
-    recording, facts = ((), path) if is_facts else ((path,), None)
-    return make_report(load_input(InputOptions(recording=recording, facts=facts), progress, overrides), options)
+    files = (FileSpec(path, "facts" if is_facts else "recording"),)
+    return make_report(load_input(InputOptions(files=files), progress, overrides), options)
 
 
 def _read_report(path: Path) -> Report:

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import click
 
-from advisor.cli.option_types import Duration, option_group, reject_stray_options
+from advisor.cli.option_types import Duration, option_group, reject_stray_options, select_input
 
 _ENGINES: Final = ("local", "ray")
 """As in advisor.engines.base, which is not imported to list the commands."""
@@ -47,6 +47,7 @@ fleet_options = option_group(
             "fleet_file",
             type=click.Path(path_type=Path),
             metavar="FILE",
+            callback=select_input,
             help="A fleet file: many operators, a report of each in --out DIR, and one summary.",
         ),
         click.option("--all", "every", is_flag=True, help="With --prometheus: all operators in the store, likewise."),

@@ -1,21 +1,28 @@
 """Options that select an input and describe the operator, and how each input is read."""
 
 import shlex
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable
 from dataclasses import dataclass, fields
 from pathlib import Path
-from shutil import copyfileobj
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from advisor.analysis import LoadedInput, load_facts, load_source
+from advisor.analysis import LoadedInput, load_source
+from advisor.analysis.file_loading import add_files, load_files
 from advisor.analysis.loading import Progress
 from advisor.cli.entry import KUBECTL_PLUGIN
-from advisor.cli.option_types import Duration, option_group, reject_stray_options, take_given
+from advisor.cli.option_types import (
+    Command,
+    Duration,
+    has_input,
+    option_group,
+    reject_stray_options,
+    select_input,
+    take_given,
+)
 from advisor.model.source_data import Setup
+from advisor.sources.forms import FileSpec, open_files
 from advisor.sources.profiles import AUTO
 
 if TYPE_CHECKING:
@@ -24,7 +31,6 @@ if TYPE_CHECKING:
     from advisor.cli.scrape_request import ScrapeRequest
     from advisor.model.report import Report
     from advisor.sources.endpoint import Access, Endpoint
-    from advisor.sources.recording import RecordingSource
 
 _PATH: Final = click.Path(path_type=Path)
 _FILE: Final = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
@@ -65,6 +71,7 @@ scrape_options = option_group(
             "urls",
             multiple=True,
             metavar="URL",
+            callback=select_input,
             help="The operator's /metrics; one option for each replica.",
         ),
         click.option(
@@ -122,7 +129,13 @@ def _take_prometheus(values: dict[str, Any]) -> "PrometheusRequest | None":
 prometheus_options = option_group(
     "prometheus",
     (
-        click.option("--prometheus", "url", metavar="URL", help="A Prometheus, Thanos, Mimir or VictoriaMetrics."),
+        click.option(
+            "--prometheus",
+            "url",
+            metavar="URL",
+            callback=select_input,
+            help="A Prometheus, Thanos, Mimir or VictoriaMetrics.",
+        ),
         click.option("--last", type=Duration(), metavar="DURATION", help="Time range to analyse.  [default: 6h]"),
         click.option(
             "--until", type=_Time(), metavar="TIME", help="Its end, such as 2026-11-30T03:00:00Z.  [default: now]"
@@ -181,6 +194,7 @@ sidecar_options = option_group(
             "--sidecar",
             "sidecar_url",
             metavar="URL",
+            callback=select_input,
             help="A kuberay-advisor sidecar: the last minutes, with log and objects.",
         ),
     ),
@@ -189,14 +203,11 @@ sidecar_options = option_group(
 """Adds the argument ``sidecar``, None without ``--sidecar``; outside of ``scrape_options``."""
 
 
-_OTHER_INPUTS: Final = ("recording", "logs", "facts", "sidecar_url", "url", "urls", "fleet", "service")
-
-
 def _take_kubernetes(values: dict[str, Any]) -> "KubernetesRequest | None":
     """Build the request to observe an operator through the API server."""
     given = {name: values.pop(name) for name in ("use_kubernetes", "kubeconfig", "context", "operator")}
     is_plugin = click.get_current_context().find_root().info_name == KUBECTL_PLUGIN
-    if not given.pop("use_kubernetes") and not (is_plugin and not any(map(values.get, _OTHER_INPUTS))):
+    if not given.pop("use_kubernetes") and not (is_plugin and not has_input()):
         reject_stray_options(given, "--kubernetes")
         return None
     from advisor.cli.kubernetes_request import make_request
@@ -230,9 +241,7 @@ kubernetes_options = option_group(
 class InputOptions:
     """The selected inputs: one, or several that complement each other."""
 
-    recording: tuple[Path, ...] = ()
-    facts: Path | None = None
-    logs: tuple[Path, ...] = ()
+    files: tuple[FileSpec, ...] = ()
     scrape: "ScrapeRequest | None" = None
     prometheus: "PrometheusRequest | None" = None
     sidecar: SidecarRequest | None = None
@@ -240,11 +249,12 @@ class InputOptions:
 
     def check(self) -> None:
         """Reject a missing input, or several that cannot be combined."""
-        sampled = sum(map(bool, (self.kubernetes, self.scrape, self.prometheus, self.sidecar, self.recording)))
-        if sampled > 1 or not (sampled or self.facts or self.logs):
+        has_recording = any(file.form == "recording" for file in self.files)
+        sampled = sum(map(bool, (self.kubernetes, self.scrape, self.prometheus, self.sidecar, has_recording)))
+        if sampled > 1 or not (sampled or self.files):
             raise click.UsageError(
-                "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, --recording PATH or "
-                "--facts FILE. --facts and --log also go with another."
+                "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, or files (- for standard "
+                "input). Facts and logs also go with another input."
             )
 
     @property
@@ -253,29 +263,34 @@ class InputOptions:
         return any((self.kubernetes, self.scrape, self.prometheus, self.sidecar))
 
 
-_FILE_OPTIONS: Final = (
-    click.option(
-        "--recording",
-        type=_PATH,
-        multiple=True,
-        metavar="PATH",
-        help="A recording's folder, an OpenMetrics file (.om, .om.gz) alone, or what curl printed of /metrics; "
-        "repeat it for a second scrape.",
+def _file_option(form: str, metavar: str, help: str) -> Callable[[Command], Command]:
+    return click.option(f"--{form}", type=_PATH, multiple=True, metavar=metavar, callback=select_input, help=help)
+
+
+def _take_files(values: dict[str, Any]) -> tuple[FileSpec, ...]:
+    """Build the list of files; an option names the form that is expected."""
+    for path in map(str, values["paths"]):
+        if path.startswith(("http:/", "https:/")):
+            url = path.replace(":/", "://", 1)
+            raise click.UsageError(f"{url} is no file; name it by its kind: --prometheus, --scrape or --sidecar {url}")
+    named = [FileSpec(path, form) for form in ("recording", "log", "facts") for path in values.pop(form)]
+    return (*map(FileSpec, values.pop("paths")), *named)
+
+
+_file_options = option_group(
+    "files",
+    (
+        click.argument("paths", nargs=-1, type=_PATH, metavar="[FILE]...", callback=select_input),
+        _file_option(
+            "recording",
+            "PATH",
+            "A recording's folder, an OpenMetrics file (.om, .om.gz) alone, or what curl printed of /metrics; "
+            "repeat it for a second scrape.",
+        ),
+        _file_option("log", "FILE", "The operator's log, or a few lines of it; alone or with another input."),
+        _file_option("facts", "FILE", "A facts file: figures that you know, as YAML; alone or with another input."),
     ),
-    click.option(
-        "--log",
-        "logs",
-        type=_PATH,
-        multiple=True,
-        metavar="FILE",
-        help="The operator's log, or a few lines of it; alone or with another input.",
-    ),
-    click.option(
-        "--facts",
-        type=_PATH,
-        metavar="FILE",
-        help="A facts file: figures that you know, as YAML; alone or with another input.",
-    ),
+    _take_files,
 )
 
 
@@ -285,7 +300,7 @@ def _take_inputs(*names: str) -> Callable[[dict[str, Any]], InputOptions]:
 
 input_options = option_group(
     "given",
-    (kubernetes_options, *_FILE_OPTIONS, sidecar_options, prometheus_options, scrape_options),
+    (kubernetes_options, _file_options, sidecar_options, prometheus_options, scrape_options),
     _take_inputs(*(field.name for field in fields(InputOptions))),
 )
 """Adds all inputs as the argument ``given``."""
@@ -338,27 +353,16 @@ def load_input(
 ) -> LoadedInput:
     """Read the selected inputs; with ``analyse``, an observation of a cluster gives a first answer."""
     given.check()
-    with ExitStack() as copies:
-        recordings = [_regular_file(path, copies) for path in given.recording]
-        recording = _open_recording(recordings, given)
-        if recording is None and not given.is_live:
-            return _load_evidence(given.facts, recordings, given.logs, overrides, progress)
-        stated = None
-        logs = given.logs if recording is None or len(given.logs) > 1 else ()
-        if given.facts is not None or logs:
-            # Read first: a mistake in it shows before minutes of scraping.
-            stated = _load_evidence(given.facts, (), logs, Setup(profile=overrides.profile), progress)
-        if recording is not None:
-            loaded = load_source(recording, progress, overrides)
-        elif given.kubernetes is not None:
+    with open_files(given.files) as contents:
+        if not given.is_live:
+            return load_files(contents, overrides, progress)
+        for note in contents.list_notes():  # before minutes of observing
+            click.echo(f"{note.where}: {note.message}", err=True)
+        if given.kubernetes is not None:
             loaded = given.kubernetes.load(overrides, StderrReporter(progress), analyse)
         else:
             loaded = _load_live(given, progress, overrides)
-    if stated is None:
-        return loaded
-    from advisor.analysis.evidence_loading import fill_with_stated
-
-    return fill_with_stated(loaded, stated)
+        return add_files(loaded, contents, overrides, progress)
 
 
 def _load_live(given: InputOptions, progress: Progress, overrides: Setup) -> LoadedInput:
@@ -377,49 +381,3 @@ def _load_live(given: InputOptions, progress: Progress, overrides: Setup) -> Loa
     assert given.sidecar is not None
     with SidecarSource(given.sidecar.sidecar, given.sidecar.access) as sidecar:
         return load_source(sidecar, progress, overrides)
-
-
-def _open_recording(paths: Sequence[Path], given: InputOptions) -> "RecordingSource | None":
-    """Open the recording among the paths; None if all are scrapes without times."""
-    if not paths:
-        return None
-    from advisor.sources.pasted_metrics import has_sample_times
-    from advisor.sources.recording import RecordingSource
-
-    for path in paths:
-        has_times = has_sample_times(path) if path.is_file() else True
-        if has_times or (has_times is None and len(paths) == 1):
-            source = RecordingSource(path, given.logs[0] if len(given.logs) == 1 else None)
-            if len(paths) > 1:
-                raise click.UsageError(
-                    f"{path} is a recording, which is analysed alone; only scrapes that curl printed go together."
-                )
-            return source
-    return None
-
-
-def _load_evidence(
-    facts: Path | None, scrapes: Sequence[Path], logs: Sequence[Path], overrides: Setup, progress: Progress
-) -> LoadedInput:
-    """Read facts, log lines and scrapes without times."""
-    named = None
-    if facts is not None:
-        from advisor.sources.facts import read_facts
-
-        progress("reading facts")
-        named = (facts.name, read_facts(facts))
-        if not scrapes and not logs and not overrides.is_stated:
-            return load_facts(named[1], overrides.profile)
-    from advisor.analysis.evidence_loading import load_evidence
-
-    return load_evidence(named, scrapes, logs, overrides, progress)
-
-
-def _regular_file(path: Path, copies: ExitStack) -> Path:
-    """Return the path, or that of a copy if it is a pipe."""
-    if str(path) != "-" and (path.is_file() or path.is_dir() or not path.exists()):
-        return path
-    copy = Path(copies.enter_context(TemporaryDirectory())) / "standard input"
-    with click.open_file(str(path), "rb") as pipe, copy.open("wb") as file:
-        copyfileobj(pipe, file)
-    return copy

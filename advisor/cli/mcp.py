@@ -14,7 +14,7 @@ from advisor.analysis import Options, override
 from advisor.analysis.loading import ignore_progress
 from advisor.cli.fleet_options import FleetOptions
 from advisor.cli.input_options import InputOptions, input_options, load_input, override_options, take_shared
-from advisor.cli.option_types import option_group
+from advisor.cli.option_types import option_group, select_input
 from advisor.errors import SettingsError, make_install_hint
 from advisor.model.signal import Window
 from advisor.model.source_data import Setup
@@ -45,7 +45,11 @@ def _take_service(values: dict[str, Any]) -> "CallTool | None":
 
 _service_option = option_group(
     "service",
-    (click.option("--service", "service_url", metavar="URL", help="A running kuberay-advisor serve."),),
+    (
+        click.option(
+            "--service", "service_url", metavar="URL", callback=select_input, help="A running kuberay-advisor serve."
+        ),
+    ),
     _take_service,
 )
 
@@ -54,7 +58,7 @@ _service_option = option_group(
 @_service_option
 @input_options
 @override_options
-@click.option("--fleet", type=_PATH, metavar="FILE", help="A fleet file: many operators.")
+@click.option("--fleet", type=_PATH, metavar="FILE", callback=select_input, help="A fleet file: many operators.")
 @click.option("--before", type=_PATH, help="A recording, facts file or JSON report from before a change.")
 @click.option("--set", "assignments", multiple=True, metavar="SECTION.NAME=VALUE", help="As for analyze.")
 @click.option("--call", "tool", metavar="TOOL", help="Print the answer of one tool, such as diagnose, and end.")
@@ -116,9 +120,8 @@ def _check_inputs(given: InputOptions, fleet: Path | None, *, has_service: bool)
         given.check()
     elif given != InputOptions() or (has_service and fleet):
         raise click.UsageError("--service and --fleet each go without another input.")
-    for path in (*given.recording, *given.logs, *filter(None, [given.facts])):
-        if not (path.is_file() or path.is_dir()):
-            raise click.UsageError(f"{path.absolute()} is no file or folder; pipes cannot be read again for each call.")
+    for path in (file.path.absolute() for file in given.files if not file.is_stored):
+        raise click.UsageError(f"{path} is no file or folder; pipes cannot be read again for each call.")
 
 
 def _find_sources(given: InputOptions, overrides: Setup, fleet: Path | None) -> Mapping[str, "Source"]:
@@ -129,6 +132,6 @@ def _find_sources(given: InputOptions, overrides: Setup, fleet: Path | None) -> 
     if store is not None and not store.has_end:
         now = time.time()
         given = replace(given, prometheus=replace(store, span=Window(now - store.span.seconds, now)))
-    if fleet is not None or (store is not None and not given.facts and not given.logs):
+    if fleet is not None or (store is not None and not given.files):
         return {one.name: one for one in list_entries(FleetOptions(fleet), given, overrides)}
     return {"operator": partial(load_input, given, ignore_progress, overrides)}

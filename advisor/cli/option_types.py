@@ -13,6 +13,7 @@ Command = Callable[..., object]
 
 _SHORTEST_SECONDS = 0.1
 _LARGEST_PORT = 65_535
+_HAS_INPUT = "advisor.has_input"
 
 
 class Duration(click.ParamType[float]):
@@ -82,6 +83,17 @@ def option_group(
         return wrapped
 
     return decorate
+
+
+def select_input(context: click.Context, _: click.Parameter, value: Any) -> Any:
+    """Note that an input is selected; the callback of each option that selects one."""
+    context.meta[_HAS_INPUT] = context.meta.get(_HAS_INPUT) or bool(value)
+    return value
+
+
+def has_input() -> bool:
+    """Whether an option has selected an input."""
+    return bool(click.get_current_context().meta.get(_HAS_INPUT))
 
 
 def take_given(values: dict[str, Any], first: str, others: Sequence[str], owner: str) -> dict[str, Any] | None:

@@ -14,6 +14,7 @@ from advisor.cli.input_options import InputOptions, load_input, override_options
 from advisor.cli.option_types import NumberRange, option_group, output_option
 from advisor.cli.output import delayed_progress, show_document
 from advisor.model.source_data import Setup
+from advisor.sources.forms import FileSpec
 
 if TYPE_CHECKING:
     from advisor.analysis.loading import LoadedInput
@@ -64,7 +65,8 @@ class WhatIfInputs:
     def _load(self, progress: Progress) -> list[tuple[str, "LoadedInput"]]:
         """Read the observed or stated operators, each with a name."""
         if self.facts is not None:
-            return [(self.facts.name, load_input(InputOptions(facts=self.facts), progress, self.overrides))]
+            given = InputOptions(files=(FileSpec(self.facts, "facts"),))
+            return [(self.facts.name, load_input(given, progress, self.overrides))]
         if self.scrape is not None:
             loaded = load_input(InputOptions(scrape=self.scrape), progress, self.overrides)
             return [(self.scrape.endpoints[0].url, loaded)]

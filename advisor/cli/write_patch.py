@@ -50,8 +50,8 @@ def write_patch(
 
 def _list_checks(report: Report, given: InputOptions, saved: Path | None) -> Iterator[str]:
     """Yield the commands that compare the operator before and after the change."""
-    files = [*given.recording, *filter(None, [given.facts])]
-    before = saved or (files[0] if len(files) == 1 and not given.is_live else None)
+    files = [file.path for file in given.files if file.form != "log"]
+    before = saved or (files[0] if len(files) == 1 and not given.is_live and files[0].exists() else None)
     analyze = " ".join(("analyze", *_list_input_words(report, given), "--output json"))
     if given.prometheus is not None:
         # Prometheus still has the samples when a pipeline's files are gone.

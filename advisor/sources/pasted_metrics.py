@@ -7,7 +7,7 @@ from datetime import UTC
 from email.utils import parsedate_to_datetime
 from itertools import islice
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -38,6 +38,15 @@ class PastedScrape(msgspec.Struct, frozen=True, kw_only=True):
     def value(self, name: str) -> float | None:
         """Return the value of a single series, None where missing."""
         return next((one.value for one in self.samples if one.name == name), None)
+
+
+class SavedScrapes(NamedTuple):
+    """The scrapes of one file."""
+
+    name: str
+    scrapes: Sequence[PastedScrape]
+    written: float  # Unix time of the file, which may be that of the last scrape
+    notes: tuple[ReadNote, ...]
 
 
 @dataclass(slots=True)

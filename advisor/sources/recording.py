@@ -90,7 +90,7 @@ def _can_parse(path: Path, parser: _Parser[LogRecord]) -> bool:
         return False
 
 
-def _is_log(path: Path) -> bool:
+def is_log(path: Path) -> bool:
     """Whether the file begins with lines of an operator's log, or with a sidecar's records of it."""
     return _can_parse(path, LogParser()) or _can_parse(path, _RecordParser())
 
@@ -168,7 +168,7 @@ class RecordingSource:
     def log(self) -> Iterator[LogRecord]:
         """Read the log, the oldest line first."""
         known = self._find((*_VERBOSE_LOG, *_LOG, *_SIDECAR_LOG))
-        path = self._log or self._choose("operator's log", known, _is_log)
+        path = self._log or self._choose("operator's log", known, is_log)
         if path is None:
             return
         reader = LineReader(path, limit=LOG_LIMIT)

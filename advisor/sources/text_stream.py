@@ -7,7 +7,7 @@ from contextlib import suppress
 from itertools import chain
 from os import fstat
 from pathlib import Path
-from typing import BinaryIO, NamedTuple
+from typing import IO, BinaryIO, NamedTuple
 
 from advisor.errors import InputFormatError, InputNotFoundError
 
@@ -16,6 +16,8 @@ _LONGEST_LINE_BYTES = 1 << 25
 """Over ten times an operator's longest line, the list of its queue's items."""
 _SURE = 1.5
 """How much the number of lines, expected from the first ones, must exceed the limit."""
+MAX_PIPE_BYTES = 1 << 30
+"""A pipe is copied to the temporary folder, which may be in memory."""
 _OVERLONG = b"\0"
 _GZIP_MAGIC = b"\x1f\x8b"
 _GZIP_HEADER = zlib.MAX_WBITS | 16
@@ -49,6 +51,15 @@ class LineReader:
     def __iter__(self) -> Iterator[bytes]:
         """Yield every line, including a last one without line end."""
         return self.with_rest(self.whole_lines())
+
+    def read_head(self) -> bytes:
+        """Return the beginning of the text, about one chunk."""
+        head = b""
+        for chunk in _convert_to_utf8(self._chunks()):
+            head += chunk
+            if len(head) >= self._chunk_bytes // 2:
+                break
+        return head
 
     def with_rest(self, lines: Iterable[bytes]) -> Iterator[bytes]:
         """Yield lines made of this file's whole ones, then a last one without line end."""
@@ -157,6 +168,16 @@ def _convert_to_utf8(chunks: Iterator[bytes]) -> Iterator[bytes]:
     for chunk in chain((begun,), chunks):
         yield decoder.decode(chunk).encode()
     yield decoder.decode(b"", final=True).encode()
+
+
+def copy_stream(stream: IO[bytes], target: Path) -> None:
+    """Copy a pipe into a file; an InputFormatError if it does not end within the limit."""
+    with target.open("wb") as file:
+        while chunk := stream.read(_CHUNK_BYTES):
+            file.write(chunk)
+            if file.tell() > MAX_PIPE_BYTES:
+                message = f"is longer than {MAX_PIPE_BYTES >> 20:,} MiB"
+                raise InputFormatError(message, where=target.name, hint="save it as a file, or compress it with gzip")
 
 
 def plain_text(data: bytes) -> bytes:

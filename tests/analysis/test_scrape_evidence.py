@@ -3,9 +3,10 @@ from typing import Final
 
 import pytest
 
-from advisor.analysis.scrape_evidence import ScrapeEvidence, read_scrape_evidence
+from advisor.analysis.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
 from advisor.model.facts import ControllerFacts
 from advisor.model.source_data import Setup
+from advisor.sources.forms import FileSpec, open_files
 from tests.pastes import STARTED, paste, save, times_of
 
 TIMES: Final = times_of()
@@ -15,7 +16,9 @@ LAST_GC: Final = "go_memstats_last_gc_time_seconds"
 
 def read(*files: Path) -> ScrapeEvidence:
     """What files say of an operator of which nothing else is known."""
-    return read_scrape_evidence(files, Setup())
+    with open_files([FileSpec(path) for path in files]) as contents:
+        assert contents.errors == ()
+        return derive_scrape_evidence(contents.scrapes, Setup())
 
 
 def said(evidence: ScrapeEvidence) -> str:

@@ -57,7 +57,7 @@ def test_set_option_changes_the_advice(capsys: pytest.CaptureFixture[str]) -> No
         (
             ("analyze",),
             2,
-            "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, --recording PATH or --facts",
+            "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, or files",
         ),
         (("analyze", "--recording", str(EXAMPLE), "--set", "a.b=1"), 2, "error: --set a.b=1 ... section 'a'"),
         (("explain", "nothing"), 2, "error: explain: there is no finding 'nothing'\nhint: known are api-server-slow"),

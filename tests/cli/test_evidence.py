@@ -1,5 +1,6 @@
 """Facts, log lines and scrapes as input, alone and combined."""
 
+import io
 import json
 import subprocess
 import sys
@@ -102,6 +103,61 @@ def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.Cap
     assert [one["code"] for one in made["findings"]] == [one["code"] for one in alone["findings"]]
 
 
-def test_recording_and_scrape_cannot_be_combined(scrape: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("analyze", "--recording", str(EXAMPLE), "--recording", scrape) == 2
-    assert "is a recording" in capsys.readouterr().err
+@pytest.mark.parametrize("option", ["--recording", "--log", "--facts"])
+def test_each_option_reads_every_form_like_a_plain_file(option, scrape, log, facts, capsys):
+    for path in (scrape, log, facts):
+        assert report(capsys, option, path) == report(capsys, path)
+
+
+def test_files_are_recognised_in_any_order(scrape, log, facts, capsys):
+    named = report(capsys, "--recording", scrape, "--log", log, "--facts", facts)
+    assert named["source"]["kind"] == "facts and log and scrape"
+    assert report(capsys, facts, scrape, log) == report(capsys, log, scrape, facts) == named
+
+
+def test_recording_and_its_log_are_recognised(capsys):
+    source = report(capsys, str(EXAMPLE.parent / "operator.log.gz"), str(EXAMPLE))["source"]
+    assert (source["kind"], source["log_lines"] > 0, source["notes"]) == ("recording", True, [])
+
+
+def test_standard_input_is_recognised_and_named(monkeypatch, capsys):
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(LINE.encode())))
+    assert "[standard input]" in report(capsys, "-")["figures"]["log.throttle_wait_seconds_peak"]["origin"]
+
+
+UNUSABLE = {
+    "missing": None,
+    "empty": "",
+    "letter": "Dear all,\nit is slow.\n",
+    "wrong.yaml": "controllers: {raycluster: {utilisation: 7}}\n",
+    "other.txt": "node_load1 3\n",
+    "other.om": "node_load1 3 1\nnode_load1 3 2\n# EOF\n",
+    "quiet.log": '{"level":"info","ts":"2026-01-01T00:00:00Z","msg":"hello"}\n',
+}
+
+
+@pytest.mark.parametrize("name", UNUSABLE)
+def test_unusable_file_is_a_note_beside_another_and_an_error_alone(name, facts, tmp_path, capsys):
+    path = tmp_path / name
+    if UNUSABLE[name] is not None:
+        path.write_text(UNUSABLE[name])
+    made = report(capsys, str(path), facts)
+    assert made["figures"]["controllers.raycluster.queue_wait_seconds_mean"]["value"] == 20.0
+    assert [(note["where"].split(":")[0], note["message"][:8]) for note in made["source"]["notes"]] == [
+        (name, "not used")
+    ]
+    assert run("analyze", str(path)) in (3, 4)
+    assert name in capsys.readouterr().err
+
+
+def test_other_samples_and_unusable_logs_beside_a_recording_are_notes(scrape, tmp_path, capsys):
+    logs = [str(save(tmp_path / name, UNUSABLE["letter"], BUSY)) for name in ("a.log", "b.log")]
+    source = report(capsys, scrape, str(EXAMPLE), str(EXAMPLE.parent), "--log", logs[0], "--log", logs[1])["source"]
+    assert source["kind"] == "recording"
+    assert {note["where"] for note in source["notes"]} >= {"metrics.txt", EXAMPLE.parent.name, "a.log"}
+
+
+def test_error_does_not_name_the_copy_of_a_pipe(monkeypatch, capsys):
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(b"")))
+    assert run("analyze", "-") == 3
+    assert capsys.readouterr().err.startswith("error: standard input: ")

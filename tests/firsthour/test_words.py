@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.firsthour.program import EXAMPLE
 from tests.support import run
 
 
@@ -23,11 +22,8 @@ from tests.support import run
         (("metrics", "xyz"), "hint: .*list"),
         (("analyze", "--facts", "x", "--set", "threshold.a=1"), r"hint: .* thresholds\?"),
         (("analyze", "--facts", "x", "--set", "thresholds.wait_target=1"), r"hint: .* wait_target_seconds\?"),
-        (("analyze", "a.facts.yaml"), r"--facts a\.facts\.yaml\?"),
         (("analyze", "http://a:9090"), "--prometheus.*--scrape.*--sidecar http://a:9090"),
-        (("analyze", "nothing"), "inputs .*options"),
-        (("analyze", str(EXAMPLE)), re.escape(f"--recording {EXAMPLE}?")),
-        (("analyze", "operator.log"), r"--log operator\.log\?"),
+        (("analyze", "nothing"), "nothing: no such file"),
         (("analyze", "--prometheus", "localhost:9090"), "hint: .* http://localhost:9090"),
         (("analyze", "--scrape", "localhost:8080/metrics"), "http://localhost:8080/metrics"),
         (("serve", "--listen-port", "0", "--listen-host", "nohost.invalid"), r"nohost\.invalid.*unknown"),

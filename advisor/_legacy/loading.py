@@ -1,0 +1,36 @@
+"""Loaders from before the registry of file forms."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from advisor.analysis.evidence_loading import load_contents
+from advisor.analysis.loading import LoadedInput, Progress, ignore_progress
+from advisor.analysis.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
+from advisor.knowledge.recognition import ProfileChoice
+from advisor.model.facts import Facts
+from advisor.model.source_data import Setup
+from advisor.sources.forms import scrape
+from advisor.sources.forms.contents import Contents, InputFile
+from advisor.sources.pasted_metrics import SavedScrapes
+
+
+def load_evidence(
+    facts: tuple[str, Facts] | None = None,
+    scrapes: Sequence[Path] = (),
+    logs: Sequence[Path] = (),
+    setup: Setup | None = None,
+    progress: Progress = ignore_progress,
+) -> LoadedInput:
+    """Load everything that files and options say about one operator."""
+    named = ("facts", Facts()) if facts is None and not scrapes and not logs else facts
+    contents = Contents(facts=() if named is None else (named,), scrapes=_read_scrapes(scrapes), logs=tuple(logs))
+    return load_contents(contents, setup or Setup(), progress)
+
+
+def read_scrape_evidence(paths: Sequence[Path], setup: Setup, chosen: ProfileChoice | None = None) -> ScrapeEvidence:
+    """Read files with one or more scrapes each, in any order."""
+    return derive_scrape_evidence(_read_scrapes(paths), setup, chosen)
+
+
+def _read_scrapes(paths: Sequence[Path]) -> tuple[SavedScrapes, ...]:
+    return tuple(saved for path in paths for saved in scrape.read(InputFile(path, path.parent)).scrapes)

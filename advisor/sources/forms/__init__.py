@@ -1,0 +1,99 @@
+"""The registry of file forms, and the reading of files through it."""
+
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, nullcontext
+from dataclasses import replace
+from importlib import import_module
+from pathlib import Path
+from tempfile import TemporaryDirectory, mkdtemp
+from typing import Final, NamedTuple, cast
+
+from advisor.errors import AdvisorError, InputError, InputFormatError, InputNotFoundError
+from advisor.sources.forms.contents import Contents, FileForm, InputFile
+from advisor.sources.text_stream import copy_stream
+
+FORMS: Final = (
+    "facts",
+    "recording",
+    "scrape",
+    "log",
+)
+"""Modules of this package, each a `FileForm`. They are imported and tried in this order, until one reads the file."""
+
+
+class FileSpec(NamedTuple):
+    """A file, a folder, or "-" for standard input; ``form`` reads it if no form recognises it."""
+
+    path: Path
+    form: str | None = None
+
+    @property
+    def is_stored(self) -> bool:
+        """Whether it is a file or folder, which can be read again."""
+        return str(self.path) != "-" and (self.path.is_file() or self.path.is_dir())
+
+
+@contextmanager
+def open_files(files: Sequence[FileSpec]) -> Iterator[Contents]:
+    """Read files of any form and merge their contents; copies of pipes are removed at the end."""
+    with TemporaryDirectory(prefix="kuberay-advisor-") as scratch:
+        contents = Contents()
+        for spec in files:
+            try:
+                contents += read_file(_make_input_file(spec, Path(scratch)), spec.form)
+            except InputError as error:
+                contents = replace(contents, errors=(*contents.errors, error))
+        try:
+            yield contents
+        except AdvisorError as error:
+            # The user does not know the folder of the copies.
+            error.where = Path(error.where).name if error.where.startswith(scratch) else error.where
+            raise
+
+
+def read_file(file: InputFile, expected: str | None = None) -> Contents:
+    """Read a file by the first form that recognises it and can read it, else by the expected form.
+
+    Raises:
+        InputError: no form can read it; the error is that of the expected form, else of the first that tried.
+    """
+    errors = []
+    for name in FORMS:
+        if _get_form(name).recognise(file):
+            try:
+                return _get_form(name).read(file)
+            except InputError as error:
+                if name == expected:
+                    raise
+                errors.append(error)
+    if expected is not None or not file.path.is_file():
+        return _get_form(expected or "recording").read(file)
+    errors.append(
+        InputFormatError(
+            "is in no form that can be analysed" if file.head.strip() else "has no text",
+            where=str(file.path),
+            hint="`kuberay-advisor docs analyze` lists the inputs",
+        )
+    )
+    raise errors[0]
+
+
+def _get_form(name: str) -> FileForm:
+    return cast("FileForm", import_module(f"{__name__}.{name}"))
+
+
+def _make_input_file(spec: FileSpec, scratch: Path) -> InputFile:
+    """Return the file, or a copy of it if it is a pipe."""
+    is_stdin = str(spec.path) in ("-", "/dev/stdin")
+    try:
+        if spec.is_stored or not (is_stdin or spec.path.exists()):
+            return InputFile(spec.path, scratch)
+        copy = Path(mkdtemp(dir=scratch)) / ("standard input" if is_stdin else spec.path.name)
+        with nullcontext(sys.stdin.buffer) if is_stdin else spec.path.open("rb") as pipe:
+            copy_stream(pipe, copy)
+    except OSError as error:
+        raise InputNotFoundError(
+            f"cannot be accessed: {error.strerror}", where=str(spec.path), hint="check the path and its permissions"
+        ) from error
+    return InputFile(copy, scratch)

@@ -1,0 +1,84 @@
+"""What a file form is given, and what it returns."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, fields
+from functools import cached_property
+from pathlib import Path
+from tempfile import mkdtemp
+from typing import TYPE_CHECKING, Protocol
+
+from advisor.errors import AdvisorError
+from advisor.model.facts import Facts
+from advisor.model.source_data import ObjectChange, ReadNote
+from advisor.sources.text_stream import LineReader
+
+if TYPE_CHECKING:
+    from advisor.sources.pasted_metrics import SavedScrapes
+
+
+@dataclass(frozen=True)
+class InputFile:
+    """A file or folder that can be read several times; ``scratch`` is a folder that lasts until the input is loaded."""
+
+    path: Path
+    scratch: Path
+
+    @cached_property
+    def head(self) -> str:
+        """The first 256 KiB, unpacked and decoded; "" of a folder."""
+        return LineReader(self.path).read_head().decode("utf-8", "replace") if self.path.is_file() else ""
+
+    def extract(self, lines: Iterable[bytes]) -> "InputFile":
+        """Return a temporary file of the same name with these lines, for another form to read."""
+        path = Path(mkdtemp(dir=self.scratch)) / self.path.name
+        with path.open("wb") as file:
+            file.writelines(line + b"\n" for line in lines)
+        return InputFile(path, self.scratch)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Contents:
+    """The evidence in one file, or in several: ``+`` merges them.
+
+    Recordings and logs may be larger than the memory, so they stay files until they are analysed.
+    """
+
+    recordings: tuple[Path, ...] = ()  # samples with times
+    logs: tuple[Path, ...] = ()
+    scrapes: "tuple[SavedScrapes, ...]" = ()
+    facts: tuple[tuple[str, Facts], ...] = ()  # each with the name of its file
+    changes: tuple[ObjectChange, ...] = ()  # with their statements, in any order
+    notes: tuple[ReadNote, ...] = ()
+    errors: tuple[AdvisorError, ...] = ()  # of unusable files: notes, unless nothing else is usable
+
+    def __add__(self, other: "Contents") -> "Contents":
+        """Merge the contents of two files or parts."""
+        names = (field.name for field in fields(self))
+        return Contents(**{name: getattr(self, name) + getattr(other, name) for name in names})
+
+    @property
+    def kind(self) -> str:
+        """The kinds of evidence without time series, for the report; "" if there is none."""
+        kinds = {"facts": self.facts, "log": self.logs, "scrape": self.scrapes, "objects": self.changes}
+        return " and ".join(kind for kind, evidence in kinds.items() if evidence)
+
+    def list_notes(self) -> tuple[ReadNote, ...]:
+        """Return the notes, and one for each unusable file."""
+        return (*self.notes, *map(_describe_unused, self.errors))
+
+
+def _describe_unused(error: AdvisorError) -> ReadNote:
+    hint = f" ({error.hint})" if error.hint else ""
+    return ReadNote(where=Path(error.where).name, message=f"not used: {error.message}{hint}")
+
+
+class FileForm(Protocol):
+    """A module that reads one form of file."""
+
+    def recognise(self, file: InputFile) -> bool:
+        """Whether the file has something of this form; decided quickly, by its beginning."""
+        ...
+
+    def read(self, file: InputFile) -> Contents:
+        """Return all evidence in the file; an InputError if it has none."""
+        ...

@@ -1,0 +1,28 @@
+"""File form: what ``curl /metrics`` printed, once or several times."""
+
+import re
+from dataclasses import replace
+from typing import Final
+
+from advisor.signals.series_names import SELECTION
+from advisor.sources.forms.contents import Contents, InputFile
+from advisor.sources.pasted_metrics import LAST_GC, SavedScrapes, has_sample_times, read_pasted_metrics
+
+_SERIES: Final = re.compile(r"^[> \t]*+(?:# TYPE |[a-z]+_\w++(?:\{.*\})?[ \t\u00a0]+[-+\dN])", re.MULTILINE)
+_SELECTION: Final = replace(SELECTION, names=SELECTION.names | {LAST_GC})
+
+
+def has_series(file: InputFile) -> bool:
+    """Whether a line looks like a metric's; a word and a number alone also occur in prose."""
+    return _SERIES.search(file.head) is not None
+
+
+def recognise(file: InputFile) -> bool:
+    """Whether the file has samples without times."""
+    return has_series(file) and has_sample_times(file.path) is False
+
+
+def read(file: InputFile) -> Contents:
+    """Read the scrapes."""
+    scrapes, notes = read_pasted_metrics(file.path, _SELECTION)
+    return Contents(scrapes=(SavedScrapes(file.path.name, scrapes, file.path.stat().st_mtime, notes),))
