@@ -60,6 +60,8 @@ class Rule:
     _: KW_ONLY
 
     role: Role = Role.CAUSE
+    past_title: str = ""
+    """Its title in the past tense and as a part of a sentence, for a headline about what is over."""
     refines: FindingCode | None = None
     """A more general finding that this one replaces, unless that is more severe. What excludes it excludes this one."""
     excludes: tuple[FindingCode, ...] = ()

@@ -144,6 +144,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="the API server was slow or shed load",
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,
     causal_order=50,

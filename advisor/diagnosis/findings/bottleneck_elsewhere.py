@@ -226,6 +226,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="clusters waited for something other than the operator",
     suspect=_suspect,
     causal_order=120,
     yields_to_bottleneck=True,

@@ -130,6 +130,7 @@ def _skipped_groups(case: Case) -> Finding | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="worker groups were skipped until the operator's cache caught up",
     yields_to_bottleneck=True,
     has_unrelated_waits=True,
     keep_workers="the operator is idle and waits for its cache to show Pods",

@@ -163,6 +163,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="the operator's own rate limit (QPS) delayed its requests",
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,
     causal_order=40,

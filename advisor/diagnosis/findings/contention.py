@@ -92,6 +92,7 @@ def _lower_workers(case: Case, current: float | None, _: Policy) -> KnobAdvice:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="more reconcile workers got less done",
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,
     causal_order=60,

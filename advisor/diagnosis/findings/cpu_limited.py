@@ -103,6 +103,7 @@ def _time_is_unexplained(case: Case) -> bool:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="the CPU limit throttled the operator",
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.API_SERVER_SLOW, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=30,

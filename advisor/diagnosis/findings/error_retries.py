@@ -100,6 +100,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="reconciles failed and were retried",
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=70,

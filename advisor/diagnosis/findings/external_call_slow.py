@@ -124,6 +124,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="reconciles waited for slow external calls",
     suspect=_suspect,
     causal_order=130,
     fixed_by="concurrency",

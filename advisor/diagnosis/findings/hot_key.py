@@ -159,6 +159,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="one object took most of the operator's time",
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=90,

@@ -102,6 +102,7 @@ def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdv
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="the operator ran into its memory limit",
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=20,

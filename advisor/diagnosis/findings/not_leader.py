@@ -108,6 +108,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="the operator kept losing its lease",
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=10,

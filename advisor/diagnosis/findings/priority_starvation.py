@@ -62,6 +62,7 @@ def _examine(case: Case) -> Finding | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="objects at low priority were not reconciled",
     fixed_by="concurrency",
     keep_workers="changes keep the workers busy; low-priority keys need free ones",
 )

@@ -90,6 +90,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="the queue's retry limit delayed reconciles",
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=100,

@@ -181,6 +181,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="the operator had just started and reconciled every object",
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=110,

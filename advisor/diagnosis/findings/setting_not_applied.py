@@ -65,4 +65,9 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-RULE = Rule(_PAGE, _examine, keep_workers="the setting does not take effect; find out why before it is changed")
+RULE = Rule(
+    _PAGE,
+    _examine,
+    past_title="a setting had no effect",
+    keep_workers="the setting does not take effect; find out why before it is changed",
+)

@@ -167,6 +167,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="all reconcile workers were busy",
     suspect=_suspect,
     causal_order=140,
     fixed_by="concurrency",

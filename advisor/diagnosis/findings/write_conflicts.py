@@ -118,6 +118,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
+    past_title="updates were refused because the object had changed",
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.ERROR_RETRIES, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=80,

@@ -1,0 +1,145 @@
+"""The first sentence of a report, and who is affected."""
+
+from datetime import datetime
+from typing import Final
+
+from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.model.finding import Finding, FindingCode
+from advisor.model.formatting import format_age, format_clock, format_instant, format_kind, format_value
+from advisor.model.reason import Reason
+from advisor.model.report import EpisodeReport, Report
+from advisor.model.signal import Unit
+from advisor.model.start import UnreadyClusters
+from advisor.report.reason_wording import name_objects
+
+_NOTICEABLE_WAIT_SECONDS: Final = 0.5
+_STANDOUT_SHARE: Final = 2.0 / 3.0
+"""Share of the load from which an object or namespace causes twice as much as all others."""
+_MAX_GROUPS: Final = 4
+_WAIT: Final = ".queue_wait_seconds_mean"
+
+
+def make_headline(report: Report) -> str:
+    """Say since when or when it happened, who waited, and why; in the past tense if it is over."""
+    first, state, end = report.findings[0], report.state, report.source.window.end
+    if state is None and report.timeline is not None:
+        return report.verdict  # of an earlier version, which did not record what is over
+    reason = get_leading_reason(report)
+    text = f"{reason.summary}." if reason else _describe_finding(report, first)
+    if state is None or not is_cause(first):
+        return capitalise(text)
+    since = datetime.fromisoformat(state.since).timestamp()
+    if state.until is None:
+        return f"Since {format_clock(state.since, end)} ({format_age(end - since)}, ongoing), {_continue(text)}"
+    return f"{describe_past(since, datetime.fromisoformat(state.until).timestamp(), end)} (over), {_continue(text)}"
+
+
+def describe_past(start: float, end: float, now: float) -> str:
+    """Say when something began and how long it took; all are Unix times."""
+    return f"At {format_clock(format_instant(start), now)}, for {format_age(end - start)}"
+
+
+def describe_cause(finding: Finding) -> str:
+    """Return a finding's title as a part of a sentence, in the past tense if it is over."""
+    return (finding.until is not None and rule_for(finding.code).past_title) or _continue(finding.title)
+
+
+def capitalise(text: str) -> str:
+    """Begin a sentence with a capital letter, unless it begins with a name or a flag."""
+    return text[0].upper() + text[1:] if text.partition(" ")[0].isalpha() else text
+
+
+def _continue(text: str) -> str:
+    """Let a sentence continue another; RayCluster, Pod and CPU keep their capitals."""
+    word = text.partition(" ")[0]
+    return text[0].lower() + text[1:] if word.istitle() and not word.startswith(("Pod", "Workload")) else text
+
+
+def get_leading_reason(report: Report) -> Reason | None:
+    """Return the reason that the first finding follows from, if it does."""
+    return report.reasons[0] if report.findings[0].is_stated and report.reasons else None
+
+
+def get_measured_period(report: Report) -> EpisodeReport | None:
+    """Return the period that the report's figures are about."""
+    return next((episode for episode in report.episodes if episode.is_verdict), None)
+
+
+def has_own_figures(report: Report) -> bool:
+    """Whether the report's figures are about its first finding, and not about an earlier load."""
+    period, first = get_measured_period(report), report.findings[0]
+    if period is None or first.is_stated or all(finding.code is not first.code for finding in period.findings):
+        return False
+    return report.state is None or report.state.since < format_instant(period.episode.window.end)
+
+
+def get_stuck_clusters(report: Report) -> UnreadyClusters:
+    """Return the RayClusters that are not ready at the end, if the first finding is about them."""
+    first = report.findings[0]
+    is_about_them = first.until is None and rule_for(first.code).is_about_stuck_objects
+    groups = tuple(group for group in report.unready.groups if is_about_them and not group.is_suspended)
+    return UnreadyClusters(total=report.unready.total, groups=groups)
+
+
+def _describe_finding(report: Report, finding: Finding) -> str:
+    cause, stuck = describe_cause(finding), get_stuck_clusters(report)
+    if stuck.groups:
+        return f"{stuck.describe_count()} {'is' if stuck.count == 1 else 'are'} not ready: {cause}."
+    if not has_own_figures(report) or not (is_cause(finding) or report.candidates):
+        return f"{cause}."
+    is_over = finding.until is not None
+    wait = "" if rule_for(finding.code).has_unrelated_waits else describe_wait(report, is_over=is_over)
+    return f"{wait}{wait and ': '}{cause}.{_describe_standout(report, is_over=is_over)}"
+
+
+def describe_wait(report: Report, *, is_over: bool) -> str:
+    """Say how many objects wait how long in the operator's queue; "" if none waits noticeably."""
+
+    def get(controller: str, name: str) -> float:
+        figure = report.figures.get(f"{controller}.{name}")
+        return 0.0 if figure is None else figure.value
+
+    waits = {
+        name.removesuffix(_WAIT): figure.value
+        for name, figure in report.figures.items()
+        if name.endswith(_WAIT) and figure.value >= _NOTICEABLE_WAIT_SECONDS
+    }
+    if not waits:
+        return ""
+    worst = max(waits, key=lambda controller: (get(controller, "waiting_key_seconds"), waits[controller]))
+    count = round(get(worst, "depth_peak"))
+    who = f"{f'up to {count:,} ' if count > 1 else ''}{format_kind(worst.removeprefix('controllers.'))}s"
+    seconds = format_value(waits[worst], Unit.SECONDS)
+    return f"{who} {'waited' if is_over else 'wait'} {seconds} on average for each reconcile"
+
+
+def _describe_standout(report: Report, *, is_over: bool) -> str:
+    """Name the object or namespace that causes most of the load, as a further sentence."""
+    verb = "caused" if is_over else "causes"
+    is_hot = report.findings[0].code is FindingCode.HOT_KEY
+    for key in report.keys[:1]:
+        if key.name and (is_hot or (key.busy_share >= _STANDOUT_SHARE and len(report.keys) > 1)):
+            name = capitalise(f"{format_kind(key.controller)} {key.namespace}/{key.name}")
+            return f" {name} {verb} {key.busy_share:.0%} of the load."
+    for load in report.namespaces[:1]:
+        if load.busy_share >= _STANDOUT_SHARE and len(report.namespaces) > 1:
+            return f" Namespace {load.namespace} {verb} {load.busy_share:.0%} of the load."
+    return ""
+
+
+def describe_affected(report: Report) -> list[str]:
+    """Name the objects that are held up, or say what the first finding costs new RayClusters."""
+    if reason := get_leading_reason(report):
+        if reason.is_operator:
+            return [f"every object that it manages ({name_objects(reason)})"]
+        namespaces = {name.partition(" ")[2].partition("/")[0] for name in reason.objects}
+        bound = "at least " if reason.object_count > len(reason.objects) else ""
+        return [name_objects(reason) + (f", in {bound}{len(namespaces)} namespaces" if len(namespaces) > 1 else "")]
+    if groups := get_stuck_clusters(report).groups:
+        lines = [f"{group.describe_names()}: {group.describe_wait()}" for group in groups[:_MAX_GROUPS]]
+        others = sum(group.count for group in groups[_MAX_GROUPS:])
+        return [*lines, f"{others:,} more wait for something else"] if others else lines
+    ready = report.figures.get("demand.ready_seconds_mean")
+    if ready is None or not is_cause(report.findings[0]) or not has_own_figures(report):
+        return []
+    return [f"new RayClusters, which took {format_value(ready.value, Unit.SECONDS)} on average to get ready"]

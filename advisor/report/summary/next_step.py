@@ -1,0 +1,123 @@
+"""The one thing to do about a report's first finding."""
+
+from collections.abc import Iterable, Mapping
+from typing import Final, NamedTuple
+
+from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.knowledge.defaults import FLAGS
+from advisor.model.advice import Direction, KnobAdvice
+from advisor.model.finding import Severity
+from advisor.model.formatting import describe_figure, format_setting
+from advisor.model.report import Report
+from advisor.report.summary.headline import capitalise, get_leading_reason, get_measured_period
+
+_SETTINGS: Final = {"concurrency": "concurrency", "limiter": "qps", "cpu": "cpu_cores", "memory": "memory_bytes"}
+"""The setting of each resource that a rule can be fixed by."""
+_NAMES: Final = {
+    "concurrency": "reconcile workers",
+    "qps": "QPS",
+    "burst": "burst",
+    "cpu_cores": "the CPU limit",
+    "memory_bytes": "the memory limit",
+}
+_REFERS_TO_ADVICE: Final = " as advised"
+
+
+class NextStep(NamedTuple):
+    """What to do, a command that shows more, and whether it is to change the advised settings."""
+
+    text: str
+    command: str = ""
+    changes_settings: bool = False
+
+
+def make_next_step(report: Report) -> NextStep:
+    """Choose the next step. Settings that are advised for another load than the first finding's are not it."""
+    first = report.findings[0]
+    lead = "" if first.until is None else "for the next such load, "
+    if (changes := describe_changes(report)) and _is_advice_for_first_finding(report):
+        return NextStep(make_sentence(lead + changes), changes_settings=True)
+    if reason := get_leading_reason(report):
+        return NextStep(f"{reason.fix} No operator setting helps.", reason.next_step)
+    if report.ask and report.candidates:
+        question = report.ask[0]
+        return NextStep(f"Find out {describe_figure(question.figure)} before you change a setting: {question.how}")
+    if first.severity is Severity.INFO and not first.refuses:
+        return NextStep("Nothing.")
+    steps = list_steps(first.next_steps)
+    command = next(filter(is_command, steps), "")
+    step = next((step for step in steps if not is_command(step)), "")
+    parts = (step and make_sentence(lead + step), _explain_unchanged(report) if is_cause(first) else "")
+    return NextStep(" ".join(filter(None, parts)) or "Collect more data.", command)
+
+
+def list_steps(steps: Iterable[str]) -> list[str]:
+    """Return the steps that say more than the advice on settings does."""
+    return [step for step in steps if _REFERS_TO_ADVICE not in step]
+
+
+def is_command(step: str) -> bool:
+    """Whether a step is a command to run, and not a sentence."""
+    return step.startswith("kubectl ")
+
+
+def make_sentence(text: str) -> str:
+    """Give a text its capital letter and full stop."""
+    return capitalise(text) + ("" if text.endswith((".", "?")) else ".")
+
+
+def name_setting(report: Report, name: str) -> str:
+    """Return a setting's flag, or its name in words where that is not known."""
+    return FLAGS[name] if report.settings.is_kuberay and name in FLAGS else _NAMES.get(name, name)
+
+
+def describe_changes(report: Report) -> str:
+    """Describe the advised changes, as in ``set --qps from 5 to 20``; "" without any."""
+    values, directions = [], []
+    for name, knob in report.advice.knobs():
+        if knob.moves:
+            now = "" if knob.current is None else f" from {format_setting(name, knob.current)}"
+            values.append(f"{name_setting(report, name)}{now} to {format_setting(name, knob.value)}")
+        elif _changes(knob):
+            directions.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
+    return _join([f"set {_join(values)}", *directions] if values else directions)
+
+
+def describe_values(report: Report, values: Mapping[str, float]) -> str:
+    """Describe values of settings, as in ``--qps 5 and --burst 10``."""
+    return _join([f"{name_setting(report, name)} {format_setting(name, value)}" for name, value in values.items()])
+
+
+def _join(parts: list[str]) -> str:
+    return " and ".join(filter(None, (", ".join(parts[:-1]), *parts[-1:])))
+
+
+def _changes(knob: KnobAdvice) -> bool:
+    return knob.direction in (Direction.RAISE, Direction.LOWER)
+
+
+def _is_advice_for_first_finding(report: Report) -> bool:
+    first, period = report.findings[0], get_measured_period(report)
+    rule = rule_for(first.code)
+    if rule.fixed_by is not None and _changes(getattr(report.advice, _SETTINGS[rule.fixed_by])):
+        return True
+    if first.is_stated or rule.is_about_stuck_objects:
+        return False
+    has_other_cause = any(
+        is_cause(finding) and rule_for(finding.code).is_bottleneck
+        for episode in report.episodes
+        for finding in episode.findings
+    )
+    is_measured = period is not None and period.findings[0].code is first.code
+    return not has_other_cause or (is_measured and not rule.yields_to_bottleneck)
+
+
+def _explain_unchanged(report: Report) -> str:
+    """Say why no setting is advised for a cause."""
+    resource = rule_for(report.findings[0].code).fixed_by
+    if resource is None:
+        return "No operator setting helps."
+    name = _SETTINGS[resource]
+    knob: KnobAdvice = getattr(report.advice, name)
+    verb = "Keep" if knob.direction is Direction.KEEP else "No value can be given for"
+    return make_sentence(f"{verb} {name_setting(report, name)}: {knob.reason}")

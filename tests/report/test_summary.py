@@ -1,0 +1,35 @@
+from msgspec.structs import replace
+
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.reason import State
+from advisor.report.summary import make_summary
+from tests.analysis.report_examples import example
+
+
+def make_ongoing(report):
+    state = State(is_ongoing=True, since=report.state.since, until=None)
+    return replace(report, state=state, findings=(replace(report.findings[0], until=None),))
+
+
+def test_past_burst_is_in_the_past_tense_with_its_clock_time():
+    summary = make_summary(example())
+    assert (summary.state, summary.severity, summary.label) == ("over", Severity.CRITICAL, "WAS CRITICAL")
+    for part in ("19:31:31 UTC", "28 s", "RayClusters waited 9.1 s", "were busy"):
+        assert part in summary.headline
+    assert summary.next_step.startswith("For the next such load, set --reconcile-concurrency from 1 to ")
+
+
+def test_lasting_load_is_in_the_present_tense():
+    summary = make_summary(make_ongoing(example()))
+    assert (summary.state, summary.label) == ("ongoing", "CRITICAL")
+    assert summary.headline.startswith("Since 19:31:31 UTC")
+    assert "RayClusters wait 9.1 s" in summary.headline
+    assert summary.next_step.startswith("Set --reconcile-concurrency")
+
+
+def test_settings_for_an_earlier_load_are_not_the_next_step():
+    report = make_ongoing(example())
+    failing = replace(report.findings[0], code=FindingCode.ERROR_RETRIES, title="Reconciles fail", next_steps=("fix",))
+    summary = make_summary(replace(report, findings=(failing, *example().findings)))
+    assert "--reconcile-concurrency" not in summary.next_step
+    assert "9.1 s" not in summary.headline
