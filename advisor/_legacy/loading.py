@@ -1,14 +1,16 @@
 """Loaders from before the registry of file forms."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from copy import copy
 from pathlib import Path
 
 from advisor.analysis.evidence_loading import load_contents
-from advisor.analysis.loading import LoadedInput, Progress, ignore_progress
+from advisor.analysis.loading import LoadedInput, Observation, Progress, ignore_progress
 from advisor.analysis.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
 from advisor.knowledge.recognition import ProfileChoice
 from advisor.model.facts import Facts
 from advisor.model.source_data import Setup
+from advisor.signals.operator_signals import OperatorSignals
 from advisor.sources.forms import scrape
 from advisor.sources.forms.contents import Contents, InputFile
 from advisor.sources.pasted_metrics import SavedScrapes
@@ -30,6 +32,13 @@ def load_evidence(
 def read_scrape_evidence(paths: Sequence[Path], setup: Setup, chosen: ProfileChoice | None = None) -> ScrapeEvidence:
     """Read files with one or more scrapes each, in any order."""
     return derive_scrape_evidence(_read_scrapes(paths), setup, chosen)
+
+
+def revise_signals(observed: Observation, revise: Callable[[OperatorSignals], OperatorSignals]) -> Observation:
+    """Return a copy of an observation whose signals ``revise`` changes."""
+    revised = copy(observed)
+    vars(revised)["signals"] = lambda window: revise(observed.signals(window))
+    return revised
 
 
 def _read_scrapes(paths: Sequence[Path]) -> tuple[SavedScrapes, ...]:

@@ -33,8 +33,11 @@ from advisor.model.signals import (
     ProcessSignals,
     TimeBudget,
 )
+from advisor.model.source_data import Setup
 from advisor.signals.episodes import CutRules
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.settings import apply_arguments
+from advisor.signals.stated_figures import FACTS_FILE, Origins, fill_gaps
 from advisor.signals.time_budget import inferred_write_seconds, time_budget
 
 _Group = TypeVar("_Group", bound=msgspec.Struct)
@@ -42,8 +45,6 @@ _Group = TypeVar("_Group", bound=msgspec.Struct)
 _FEW_KEYS = 10.0
 HOUR: Final = Window(0.0, 3600.0)
 """The nominal window of all counts."""
-_ORIGIN: Final = "facts file"
-_NOT_GIVEN: Final = "not in the facts file"
 CONTROLLER_KEYS: Final = {
     "busy_workers_mean": "active_workers_mean",
     "depth_peak": "depth_max",
@@ -59,24 +60,35 @@ class FactsObservation:
     scrapes: Sequence[float] | None = None  # a facts file was not scraped
     ended: float | None = None
     usual_pause_seconds: float = 0.0
+    stated: OperatorSignals | None = None  # further figures that fill the gaps of the signals
 
-    def __init__(self, facts: Facts, chosen: ProfileChoice | None = None) -> None:
+    def __init__(
+        self,
+        facts: Facts,
+        chosen: ProfileChoice | None = None,
+        origins: Origins = FACTS_FILE,
+        setup: Setup | None = None,
+    ) -> None:
         seen = SeenOperator(operator=facts.operator.name, controllers=tuple(facts.controllers))
         self.choice = chosen or recognise_profile(seen)
         """The operator's profile and the reason for its choice."""
         objects = {
-            kind: _signal(count, "objects", f"demand.objects.{kind}") for kind, count in facts.demand.objects.items()
+            kind: _signal(origins, count, "objects", f"demand.objects.{kind}")
+            for kind, count in facts.demand.objects.items()
         }
         stated = Figures(
             window=HOUR,
             settings=_settings(facts, self.choice.profile),
-            controllers=tuple(_controller(name, one) for name, one in facts.controllers.items()),
-            client=_client(facts.client),
-            process=_signals(ProcessSignals, "process", facts.process),
-            demand=_signals(DemandSignals, "demand", facts.demand, objects=objects),
+            controllers=tuple(_controller(origins, name, one) for name, one in facts.controllers.items()),
+            client=_client(origins, facts.client),
+            process=_signals(origins, ProcessSignals, "process", facts.process),
+            demand=_signals(origins, DemandSignals, "demand", facts.demand, objects=objects),
         )
         figures, self.contradictions = complete(stated)
-        self._signals = _operator_signals(figures, facts, self.choice.profile)
+        if setup is not None and setup.args:
+            settings = apply_arguments(figures.settings, setup, self.choice.profile)
+            figures = msgspec.structs.replace(figures, settings=settings)
+        self._signals = _operator_signals(origins, figures, facts, self.choice.profile)
 
     def episodes(self, rules: CutRules) -> tuple[Episode, ...]:
         """Return the single episode."""
@@ -84,7 +96,7 @@ class FactsObservation:
 
     def signals(self, window: Window) -> OperatorSignals:
         """Return all signals."""
-        return self._signals
+        return self._signals if self.stated is None else fill_gaps(self._signals, self.stated, "", [])
 
     def trace(self, window: Window) -> DemandTrace | None:
         """Return None, since facts contain no load over time."""
@@ -100,9 +112,9 @@ class FactsObservation:
         return HOUR
 
 
-def _operator_signals(figures: Figures, facts: Facts, profile: Profile) -> OperatorSignals:
+def _operator_signals(origins: Origins, figures: Figures, facts: Facts, profile: Profile) -> OperatorSignals:
     controllers, client, process = figures.controllers, figures.client, figures.process
-    external = _signals(ExternalSignals, "external", facts.external)
+    external = _signals(origins, ExternalSignals, "external", facts.external)
     outside = frozenset(name for name in facts.controllers if not profile.stays_inside(find_controller(name)))
     # If external calls are stated, controllers that the profile does not know may make them.
     callers = profile.external_callers | (frozenset() if facts.external.call_seconds_mean is None else outside)
@@ -114,10 +126,14 @@ def _operator_signals(figures: Figures, facts: Facts, profile: Profile) -> Opera
         client=msgspec.structs.replace(client, inferred_write_seconds_mean=inferred),
         process=process,
         demand=figures.demand,
-        log=_log(facts.client),
+        log=_log(origins, facts.client),
         external=external,
         budget=_with_external_calls(
-            time_budget(controllers, client, process, HOUR, callers), external, controllers, callers
+            origins,
+            time_budget(controllers, _for_budget(client), _for_budget(process), HOUR, callers),
+            external,
+            controllers,
+            callers,
         ),
         keys=_keys(controllers, figures.demand),
         namespaces=(),
@@ -127,7 +143,17 @@ def _operator_signals(figures: Figures, facts: Facts, profile: Profile) -> Opera
     )
 
 
+def _for_budget(group: _Group) -> _Group:
+    """Return signals as the time budget quotes them: what is missing is "not in the facts file" for any input."""
+    signals = {name: getattr(group, name) for name in group.__struct_fields__}
+    unknown = {name: signal for name, signal in signals.items() if isinstance(signal, Signal) and not signal.known}
+    return msgspec.structs.replace(
+        group, **{name: missing(signal.unit, FACTS_FILE.not_given, window=HOUR) for name, signal in unknown.items()}
+    )
+
+
 def _signals(
+    origins: Origins,
     kind: type[_Group],
     part: str,
     facts: msgspec.Struct | None,
@@ -138,21 +164,22 @@ def _signals(
     for field in msgspec.structs.fields(kind):
         if field.name not in given and field.type is Signal:
             key = (renamed or {}).get(field.name, field.name)
-            given[field.name] = _signal(getattr(facts, key, None), field.name, f"{part}.{key}")
+            given[field.name] = _signal(origins, getattr(facts, key, None), field.name, f"{part}.{key}")
     return kind(**given)
 
 
-def _signal(value: float | None, name: str, key: str, *, quality: Quality = Quality.EXACT) -> Signal:
+def _signal(origins: Origins, value: float | None, name: str, key: str, *, quality: Quality = Quality.EXACT) -> Signal:
     """Return the signal ``name`` for the fact ``key``."""
     unit = unit_of(name)
     if value is None:
-        return missing(unit, _NOT_GIVEN, window=HOUR)
-    return measured(float(value), unit, origin=f"{key} [{_ORIGIN}]", window=HOUR, quality=quality)
+        return missing(unit, origins.not_given, window=HOUR)
+    return measured(float(value), unit, origin=f"{key} [{origins.name_sources(key)}]", window=HOUR, quality=quality)
 
 
-def _controller(name: str, facts: ControllerFacts) -> ControllerSignals:
+def _controller(origins: Origins, name: str, facts: ControllerFacts) -> ControllerSignals:
     part = f"controllers.{name}"
     return _signals(
+        origins,
         ControllerSignals,
         part,
         facts,
@@ -161,12 +188,15 @@ def _controller(name: str, facts: ControllerFacts) -> ControllerSignals:
         depth_by_priority=tuple(
             PriorityDepth(
                 priority,
-                _signal(depth, "depth_mean", f"{part}.depth_by_priority.{priority}"),
-                _signal(depth, "depth_peak", f"{part}.depth_by_priority.{priority}", quality=Quality.LOWER_BOUND),
+                _signal(origins, depth, "depth_mean", f"{part}.depth_by_priority.{priority}"),
+                _signal(
+                    origins, depth, "depth_peak", f"{part}.depth_by_priority.{priority}", quality=Quality.LOWER_BOUND
+                ),
             )
             for priority, depth in facts.depth_by_priority.items()
         ),
         oldest_wait_seconds_peak=_signal(
+            origins,
             _certain_wait(facts),
             "oldest_wait_seconds_peak",
             f"{part}.queue_wait_seconds_p99",
@@ -185,24 +215,25 @@ def _certain_wait(facts: ControllerFacts) -> float | None:
     return max(bucket, facts.queue_wait_seconds_mean or 0.0)
 
 
-def _client(facts: ClientFacts) -> ClientSignals:
+def _client(origins: Origins, facts: ClientFacts) -> ClientSignals:
     codes = facts.requests_per_second_by_code
     counted = sum(codes.values())
 
     def part(name: str, *wanted: str) -> Signal:
         found = sum(one for code, one in codes.items() if code.startswith(wanted)) / counted if counted else None
-        return _signal(found, name, f"client.requests_per_second_by_code.{' and '.join(wanted)}")
+        return _signal(origins, found, name, f"client.requests_per_second_by_code.{' and '.join(wanted)}")
 
     return _signals(
+        origins,
         ClientSignals,
         "client",
         facts,
         requests_per_second_by_code={
-            code: _signal(one, "requests_per_second", f"client.requests_per_second_by_code.{code}")
+            code: _signal(origins, one, "requests_per_second", f"client.requests_per_second_by_code.{code}")
             for code, one in codes.items()
         },
         post_requests_per_second=_signal(
-            codes.get("201"), "post_requests_per_second", "client.requests_per_second_by_code.201"
+            origins, codes.get("201"), "post_requests_per_second", "client.requests_per_second_by_code.201"
         ),
         too_many_requests_ratio=part("too_many_requests_ratio", "429"),
         server_error_ratio=part("server_error_ratio", "5"),
@@ -211,24 +242,35 @@ def _client(facts: ClientFacts) -> ClientSignals:
     )
 
 
-def _log(facts: ClientFacts) -> LogSignals:
+def _log(origins: Origins, facts: ClientFacts) -> LogSignals:
     """Return the signals of the operator's log; facts contain only its throttling lines."""
     longest = facts.limiter_wait_seconds_max
     return _signals(
+        origins,
         LogSignals,
         "client",
         None,
         throttled_kind="",
         commonest_error="",
-        throttle_lines=_signal(facts.throttle_lines_per_hour, "throttle_lines", "client.throttle_lines_per_hour"),
+        throttle_lines=_signal(
+            origins, facts.throttle_lines_per_hour, "throttle_lines", "client.throttle_lines_per_hour"
+        ),
         throttle_wait_seconds_peak=_signal(
-            longest, "throttle_wait_seconds_peak", "client.limiter_wait_seconds_max", quality=Quality.LOWER_BOUND
+            origins,
+            longest,
+            "throttle_wait_seconds_peak",
+            "client.limiter_wait_seconds_max",
+            quality=Quality.LOWER_BOUND,
         ),
     )
 
 
 def _with_external_calls(
-    budget: TimeBudget, external: ExternalSignals, controllers: tuple[ControllerSignals, ...], callers: frozenset[str]
+    origins: Origins,
+    budget: TimeBudget,
+    external: ExternalSignals,
+    controllers: tuple[ControllerSignals, ...],
+    callers: frozenset[str],
 ) -> TimeBudget:
     """Return the budget with the share of the stated external calls."""
     calls, busy = external.call_seconds_mean.value, budget.busy_worker_seconds.value
@@ -239,7 +281,9 @@ def _with_external_calls(
         for one in controllers
         if one.controller in callers and (work := one.work_seconds_mean.value)
     )
-    share = _signal(min(1.0, spent / busy), "external_share", "external.call_seconds_mean / reconcile_seconds_mean")
+    share = _signal(
+        origins, min(1.0, spent / busy), "external_share", "external.call_seconds_mean / reconcile_seconds_mean"
+    )
     return msgspec.structs.replace(budget, external=msgspec.structs.replace(share, low=share.value, high=share.value))
 
 
@@ -258,7 +302,7 @@ def _settings(facts: Facts, profile: Profile) -> Settings:
             return Setting(value, stated, f"client.{name}")
         if default is not None and version is not None:
             return Setting(default, SettingSource.VERSION_DEFAULT, f"default of KubeRay {version.series}")
-        return Setting(None, SettingSource.UNKNOWN, _NOT_GIVEN)
+        return Setting(None, SettingSource.UNKNOWN, FACTS_FILE.not_given)
 
     def other(value: float | None, detail: str) -> Setting:
         return Setting(value, stated if value is not None else SettingSource.UNKNOWN, detail)

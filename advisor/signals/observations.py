@@ -34,6 +34,7 @@ from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.process import ProcessSeries
 from advisor.signals.series_names import CORE_SERIES
 from advisor.signals.settings import get_flag_concurrency, resolve_settings
+from advisor.signals.stated_figures import fill_gaps
 from advisor.signals.time_budget import inferred_write_seconds, time_budget
 
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
@@ -44,6 +45,8 @@ _MOST_KEYS = 20
 
 class Observations:
     """Samples, log and object changes of one operator; without a profile it is recognised."""
+
+    stated: OperatorSignals | None = None  # figures that fill the gaps of the signals
 
     def __init__(
         self,
@@ -133,7 +136,7 @@ class Observations:
         client = self._client.signals(window, limiter_off=settings.limiter_off)
         process = self._process.signals(window, settings.cpu_limit_cores, settings.memory_limit_bytes)
         inferred = inferred_write_seconds(controllers, client, process, window, callers)
-        return OperatorSignals(
+        measured = OperatorSignals(
             window=window,
             settings=settings,
             controllers=controllers,
@@ -150,6 +153,7 @@ class Observations:
             api_server=self._api_server.signals(window),
             profile=self._profile,
         )
+        return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
 
     def _log_share(self, controller: ControllerSeries, totals: dict[Key, KeyTotals], window: Window) -> LogShare:
         """Return figures of one controller from the log and the arguments."""

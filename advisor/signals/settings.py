@@ -5,6 +5,8 @@ No metric shows QPS and Burst. A concurrency argument may not have taken effect,
 
 import math
 
+import msgspec
+
 from advisor.knowledge.defaults import CONFIGURATION_FIELDS, ZERO_BURST_MEANS, ZERO_QPS_MEANS
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import KUBERAY
@@ -130,6 +132,27 @@ def resolve_settings(
         burst=burst,
         cpu_limit_cores=_limit(cpu_limit),
         memory_limit_bytes=_limit(memory_limit),
+    )
+
+
+def resolve_arguments(setup: Setup, version: str | None, profile: Profile) -> Settings:
+    """Resolve settings from arguments and version alone."""
+    stated = msgspec.structs.replace(setup, version=setup.version or version)
+    return resolve_settings(stated, profile=profile, workers=None, cpu_limit=None, memory_limit=None)
+
+
+def apply_arguments(stated: Settings, setup: Setup, profile: Profile) -> Settings:
+    """Return stated settings with those of the arguments, which win."""
+    resolved = resolve_arguments(setup, stated.version, profile)
+
+    def choose(by_arguments: Setting, other: Setting) -> Setting:
+        return by_arguments if by_arguments.source is SettingSource.ARGUMENT or not other.known else other
+
+    return msgspec.structs.replace(
+        stated,
+        qps=choose(resolved.qps, stated.qps),
+        burst=choose(resolved.burst, stated.burst),
+        concurrency=stated.concurrency if stated.concurrency.known else resolved.concurrency,
     )
 
 
