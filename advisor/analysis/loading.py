@@ -29,6 +29,7 @@ from advisor.sources.profiles import select_profile
 if TYPE_CHECKING:
     from advisor.signals.log_signals import LogDigest
     from advisor.signals.observations import Observations
+    from advisor.signals.reasons import ReasonTracker
 
 Progress = Callable[[str], None]
 """Called with the name of each step when it begins."""
@@ -104,24 +105,15 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     """
     # Imported here: facts need none of it, and load faster without.
     from advisor.signals.demand import TraceBuilder
-    from advisor.signals.log_signals import LogDigest
     from advisor.signals.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
-    from advisor.signals.reasons import ReasonTracker
 
     chosen = None if overrides is None else select_profile(overrides.profile)
     progress("reading metrics")
     store = source.series(SELECTION)
     progress("reading the log")
     setup = source.setup()
-    digest, tracker = LogDigest(), ReasonTracker(setup.container)
-    for record in source.log():
-        digest.add(record)
-        tracker.add_record(record)
-    # A log that was read from the cluster belongs to the samples, even if the operator has been silent since.
-    other_time = () if setup.deployment else tuple(_list_other_time(store, digest))
-    if other_time:
-        digest, tracker = LogDigest(), ReasonTracker(setup.container)
+    digest, tracker, other_time = _read_log(source, setup, store)
     progress("reading object changes")
     timeline, traces = ObjectTimeline(), TraceBuilder()
     for change in source.changes():
@@ -155,6 +147,21 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     reasons = tracker.list_reasons(whole.start, max(whole.end, setup.end or 0.0))
     placement = Placement(setup.namespace, setup.deployment, setup.container)
     return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement)
+
+
+def _read_log(
+    source: Source, setup: Setup, store: SeriesStore
+) -> "tuple[LogDigest, ReasonTracker, tuple[ReadNote, ...]]":
+    """Read the log; one of another time than the samples is dropped with a note."""
+    from advisor.signals.log_signals import LogDigest
+    from advisor.signals.reasons import ReasonTracker
+
+    digest, tracker = LogDigest(), ReasonTracker(setup.container)
+    for record in source.log():
+        digest.add(record)
+        tracker.add_record(record)
+    notes = () if setup.has_live_log else tuple(_list_other_time(store, digest))
+    return (LogDigest(), ReasonTracker(setup.container), notes) if notes else (digest, tracker, ())
 
 
 def load_facts(facts: Facts, profile: str | None = None, *, chosen: ProfileChoice | None = None) -> LoadedInput:

@@ -136,6 +136,7 @@ class LiveRecording:
             setup.namespace,
             setup.deployment,
             setup.container,
+            has_live_log=True,
         )
 
     def run(self, take: _Take) -> Outcome:

@@ -149,7 +149,8 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     """Stated version, arguments and time range of an operator.
 
     ``profile`` is a profile's name or file. ``configuration`` has the numbers of its configuration file by field, None
-    if that was not read. ``namespace``, ``deployment`` and ``container`` say where it runs.
+    if that was not read. ``namespace``, ``deployment`` and ``container`` say where it runs. ``has_live_log``: the log
+    was read from the operator with the samples, and belongs to them even if its last line is older.
     """
 
     version: str | None = None
@@ -161,6 +162,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     namespace: str | None = None
     deployment: str | None = None
     container: str | None = None
+    has_live_log: bool = False
 
     @property
     def is_stated(self) -> bool:

@@ -144,7 +144,7 @@ class CollectedData:
             start, end = max(self._since, outage_time - self._bounds.seconds), outage_time
         pod = self._operator_pod
         if pod is None:
-            return Setup(start=start, end=end)
+            return Setup(start=start, end=end, has_live_log=True)
         # A ReplicaSet has the name of its Deployment and a hash.
         names = (owner.name.rpartition("-")[0] for owner in pod.owners if owner.kind == "ReplicaSet")
-        return Setup(start=start, end=end, namespace=pod.namespace, deployment=next(names, None))
+        return Setup(start=start, end=end, namespace=pod.namespace, deployment=next(names, None), has_live_log=True)

@@ -34,6 +34,7 @@ class RecordingDetails:
     namespace: str | None = None
     deployment: str | None = None
     container: str | None = None
+    has_live_log: bool = False
 
     def fill(self, others: Self) -> Self:
         """Return the details, with the others where they are empty."""
@@ -141,6 +142,7 @@ class Recorder:
             "scrape_interval_seconds": interval,
             **({} if details.profile is None else {"profile": details.profile}),
             **({} if details.configuration is None else {"configuration": details.configuration}),
+            **({"has_live_log": True} if details.has_live_log else {}),
         }
         for key in ("namespace", "deployment", "container"):
             if (name := getattr(details, key)) is not None:

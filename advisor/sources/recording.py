@@ -229,6 +229,8 @@ class RecordingSource:
                     known[field.name] = msgspec.json.decode(members[field.encode_name], type=field.type)
                 except msgspec.DecodeError as error:
                     self._note(path, f"{field.encode_name} skipped: {error}")
+        # Earlier releases did not write the key, and named the Deployment only in recordings of a cluster.
+        known["has_live_log"] = self._log is None and known.get("has_live_log", bool(known.get("deployment")))
         return Setup(**known)
 
     def _note(self, path: Path, message: str) -> None:

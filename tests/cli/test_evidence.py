@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import pytest
 
+from advisor import RecordingSource, load_source
 from tests.pastes import EXAMPLE, paste, save, times_of
 from tests.support import run
 
@@ -161,3 +162,25 @@ def test_error_does_not_name_the_copy_of_a_pipe(monkeypatch, capsys):
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(b"")))
     assert run("analyze", "-") == 3
     assert capsys.readouterr().err.startswith("error: standard input: ")
+
+
+@pytest.mark.parametrize(
+    ("setup", "is_given", "is_used"),
+    [
+        ({"has_live_log": True}, False, True),
+        ({"deployment": "of-an-earlier-release"}, False, True),
+        ({"deployment": "kuberay", "has_live_log": False}, False, False),
+        ({"has_live_log": True}, True, False),
+        ({}, False, False),
+    ],
+)
+def test_log_of_an_earlier_time_is_used_only_if_it_was_read_live(setup, is_given, is_used, tmp_path):
+    (tmp_path / EXAMPLE.name).write_bytes(EXAMPLE.read_bytes())
+    (tmp_path / "setup.json").write_text(json.dumps(setup))
+    log, entry = (
+        tmp_path / "operator.log",
+        {"logger": "setup", "msg": "problem running manager", "error": "leader election lost"},
+    )
+    log.write_text(json.dumps({"level": "error", "ts": "2020-01-01T00:00:00Z", **entry}) + "\n")
+    notes = load_source(RecordingSource(tmp_path, log if is_given else None)).info.notes
+    assert [note.where for note in notes] == ([] if is_used else ["operator log"])
