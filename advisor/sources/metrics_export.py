@@ -8,7 +8,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from itertools import chain
+from itertools import chain, repeat
 from typing import Any, Final
 
 import msgspec
@@ -38,13 +38,9 @@ class _Answer(msgspec.Struct):
 def sample_lines(reader: LineReader) -> Iterator[bytes]:
     """Yield the whole lines of a file, those of an export converted; an InputFormatError if it lacks something."""
     lines = reader.whole_lines()
-    begun: list[bytes] = []
-    for line in lines:
-        begun.append(line)
-        if line.strip():
-            break
-    first = (b"".join(begun) or reader.rest).strip()
-    every = chain(begun, lines)
+    blanks, first = next(((number, line) for number, line in enumerate(lines) if line.strip()), (0, b""))
+    every = chain(repeat(b"", blanks), (first,) if first else (), lines)
+    first = (first or reader.rest).strip()
     if _DUMPED.match(first.decode("utf-8", "replace")):
         return map(_name_first, every)
     if first[:1] in (b"{", b"[") and not QUOTED_NAME.match(first):
@@ -55,15 +51,14 @@ def sample_lines(reader: LineReader) -> Iterator[bytes]:
 
 
 def _read_all(lines: Iterable[bytes], reader: LineReader) -> str:
-    kept, size = [], 0
+    kept = bytearray()
     for line in lines:
-        kept.append(line)
-        size += len(line)
-        if size > _LARGEST_BYTES:
+        kept += line + b"\n"
+        if len(kept) > _LARGEST_BYTES:
             raise _refuse(reader, f"is an export of more than {_LARGEST_BYTES >> 20} MiB", "export a shorter time")
-    kept.append(reader.rest)
+    kept += reader.rest
     reader.rest = b""
-    return b"\n".join(kept).decode("utf-8", "replace")
+    return kept.decode("utf-8", "replace")
 
 
 def _refuse(reader: LineReader, message: str, hint: str = _WAY_ON) -> InputFormatError:

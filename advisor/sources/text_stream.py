@@ -4,7 +4,7 @@ import zlib
 from codecs import BOM_UTF8, BOM_UTF16_BE, BOM_UTF16_LE, getincrementaldecoder
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from itertools import chain
+from itertools import accumulate, chain
 from os import fstat
 from pathlib import Path
 from typing import IO, BinaryIO, NamedTuple
@@ -14,10 +14,16 @@ from advisor.errors import InputFormatError, InputNotFoundError
 _CHUNK_BYTES = 1 << 18
 _LONGEST_LINE_BYTES = 1 << 25
 """Over ten times an operator's longest line, the list of its queue's items."""
-_SURE = 1.5
-"""How much the number of lines, expected from the first ones, must exceed the limit."""
+MAX_OVERLONG_BYTES = 1 << 30
+"""Text in overlong lines that is skipped before a file is refused."""
+MAX_BLANK_LINES = 1_000_000
+"""More lines are refused if they average less than `_MIN_LINE_BYTES`, as no format does."""
+_MIN_LINE_BYTES = 8
+_NEAR_LIMIT = 0.8
+"""Share of the limit, expected from the first lines, from which all lines are counted before any more are parsed."""
 MAX_PIPE_BYTES = 1 << 30
 """A pipe is copied to the temporary folder, which may be in memory."""
+_CHECK_FILE = "check that it is the right file: zcat -f FILE | head -c 1000"
 _OVERLONG = b"\0"
 _GZIP_MAGIC = b"\x1f\x8b"
 _GZIP_HEADER = zlib.MAX_WBITS | 16
@@ -30,19 +36,26 @@ class LineLimit(NamedTuple):
     way_to_cut: str
 
 
+TEXT_LIMIT = LineLimit(200_000_000, "keep the time that users complain about")
+"""For files without a lower limit of their own."""
+
+
 class LineReader:
     """Iterates once over a file's lines, without line ends.
 
     gzip is recognised by its first bytes and may have several members. Of an overlong line only the end remains, after
     a NUL byte that makes it malformed in every format.
 
-    While iterating, a missing file is an InputNotFoundError, and one above the limit an InputFormatError.
+    While iterating, a missing file is an InputNotFoundError, and one beyond a limit an InputFormatError.
     """
 
-    def __init__(self, path: Path, *, chunk_bytes: int = _CHUNK_BYTES, limit: LineLimit | None = None) -> None:
+    def __init__(self, path: Path, *, chunk_bytes: int = _CHUNK_BYTES, limit: LineLimit = TEXT_LIMIT) -> None:
         self.path = path
         self._limit = limit
         self._file_bytes = self._read_bytes = 0
+        self._packed_bytes = 0  # read, and not yet unpacked
+        self._text_bytes = self._overlong_bytes = 0
+        self._is_counted = False
         self._chunk_bytes = chunk_bytes  # at least two, the length of gzip's magic number
         self.problem: str | None = None  # why the file ended early
         self.lines = 0  # whole ones so far
@@ -76,6 +89,7 @@ class LineReader:
                 begun.append(chunk)
                 length += len(chunk)
                 if length > _LONGEST_LINE_BYTES:
+                    self._skip_overlong(length)
                     begun, length = [_OVERLONG], 0
                 continue
             text = b"".join((*begun, chunk))
@@ -83,23 +97,38 @@ class LineReader:
             if b"\r" in text:
                 text = text.replace(b"\r\n", b"\n")
             *lines, rest = text.split(b"\n")
-            self.lines += len(lines)
-            if self._limit is not None:
-                self._check_length(self._limit)
+            self._add_lines(len(lines), len(text))
             yield from lines
             begun, length = [rest], len(rest)
         self.rest = b"".join(begun)
         if not self.lines and b"\r" in self.rest:
             # Line ends of the old Mac OS, which some spreadsheets still write.
+            self._add_lines(self.rest.count(b"\r"), len(self.rest))
             *lines, self.rest = self.rest.split(b"\r")
-            self.lines = len(lines)
             yield from lines
 
-    def _check_length(self, limit: LineLimit) -> None:
-        expected = self.lines * max(1.0, self._file_bytes / max(1, self._read_bytes))
-        if self.lines > limit.lines or expected > _SURE * limit.lines:
-            message = f"has some {max(expected, self.lines):,.0f} lines, more than {limit.lines:,}"
-            raise InputFormatError(message, where=str(self.path), hint=limit.way_to_cut)
+    def _skip_overlong(self, length: int) -> None:
+        self._overlong_bytes += length
+        if self._overlong_bytes > MAX_OVERLONG_BYTES:
+            raise self._refuse(f"has more than {MAX_OVERLONG_BYTES >> 20:,} MiB in overlong lines", _CHECK_FILE)
+
+    def _add_lines(self, count: int, length: int) -> None:
+        """Count lines; refuse a file with too many before they are parsed, which takes far longer than counting."""
+        self.lines += count
+        self._text_bytes += length
+        if self.lines > MAX_BLANK_LINES and self._text_bytes < _MIN_LINE_BYTES * self.lines:
+            raise self._refuse(f"has more than {MAX_BLANK_LINES:,} lines that are blank or nearly so", _CHECK_FILE)
+        counts: Iterable[int] = (self.lines,)
+        expected = self.lines * self._file_bytes / max(1, self._read_bytes - self._packed_bytes)
+        if not self._is_counted and expected > _NEAR_LIMIT * self._limit.lines and self.path.is_file():
+            self._is_counted = True
+            chunks = _convert_to_utf8(LineReader(self.path)._chunks())  # noqa: SLF001 - of this class
+            counts = accumulate(chunk.count(b"\n") for chunk in chunks)
+        if any(lines > self._limit.lines for lines in counts):
+            raise self._refuse(f"has more than {self._limit.lines:,} lines", self._limit.way_to_cut)
+
+    def _refuse(self, message: str, hint: str) -> InputFormatError:
+        return InputFormatError(message, where=str(self.path), hint=hint)
 
     def _chunks(self) -> Iterator[bytes]:
         try:
@@ -140,9 +169,10 @@ class LineReader:
                 yield _salvage(before, data)
                 self.problem = f"damaged after line {self.lines}: {error}"
                 return
-            yield chunk
             whole = decoder.eof
             data = decoder.unused_data if whole else decoder.unconsumed_tail
+            self._packed_bytes = len(data)
+            yield chunk
             data = data or self._read(file)
             if whole:
                 decoder = zlib.decompressobj(_GZIP_HEADER)

@@ -1,4 +1,5 @@
 import gzip
+import io
 import sys
 import zlib
 from pathlib import Path
@@ -8,7 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.errors import InputFormatError, InputNotFoundError
-from advisor.sources.text_stream import LineLimit, LineReader
+from advisor.sources import text_stream
+from advisor.sources.text_stream import LineLimit, LineReader, copy_stream
 from tests.messages import Mentions
 
 TEXT = b"".join(b"line %d of a file that is not short\n" % number for number in range(400))
@@ -136,3 +138,38 @@ class TestDamagedFiles:
         assert list(found) == []
         assert found.problem is not None
         assert found.problem == Mentions("cannot be read ... line 0")
+
+
+class TestLimits:
+    @pytest.mark.parametrize("pack", [bytes, gzip.compress])
+    def test_one_line_too_many_is_refused_before_the_lines_are_parsed(self, tmp_path, pack):
+        (tmp_path / "log").write_bytes(pack(b"".join(b"line %d\n" % number**5 for number in range(4000))))
+        found = LineReader(tmp_path / "log", chunk_bytes=1000, limit=LineLimit(3999, "cut it"))
+        with pytest.raises(InputFormatError, match="more than 3,999 lines"):
+            list(found)
+        assert found.lines < 2000
+
+    def test_short_first_lines_do_not_refuse_a_file_within_the_limit(self, tmp_path):
+        (tmp_path / "log").write_bytes(b"\n" * 1000 + TEXT)
+        assert len(list(LineReader(tmp_path / "log", chunk_bytes=1000, limit=LineLimit(1400, "")))) == 1400
+
+    @pytest.mark.parametrize("line", [b"\n", b" \r\n", b"x\n", b"\r"])
+    def test_many_blank_lines_are_refused(self, tmp_path, monkeypatch, line):
+        monkeypatch.setattr(text_stream, "MAX_BLANK_LINES", 100)
+        assert list(reader(tmp_path, TEXT)) == LINES
+        with pytest.raises(InputFormatError, match="blank"):
+            list(reader(tmp_path, gzip.compress(line * 101)))
+
+    @pytest.mark.parametrize("text", [b"x" * 5000, (b"x" * 500 + b"\n") * 10], ids=["one", "several"])
+    def test_too_much_in_overlong_lines_is_refused(self, tmp_path, monkeypatch, text):
+        monkeypatch.setattr(text_stream, "_LONGEST_LINE_BYTES", 100)
+        monkeypatch.setattr(text_stream, "MAX_OVERLONG_BYTES", 1000)
+        with pytest.raises(InputFormatError, match="overlong"):
+            list(reader(tmp_path, gzip.compress(text), chunk_bytes=50))
+
+    def test_pipe_is_copied_up_to_its_limit(self, tmp_path, monkeypatch):
+        monkeypatch.setattr(text_stream, "MAX_PIPE_BYTES", len(TEXT))
+        copy_stream(io.BytesIO(TEXT), tmp_path / "copy")
+        assert (tmp_path / "copy").read_bytes() == TEXT
+        with pytest.raises(InputFormatError, match="longer than"):
+            copy_stream(io.BytesIO(TEXT + b"x"), tmp_path / "copy")
