@@ -184,3 +184,8 @@ def test_log_of_an_earlier_time_is_used_only_if_it_was_read_live(setup, is_given
     log.write_text(json.dumps({"level": "error", "ts": "2020-01-01T00:00:00Z", **entry}) + "\n")
     notes = load_source(RecordingSource(tmp_path, log if is_given else None)).info.notes
     assert [note.where for note in notes] == ([] if is_used else ["operator log"])
+
+
+def test_files_are_read_without_a_temporary_folder(facts, tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "missing"))
+    assert report(capsys, facts)["source"]["kind"] == "facts"

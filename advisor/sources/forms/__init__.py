@@ -1,8 +1,9 @@
 """The registry of file forms, and the reading of files through it."""
 
+import os
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
@@ -37,7 +38,10 @@ class FileSpec(NamedTuple):
 @contextmanager
 def open_files(files: Sequence[FileSpec]) -> Iterator[Contents]:
     """Read files of any form and merge their contents; copies of pipes are removed at the end."""
-    with TemporaryDirectory(prefix="kuberay-advisor-") as scratch:
+    with ExitStack() as stack:
+        scratch = os.devnull
+        with suppress(OSError):  # a read-only container has no temporary folder, and most files need none
+            scratch = stack.enter_context(TemporaryDirectory(prefix="kuberay-advisor-")) if files else scratch
         contents = Contents()
         for spec in files:
             try:
