@@ -84,11 +84,11 @@ _WAYS: Final = {
     "error_ratio": 'sum(rate(controller_runtime_reconcile_total{result="error"}[5m])) / '
     "sum(rate(controller_runtime_reconcile_total[5m]))",
     "retries_per_second": _RATE.format("workqueue_retries_total"),
-    "hottest_key_share": "the operator's log (--log), which names the key of each reconcile",
+    "hottest_key_share": "the operator's log (--log), which names the object of each reconcile",
     "distinct_keys": "how many objects of this kind exist: kubectl get KIND -A --no-headers | wc -l",
     "objects": "how many objects of this kind exist: kubectl get KIND -A --no-headers | wc -l",
     "resync_seconds": "how often each object is reconciled without a change: the operator's sync or poll interval",
-    "scaling": "the reconciles a second at two numbers of workers",
+    "scaling": "the reconciles a second at two numbers of reconcile workers",
     "call_seconds_mean": "how long the operator waits for services other than the API server: its log, or a trace",
     "cpu_throttled_ratio": "rate(container_cpu_cfs_throttled_periods_total[5m]) / "
     "rate(container_cpu_cfs_periods_total[5m]); "

@@ -62,13 +62,13 @@ def _list_foreign_text(report: Report) -> Iterator[tuple[str, str]]:
     keys += [one.subject.partition("/")[::2] for one in findings if one.code is FindingCode.HOT_KEY]
     unready = [key for group in report.unready.groups for key in group.names]
     unready += [key for one in findings if one.code is FindingCode.BOTTLENECK_ELSEWHERE for key in one.subject.split()]
-    for namespace, _, name in (key.partition("/") for key in unready):
-        keys.append((namespace, name))
-        yield f"{name} --namespace={namespace}", f"{quote(name)} --namespace={quote(namespace)}"
+    keys += [key.partition("/")[::2] for key in unready]
     for namespace, name in keys:
         if name:
             yield f"{namespace}/{name}", quote(f"{namespace}/{name}")
-            yield f"-n {namespace} {name}", f"-n {quote(namespace)} {quote(name)}"
+            yield f"{name} --namespace={namespace}", f"{quote(name)} --namespace={quote(namespace)}"
+    for load in report.namespaces[:1]:
+        yield f"Namespace {load.namespace}", f"Namespace {quote(load.namespace)}"
     for held in (reason.objects[0] for reason in report.reasons):
         if "/" in held:
             yield held, quote(held)

@@ -25,7 +25,7 @@ def format_signal(signal: Signal) -> str:
         return "unknown"
     text = format_value(signal.value, signal.unit)
     if signal.quality is Quality.LOWER_BOUND:
-        return f"at least {text}"
+        return f"at least {text}" if signal.value else "none seen"
     if signal.low is not None and signal.high is not None and signal.low < signal.high:
         return f"{text} ({format_value(signal.low, signal.unit)} to {format_value(signal.high, signal.unit)})"
     return text
@@ -109,8 +109,8 @@ def _percent(value: float) -> str:
 
 _FORMATTERS: dict[str, Callable[[float], str]] = {
     Unit.SECONDS: _seconds,
-    Unit.WORKER_SECONDS: lambda value: f"{_number(value)} worker s",
-    Unit.KEY_SECONDS: lambda value: f"{_number(value)} key s",
+    Unit.WORKER_SECONDS: lambda value: f"{_number(value)} s in all",
+    Unit.KEY_SECONDS: lambda value: f"{_number(value)} s in all",
     Unit.PER_SECOND: lambda value: f"{_number(value)}/s",
     Unit.RATIO: _percent,
     Unit.CORES: lambda value: f"{_number(value)} cores",

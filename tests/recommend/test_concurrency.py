@@ -219,14 +219,14 @@ def test_unknown_busy_time_gives_no_number() -> None:
     [
         (FindingCode.CLIENT_THROTTLED, "client limiter"),
         (FindingCode.API_SERVER_SLOW, "API server is slow"),
-        (FindingCode.HOT_KEY, "one key"),
+        (FindingCode.HOT_KEY, "one object"),
         (FindingCode.ERROR_RETRIES, "only fail faster"),
         (FindingCode.WRITE_CONFLICTS, "conflicts are not caused"),
         (FindingCode.CPU_LIMITED, "raise it first"),
         (FindingCode.RESYNC_LOAD, "drains by itself"),
         (FindingCode.BOTTLENECK_ELSEWHERE, "other than the operator"),
         (FindingCode.CACHE_LAG, "waits for its cache"),
-        (FindingCode.HEALTHY, "processed without delay"),
+        (FindingCode.HEALTHY, "reconciled without delay"),
         (FindingCode.METRICS_MISSING, "missing"),
         (FindingCode.NOT_LEADER, "keeps restarting"),
         (FindingCode.MEMORY_LIMITED, "memory limit"),
@@ -292,7 +292,7 @@ def test_contention_lowers_to_the_best_measured_concurrency() -> None:
     one = case(saturated(workers=8.0, scaling=points(w4=0.3, w8=0.22)))
     made = concurrency_advice(diagnosis_of(CONTENTION, of=one), POLICY)
     assert (made.direction, made.current, made.value) == (Direction.LOWER, 8.0, 4.0)
-    assert made.reason.startswith("4 workers ")
+    assert made.reason.startswith("4 reconcile workers ")
 
 
 @pytest.mark.parametrize(

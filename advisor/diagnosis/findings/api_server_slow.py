@@ -85,14 +85,14 @@ def _examine(case: Case) -> Finding | None:
         severity=_severity(case),
         confidence=_confidence(case),
         summary=(
-            "The API server refuses part of the requests (429) and workers sleep until it lets them through."
+            "The API server refuses part of the requests (429) and reconciles sleep until it lets them through."
             if shedding
-            else "Workers spend their time waiting for the API server's answers, and each write takes unusually long."
+            else "Reconciles wait for the API server's answers, and each write takes unusually long."
         ),
         shown=(
             evidence("time of a write at the API server, mean", signals.client.write_api_seconds_mean),
-            evidence("API server's share of busy worker time", signals.budget.api_server),
-            evidence("time of a write by the workers' busy time", signals.client.inferred_write_seconds_mean),
+            evidence("API server's share of reconcile time", signals.budget.api_server),
+            evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
             evidence("answers 429", signals.client.too_many_requests_ratio),
             evidence("requests in flight, mean", signals.client.in_flight),
             *_server_evidence(signals.api_server),
@@ -100,7 +100,7 @@ def _examine(case: Case) -> Finding | None:
         checks=(
             check(
                 "Is it the client's own limiter?",
-                evidence("limiter share of busy worker time", signals.budget.client_limiter),
+                evidence("limiter share of reconcile time", signals.budget.client_limiter),
             ),
             check(
                 "Is the process stopped by a CPU quota?",
@@ -136,7 +136,7 @@ def _suspect(case: Case) -> Candidate | None:
     elif client.request_seconds_p99.at_least(case.thresholds.wait_warning_seconds):
         weight, reason = LIKELY, "some requests take seconds"
     elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds:
-        weight, reason = EVEN, "each request takes a worker long, and the API server may be why"
+        weight, reason = EVEN, "each request takes long, and the API server may be why"
     figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
     return Candidate(_PAGE.code, weight, reason, figures)
 

@@ -47,8 +47,8 @@ _PAGE = Page(
 
 
 _STEPS = (
-    "kubectl get pods -A --field-selector=status.phase=Pending, and the events of one of them",
-    "check node capacity and the node autoscaler",
+    "kubectl get pods --all-namespaces --field-selector=status.phase=Pending",
+    "read the events of a pending Pod, and check node capacity and the node autoscaler",
 )
 _STEPS_BY_PHASE = {
     StartPhase.ADMISSION: ("raise the ResourceQuota or the quota in Kueue, or submit less at the same time",),
@@ -96,7 +96,7 @@ def _examine_facts(case: Case) -> Finding | None:
         case,
         _PAGE,
         confidence=Confidence.MEDIUM,
-        summary="Clusters or Pods have been pending for long, although keys do not wait in the operator's queue.",
+        summary="Clusters or Pods have been pending for long, although objects do not wait in the operator's queue.",
         shown=(
             evidence("clusters pending", demand.clusters_pending),
             evidence("Pods pending", demand.pods_pending),
@@ -126,7 +126,7 @@ def _examine_timeline(case: Case) -> Finding | None:
         case,
         _PAGE,
         confidence=Confidence.HIGH if lacking.known else Confidence.MEDIUM,
-        summary=f"{summary} The operator is idle." if case.idle else summary,
+        summary=f"{summary} The operator was idle." if case.idle else summary,
         shown=(
             *shown,
             evidence("time of clusters not ready, summed", unready),
@@ -207,8 +207,8 @@ def _checks(case: Case) -> tuple[Check, ...]:
     may_be_refused = bool(case.true_errors) and any(not group.has_pods for group in case.signals.demand.unready.groups)
     return (
         check(
-            "Do keys wait for a worker?",
-            f"{case.backlog_key_seconds:.1f} key seconds waited, {case.busy_workers:.2g} workers busy",
+            "Do objects wait for the operator?",
+            f"they waited {case.backlog_key_seconds:.1f} s in all, {case.busy_workers:.2g} reconcile workers busy",
         ),
         check("Do reconciles fail?", case.failures, refuted=None if may_be_refused else False),
     )

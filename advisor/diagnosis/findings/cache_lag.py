@@ -9,7 +9,7 @@ from advisor.model.start import StartPhase
 
 _PAGE = Page(
     code=FindingCode.CACHE_LAG,
-    title="Groups are skipped until the cache catches up",
+    title="Worker groups are skipped until the operator's cache catches up",
     decisions=(Decision("Operator idle, Pods missing", "look for Terminating Pods"),),
     meaning=(
         "The operator remembers each Pod that it created or deleted until its cache shows it. While such an "
@@ -122,7 +122,10 @@ def _skipped_groups(case: Case) -> Finding | None:
             check("Are their Pods pending?", evidence("Pods pending", demand.pending_pod_seconds)),
             check("Do reconciles fail?", case.failures),
         ),
-        next_steps=("kubectl get pods -A: look for Terminating Pods, then at their finalizers and nodes",),
+        next_steps=(
+            "look for Terminating Pods, then at their finalizers and nodes",
+            "kubectl get pods --all-namespaces",
+        ),
         lost_seconds=lost,
     )
 

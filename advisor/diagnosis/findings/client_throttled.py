@@ -16,7 +16,7 @@ from advisor.model.signal import Unit
 
 _PAGE = Page(
     code=FindingCode.CLIENT_THROTTLED,
-    title="The operator's own client limiter takes the time",
+    title="The operator's own rate limit (QPS) delays its requests",
     decisions=(Decision("Requests wait in the client limiter", limiter="raise"),),
     meaning=(
         "Requests wait in the operator's own token bucket (`--qps`, `--burst`) before they are sent. There is one "
@@ -59,12 +59,12 @@ _PAGE = Page(
 
 
 _MEASURED = (
-    "Workers spend their time waiting for the client's own rate limiter, not for the API server: more workers would "
+    "Reconciles wait for the client's own rate limiter, not for the API server: more reconcile workers would "
     "only wait longer each."
 )
-_BATCH = "The batch needs more requests than QPS lets through in reasonable time, whatever the workers do."
+_BATCH = "The batch needs more requests than QPS lets through in reasonable time."
 _CEILING = (
-    "Requests go out at exactly the rate that QPS allows while workers are busy, and each takes long: the client "
+    "Requests go out at exactly the rate that QPS allows while reconciles run, and each takes long: the client "
     "limiter is the limit. The wait itself is not in the data."
 )
 
@@ -95,7 +95,7 @@ def _examine(case: Case) -> Finding | None:
     batch = causes.batch_seconds_at_qps(case)
     share = signals.budget.client_limiter.or_else(1.0)
     shown = [
-        evidence("limiter share of busy worker time", signals.budget.client_limiter),
+        evidence("limiter share of reconcile time", signals.budget.client_limiter),
         evidence("limiter wait of a request, mean", signals.client.limiter_wait_seconds_mean),
         evidence("requests that waited", signals.client.limited_share),
         Evidence(
@@ -109,7 +109,7 @@ def _examine(case: Case) -> Finding | None:
         shown = [
             evidence("Pods created, sustained", signals.demand.sustained_pods_per_second),
             evidence("POST requests", signals.client.post_requests_per_second),
-            evidence("time of a write by the workers' busy time", signals.client.inferred_write_seconds_mean),
+            evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
             evidence("throttling lines in the log", signals.log.throttle_lines),
             shown[-1],
         ]
@@ -155,7 +155,7 @@ def _suspect(case: Case) -> Candidate | None:
         workers = sum(controller.max_concurrent_reconciles.or_else(1.0) for controller in case.signals.controllers)
         most = max(1.0, workers) / case.thresholds.usual_write_seconds
         weight = 0.9 * most / (most + qps)
-        reason = f"{workers:.0f} workers can send some {most:.0f} requests a second, and QPS is {qps:g}"
+        reason = f"{workers:.0f} reconcile workers can send some {most:.0f} requests a second, and QPS is {qps:g}"
     figures = ("client.limiter_wait_seconds_mean", "client.requests_per_second")
     return Candidate(_PAGE.code, weight, reason, (*figures, *name_figures(case, "api_calls_per_reconcile")))
 
@@ -170,6 +170,6 @@ RULE = Rule(
     fixed_by="limiter",
     is_bottleneck=True,
     forbids_more_workers=True,
-    keep_workers="the client limiter delays the workers; more workers would wait in it as well",
+    keep_workers="the client limiter delays reconciles; more reconcile workers would wait in it as well",
     as_new_limit="the operator's own client limiter is now the limit",
 )

@@ -16,7 +16,7 @@ from advisor.model.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.CONTENTION,
-    title="More workers get less done",
+    title="More reconcile workers get less done",
     decisions=(Decision("Fewer workers were faster", "find the shared resource", concurrency="lower"),),
     meaning=(
         "Throughput has gone down as workers were added: they compete for something that gets slower when shared - a "
@@ -45,21 +45,21 @@ def _examine(case: Case) -> Finding | None:
         return None
     controller, best = found[0]
     points = ", ".join(
-        f"{point.workers:g} workers {point.items_per_second:g}/s"
+        f"{point.workers:g} reconcile workers {point.items_per_second:g}/s"
         for point in sorted(controller.scaling, key=lambda point: point.workers)
     )
     return finding(
         case,
         _PAGE,
         severity=warning_at_least(case.harm),
-        summary=f"{controller.controller} got most done with {best:g} workers; with the present number it gets less.",
+        summary=f"{controller.controller} got most done with {best:g} reconcile workers, and less now.",
         shown=(
             Evidence(text=f"measured: {points}", origin="measured points"),
-            evidence("workers", controller.max_concurrent_reconciles),
+            evidence("reconcile workers", controller.max_concurrent_reconciles),
             evidence("time of one reconcile, mean", controller.work_seconds_mean),
         ),
-        checks=(check("Is the throughput level rather than falling?", f"most at {best:g} workers"),),
-        next_steps=("find what the workers compete for: disk, locks, a remote service",),
+        checks=(check("Is the throughput level rather than falling?", f"most at {best:g} reconcile workers"),),
+        next_steps=("find what the reconcile workers compete for: disk, locks, a remote service",),
         subject=controller.controller,
         lost_seconds=case.backlog_key_seconds + case.busy_seconds,
     )
@@ -72,7 +72,7 @@ def _suspect(case: Case) -> Candidate | None:
         workers = controller.max_concurrent_reconciles.or_else(1.0)
         if workers > 1.0 and controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS) and not controller.scaling:
             work = format_value(controller.work_seconds_mean.or_else(0.0), "seconds")
-            reason = f"{workers:.0f} workers may slow each other down: a reconcile takes {work}"
+            reason = f"{workers:.0f} reconcile workers may slow each other down: a reconcile takes {work}"
             weight = EVEN if workers >= _MANY_WORKERS else SLIGHT
             return Candidate(_PAGE.code, weight, reason, (f"controllers.{controller.controller}.scaling",))
     return None
@@ -85,7 +85,7 @@ def _lower_workers(case: Case, current: float | None, _: Policy) -> KnobAdvice:
         for controller in case.signals.controllers
         if (found := causes.best_workers(controller, case.thresholds)) is not None
     ]
-    reason = f"{best[0]:g} workers got more done than the present number"
+    reason = f"{best[0]:g} reconcile workers got more done than the present number"
     return KnobAdvice(direction=Direction.LOWER, current=current, value=best[0], reason=reason)
 
 

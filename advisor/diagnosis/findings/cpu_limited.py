@@ -15,7 +15,7 @@ from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.CPU_LIMITED,
-    title="A CPU quota stops the operator",
+    title="The CPU limit throttles the operator",
     decisions=(Decision("CPU is throttled", "raise the CPU limit"),),
     meaning=(
         "The container uses its whole CPU limit and the kernel stops it for part of each period. All workers stop at "
@@ -110,6 +110,6 @@ RULE = Rule(
     fixed_by="cpu",
     is_bottleneck=True,
     forbids_more_workers=True,
-    keep_workers="the CPU quota stops all workers; raise it first and measure again",
+    keep_workers="the CPU quota stops all reconciles; raise it first and measure again",
     as_new_limit="the CPU quota is now the limit",
 )

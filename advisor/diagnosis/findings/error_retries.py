@@ -69,10 +69,7 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=Severity.CRITICAL if ratio >= _CRITICAL_RATIO else Severity.WARNING,
         confidence=Confidence.HIGH if from_log or ratio >= _CRITICAL_RATIO else Confidence.MEDIUM,
-        summary=(
-            f"{ratio:.0%} of the reconciles of {worst.controller} fail and are retried with a growing delay; keys in "
-            f"backoff are in no gauge."
-        ),
+        summary=(f"{ratio:.0%} of the reconciles of {worst.controller} fail and are retried with a growing delay."),
         shown=tuple(shown),
         checks=(
             check(
@@ -106,5 +103,5 @@ RULE = Rule(
     causal_order=70,
     has_unrelated_waits=True,
     is_about_stuck_objects=True,
-    keep_workers="failures dominate; more workers would only fail faster",
+    keep_workers="failures dominate; more reconcile workers would only fail faster",
 )

@@ -15,7 +15,7 @@ from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.EXTERNAL_CALL_SLOW,
-    title="Workers wait for slow external calls",
+    title="Reconciles wait for slow external calls",
     decisions=(Decision("Workers wait for Ray dashboards", "fix the slow heads", concurrency="raise"),),
     meaning=(
         "RayJob and RayService reconciles call the Ray dashboard or Serve over HTTP while they occupy a worker. These "
@@ -77,13 +77,13 @@ def _examine(case: Case) -> Finding | None:
         severity=_severity(case),
         confidence=Confidence.HIGH if measured else Confidence.MEDIUM,
         summary=(
-            f"Workers of {worst.controller} wait for answers from outside{_SUCH_AS if kuberay else ''}: API server, "
+            f"Reconciles of {worst.controller} wait for answers from outside{_SUCH_AS if kuberay else ''}: API server, "
             f"limiter and CPU together cannot explain their time."
         ),
         shown=(
-            evidence("share of busy worker time outside API server, limiter and CPU", signals.budget.external),
+            evidence("share of reconcile time outside API server, limiter and CPU", signals.budget.external),
             evidence(f"time of one {worst.controller} reconcile, mean", worst.work_seconds_mean),
-            evidence(f"workers of {worst.controller} busy", worst.utilisation),
+            evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
             evidence("queue wait, mean", worst.queue_wait_seconds_mean),
             evidence("longest reconcile", worst.longest_running_seconds),
             evidence("time of a request at the API server, mean", signals.client.api_seconds_mean),

@@ -36,10 +36,10 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=Severity.INFO,
         confidence=Confidence.HIGH if case.reconciles >= case.thresholds.fewest_reconciles else Confidence.MEDIUM,
-        summary="Keys are processed without delay and nothing holds the operator back.",
+        summary="Objects are reconciled without delay and nothing holds the operator back.",
         shown=(
             evidence("queue wait, mean", busiest.queue_wait_seconds_mean),
-            evidence(f"workers of {busiest.controller} busy", busiest.utilisation),
+            evidence(f"reconcile workers of {busiest.controller} busy", busiest.utilisation),
             evidence("errors", busiest.error_ratio),
             evidence("time of one reconcile, mean", busiest.work_seconds_mean),
         ),
@@ -52,7 +52,7 @@ def _suspect(case: Case) -> Candidate | None:
     if main is None or case.waiting_is_known or not main.utilisation.below(case.thresholds.target_utilisation):
         return None
     figures = name_figures(case, "queue_wait_seconds_mean", "depth_mean")
-    return Candidate(_PAGE.code, EVEN, "workers are idle for much of the time", figures)
+    return Candidate(_PAGE.code, EVEN, "reconcile workers are idle for much of the time", figures)
 
 
 RULE = Rule(
@@ -62,7 +62,7 @@ RULE = Rule(
     suspect=_suspect,
     causal_order=150,
     yields_to_bottleneck=True,
-    keep_workers="keys are processed without delay",
+    keep_workers="objects are reconciled without delay",
     as_new_limit="nothing holds the operator back any more",
     needs_attention=False,
     no_alert=("There is nothing to do."),

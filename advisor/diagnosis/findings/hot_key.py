@@ -1,5 +1,7 @@
 """One key takes most of the busy time, and workers cannot share it."""
 
+import shlex
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import (
     LIKELY,
@@ -15,7 +17,7 @@ from advisor.model.signals import KeyLoad
 
 _PAGE = Page(
     code=FindingCode.HOT_KEY,
-    title="One key takes the time",
+    title="One object takes most of the operator's time",
     decisions=(Decision("One key causes the load", "find its writer"),),
     meaning=(
         "One object causes most of the work: a very large cluster that is scaled, or an object that another client "
@@ -46,6 +48,8 @@ _PAGE = Page(
         "wait_target_seconds",
     ),
 )
+
+_SHOW_WRITERS = ("--output=yaml", "--show-managed-fields")
 
 
 def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
@@ -88,8 +92,8 @@ def _examine(case: Case) -> Finding | None:
             )
         )
     shown += [
-        evidence("keys waiting for a worker, peak", worst.backlog_peak),
-        evidence("scrapes with keys waiting while workers were idle", worst.blocked_ratio),
+        evidence("objects in the backlog, peak", worst.backlog_peak),
+        evidence("scrapes with objects waiting while reconcile workers were idle", worst.blocked_ratio),
         evidence("longest reconcile", worst.longest_running_seconds),
         evidence("queue wait, mean", worst.queue_wait_seconds_mean),
     ]
@@ -102,12 +106,12 @@ def _examine(case: Case) -> Finding | None:
         shown=tuple(shown),
         checks=(
             check(
-                "Do other keys wait for a worker?",
+                "Do other objects wait for a reconcile worker?",
                 evidence("true backlog, peak", worst.backlog_peak),
                 refuted=causes.others_wait(case) if worst.backlog_peak.known else None,
             ),
         ),
-        next_steps=(_next_step(key),),
+        next_steps=_list_steps(key),
         subject=name,
         lost_seconds=case.blocked_key_seconds + (key.busy_share if key is not None else 1.0) * case.busy_seconds,
     )
@@ -115,28 +119,26 @@ def _examine(case: Case) -> Finding | None:
 
 def _name(key: KeyLoad) -> str:
     """Namespace and name; a facts file may give the controller's hottest key without a name."""
-    return f"{key.namespace}/{key.name}" if key.name else f"the hottest key of {key.controller}"
+    return f"{key.namespace}/{key.name}" if key.name else f"the busiest object of {key.controller}"
 
 
-def _next_step(key: KeyLoad | None) -> str:
+def _list_steps(key: KeyLoad | None) -> tuple[str, ...]:
     if key is None or not key.name:
-        return "add the operator's log (--log), which names the key"
-    name = f"-n {key.namespace} {key.name}"
+        return ("add the operator's log (--log), which names the object",)
     if key.pods_created > key.reconciles:
-        return (
-            f"{key.namespace}/{key.name} creates its Pods one after another ({key.pods_created} here): wait, split the "
-            "group over several clusters, or make the API server faster"
-        )
-    return f"who writes to it? kubectl get {key.controller} {name} -oyaml --show-managed-fields"
+        why = f"{key.namespace}/{key.name} gets its Pods one after another ({key.pods_created} here)"
+        return (f"split the worker group over several clusters, or make the API server faster: {why}",)
+    words = ("kubectl", "get", f"{key.controller}/{key.name}", f"--namespace={key.namespace}", *_SHOW_WRITERS)
+    return ("find the client that keeps writing to it, and make it write less", shlex.join(words))
 
 
 def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
     if key is None:
-        return "Keys wait although workers are idle, so they wait for their own running reconcile."
+        return "Objects wait although reconcile workers are idle, so they wait for their own running reconcile."
     rate = key.reconciles / case.signals.window.seconds
     if rate >= case.thresholds.hot_key_per_second:
         return f"{name} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
-    return f"{name} takes most of the time by itself, and two workers never reconcile the same key at the same time."
+    return f"{name} takes most of the time by itself, and its reconciles cannot run in parallel."
 
 
 def _suspect(case: Case) -> Candidate | None:
@@ -149,7 +151,7 @@ def _suspect(case: Case) -> Candidate | None:
         for controller in case.signals.controllers
         if case.signals.profile.program(controller.controller) is not None
     )
-    weight, reason = REMOTE, "the load of single keys is not known"
+    weight, reason = REMOTE, "the load of single objects is not known"
     if case.reconciles - by_timers >= least * case.signals.window.seconds and causes.foreign_writer(case):
         weight, reason = LIKELY, "reconciles come far more often than the operator writes"
     figures = name_figures(case, "hottest_key_share", "reconciles_per_second", "distinct_keys")
@@ -165,5 +167,5 @@ RULE = Rule(
     causal_order=90,
     yields_to_bottleneck=True,
     has_unrelated_waits=True,
-    keep_workers="one key takes the time, and two workers never reconcile the same key at the same time",
+    keep_workers="one object takes the time, and its reconciles cannot run in parallel",
 )

@@ -51,7 +51,7 @@ def _examine(case: Case) -> Finding | None:
         shown=(Evidence(text=reason),),
         next_steps=(
             "record a few minutes at a scrape interval of 15 s or less while users wait",
-            "give the operator's log and the object timeline as well: they name keys and Pods",
+            "give the operator's log and the object timeline as well: they name objects and Pods",
         ),
     )
 

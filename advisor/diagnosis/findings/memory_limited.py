@@ -36,7 +36,7 @@ _PAGE = Page(
     ),
     thresholds=("memory_used_ratio",),
 )
-_KEEP_WORKERS = "each busy worker needs memory of its own; raise the memory limit first"
+_KEEP_WORKERS = "each busy reconcile worker needs memory of its own; raise the memory limit first"
 
 
 def _examine(case: Case) -> Finding | None:
@@ -95,7 +95,7 @@ def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdv
     killed = case.whole.process.oom_kills.at_least(1.0)
     if not killed or current is None or needed <= 1 or needed >= current:
         return keep_setting(current, _KEEP_WORKERS)
-    reason = f"the load needs {needed} workers; at peaks all {current:.0f} need memory at the same time"
+    reason = f"the load needs {needed} reconcile workers; at peaks all {current:.0f} need memory at the same time"
     return KnobAdvice(direction=Direction.LOWER, current=current, value=float(needed), reason=reason)
 
 

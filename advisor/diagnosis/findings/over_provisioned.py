@@ -11,7 +11,7 @@ from advisor.model.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.OVER_PROVISIONED,
-    title="Far more workers than were ever busy",
+    title="Far more reconcile workers than were ever busy",
     decisions=(Decision("Most workers never used", concurrency="lower"),),
     meaning=(
         "The operator has many more workers than were ever busy. Idle workers cost next to nothing, but after a "
@@ -54,16 +54,16 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=Severity.INFO,
         confidence=Confidence.MEDIUM,
-        summary=f"Of {workers:.0f} workers at most {peak:.0f} were ever seen busy, and no key waited for one.",
+        summary=f"Of {workers:.0f} reconcile workers at most {peak:.0f} were seen busy, and nothing waited for one.",
         shown=(
-            evidence("workers", busiest.max_concurrent_reconciles),
-            evidence("workers busy, peak at a scrape", busiest.active_workers_peak),
-            evidence("workers busy, mean", busiest.busy_workers_mean),
+            evidence("reconcile workers", busiest.max_concurrent_reconciles),
+            evidence("reconcile workers busy, peak at a scrape", busiest.active_workers_peak),
+            evidence("reconcile workers busy, mean", busiest.busy_workers_mean),
             evidence("queue wait, mean", busiest.queue_wait_seconds_mean),
         ),
         checks=(
             check(
-                "Did keys wait for a worker at any time?",
+                "Did objects wait for a reconcile worker at any time?",
                 evidence("queue wait, mean over everything", busiest.queue_wait_seconds_mean),
             ),
         ),
@@ -79,8 +79,8 @@ def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdv
     )
     value = max(policy.fewest_workers, float(math.ceil(peak * policy.lower_headroom)))
     if current is None or value >= current:
-        return keep_setting(current, "the workers seen busy leave no room to lower it")
-    reason = f"at most {peak:.0f} workers were seen busy; {value:.0f} leaves {policy.lower_headroom:g} x that"
+        return keep_setting(current, "the reconcile workers seen busy leave no room to lower it")
+    reason = f"at most {peak:.0f} were seen busy; {value:.0f} leaves {policy.lower_headroom:g} x that"
     return KnobAdvice(direction=Direction.LOWER, current=current, value=value, reason=reason)
 
 
@@ -92,7 +92,7 @@ RULE = Rule(
     fixed_by="concurrency",
     yields_to_bottleneck=True,
     lower_workers=_lower_workers,
-    as_new_limit="nothing holds the operator back any more, and it has far more workers than it uses",
+    as_new_limit="nothing holds the operator back any more, and it has far more reconcile workers than it uses",
     no_alert=(
         "Idle workers cost almost nothing, so there is no urgent action; `KubeRayAdviceOpen` reports the advice."
     ),

@@ -8,7 +8,7 @@ from advisor.model.signals import EpisodeKind
 
 _PAGE = Page(
     code=FindingCode.PRIORITY_STARVATION,
-    title="Low-priority keys are never processed",
+    title="Low-priority objects are never reconciled",
     decisions=(Decision("Only priority -100 waits", "size workers for the changes"),),
     meaning=(
         "The priority queue (KubeRay 1.7) hands out priority 0 before -100 without ageing. While changes keep the "
@@ -45,14 +45,14 @@ def _examine(case: Case) -> Finding | None:
             case,
             _PAGE,
             severity=warning_at_least(case.harm_of(controller)),
-            summary=f"Keys of {controller.controller} at priority -100 wait while changes at 0 keep the workers busy.",
+            summary=f"Objects of {controller.controller} at priority -100 wait while changes at 0 take all the time.",
             shown=(
-                evidence("keys waiting at priority -100, mean", low.mean),
-                evidence("keys waiting at priority 0, mean", high.mean),
-                evidence("workers busy", controller.utilisation),
+                evidence("objects waiting at priority -100, mean", low.mean),
+                evidence("objects waiting at priority 0, mean", high.mean),
+                evidence("reconcile workers busy", controller.utilisation),
             ),
             checks=(check("Does nothing wait at 0?", evidence("at 0", high.mean)),),
-            next_steps=("give the changes enough workers; look for who causes them",),
+            next_steps=("give the changes enough reconcile workers; look for who causes them",),
             subject=controller.controller,
             lost_seconds=low.mean.or_else(0.0) * case.signals.window.seconds,
         )
@@ -64,5 +64,5 @@ RULE = Rule(
     _examine,
     past_title="objects at low priority were not reconciled",
     fixed_by="concurrency",
-    keep_workers="changes keep the workers busy; low-priority keys need free ones",
+    keep_workers="changes keep the reconcile workers busy; low-priority objects need free ones",
 )

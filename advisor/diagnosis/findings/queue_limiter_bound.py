@@ -56,7 +56,7 @@ def _examine(case: Case) -> Finding | None:
             evidence("adds", controller.adds_per_second),
             evidence("delayed adds", controller.delayed_adds_per_second),
             evidence("errors", controller.error_ratio),
-            evidence("workers busy", controller.utilisation),
+            evidence("reconcile workers busy", controller.utilisation),
         ),
         checks=(
             check("Is it the priority queue, which has no bucket?", f"the queue is {case.signals.queue}"),
@@ -82,7 +82,7 @@ def _suspect(case: Case) -> Candidate | None:
     )
     if name is None:
         return None
-    reason = f"{name} reconciles at the rate of the queue's retry bucket while workers are idle"
+    reason = f"{name} reconciles at the rate of the queue's retry bucket while reconcile workers are idle"
     figures = (f"controllers.{name}.retries_per_second", f"demand.objects.{name}", "demand.resync_seconds")
     return Candidate(_PAGE.code, EVEN, reason, figures)
 
@@ -95,5 +95,5 @@ RULE = Rule(
     suspect=_suspect,
     causal_order=100,
     has_unrelated_waits=True,
-    keep_workers="the queue's own retry bucket is the limit, whatever the workers do",
+    keep_workers="the queue's own retry bucket is the limit",
 )

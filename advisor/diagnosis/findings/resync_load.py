@@ -74,7 +74,7 @@ def _after_restart(case: Case) -> Finding | None:
         summary="The operator restarted and its queue contains nearly every object, as after every start.",
         shown=(
             evidence("restarts", case.signals.process.restarts),
-            evidence(f"keys of {controller.controller} waiting, peak", controller.depth_peak),
+            evidence(f"objects of {controller.controller} waiting, peak", controller.depth_peak),
             evidence("queue wait, mean", controller.queue_wait_seconds_mean),
         ),
         checks=(check("Is it a load of real changes?", f"{_objects_of(case, controller):.0f} objects exist"),),
@@ -116,10 +116,10 @@ def _late_period(case: Case) -> Finding | None:
             shown=(
                 evidence("objects", objects),
                 evidence("reconciles", controller.reconciles_per_second),
-                evidence("workers busy", controller.utilisation),
+                evidence("reconcile workers busy", controller.utilisation),
                 evidence("results that ask for a timer", controller.requeue_after_ratio),
             ),
-            checks=(check("Do keys wait for a worker?", "no true backlog was seen"),),
+            checks=(check("Do objects wait for a reconcile worker?", "no true backlog was seen"),),
             next_steps=("set a longer period, or look for a rate limit in the operator's own queue",),
             subject=controller.controller,
             lost_seconds=case.lost_seconds,
@@ -145,7 +145,7 @@ def _at_start(case: Case) -> Finding | None:
         severity=case.harm,
         summary="The operator had just started: every object entered the queue immediately and was processed.",
         shown=(
-            evidence(f"keys of {controller.controller} waiting at priority -100, peak", depth.peak),
+            evidence(f"objects of {controller.controller} waiting at priority -100, peak", depth.peak),
             evidence("queue wait, mean", controller.queue_wait_seconds_mean),
             evidence("time since the process start", case.signals.process.uptime_seconds),
             evidence("time of one reconcile, mean", controller.work_seconds_mean),
@@ -153,7 +153,7 @@ def _at_start(case: Case) -> Finding | None:
         checks=(
             check(
                 "Is it a load of real changes?",
-                "the keys waited at priority -100, which only the initial list and resyncs get",
+                "the objects waited at priority -100, which only the initial list and resyncs get",
             ),
         ),
         next_steps=("find out why the operator restarted (kubectl describe pod: last state, exit code)",),

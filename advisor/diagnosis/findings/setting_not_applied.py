@@ -46,12 +46,12 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=warning_at_least(case.harm_of(worst)),
         summary=(
-            f"{worst.controller} has another number of workers than the flag sets"
+            f"{worst.controller} has another number of reconcile workers than the flag sets"
             + ("; in this release the flag does not reach it." if unreached else ".")
         ),
         shown=(
-            evidence("workers configured", worst.configured_concurrency),
-            evidence(f"workers of {worst.controller}", worst.max_concurrent_reconciles),
+            evidence("reconcile workers configured", worst.configured_concurrency),
+            evidence(f"reconcile workers of {worst.controller}", worst.max_concurrent_reconciles),
             evidence("queue wait, mean", worst.queue_wait_seconds_mean),
         ),
         checks=(check("Does the metric agree with the flag?", "it does not"),),

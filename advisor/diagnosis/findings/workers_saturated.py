@@ -15,7 +15,7 @@ from advisor.model.signals import ClientSignals, ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.WORKERS_SATURATED,
-    title="All workers are busy and keys wait for one",
+    title="All reconcile workers are busy",
     decisions=(Decision("All workers busy, many keys wait, requests are fast", concurrency="raise"),),
     meaning=(
         "Every worker of a controller is busy and other keys wait for one. Reconciles take a normal time, so the "
@@ -48,7 +48,7 @@ def _checks(case: Case) -> tuple[Check, ...]:
     signals = case.signals
     return (
         check(
-            "Does the client limiter take the workers' time?",
+            "Does the client limiter take the reconciles' time?",
             _limiter_answer(case),
             refuted=causes.limiter_bound(case),
         ),
@@ -61,8 +61,9 @@ def _checks(case: Case) -> tuple[Check, ...]:
         ),
         check("Is the API server slow?", _write_time(signals.client), refuted=_slow_api_refutes(case)),
         check(
-            "Does one key carry the backlog?",
-            "the log shows " + (f"{case.hottest.busy_share:.0%} for the hottest key" if case.hottest else "no keys"),
+            "Does one object carry the backlog?",
+            "the log shows "
+            + (f"{case.hottest.busy_share:.0%} for the busiest object" if case.hottest else "no objects"),
             refuted=causes.one_key_decides(case) or (None if case.hottest is None else False),
         ),
         check(
@@ -91,7 +92,7 @@ def _slow_api_refutes(case: Case) -> bool | None:
 def _write_time(client: ClientSignals) -> Evidence:
     if client.write_api_seconds_mean.known or not client.inferred_write_seconds_mean.known:
         return evidence("mean time of a write at the API server", client.write_api_seconds_mean)
-    return evidence("mean time of a write, by the workers' busy time", client.inferred_write_seconds_mean)
+    return evidence("mean time of a write, by the time of reconciles", client.inferred_write_seconds_mean)
 
 
 def _lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
@@ -124,20 +125,20 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=case.harm_of(worst),
         summary=(
-            f"All workers of {worst.controller} are busy while different keys wait, and what a reconcile takes is "
-            f"not unusual: the number of workers is the limit."
+            f"All reconcile workers of {worst.controller} are busy while objects wait. A reconcile takes no "
+            f"unusual time, so their number is the limit."
         ),
         shown=(
-            evidence("keys waiting for a worker, mean", worst.backlog_mean),
-            evidence("keys waiting for a worker, peak", worst.backlog_peak),
+            evidence("objects in the backlog, mean", worst.backlog_mean),
+            evidence("objects in the backlog, peak", worst.backlog_peak),
             evidence("queue wait, mean", worst.queue_wait_seconds_mean),
-            evidence("oldest waiting key", worst.oldest_wait_seconds_peak),
-            evidence("workers busy", worst.utilisation),
+            evidence("longest wait in the queue", worst.oldest_wait_seconds_peak),
+            evidence("reconcile workers busy", worst.utilisation),
             evidence("time of one reconcile, mean", worst.work_seconds_mean),
         ),
         checks=checks,
         next_steps=(
-            ("this controller's workers are fixed; find out why its reconciles take so long",)
+            ("this controller's reconcile workers are fixed; find out why its reconciles take so long",)
             if worst.controller in case.signals.profile.fixed_workers
             else ("raise concurrency as advised, then compare queue wait and errors before and after",)
         ),
@@ -153,13 +154,13 @@ def _suspect(case: Case) -> Candidate | None:
     workers = 1.0 if main is None else main.max_concurrent_reconciles.or_else(1.0)
     weight = LIKELY * min(1.0, 4.0 / (3.0 + workers))
     if case.backlogged:
-        reason = "keys wait for a worker"
+        reason = "objects wait for a reconcile worker"
     elif main is not None and main.utilisation.below(case.thresholds.target_utilisation):
-        weight, reason = SLIGHT, "workers are idle on average, but may be short at times"
+        weight, reason = SLIGHT, "reconcile workers are idle on average, but may be short at times"
     elif workers <= 1.0:
-        reason = "a single worker serves all keys, one after the other"
+        reason = "a single reconcile worker serves all objects, one after the other"
     else:
-        reason = f"{workers:.0f} workers may be too few"
+        reason = f"{workers:.0f} reconcile workers may be too few"
     figures = name_figures(case, "queue_wait_seconds_mean", "utilisation")
     return Candidate(_PAGE.code, weight, reason, figures)
 
@@ -172,5 +173,5 @@ RULE = Rule(
     causal_order=140,
     fixed_by="concurrency",
     is_bottleneck=True,
-    as_new_limit="the number of workers is now the limit",
+    as_new_limit="the number of reconcile workers is now the limit",
 )

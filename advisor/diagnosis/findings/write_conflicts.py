@@ -91,7 +91,7 @@ def _examine(case: Case) -> Finding | None:
         ),
         next_steps=(
             "look at managedFields of the named objects for a second writer",
-            *(("kubectl get deploy -A: do two operators watch the same namespaces?",) if foreign else ()),
+            *(("check whether two operators watch the same namespaces",) if foreign else ()),
         ),
         lost_seconds=conflicts * mean_work,
     )
@@ -122,6 +122,6 @@ RULE = Rule(
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.ERROR_RETRIES, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=80,
-    keep_workers="conflicts are not caused or cured by the number of workers",
+    keep_workers="conflicts are not caused or cured by the number of reconcile workers",
     as_new_limit="conflicting writes are now the limit",
 )

@@ -27,7 +27,7 @@ FALLING = points(w4=0.3, w8=0.22)
 def test_higher_throughput_with_fewer_workers_is_critical() -> None:
     made = must_find(CODE, case(saturated(workers=8.0, scaling=FALLING), loaded_client()))
     assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
-    assert "most done with 4 workers" in made.summary
+    assert "most done with 4 " in made.summary
     assert "8" in made.evidence[0].text
     assert made.lost_seconds == 2000.0 + 800.0
     assert list(checks_of(made).items()) == [(Mentions("throughput"), False)]

@@ -23,7 +23,7 @@ CODE = FindingCode.HEALTHY
 def test_short_waits_are_healthy() -> None:
     made = must_find(CODE, case(controller(), controller("rayjob", busy_workers_mean=0.2)))
     assert (made.severity, made.confidence) == (Severity.INFO, Confidence.HIGH)
-    assert made.evidence[1].text.startswith("workers of rayjob busy")
+    assert made.evidence[1].text.startswith("reconcile workers of rayjob busy")
 
 
 @pytest.mark.parametrize(

@@ -39,8 +39,8 @@ def test_key_waiting_for_itself_is_critical_and_named() -> None:
     assert made.subject == "team/big"
     assert made.evidence[0].value == 0.9
     assert "team/big" in made.summary
-    assert "--show-managed-fields" in made.next_steps[0]
-    assert list(checks_of(made).items()) == [(Mentions("other keys"), False)]
+    assert "--show-managed-fields" in made.next_steps[-1]
+    assert list(checks_of(made).items()) == [(Mentions("other objects"), False)]
 
 
 @pytest.mark.parametrize(("share", "holds"), [(0.5, True), (0.49, False)])
@@ -105,7 +105,7 @@ def test_keys_with_equal_shares_refute_it() -> None:
 def test_gauges_without_log_give_medium_confidence() -> None:
     made = must_find(CODE, case(waits_for_itself()))
     assert (made.confidence, made.subject) == (Confidence.MEDIUM, "")
-    assert "log" in made.next_steps[0]
+    assert "log" in made.next_steps[-1]
     quiet = waits_for_itself(queue_wait_seconds_mean=0.1)
     assert must_find(CODE, case(quiet)).severity is Severity.WARNING
 
@@ -132,7 +132,7 @@ def test_gauge_thresholds_are_configurable() -> None:
 
 def test_unknown_backlog_leaves_the_check_open() -> None:
     made = must_find(CODE, case(unknown_controller(), key(reconciles=500)))
-    assert list(checks_of(made).items()) == [(Mentions("other keys"), None)]
+    assert list(checks_of(made).items()) == [(Mentions("other objects"), None)]
 
 
 def test_unknown_figures_give_no_finding() -> None:
@@ -156,7 +156,7 @@ def nameless(share: float = 0.9, reconciles: int = 50) -> KeyLoad:
 
 def test_unnamed_key_suggests_adding_the_log() -> None:
     made = must_find(CODE, case(waits_for_itself(), nameless()))
-    assert made.subject == Mentions("hottest key ... raycluster")
+    assert made.subject == Mentions("busiest object ... raycluster")
     assert made.evidence[0].origin == "facts file"
     assert made.next_steps == (Mentions("--log"),)
 

@@ -167,7 +167,7 @@ def test_one_big_key_that_holds_the_only_worker_does_not_refute_it() -> None:
     """A second worker would free the other keys."""
     one = case(saturated(longest_running_seconds=90.0), loaded_client(), key(share=0.95))
     made = must_find(CODE, one)
-    assert (Mentions("one key"), False) in list(checks_of(made).items())
+    assert (Mentions("one object"), False) in list(checks_of(made).items())
 
 
 @pytest.mark.parametrize(("failures", "holds"), [(0.6, True), (0.7, False)])
@@ -227,7 +227,7 @@ def test_classic_queue_with_metrics_alone_leaves_checks_open() -> None:
     made = must_find(CODE, one)
     questions = checks_of(made)
     assert (Mentions("CPU quota"), None) in list(questions.items())
-    assert (Mentions("one key"), None) in list(questions.items())
+    assert (Mentions("one object"), None) in list(questions.items())
 
 
 def test_without_any_write_the_api_server_is_not_judged() -> None:

@@ -82,7 +82,7 @@ def test_unknown_conflicts_give_no_finding() -> None:
 
 def test_second_operator_is_suggested_as_the_other_writer() -> None:
     made = must_find(CODE, case(controller(), conflicting()))
-    assert made.next_steps[1] == Mentions("kubectl get deploy -A ... two operators")
+    assert made.next_steps[1] == Mentions("two operators")
     page = rule_for(CODE.value).page
     assert "second operator" in page.meaning
     assert "watchNamespace" in page.what_to_do
