@@ -10,14 +10,13 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Final
 
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Statement
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement
 from advisor.model.source_data import ObjectChange
 from advisor.model.start import PodStart
 from advisor.queueing.informer import Change, ChangeType
 from advisor.queueing.object_store import OwnerReference
 
 RAY_GROUP: Final = "ray.io"
-RAY_KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})
 CREATED_BY_KUBERAY: Final = "app.kubernetes.io/created-by=kuberay-operator"
 _KEPT_LABELS: Final = frozenset({"ray.io/cluster", "ray.io/group", "ray.io/node-type"})
 

@@ -9,10 +9,10 @@ from typing import Any, Generic, NamedTuple, TypeVar
 
 import msgspec
 
-from advisor.kubernetes.kinds import RAY_KINDS, Kind, ObservedObject, Writer
+from advisor.kubernetes.kinds import Kind, ObservedObject, Writer
 from advisor.kubernetes.reader import KubeError, Status
 from advisor.kubernetes.statuses import PodStatus, RayStatus, WorkloadStatus, cut_message, to_seconds
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Statement, StatementSource
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
 from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
 
 _DIGEST_BYTES = 8

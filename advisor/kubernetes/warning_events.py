@@ -5,8 +5,8 @@ from collections.abc import Callable
 from typing import Final
 
 from advisor.kubernetes.event_receiver import EventReceiver
-from advisor.kubernetes.kinds import RAY_KINDS, ObservedObject
-from advisor.model.reason import OPERATOR_KIND, Statement
+from advisor.kubernetes.kinds import ObservedObject
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, Statement
 
 _MAX_OBJECTS: Final = 10_000
 _MAX_STATEMENTS: Final = 4

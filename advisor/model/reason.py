@@ -8,6 +8,7 @@ import msgspec
 OPERATOR_KIND: Final = "Operator"
 """Kind under which the operator's own Pods are recorded, so that they are not counted as Ray's."""
 WORKLOAD_KIND: Final = "Workload"
+RAY_KINDS: Final = frozenset({"RayCluster", "RayJob", "RayService"})
 
 
 class ReasonKind(enum.StrEnum):

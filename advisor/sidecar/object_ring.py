@@ -9,8 +9,8 @@ from typing import Final
 
 import msgspec
 
-from advisor.kubernetes.kinds import RAY_KINDS, ObservedObject, StartLookup, as_object_change
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Statement
+from advisor.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement
 from advisor.model.source_data import ObjectChange
 from advisor.queueing.informer import Change, ChangeType
 

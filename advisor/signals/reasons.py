@@ -7,7 +7,7 @@ from typing import Final
 
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS
 from advisor.knowledge.reason_patterns import match_statement
-from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason, ReasonKind, Statement, StatementSource
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Reason, ReasonKind, Statement, StatementSource
 from advisor.model.source_data import LogRecord, ObjectChange, Subject
 from advisor.signals.holds import FINISHED_STATES, Hold, ObjectId, list_holds
 from advisor.signals.reason_groups import Blocked, group_reasons
@@ -15,7 +15,6 @@ from advisor.signals.reason_groups import Blocked, group_reasons
 _OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
 """The operator as a whole, which its log is about."""
 _KIND_BY_CONTROLLER: Final = {spec.controller: spec.key_field for spec in LOGGERS}
-_RAY_KINDS: Final = ("RayCluster", "RayJob", "RayService")
 _HEAD_CONDITION: Final = "HeadPodReady"
 """A RayCluster's copy of a part of its head Pod's status."""
 _RETRY_SECONDS: Final = 1060.0
@@ -95,7 +94,7 @@ class ReasonTracker:
             self._close(held, (hold for hold in before if hold.match.kind not in kinds), change.t)
         if holds:
             self._holds[subject] = (held, holds)
-        if change.event == "DELETED" and change.kind in _RAY_KINDS:
+        if change.event == "DELETED" and change.kind in RAY_KINDS:
             key = (change.kind.lower(), change.namespace, change.name)
             if key in self._failures and self._failures[key].hold.get_last(change.t + 60) <= change.t + _SKEW_SECONDS:
                 self._end_failure(key, change.t)
@@ -105,7 +104,7 @@ class ReasonTracker:
         """Note the progress that a change shows; return the object that its statements hold up, if there is one."""
         kind, _, name = (change.owner or "").partition("/")
         owner = ObjectId(kind, change.namespace, name) if name else None
-        if change.kind in _RAY_KINDS:
+        if change.kind in RAY_KINDS:
             known = self._objects.setdefault(subject, _RayObject())
             if change.event == "MODIFIED" and (known.state, known.generation) != (change.state, change.generation):
                 # An error is written to the status a moment after its Event.
@@ -293,7 +292,7 @@ def _is_outdated(hold: Hold, known: _RayObject) -> bool:
         return known.is_head_ready is False  # then it is the head that needs a reason
     if statement.about == _HEAD_CONDITION:
         return known.is_head_ready is not None
-    is_event = statement.source is StatementSource.EVENT and hold.subject.kind in _RAY_KINDS
+    is_event = statement.source is StatementSource.EVENT and hold.subject.kind in RAY_KINDS
     return is_event and (statement.at or 0.0) + _SKEW_SECONDS < known.progress
 
 

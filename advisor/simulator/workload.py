@@ -4,9 +4,10 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from advisor.model.reason import RAY_KINDS
 from advisor.simulator.parameters import OperatorSettings
 
-KINDS = ("RayCluster", "RayJob", "RayService")
+KINDS = tuple(sorted(RAY_KINDS))
 OWNED_SUFFIX = "-raycluster"
 """Suffix of the names of RayClusters that a RayJob or RayService owns."""
 _KEY_PARTS = 2
