@@ -7,13 +7,25 @@ from pathlib import Path
 from advisor.analysis.evidence_loading import load_contents
 from advisor.analysis.loading import LoadedInput, Observation, Progress, ignore_progress
 from advisor.analysis.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
+from advisor.errors import InputFormatError
 from advisor.knowledge.recognition import ProfileChoice
 from advisor.model.facts import Facts
 from advisor.model.source_data import Setup
+from advisor.pastes.reader import PasteReader
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.sources.forms import scrape
 from advisor.sources.forms.contents import Contents, InputFile
+from advisor.sources.log_excerpt import LogExcerpt
 from advisor.sources.pasted_metrics import SavedScrapes
+
+
+def read_log_excerpt(path: Path) -> LogExcerpt:
+    """Read the figures of a log; an InputFormatError if it has none."""
+    reader = PasteReader()
+    excerpt = reader.read(path)
+    if excerpt.facts == Facts():
+        raise InputFormatError("no line shows what the operator waits for", where=str(path))
+    return excerpt._replace(notes=reader.finish().notes)
 
 
 def load_evidence(

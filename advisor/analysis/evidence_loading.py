@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from copy import copy
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
@@ -14,10 +15,9 @@ from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise
 from advisor.knowledge.versions import find_controller
 from advisor.model.facts import ClientFacts, ControllerFacts, Facts, OperatorFacts
 from advisor.model.formatting import format_names
-from advisor.model.reason import Reason
 from advisor.model.report import SourceInfo
 from advisor.model.settings import SettingSource
-from advisor.model.source_data import ObjectChange, ReadNote, Setup
+from advisor.model.source_data import ReadNote, Setup
 from advisor.signals.facts_signals import FactsObservation
 from advisor.signals.settings import get_flag_concurrency, resolve_arguments
 from advisor.signals.stated_figures import Origins, differ, fill_gaps
@@ -25,6 +25,7 @@ from advisor.sources.forms.contents import Contents
 from advisor.sources.profiles import select_profile
 
 if TYPE_CHECKING:
+    from advisor.pastes.reader import Pasted
     from advisor.sources.log_excerpt import LogExcerpt
 
 _OPTIONS: Final = "command line"
@@ -107,18 +108,20 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     stated = [Evidence(*named) for named in contents.facts]
     operator = combine(stated).facts.operator
     chosen = select_profile(setup.profile) or stated_profile("the facts say so", operator.profile)
-    contents, excerpts = _read_logs(contents, progress)
+    contents, excerpts, pasted = _read_texts(contents, progress)
     if not contents.kind:
         raise contents.errors[0] if contents.errors else InputFormatError("the input has nothing about an operator")
     # From the most precise to the least.
     precise, rough = [Evidence(_OPTIONS, Facts(operator=OperatorFacts(version=setup.version)))], []
     notes: list[ReadNote] = []
     groups: set[str] = set()
-    for path, excerpt in zip(contents.logs, excerpts, strict=True):
+    for path, excerpt in excerpts.items():
         groups |= excerpt.groups
         precise.append(Evidence(path.name, msgspec.structs.replace(excerpt.facts, controllers={})))
         rough.append(Evidence(path.name, Facts(controllers=excerpt.facts.controllers)))
-        notes += excerpt.notes
+    if pasted is not None:
+        precise.append(Evidence("the pasted Pod", pasted.facts))
+        notes += pasted.notes
     if contents.scrapes:
         from advisor.analysis.scrape_evidence import derive_scrape_evidence
 
@@ -139,40 +142,30 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     info = SourceInfo(
         kind=contents.kind,
         samples=0,
-        log_lines=0,
-        object_changes=len(contents.changes),
+        log_lines=0 if pasted is None else pasted.log_lines,
+        object_changes=0,
         window=observed.window,
         notes=(*notes, *combined.notes, *contents.list_notes()),
     )
     name = operator.name or name_of(observed.choice.profile)
-    return LoadedInput(name, observed, setup.args, info, reasons=_find_reasons(contents.changes))
+    return LoadedInput(name, observed, setup.args, info, reasons=() if pasted is None else pasted.reasons)
 
 
-def _read_logs(contents: Contents, progress: Progress) -> "tuple[Contents, list[LogExcerpt]]":
-    """Return the contents without unusable logs, and the excerpt of each other log."""
-    logs, excerpts, errors = [], [], list(contents.errors)
-    for path in contents.logs:
-        from advisor.sources.log_excerpt import read_log_excerpt  # a slow import
+def _read_texts(contents: Contents, progress: Progress) -> "tuple[Contents, dict[Path, LogExcerpt], Pasted | None]":
+    """Return the contents without unusable logs and pastes, the figures of each other one, and what they state."""
+    if not contents.logs and not contents.pastes:
+        return contents, {}, None
+    from advisor.pastes.reader import PasteReader  # a slow import
 
-        progress("reading the log")
+    progress("reading the log")
+    reader, excerpts, errors = PasteReader(), {}, list(contents.errors)
+    for path in (*contents.logs, *contents.pastes):
         try:
-            excerpts.append(read_log_excerpt(path))
-            logs.append(path)
+            excerpts[path] = reader.read(path)
         except InputError as error:
             errors.append(error)
-    return replace(contents, logs=tuple(logs), errors=tuple(errors)), excerpts
-
-
-def _find_reasons(changes: Sequence[ObjectChange]) -> tuple[Reason, ...]:
-    """Return what holds objects up at the time of the last change."""
-    if not changes:
-        return ()
-    from advisor.signals.reasons import ReasonTracker
-
-    tracker, ordered = ReasonTracker(), sorted(changes, key=lambda change: change.t)
-    for change in ordered:
-        tracker.add_change(change)
-    return tracker.list_reasons(ordered[0].t, ordered[-1].t)
+    logs, pastes = (tuple(path for path in paths if path in excerpts) for paths in (contents.logs, contents.pastes))
+    return replace(contents, logs=logs, pastes=pastes, errors=tuple(errors)), excerpts, reader.finish()
 
 
 def _arguments(facts: Facts, chosen: ProfileChoice | None, setup: Setup) -> tuple[Evidence, Evidence]:

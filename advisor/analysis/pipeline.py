@@ -245,7 +245,8 @@ def _simulate_advice(
 def _sentence(present: Present, info: SourceInfo) -> str:
     """Return the verdict in one sentence, with its time; facts have none."""
     if present.reason is not None:
-        return f"{present.reason.summary} ({format_since(present.reason.first_seen, info.window.end)})."
+        when = present.reason.when or format_since(present.reason.first_seen, info.window.end)
+        return f"{present.reason.summary} ({when})."
     verdict, title = present.basis, present.findings[0].title
     episode, whole = verdict.case.episode, info.window
     if verdict.case.scrapes is None:

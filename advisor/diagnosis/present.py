@@ -1,7 +1,7 @@
 """What holds at the end of the data: stated reasons and lasting findings come before those that are over."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import msgspec
 
@@ -49,7 +49,7 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
         reasons: in the order of a report.
     """
     if verdict.case.scrapes is None:
-        return Present(verdict.findings, None, verdict)
+        return _judge_without_times(verdict, reasons)
     lasting = _find_lasting(verdict, last, tail)
     ongoing = [reason for reason in reasons if reason.is_ongoing]
     if any(is_cause(finding) for finding in lasting):
@@ -69,6 +69,18 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     is_stuck = first.until is None and rule_for(first.code).is_about_stuck_objects
     overrules = is_stuck and stuck >= max(1.0, _count_waiting(verdict.case))
     return Present(findings, state, basis, overrules=overrules)
+
+
+def _judge_without_times(verdict: Diagnosis, reasons: Sequence[Reason]) -> Present:
+    """Let pasted reasons lead; vague ones and those that are over only if the figures show no cause."""
+    has_cause = any(is_cause(finding) for finding in verdict.findings)
+    ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and PAGES[reason.kind].is_vague)]
+    if ongoing:
+        return _add_reasons(verdict, verdict, verdict.findings, ongoing)
+    if has_cause or not reasons:
+        return Present(verdict.findings, None, verdict)
+    state = State(is_ongoing=False, since=reasons[0].first_seen, until=reasons[0].last_seen)
+    return replace(_add_reasons(verdict, verdict, verdict.findings, reasons[:1]), state=state)
 
 
 def _find_lasting(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis) -> list[Finding]:

@@ -26,13 +26,30 @@ class ReasonPage(NamedTuple):
 
 _FAILS, _WAITS = FindingCode.ERROR_RETRIES, FindingCode.BOTTLENECK_ELSEWHERE
 _LOG = "kubectl logs {pod} --namespace {namespace} --container {container} --tail 50"
-_LAST_LOGS = ("kubectl logs {pod} --namespace {namespace} --container {restarted_container} --previous", _LOG)
+_LAST_LOGS = (
+    "kubectl logs {pod} --namespace {namespace} --container {restarted_container} --previous",
+    "kubectl logs {restarted_pod} --namespace {namespace} --previous",
+    _LOG,
+)
 _APPLY = "KubeRay does not replace a Pod when its template changes: delete the Pod, or submit the RayJob again."
 _USUAL_COMMANDS = (
     "kubectl describe pod {pod} --namespace {namespace}",
     "kubectl describe {kind} {name} --namespace {namespace}",
+    "kubectl get {listed} --all-namespaces",
     "kubectl get pods --all-namespaces --selector app.kubernetes.io/component=kuberay-operator",
 )
+
+OPERATOR_FAILURES: Final = frozenset(
+    {
+        Kind.RBAC_DENIED,
+        Kind.CRD_MISSING,
+        Kind.OPERATOR_PANIC,
+        Kind.OPERATOR_CRASHES,
+        Kind.LEASE_LOST,
+        Kind.API_UNREACHABLE,
+    }
+)
+"""Kinds that hold up the operator itself if it logs them outside of a reconcile."""
 
 PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
     {
@@ -41,10 +58,7 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
             "the operator's service account lacks an RBAC rule",
             "Add the rule that the message names to the operator's role, or install the chart of the operator's own "
             "version, which has it.",
-            (
-                "kubectl auth can-i --list --as {user} --namespace {namespace}",
-                "kubectl auth can-i --list --as {user}",
-            ),
+            ("kubectl auth can-i --list --as {user} --namespace {namespace}",),
         ),
         Kind.CRD_MISSING: ReasonPage(
             _FAILS,
@@ -202,7 +216,9 @@ PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
 def format_command(kind: Kind, values: Mapping[str, str]) -> str:
     """Return the next step for a reason; each value is quoted, and none can become an option."""
     quoted = {name: shlex.quote(value) for name, value in values.items() if value and not value.startswith("-")}
-    commands = (*PAGES[kind].commands, *_USUAL_COMMANDS)
+    commands = [*PAGES[kind].commands, *_USUAL_COMMANDS]
+    if "namespace" not in quoted:  # a paste without one was printed in the user's current namespace
+        commands = [command.replace(" --namespace {namespace}", "") for command in commands]
     return next(command for command in commands if _get_fields(command) <= quoted.keys()).format_map(quoted)
 
 

@@ -197,6 +197,10 @@ class ObjectDecoder:
             return None
         return self._make_observed(item)
 
+    def convert(self, document: Mapping[str, Any]) -> ObservedObject | None:
+        """Convert a parsed object whose numbers may be texts; a msgspec.ValidationError if it is invalid."""
+        return self._make_observed(msgspec.convert(document, self._item.type, strict=False))
+
     def event(self, line: bytes) -> WatchEvent[ObservedObject] | Bookmark | None:
         """Decode one line of a watch, or return None; a server's error such as 410 is a KubeError."""
         try:

@@ -205,9 +205,10 @@ class RayStatus(_Conditions, rename="camel"):
     def list_statements(self, labels: dict[str, str], last_write: float | None) -> Iterator[Statement]:
         """Yield what holds the object up, or why it failed; its state is at least as old as ``last_write``."""
         source = StatementSource.STATUS
-        if self.state == "failed" or self.job_deployment_status in ("Failed", "ValidationFailed"):
-            # Before KubeRay 1.2 a RayCluster's reason is the error of its last reconcile.
-            reason, message = cut_message(self.reason), cut_message(self.message)
+        if (self.any_state or "").startswith(("failed", "Failed", "ValidationFailed", "WaitFor")):
+            # Before KubeRay 1.2 a RayCluster's reason is the error of its last reconcile; before 1.1 the other kinds
+            # have a state for each step that can fail.
+            reason, message = cut_message(self.reason or self.any_state or ""), cut_message(self.message)
             at = to_seconds(self.end_time)
             yield Statement(source=source, reason=reason, message=message, since=at or last_write, at=at)
         elif (self.any_state or "").lower() == "suspended" and (queue := labels.get(_QUEUE_LABEL)):

@@ -82,7 +82,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             restarts = f"{self.count} restart{'' if self.count == 1 else 's'}"
             ended = f"last exit {self.exit_reason or 'Error'} with code {self.exit_code}, {restarts}"
             said = f"{said}; {ended}" if said else ended
-        return f"container {self.about}: {said}" if self.source is StatementSource.CONTAINER else said
+        return f"container {self.about}: {said}" if self.source is StatementSource.CONTAINER and self.about else said
 
 
 class Reason(msgspec.Struct, frozen=True, kw_only=True):
@@ -104,6 +104,7 @@ class Reason(msgspec.Struct, frozen=True, kw_only=True):
     summary: str
     is_ongoing: bool
     is_operator: bool = False  # whether the operator itself is held up, and with it every object
+    when: str = ""  # its time in words, if it was pasted: then the two times may be estimates
 
 
 class State(msgspec.Struct, frozen=True, kw_only=True):

@@ -19,6 +19,8 @@ def name_objects(reason: Reason, *, verbose: bool = False) -> str:
 def describe_time(reason: Reason, report: Report) -> str:
     """Say since when a reason holds, or when it was last seen."""
     end = report.source.window.end
+    if reason.when:
+        return reason.when
     if reason.is_ongoing:
         return format_since(reason.first_seen, end)
     return f"over, last seen at {format_clock(reason.last_seen, end)}"

@@ -49,10 +49,10 @@ class Hold:
         )
         return now if is_state or self.statement.at is None else min(now, self.statement.at)
 
-    def is_unusual(self, now: float) -> bool:
-        """Whether it has lasted longer than it does in a healthy start."""
+    def has_lasted(self, seconds: float, now: float) -> bool:
+        """Whether it has been stated for at least that long."""
         end = now if self.expires == math.inf else self.get_last(now)
-        return max(0.0, end - self.first) >= self.match.usual_seconds
+        return max(0.0, end - self.first) >= seconds
 
 
 def list_holds(change: ObjectChange, operator_container: str | None = None) -> Iterator[Hold]:
@@ -125,7 +125,8 @@ def _stops_operator(pod: ObjectChange, hold: Hold, container: str | None) -> boo
     """Whether a hold of the operator's Pod is about the operator, and not about a sidecar beside it."""
     statement = hold.statement
     if statement.source is StatementSource.EVENT:
-        return hold.match.kind in _BEFORE_CONTAINERS
+        # Without a status, it is a pasted Event, and nothing says that it is about another container.
+        return hold.match.kind in _BEFORE_CONTAINERS or pod.pod_start is None
     if statement.source is not StatementSource.CONTAINER or pod.pod_start is None or pod.pod_start.initialized is None:
         return True
     return statement.about == container if container else "advisor" not in statement.about

@@ -70,16 +70,12 @@ def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
     groups: dict[object, list[Blocked]] = {}
     for (top, kind), blocked in sorted(joined.items(), key=lambda item: (item[1].first, item[0])):
         groups.setdefault((blocked.is_ongoing, top.kind == OPERATOR_KIND, kind, blocked.pattern), []).append(blocked)
-    reasons = sorted(
-        map(_make_reason, groups.values()),
-        key=lambda reason: (
-            not reason.is_ongoing,
-            not reason.is_operator,
-            PAGES[reason.kind].is_vague,
-            -reason.object_count,
-        ),
-    )
-    return tuple(reasons[:_MAX_REASONS])
+    return tuple(sorted(map(_make_reason, groups.values()), key=rank_reason)[:_MAX_REASONS])
+
+
+def rank_reason(reason: Reason) -> tuple[bool, bool, bool, int]:
+    """Return the key that sorts reasons in the order of a report."""
+    return not reason.is_ongoing, not reason.is_operator, PAGES[reason.kind].is_vague, -reason.object_count
 
 
 def _make_reason(group: Sequence[Blocked]) -> Reason:
@@ -105,8 +101,9 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
 
 def _format_object(found: ObjectId) -> str:
     if not found.name:
-        return "the operator"
-    return f"{'Pod' if found.kind == OPERATOR_KIND else found.kind} {found.namespace}/{found.name}"
+        return {OPERATOR_KIND: "the operator", "": "an object"}.get(found.kind, f"a {found.kind}")
+    path = f"{found.namespace}/{found.name}" if found.namespace else found.name
+    return f"{'Pod' if found.kind == OPERATOR_KIND else found.kind or 'object'} {path}"
 
 
 def _format_group(group: Sequence[Blocked]) -> str:
@@ -121,7 +118,10 @@ def _get_values(hold: Hold) -> dict[str, str]:
     kind, namespace, name = hold.subject
     role = {"Pod": "pod", OPERATOR_KIND: "pod", WORKLOAD_KIND: "workload"}.get(kind, "name")
     values = {"namespace": namespace, role: name, "kind": kind.lower(), **dict(hold.match.values)}
+    if not name and kind != OPERATOR_KIND:
+        values["listed"] = f"{kind.lower()}s" if kind else "rayjobs,rayservices,rayclusters,pods"
     if hold.statement.source is StatementSource.CONTAINER:
+        values["restarted_pod"] = name if hold.statement.count else ""
         values["container"] = hold.statement.about
         values["restarted_container"] = hold.statement.about if hold.statement.count else ""
     return values

@@ -1,11 +1,12 @@
 """Follows what holds objects up, from object changes and the operator's log."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final
 
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS
+from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
 from advisor.knowledge.reason_patterns import match_statement
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Reason, ReasonKind, Statement, StatementSource
 from advisor.model.source_data import LogRecord, ObjectChange, Subject
@@ -29,16 +30,13 @@ _PAST_FACTOR: Final = 5.0
 """A hold that is over is worth a mention if it lasted that many times longer than usual."""
 _PAST_SECONDS: Final = 3600.0
 """How long before the observation it may have ended: as long as Events are kept."""
-_OPERATOR_FAILURES: Final = frozenset(
-    {
-        ReasonKind.RBAC_DENIED,
-        ReasonKind.CRD_MISSING,
-        ReasonKind.OPERATOR_PANIC,
-        ReasonKind.OPERATOR_CRASHES,
-        ReasonKind.LEASE_LOST,
-        ReasonKind.API_UNREACHABLE,
-    }
-)
+
+
+_UsualSeconds = Callable[[Hold], float]
+
+
+def _get_usual_seconds(hold: Hold) -> float:
+    return hold.match.usual_seconds
 
 
 @dataclass(slots=True)
@@ -77,10 +75,10 @@ class ReasonTracker:
         self._logged: dict[ReasonKind, Hold] = {}
         self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
 
-    def add_change(self, change: ObjectChange) -> None:
-        """Add one change of an object."""
+    def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
+        """Add one change of an object; its statements hold up ``fallback`` if it belongs to no Ray object."""
         subject = ObjectId(change.kind, change.namespace, change.name)
-        held = self._follow(subject, change)
+        held = self._follow(subject, change) or fallback
         if held is None:
             return
         _, before = self._holds.pop(subject, (held, ()))
@@ -131,7 +129,7 @@ class ReasonTracker:
         if record.subject is Subject.FAILURE or record.subject is Subject.LEADER_LOST:
             self._add_operator_failure(record)
         elif record.subject is Subject.ERROR and record.name:
-            self._add_error(record)
+            self.add_error(record)
         elif self._failures:
             key = (record.controller, record.namespace, record.name)
             failure = self._failures.get(key)
@@ -144,7 +142,8 @@ class ReasonTracker:
             else:
                 failure.next_id, failure.next_seen = record.reconcile_id, record.time
 
-    def _add_error(self, record: LogRecord) -> None:
+    def add_error(self, record: LogRecord) -> None:
+        """Add an error of a reconcile, whose object may be unknown."""
         key = (record.controller, record.namespace, record.name)
         subject = ObjectId(_KIND_BY_CONTROLLER.get(record.controller, record.controller), record.namespace, record.name)
         before = self._failures.get(key)
@@ -156,7 +155,7 @@ class ReasonTracker:
 
     def _add_operator_failure(self, record: LogRecord) -> None:
         hold = _make_log_hold(_OPERATOR, record, None)
-        if hold is None or hold.match.kind not in _OPERATOR_FAILURES:
+        if hold is None or hold.match.kind not in OPERATOR_FAILURES:
             return
         before = self._logged.get(hold.match.kind)
         if before is not None and record.time <= before.expires:
@@ -186,13 +185,15 @@ class ReasonTracker:
         known = self._objects.get(held)
         return held if known is None or known.owner is None else known.owner
 
-    def _list_holds(self, now: float) -> Iterator[tuple[ObjectId, Hold, bool]]:
+    def _list_holds(
+        self, now: float, get_usual: _UsualSeconds = _get_usual_seconds
+    ) -> Iterator[tuple[ObjectId, Hold, bool]]:
         """Yield each hold that was not withdrawn, with the object that it holds up, and whether it still applies."""
         explained: set[Hold] = set()
         for held, holds in self._holds.values():
             known = self._objects.get(held, _RayObject())
             owner = self._objects.get(self._get_top(held), known)
-            for hold in _choose_for_pod(holds, now):
+            for hold in _choose_for_pod(holds, now, get_usual):
                 if hold.match.kind is ReasonKind.OPERATOR_CRASHES and (cause := self._find_crash_cause(hold)):
                     explained.add(cause)
                     hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
@@ -211,14 +212,14 @@ class ReasonTracker:
         causes = [hold for hold in self._logged.values() if hold.first <= ended <= hold.expires]
         return min(causes, key=lambda hold: hold.match.rank, default=None)
 
-    def _list_blocked(self, now: float) -> Iterator[Blocked]:
+    def _list_blocked(self, now: float, get_usual: _UsualSeconds = _get_usual_seconds) -> Iterator[Blocked]:
         """Yield each object that is held up, once for each kind of reason; then those for which that has expired."""
         current: dict[ObjectId, dict[ReasonKind, list[Hold]]] = {}
         expired = []
-        for held, hold, applies in self._list_holds(now):
+        for held, hold, applies in self._list_holds(now, get_usual):
             if not applies:
                 expired.append(self._make_past(held, hold, now))
-            elif hold.is_unusual(now):
+            elif hold.has_lasted(get_usual(hold), now):
                 current.setdefault(self._get_top(held), {}).setdefault(hold.match.kind, []).append(hold)
         for top, by_kind in current.items():
             found = [Blocked.from_holds(top, holds, now, is_ongoing=True) for holds in by_kind.values()]
@@ -231,11 +232,13 @@ class ReasonTracker:
         blocked = self._list_blocked(now)
         return Counter((found.top.kind, found.hold.match.kind) for found in blocked if found.is_ongoing)
 
-    def list_reasons(self, start: float, end: float) -> tuple[Reason, ...]:
-        """Return the reasons of an observation: those that last to its end first."""
+    def list_reasons(
+        self, start: float, end: float, get_usual: _UsualSeconds = _get_usual_seconds
+    ) -> tuple[Reason, ...]:
+        """Return the reasons of an observation, the lasting ones first; they count after ``get_usual`` seconds."""
         # The log may have been read before the changes that name a RayCluster's owner.
         past = (replace(blocked, top=self._get_top(blocked.top)) for blocked in self._past.values())
-        found = (*self._list_blocked(end), *past)
+        found = (*self._list_blocked(end, get_usual), *past)
         return group_reasons(
             blocked for blocked in found if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS
         )
@@ -259,12 +262,12 @@ def _make_log_hold(subject: ObjectId, record: LogRecord, before: Hold | None) ->
         return None
     first, count = (before.first, before.statement.count) if before and before.match.kind is match.kind else (None, 0)
     statement = Statement(source=StatementSource.LOG, message=message, at=record.time, count=count + 1)
-    return Hold(subject, statement, match, first or record.time)
+    return Hold(subject, statement, match, min(first or record.time, record.time))
 
 
-def _choose_for_pod(holds: tuple[Hold, ...], now: float) -> tuple[Hold, ...]:
+def _choose_for_pod(holds: tuple[Hold, ...], now: float, get_usual: _UsualSeconds) -> tuple[Hold, ...]:
     """Return the one hold of a Pod that is closest to the cause; all holds of other objects."""
-    current = [hold for hold in holds if now < hold.expires and hold.is_unusual(now)]
+    current = [hold for hold in holds if now < hold.expires and hold.has_lasted(get_usual(hold), now)]
     if holds[0].subject.kind != "Pod" or not current:
         return holds
     return (min(current, key=lambda hold: hold.match.rank),)

@@ -23,6 +23,7 @@ _CONSOLE: Final = re.compile(
     re.IGNORECASE,
 )
 _KLOG: Final = re.compile(rb"\b[IWEF]\d{4} \d\d:\d\d:\d\d\.\d+ +\d+ [^\]\s]+\] ")
+_KLOG_LEVELS: Final = {b"I": b"info", b"W": b"warn", b"E": b"error", b"F": b"fatal"}
 _ANY_STAMP: Final = re.compile(_STAMP)
 _PART: Final = re.compile(_STAMP + rb" std(?:out|err) P (.*)", re.DOTALL)
 _LAST_PART: Final = re.compile(_STAMP + rb" std(?:out|err) F ")
@@ -139,7 +140,8 @@ def _strip_text(line: bytes) -> bytes:
     stamp = _ANY_STAMP.search(line, 0, klog.start())
     if stamp is None:
         return line[klog.start() :]
-    return b'{"level":"info","ts":%b,"msg":%b}' % (_quote(stamp[0]), _quote(line[klog.end() :]))
+    level = _KLOG_LEVELS[klog[0][:1]]
+    return b'{"level":"%b","ts":%b,"msg":%b}' % (level, _quote(stamp[0]), _quote(line[klog.end() :]))
 
 
 def _rewrite_console(stamp: bytes, level: bytes, rest: bytes) -> bytes:

@@ -1,22 +1,20 @@
 """Facts from an operator's log, whole or as pasted lines."""
 
+import math
 import re
-from collections.abc import Iterable, Iterator
-from pathlib import Path
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from advisor.errors import InputFormatError
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT
 from advisor.model.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
 from advisor.model.signal import Window
 from advisor.model.source_data import LogRecord, ReadNote, Subject
 from advisor.signals.log_signals import LogDigest
-from advisor.sources.log_envelope import LOG_LIMIT, oldest_first
 from advisor.sources.log_time import LogClock, parse_delay
 from advisor.sources.operator_log import LogParser
-from advisor.sources.text_stream import LineReader
 
 _HOUR_SECONDS: Final = 3600.0
 _SHORTEST_SECONDS: Final = 60.0
@@ -31,7 +29,10 @@ _THROTTLED: Final = re.compile(
 _LEASE: Final = re.compile(f"{LEADER_LOST_TEXT}|{LEASE_RENEW_FAILED_TEXT}", re.IGNORECASE)
 _GROUP: Final = re.compile(r"/apis/([\w-]+(?:\.[\w-]+)+)/")
 _STAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?")
-_KLOG_TIME: Final = re.compile(r"\b[IWEF]\d{4} (\d\d):(\d\d):(\d\d\.\d+)")
+_KLOG_TIME: Final = re.compile(r"\b[IWEF](\d{4}) (\d\d:\d\d:\d\d\.\d+)")
+_LEAP_YEAR: Final = 2000
+_ORDERLY: Final = re.compile(r"after stop sequence was engaged|context canceled")
+"""The lease is also given up at each shutdown."""
 
 
 class LogExcerpt(NamedTuple):
@@ -43,6 +44,25 @@ class LogExcerpt(NamedTuple):
     notes: tuple[ReadNote, ...]  # what was skipped
 
 
+class _TimeRange:
+    """The time from the first to the last of some lines."""
+
+    def __init__(self) -> None:
+        self._first, self._last = math.inf, -math.inf
+
+    def take(self, time: float) -> None:
+        """Extend the range."""
+        if time < self._first:  # faster than min(), and called for each line
+            self._first = time
+        if time > self._last:
+            self._last = time
+
+    @property
+    def window(self) -> Window:
+        """The range; empty without lines."""
+        return Window(self._first, self._last) if self._first <= self._last else Window(0.0, 0.0)
+
+
 class _ThrottleScanner:
     """Finds throttling and lease errors in lines of any log format."""
 
@@ -51,8 +71,8 @@ class _ThrottleScanner:
         self.waits: list[float] = []
         self.groups: set[str] = set()
         self.lease_errors = 0
-        self.first: float | None = None
-        self.last: float | None = None
+        self.dated = _TimeRange()
+        self._undated = _TimeRange()  # klog's times have no year, so they cannot be compared with the others
         self._clock = LogClock()
 
     def scan(self, lines: Iterable[bytes]) -> Iterator[bytes]:
@@ -68,7 +88,7 @@ class _ThrottleScanner:
             if seconds is not None:
                 self.waits.append(seconds)
                 self.groups.update(group for group in _GROUP.findall(text) if not group.endswith(".k8s.io"))
-            elif _LEASE.search(text) is not None:
+            elif _LEASE.search(text) and not _ORDERLY.search(text):
                 self.lease_errors += 1
             else:
                 yield line
@@ -79,54 +99,40 @@ class _ThrottleScanner:
         stamp, klog = _STAMP.search(text), _KLOG_TIME.search(text)
         if stamp is not None:
             try:
-                self.take(self._clock.seconds(stamp[0]))
+                self.dated.take(self._clock.seconds(stamp[0]))
             except ValueError:
                 return
         elif klog is not None:
-            self.take(int(klog[1]) * _HOUR_SECONDS + int(klog[2]) * 60.0 + float(klog[3]))
-
-    def take(self, time: float) -> None:
-        """Extend the time range of the log."""
-        self.first = time if self.first is None else min(self.first, time)
-        self.last = time if self.last is None else max(self.last, time)
+            with suppress(ValueError):
+                self._undated.take(self._clock.seconds(f"{_LEAP_YEAR}{klog[1]}T{klog[2]}"))
 
     def per_hour(self, count: int) -> float | None:
         """Return the rate per hour."""
         if not count:
             return None
-        seconds = 0.0 if self.first is None or self.last is None else self.last - self.first
+        seconds = max(self.dated.window.seconds, self._undated.window.seconds)
         return count * _HOUR_SECONDS / max(seconds, _HOUR_SECONDS)
 
 
-def read_log_excerpt(path: Path) -> LogExcerpt:
-    """Read a log or pasted lines in any order; an InputFormatError if none is about the speed."""
-    reader, lines, parser, digest = LineReader(path, limit=LOG_LIMIT), _ThrottleScanner(), LogParser(), LogDigest()
+def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None] = lambda _: None) -> LogExcerpt:
+    """Return the figures of a log's lines, the oldest first; ``on_record`` gets each record on the way."""
+    scanner, digest = _ThrottleScanner(), LogDigest()
     workers: dict[str, float] = {}
-    for record in parser.records(lines.scan(reader.with_rest(oldest_first(reader)))):
+    for record in LogParser().records(scanner.scan(lines)):
         digest.add(record)
-        lines.take(record.time)
+        on_record(record)
+        scanner.dated.take(record.time)
         if record.subject is Subject.WORKERS_STARTED:
             _note_workers(workers, record)
-    controllers = _controllers(digest, lines, workers)
-    if not controllers and not lines.waits and not lines.lease_errors:
-        raise InputFormatError(
-            f"none of its {lines.lines} lines shows what the operator waits for",
-            where=str(path),
-            hint="include lines on client-side throttling, or some minutes of the whole log",
-        )
     facts = Facts(
-        controllers=controllers,
+        controllers=_controllers(digest, scanner.dated, workers),
         client=ClientFacts(
-            limiter_wait_seconds_max=max(lines.waits, default=None),
-            throttle_lines_per_hour=lines.per_hour(len(lines.waits)),
+            limiter_wait_seconds_max=max(scanner.waits, default=None),
+            throttle_lines_per_hour=scanner.per_hour(len(scanner.waits)),
         ),
-        process=ProcessFacts(lease_errors_per_hour=lines.per_hour(lines.lease_errors)),
+        process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(scanner.lease_errors)),
     )
-    notes = [] if reader.problem is None else [ReadNote(where=path.name, message=reader.problem)]
-    if parser.unreadable:
-        message = f"{parser.unreadable} of {lines.lines} lines skipped: {parser.reason}"
-        notes.append(ReadNote(where=path.name, message=message))
-    return LogExcerpt(facts, frozenset(lines.groups), lines.lines, tuple(notes))
+    return LogExcerpt(facts, frozenset(scanner.groups), scanner.lines, ())
 
 
 def _note_workers(workers: dict[str, float], record: LogRecord) -> None:
@@ -134,10 +140,10 @@ def _note_workers(workers: dict[str, float], record: LogRecord) -> None:
         workers[record.controller] = float(record.detail)
 
 
-def _controllers(digest: LogDigest, lines: _ThrottleScanner, workers: dict[str, float]) -> dict[str, ControllerFacts]:
+def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]) -> dict[str, ControllerFacts]:
     """Compute each controller's facts, with rates for a sufficiently long log."""
     found: dict[str, dict[str, Any]] = {name: {"max_concurrent_reconciles": count} for name, count in workers.items()}
-    window = Window(lines.first or 0.0, lines.last or 0.0)
+    window = times.window
     if not _SHORTEST_SECONDS <= window.seconds <= _LONGEST_CARRIED_SECONDS:
         return {name: msgspec.convert(one, ControllerFacts) for name, one in found.items()}
     by_controller: dict[str, list[Any]] = {}

@@ -110,7 +110,7 @@ def _first_wins(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 _DECODER = json.JSONDecoder(object_pairs_hook=_first_wins)
 
 
-def _decode(line: bytes) -> dict[str, Any]:
+def decode_fields(line: bytes) -> dict[str, Any]:
     """Decode a JSON line."""
     fields: dict[str, Any] = _DECODER.decode(line.decode("utf-8", "replace"))
     return fields
@@ -138,7 +138,7 @@ def _owner(logger: object, fields: dict[str, Any]) -> _Owner:
 @lru_cache(_REMEMBERED)
 def _front_owner(logger: bytes, members: bytes) -> _Owner:
     """Decode the owner from the fields at the beginning of a line."""
-    return _owner(logger.decode("utf-8", "replace"), _decode(b"{" + members + b"}"))
+    return _owner(logger.decode("utf-8", "replace"), decode_fields(b"{" + members + b"}"))
 
 
 @lru_cache(_REMEMBERED)
@@ -319,7 +319,7 @@ class LogParser:
             return self._other(line)
         meaning = _meaning_by_message(level, message)
         if meaning is None or (_EXPECTATION_LETTER in line and _has_expectation(line)):
-            meaning = _meaning_by_fields(message.decode("utf-8", "replace"), _decode(line))
+            meaning = _meaning_by_fields(message.decode("utf-8", "replace"), decode_fields(line))
         elif level != _VERBOSE:
             self._remember(match, owner, meaning)
             (record,) = self._parse_by_shape(line, meaning)
@@ -343,7 +343,7 @@ class LogParser:
 
     def _other(self, line: bytes) -> LogRecord | None:
         """Parse a JSON line in another order, such as on leader election."""
-        fields = _decode(line)
+        fields = decode_fields(line)
         message, level = fields.get("msg"), _text(fields.get("level"))
         if not isinstance(message, str):
             raise ValueError(line)

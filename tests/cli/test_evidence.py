@@ -133,7 +133,6 @@ UNUSABLE = {
     "wrong.yaml": "controllers: {raycluster: {utilisation: 7}}\n",
     "other.txt": "node_load1 3\n",
     "other.om": "node_load1 3 1\nnode_load1 3 2\n# EOF\n",
-    "quiet.log": '{"level":"info","ts":"2026-01-01T00:00:00Z","msg":"hello"}\n',
 }
 
 

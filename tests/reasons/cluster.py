@@ -80,6 +80,7 @@ class Cluster:
 
     def __init__(self, *objects, age=10):
         self.changes, self.records, self.operator_container = [], [], "kuberay-operator"
+        self.bodies = objects
         self._events, self._known, self._ids = WarningEvents(), {}, count()
         self._events.listed(NOW - age, [decode(body) for body in objects if body["kind"] == "Event"])
         for body in objects:

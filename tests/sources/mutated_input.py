@@ -11,11 +11,11 @@ from tempfile import TemporaryDirectory
 
 from advisor.errors import InputError
 from advisor.model.source_data import Selection
+from advisor.pastes.reader import PasteReader
 from advisor.signals.series_names import SELECTION
 from advisor.sources.exposition_parser import ExpositionParser, UnusableExpositionError
 from advisor.sources.facts import read_facts
 from advisor.sources.fleet_file import read_fleet
-from advisor.sources.log_excerpt import read_log_excerpt
 from advisor.sources.pasted_metrics import has_sample_times, read_pasted_metrics
 from advisor.sources.recording import RecordingSource
 from advisor.sources.workload_file import read_workload
@@ -111,9 +111,16 @@ def read_pasted(path: Path) -> None:
     read_pasted_metrics(path, SELECTION)
 
 
+def read_paste(path: Path) -> None:
+    """Read a file as a log or kubectl's output, and judge it."""
+    reader = PasteReader()
+    reader.read(path)
+    reader.finish()
+
+
 READERS: tuple[Callable[[Path], object], ...] = (
     *(read_facts, read_fleet, read_workload),
-    *(read_recording, read_folder, read_log_excerpt, read_scrape, read_pasted),
+    *(read_recording, read_folder, read_paste, read_scrape, read_pasted),
 )
 
 
@@ -121,6 +128,7 @@ def main() -> None:
     """Run all readers over the damaged samples."""
     folder, seed, rounds = Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3])
     samples = [path.read_bytes() for path in sorted(folder.rglob("*")) if path.is_file()]
+    samples += (Path(__file__).parents[1] / "paste" / "examples.txt").read_bytes().split(b"\n=== ")[::2]
     with TemporaryDirectory() as scratch:
         path = Path(scratch) / "sample"
         for number in range(seed, seed + rounds):

@@ -6,7 +6,8 @@ import pytest
 
 from advisor.errors import InputFormatError
 from advisor.model.facts import ClientFacts, Facts
-from advisor.sources.log_excerpt import LogExcerpt, read_log_excerpt
+from advisor.pastes.reader import PasteReader
+from advisor.sources.log_excerpt import LogExcerpt
 
 KLOG = (
     "I1224 12:{minute:02}:01.123456       1 request.go:697] Waited for {wait} due to client-side throttling, "
@@ -20,7 +21,7 @@ def read(folder: Path, text: str) -> LogExcerpt:
     """What a text says."""
     path = folder / "operator.log"
     path.write_text(text, encoding="utf-8")
-    return read_log_excerpt(path)
+    return PasteReader().read(path)
 
 
 @pytest.mark.parametrize(
@@ -54,12 +55,18 @@ def test_throttling_lines_are_counted_per_hour(tmp_path: Path) -> None:
 def test_full_log_gives_controller_facts(data: Path, tmp_path: Path) -> None:
     path = tmp_path / "operator.log"
     path.write_bytes(gzip.decompress((data / "recordings" / "verbose-log" / "operator.stdout.log.gz").read_bytes()))
-    excerpt = read_log_excerpt(path)
+    excerpt = PasteReader().read(path)
     assert excerpt.lines > 1000
     assert set(excerpt.facts.controllers) >= {"raycluster"}
 
 
-def test_log_without_timing_evidence_is_an_error(tmp_path: Path) -> None:
+def test_text_without_anything_known_is_an_error(tmp_path: Path) -> None:
     with pytest.raises(InputFormatError) as caught:
         read(tmp_path, "Hello\nworld\n")
-    assert "throttling" in str(caught.value.hint)
+    assert "docs analyze" in str(caught.value.hint)
+
+
+def test_klog_lines_among_dated_ones_give_no_span_since_1970(tmp_path: Path) -> None:
+    lost = '2026-12-24T12:00:02.000Z\tERROR\tsetup\tproblem running manager\t{"error": "leader election lost"}'
+    facts = read(tmp_path, f"{KLOG.format(minute=0, wait='2s')}\n{lost}").facts
+    assert (facts.client.throttle_lines_per_hour, facts.process.lease_errors_per_hour) == (1.0, 1.0)

@@ -11,8 +11,7 @@ import advisor
 
 FORM = """
 from advisor.model.facts import Facts, ProcessFacts
-from advisor.model.reason import Statement, StatementSource
-from advisor.model.source_data import ObjectChange, ReadNote
+from advisor.model.source_data import ReadNote
 from advisor.sources.forms import log
 from advisor.sources.forms.contents import Contents
 
@@ -21,11 +20,9 @@ def recognise(file):
 
 def read(file):
     _, restarts, message, *lines = file.head.splitlines()
-    statement = Statement(source=StatementSource.EVENT, message=message, at=9e8, since=8e8)
-    cluster = ObjectChange(t=9e8, event="EXISTING", kind="RayCluster", namespace="a", name="b", statements=(statement,))
     return log.read(file.extract(line.encode() for line in lines)) + Contents(
         facts=((file.path.name, Facts(process=ProcessFacts(restarts=int(restarts)))),),
-        changes=(cluster,),
+        pastes=(file.extract([message.encode()]).path,),
         notes=(ReadNote(where=file.path.name, message="a trial"),),
     )
 """

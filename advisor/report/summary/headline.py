@@ -25,6 +25,8 @@ def make_headline(report: Report) -> str:
     if state is None and report.timeline is not None:
         return report.verdict  # of an earlier version, which did not record what is over
     reason = get_leading_reason(report)
+    if reason is not None and reason.when:
+        return capitalise(f"{reason.summary} ({reason.when}).")
     text = f"{reason.summary}." if reason else _describe_finding(report, first)
     if state is None or not is_cause(first):
         return capitalise(text)

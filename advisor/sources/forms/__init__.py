@@ -10,7 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, mkdtemp
 from typing import Final, NamedTuple, cast
 
-from advisor.errors import AdvisorError, InputError, InputFormatError, InputNotFoundError
+from advisor.errors import AdvisorError, InputError, InputNotFoundError
 from advisor.sources.forms.contents import Contents, FileForm, InputFile
 from advisor.sources.text_stream import copy_stream
 
@@ -19,6 +19,7 @@ FORMS: Final = (
     "recording",
     "scrape",
     "log",
+    "paste",
 )
 """Modules of this package, each a `FileForm`. They are imported and tried in this order, until one reads the file."""
 
@@ -73,14 +74,9 @@ def read_file(file: InputFile, expected: str | None = None) -> Contents:
                 errors.append(error)
     if expected is not None or not file.path.is_file():
         return _get_form(expected or "recording").read(file)
-    errors.append(
-        InputFormatError(
-            "is in no form that can be analysed" if file.head.strip() else "has no text",
-            where=str(file.path),
-            hint="`kuberay-advisor docs analyze` lists the inputs",
-        )
-    )
-    raise errors[0]
+    if errors:
+        raise errors[0]
+    return _get_form("paste").read(file)  # a message may be quoted alone
 
 
 def _get_form(name: str) -> FileForm:

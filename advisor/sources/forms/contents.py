@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from advisor.errors import AdvisorError
 from advisor.model.facts import Facts
-from advisor.model.source_data import ObjectChange, ReadNote
+from advisor.model.source_data import ReadNote
 from advisor.sources.text_stream import LineReader
 
 if TYPE_CHECKING:
@@ -45,9 +45,9 @@ class Contents:
 
     recordings: tuple[Path, ...] = ()  # samples with times
     logs: tuple[Path, ...] = ()
+    pastes: tuple[Path, ...] = ()  # kubectl's output and single messages; a log may have those, too
     scrapes: "tuple[SavedScrapes, ...]" = ()
     facts: tuple[tuple[str, Facts], ...] = ()  # each with the name of its file
-    changes: tuple[ObjectChange, ...] = ()  # with their statements, in any order
     notes: tuple[ReadNote, ...] = ()
     errors: tuple[AdvisorError, ...] = ()  # of unusable files: notes, unless nothing else is usable
 
@@ -59,7 +59,7 @@ class Contents:
     @property
     def kind(self) -> str:
         """The kinds of evidence without time series, for the report; "" if there is none."""
-        kinds = {"facts": self.facts, "log": self.logs, "scrape": self.scrapes, "objects": self.changes}
+        kinds = {"facts": self.facts, "log": self.logs, "scrape": self.scrapes, "paste": self.pastes}
         return " and ".join(kind for kind, evidence in kinds.items() if evidence)
 
     def list_notes(self) -> tuple[ReadNote, ...]:

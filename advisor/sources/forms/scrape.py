@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.signals.series_names import SELECTION
+from advisor.sources.forms import paste
 from advisor.sources.forms.contents import Contents, InputFile
 from advisor.sources.pasted_metrics import LAST_GC, SavedScrapes, has_sample_times, read_pasted_metrics
 
@@ -25,4 +26,5 @@ def recognise(file: InputFile) -> bool:
 def read(file: InputFile) -> Contents:
     """Read the scrapes."""
     scrapes, notes = read_pasted_metrics(file.path, _SELECTION)
-    return Contents(scrapes=(SavedScrapes(file.path.name, scrapes, file.path.stat().st_mtime, notes),))
+    saved = SavedScrapes(file.path.name, scrapes, file.path.stat().st_mtime, notes)
+    return Contents(scrapes=(saved,), pastes=(file.path,) if paste.recognise(file) else ())

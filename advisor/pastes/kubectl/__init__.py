@@ -1,0 +1,1 @@
+"""Readers of kubectl's output: tables, Events, `describe`, YAML and JSON."""
