@@ -328,9 +328,10 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
             "requests of a reconcile come one after another",
             is_equal=False,
         )
-        yield Relation(
-            (depth,), (adds, f"{part}.queue_wait_seconds_mean"), "keys waiting = adds x their wait (Little's law)"
-        )
+        # The depth in saved scrapes is that of a moment, and says nothing about the rate that gave the mean wait.
+        if not (one.counted_reconciles.known and one.queue_wait_seconds_mean.known):
+            wait = f"{part}.queue_wait_seconds_mean"
+            yield Relation((depth,), (adds, wait), "keys waiting = adds x their wait (Little's law)")
         if len(figures.controllers) == 1:
             yield from _batch(part, ranges)
     if len(figures.controllers) == 1 or (figures.controllers and _is_open(ranges["client.requests_per_second"])):

@@ -660,7 +660,7 @@ spec:
             description: '{{ $labels.operator }}: the advisor has recommended changing {{ $labels.setting }} for three days. The operator''s page has the patch and its expected effect. Silence this alert if you decided against it.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayAdvisorFinding
-          expr: max by (cluster, namespace, job, operator, code) (kuberay_advisor_finding{code=~"contention|metrics-misread|queue-limiter-bound|setting-not-applied",severity=~"critical|warning"}) == 1
+          expr: max by (cluster, namespace, job, operator, code) (kuberay_advisor_finding{code=~"contention|metrics-misread|queue-limiter-bound|queue-not-served|setting-not-applied",severity=~"critical|warning"}) == 1
           for: 30m
           labels:
             severity: warning

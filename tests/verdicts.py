@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.finding import Severity
 from advisor.model.report import Report
 
@@ -32,6 +33,8 @@ class Answer:
         found += [f"warns of {one.code.value}" for one in wrong if one.severity is not Severity.INFO]
         for name, knob in report.advice.knobs():
             wanted = self.advice.get(name, "any")
+            if self.primary == "over-provisioned" and report.source.window.seconds < Thresholds().lowering_seconds:
+                wanted = "keep"  # the lab's runs are too short to show a peak
             if wanted not in ("any", knob.direction.value):
                 found.append(f"advises {name} {knob.direction.value}, not {wanted}")
         return found

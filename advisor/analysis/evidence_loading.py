@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import msgspec
 
 from advisor.analysis.loading import LoadedInput, Progress, ignore_progress, name_of, stated_profile
-from advisor.errors import InputError, InputFormatError
+from advisor.errors import InputError, InputFormatError, NothingToAnalyseError
 from advisor.knowledge.profiles import GENERIC
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import find_controller
@@ -25,6 +25,7 @@ from advisor.sources.forms.contents import Contents
 from advisor.sources.profiles import select_profile
 
 if TYPE_CHECKING:
+    from advisor.analysis.scrape_evidence import ScrapeEvidence
     from advisor.pastes.reader import Pasted
     from advisor.sources.log_excerpt import LogExcerpt
 
@@ -109,6 +110,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     operator = combine(stated).facts.operator
     chosen = select_profile(setup.profile) or stated_profile("the facts say so", operator.profile)
     contents, excerpts, pasted = _read_texts(contents, progress)
+    contents, scraped = _read_scrapes(contents, setup, chosen)
     if not contents.kind:
         raise contents.errors[0] if contents.errors else InputFormatError("the input has nothing about an operator")
     # From the most precise to the least.
@@ -122,10 +124,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     if pasted is not None:
         precise.append(Evidence("the pasted Pod", pasted.facts))
         notes += pasted.notes
-    if contents.scrapes:
-        from advisor.analysis.scrape_evidence import derive_scrape_evidence
-
-        scraped = derive_scrape_evidence(contents.scrapes, setup, chosen)
+    if scraped is not None:
         precise.append(Evidence(scraped.source, scraped.exact))
         rough.insert(0, Evidence(f"{scraped.source}, averages since the process started", scraped.average))
         notes += scraped.notes
@@ -147,7 +146,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
         window=observed.window,
         notes=(*notes, *combined.notes, *contents.list_notes()),
     )
-    name = operator.name or name_of(observed.choice.profile)
+    name = operator.name or observed.choice.program or name_of(observed.choice.profile)
     return LoadedInput(name, observed, setup.args, info, reasons=() if pasted is None else pasted.reasons)
 
 
@@ -166,6 +165,20 @@ def _read_texts(contents: Contents, progress: Progress) -> "tuple[Contents, dict
             errors.append(error)
     logs, pastes = (tuple(path for path in paths if path in excerpts) for paths in (contents.logs, contents.pastes))
     return replace(contents, logs=logs, pastes=pastes, errors=tuple(errors)), excerpts, reader.finish()
+
+
+def _read_scrapes(
+    contents: Contents, setup: Setup, chosen: ProfileChoice | None
+) -> "tuple[Contents, ScrapeEvidence | None]":
+    """Return the contents without scrapes of a program that is no operator, and the evidence of the scrapes."""
+    if not contents.scrapes:
+        return contents, None
+    from advisor.analysis.scrape_evidence import derive_scrape_evidence
+
+    try:
+        return contents, derive_scrape_evidence(contents.scrapes, setup, chosen)
+    except NothingToAnalyseError as error:
+        return replace(contents, scrapes=(), errors=(error, *contents.errors)), None
 
 
 def _arguments(facts: Facts, chosen: ProfileChoice | None, setup: Setup) -> tuple[Evidence, Evidence]:

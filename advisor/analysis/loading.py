@@ -11,7 +11,7 @@ import msgspec
 from advisor.errors import NothingToAnalyseError
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
-from advisor.knowledge.recognition import ProfileChoice
+from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_other_program
 from advisor.laws import Contradiction
 from advisor.model.facts import Facts
 from advisor.model.formatting import format_clock, format_instant
@@ -127,6 +127,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
         setup = msgspec.structs.replace(setup, version=version, args=args)
     chosen = chosen or stated_profile("the recording says so", setup.profile)
     observed = Observations(store, digest, timeline, setup, traces if timeline.changes else None, chosen=chosen)
+    reject_other_program(observed.seen, store.origin)
     whole = observed.whole()
     if whole is None:
         raise NothingToAnalyseError(
@@ -142,7 +143,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
         window=whole,
         notes=(*source.notes, *other_time, *_list_omissions(observed, store.origin)),
     )
-    name, starts = name_of(observed.choice.profile), observed.slowest_starts()
+    name, starts = observed.choice.program or name_of(observed.choice.profile), observed.slowest_starts()
     # The scrapes end early where the operator has crashed.
     reasons = tracker.list_reasons(whole.start, max(whole.end, setup.end or 0.0))
     placement = Placement(setup.namespace, setup.deployment, setup.container)
@@ -162,6 +163,12 @@ def _read_log(
         tracker.add_record(record)
     notes = () if setup.has_live_log else tuple(_list_other_time(store, digest))
     return (LogDigest(), ReasonTracker(setup.container), notes) if notes else (digest, tracker, ())
+
+
+def reject_other_program(seen: SeenOperator, where: str) -> None:
+    """Raise a NothingToAnalyseError for the metrics of a program without any controller, such as a Ray head."""
+    if (other := describe_other_program(seen)) is not None:
+        raise NothingToAnalyseError(other[0], where=where, hint=other[1])
 
 
 def load_facts(facts: Facts, profile: str | None = None, *, chosen: ProfileChoice | None = None) -> LoadedInput:

@@ -171,6 +171,8 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     advice, predictions = _simulate_advice(loaded, basis, advice, options)
     signals, profile = verdict.case.signals, loaded.observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)
+    if verdict.case.scrapes is None:  # nobody counted the reconciles of the nominal hour
+        figures = {name: figure for name, figure in figures.items() if not name.endswith(".reconciles")}
     is_open = present.findings[0].code is verdict.primary.code and present.reason is None
     return Report(
         operator=loaded.operator,
@@ -191,7 +193,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
             for diagnosis in diagnoses
         ),
         settings=signals.settings,
-        keys=signals.keys,
+        keys=tuple(key for key in signals.keys if key.name),  # facts name no key, and count nothing of one
         namespaces=signals.namespaces,
         starts=loaded.starts,
         unready=verdict.case.whole.demand.unready,

@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 import msgspec
 
+from advisor.analysis.loading import reject_other_program
 from advisor.knowledge.recognition import ProfileChoice
 from advisor.model.facts import ClientFacts, ControllerFacts, DemandFacts, Facts, OperatorFacts, ProcessFacts
 from advisor.model.formatting import format_value
@@ -68,7 +69,11 @@ class _Scrape(NamedTuple):
 def derive_scrape_evidence(
     files: Sequence[SavedScrapes], setup: Setup, chosen: ProfileChoice | None = None
 ) -> ScrapeEvidence:
-    """Return the facts of scrapes in any order; without a chosen profile it is recognised."""
+    """Return the facts of scrapes in any order; without a chosen profile it is recognised.
+
+    Raises:
+        NothingToAnalyseError: they are of a program without controllers.
+    """
     scrapes = [
         _timed(scrape, file.written if scrape is file.scrapes[-1] else None)
         for file in files
@@ -88,6 +93,7 @@ def derive_scrape_evidence(
     seconds = (shortest + longest) / 2.0 if is_timed else _NOMINAL_SECONDS
     store = _store([last] if since_start else process, seconds, where)
     observed = Observations(store, LogDigest(), ObjectTimeline(), setup, TraceBuilder(), chosen=chosen)
+    reject_other_program(observed.seen, where)
     span = Span(since_start=since_start, is_timed=is_timed)
     facts = facts_of_signals(observed.signals(Window(0.0, seconds)), span)
     notes.append(ReadNote(where=where, message=_about(span, seconds)))
@@ -215,7 +221,7 @@ def facts_of_signals(signals: OperatorSignals, span: Span) -> Facts:
 def _is_busier_now(one: ControllerSignals) -> bool:
     """Whether keys wait and many more workers are busy now than on average."""
     busy, now = one.busy_workers_mean.or_else(0.0), one.active_workers_peak.or_else(0.0)
-    return one.backlog_mean.at_least(1.0) and now > _BUSIER * busy
+    return one.backlog_mean.at_least(1.0) and one.busy_workers_mean.known and now > _BUSIER * busy
 
 
 def _busier(signals: OperatorSignals) -> float:
@@ -225,13 +231,18 @@ def _busier(signals: OperatorSignals) -> float:
 
 
 def _controller(one: ControllerSignals, span: Span, rates: float | None, *, is_busier: bool) -> ControllerFacts:
-    active = one.active_workers_peak if is_busier or rates is None else one.busy_workers_mean
+    count = one.reconciles.value
+    active: Signal | None = one.busy_workers_mean
+    if is_busier or rates is None or not one.busy_workers_mean.known:
+        # One sample of the gauge stands for the mean only while keys wait, or if no key was ever taken.
+        active = one.active_workers_peak if is_busier or one.depth_mean.at_least(1.0) or count == 0.0 else None
     wait = None if is_busier else one.queue_wait_seconds_mean
     errors = one.error_ratio_net if one.error_ratio_net.known else one.error_ratio
     work = one.work_seconds_mean if one.work_seconds_mean.known else one.reconcile_seconds_mean
-    return _kept(
+    facts = _kept(
         ControllerFacts,
         {
+            "counted_reconciles": None if count is None else round(count),
             "max_concurrent_reconciles": one.max_concurrent_reconciles,
             "active_workers_mean": active,
             "depth_mean": one.depth_mean,
@@ -255,6 +266,7 @@ def _controller(one: ControllerSignals, span: Span, rates: float | None, *, is_b
         },
         rates,
     )
+    return msgspec.structs.replace(facts, reconciles_per_second=0.0) if count == 0.0 else facts
 
 
 def _client(client: ClientSignals) -> dict[str, Any]:

@@ -6,11 +6,14 @@ from functools import cached_property
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.laws import Ranges, derive_ranges
 from advisor.model.finding import Severity
+from advisor.model.signal import Quality
 from advisor.model.signals import ControllerSignals, Episode, KeyLoad
 from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
 """A reconcile this long while none is known to end is stuck: no client waits that long for an answer."""
+_FEW_OBJECTS = 10.0
+"""Fewer objects than this are no load for any setting."""
 
 
 @dataclass(frozen=True)
@@ -38,12 +41,43 @@ class Case:
         """Whether this replica is known not to lead, and did no work."""
         return self.signals.process.leader.below(0.5) and self.reconciles <= 0.0
 
+    @property
+    def is_excerpt(self) -> bool:
+        """Whether the figures are totals of saved scrapes or of a log, which show no peaks."""
+        return any(controller.counted_reconciles.known for controller in self.signals.controllers)
+
+    def count_reconciles(self, controller: ControllerSignals) -> float | None:
+        """Return the reconciles that were really counted; None for facts, whose hour is only nominal."""
+        return (controller.counted_reconciles if self.scrapes is None else controller.reconciles).value
+
+    def count_objects(self, controller: ControllerSignals) -> float | None:
+        """Return the objects of a controller: of its own kind if that is known, else of all; None if unknown."""
+        objects = self.signals.demand.objects
+        if controller.controller in objects:
+            return objects[controller.controller].value
+        return sum(count.or_else(0.0) for count in objects.values()) or None
+
+    @cached_property
+    def unserved(self) -> tuple[ControllerSignals, ...]:
+        """Controllers with waiting keys, of which no worker has taken any."""
+        return tuple(
+            controller
+            for controller in self.signals.controllers
+            if controller.depth_mean.at_least(1.0)
+            and not controller.depth_end.below(1.0)
+            and _never_ran(self.whole.controller(controller.controller) or controller)
+        )
+
+    @cached_property
+    def served(self) -> tuple[ControllerSignals, ...]:
+        """All other controllers: only their keys wait for a busy worker."""
+        names = {controller.controller for controller in self.unserved}
+        return tuple(controller for controller in self.signals.controllers if controller.controller not in names)
+
     @cached_property
     def longest_waiting(self) -> ControllerSignals | None:
         """The controller whose keys waited longest in total; None if none waited."""
-        waited = [
-            controller for controller in self.signals.controllers if controller.waiting_key_seconds.or_else(0.0) > 0.0
-        ]
+        waited = [controller for controller in self.served if controller.waiting_key_seconds.or_else(0.0) > 0.0]
         return max(waited, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
 
     @cached_property
@@ -52,7 +86,7 @@ class Case:
         seconds = self.signals.window.seconds
         return sum(
             min(controller.waiting_key_seconds.or_else(0.0), controller.backlog_mean.or_else(0.0) * seconds)
-            for controller in self.signals.controllers
+            for controller in self.served
         )
 
     @cached_property
@@ -88,6 +122,8 @@ class Case:
     def has_backlog(self, controller: ControllerSignals) -> bool:
         """Whether keys of a controller waited for a worker, measured or by long waits and busy workers."""
         limits, backlog = self.thresholds, controller.backlog_peak
+        if controller in self.unserved:
+            return False
         if backlog.known:
             return backlog.at_least(1.0)
         waited = controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds)
@@ -123,6 +159,8 @@ class Case:
     def harm_of(self, controller: ControllerSignals) -> Severity:
         """Severity of one controller's queue wait; a lasting backlog of unknown wait is a warning."""
         limits, lasts = self.thresholds, self.signals.window.seconds >= self.thresholds.wait_target_seconds
+        if controller in self.unserved or self.waited_for_start(controller):
+            return Severity.INFO
         backlog = controller.backlog_mean if controller.backlog_mean.known else controller.backlog_peak
         if lasts and not controller.queue_wait_seconds_mean.known and backlog.at_least(1.0):
             return Severity.WARNING
@@ -133,6 +171,46 @@ class Case:
         if mean_seconds >= limits.wait_warning_seconds or oldest_seconds >= limits.wait_target_seconds:
             return Severity.WARNING
         return Severity.INFO
+
+    @staticmethod
+    def waited_for_start(controller: ControllerSignals) -> bool:
+        """Whether a queue is empty now and its keys waited longer than all reconciles took: for the workers' start."""
+        count, work = controller.counted_reconciles.value, controller.work_seconds_mean.value
+        if not count or work is None or not controller.depth_mean.below(1.0):
+            return False
+        return controller.queue_wait_seconds_mean.or_else(0.0) > count * work
+
+    def cannot_queue(self, controller: ControllerSignals) -> bool:
+        """Whether a controller's keys are too few to wait noticeably for each other."""
+        keys = controller.distinct_keys.value if self.scrapes is None else None
+        own = self.signals.demand.objects.get(controller.controller)
+        keys = max(keys or 0.0, 0.0 if own is None else own.or_else(0.0))
+        rounds = keys / controller.max_concurrent_reconciles.or_else(1.0)
+        work = controller.work_seconds_mean.value
+        is_quick = work is not None and rounds * work < self.thresholds.wait_warning_seconds
+        return bool(keys) and (rounds <= 1.0 or is_quick)
+
+    @cached_property
+    def shows_delay(self) -> bool:
+        """Whether a figure shows that keys wait, that workers are mostly busy, or that a batch takes long."""
+        limits = self.thresholds
+        return (
+            self.harm is not Severity.INFO
+            or self.backlogged
+            or self.signals.demand.drain_seconds.at_least(limits.wait_target_seconds)
+            or any(
+                controller.utilisation.at_least(limits.target_utilisation)
+                or (controller.depth_mean.at_least(1.0) and not controller.queue_wait_seconds_mean.known)
+                for controller in self.served
+            )
+        )
+
+    @cached_property
+    def may_be_loaded(self) -> bool:
+        """Whether no figure shows that the operator has little to do: idle workers, or a handful of objects."""
+        demand = self.signals.demand
+        objects = sum(count.or_else(0.0) for count in demand.objects.values()) + demand.items_in_burst.or_else(0.0)
+        return not self.idle and not 0.0 < objects < _FEW_OBJECTS
 
     @property
     def waiting_is_short(self) -> bool:
@@ -147,6 +225,10 @@ class Case:
             or controller.queue_wait_seconds_mean.known
             or controller.adds_per_second.value == 0.0
             or controller.reconciles.value == 0.0
+            or (
+                controller.work_seconds_mean.below(self.thresholds.wait_warning_seconds)
+                and self.cannot_queue(controller)
+            )
             for controller in self.signals.controllers
         )
 
@@ -178,7 +260,7 @@ class Case:
         known = [
             controller.errors_per_second.value
             for controller in self.signals.controllers
-            if controller.errors_per_second.known
+            if controller.errors_per_second.known and (self.scrapes is not None or controller.error_ratio.known)
         ]
         return sum(rate or 0.0 for rate in known) * self.signals.window.seconds if known else None
 
@@ -203,6 +285,13 @@ class Case:
             return 0.0 if self.signals.controllers else None
         if self.true_errors is not None and self.reconciles:
             return self.true_errors / self.reconciles
+        counted = [
+            (count, controller.error_ratio.or_else(0.0))
+            for controller in self.signals.controllers
+            if (count := controller.counted_reconciles.value) and controller.error_ratio.known
+        ]
+        if counted:
+            return sum(count * ratio for count, ratio in counted) / sum(count for count, _ in counted)
         ratios = (
             *(controller.error_ratio for controller in self.signals.controllers),
             self.signals.external.refused_ratio,
@@ -212,9 +301,27 @@ class Case:
     @property
     def failures(self) -> str:
         """Text of how many reconciles failed, for a check."""
-        if self.true_errors is None:
+        if self.scrapes is not None and self.true_errors is not None:
+            return f"{self.true_errors:.0f} of {self.reconciles:.0f} reconciles failed"
+        known = any(controller.error_ratio.known for controller in self.signals.controllers)
+        if not known or self.failed_ratio is None:
             return "how many reconciles fail is not known"
-        return f"{self.true_errors:.0f} of {self.reconciles:.0f} reconciles failed"
+        return f"{self.failed_ratio:.0%} of the reconciles failed"
+
+    @property
+    def conflicts_text(self) -> str:
+        """Text of how many writes were refused with 409, for a check."""
+        ratio = self.signals.client.conflict_ratio.value
+        if self.scrapes is not None:
+            return f"{self.conflicts:.0f} conflicts"
+        return "conflicts are not known" if ratio is None else f"{ratio:.0%} of the updates had a conflict"
+
+
+def _never_ran(controller: ControllerSignals) -> bool:
+    """Whether no reconcile ended, and none is known to run."""
+    running = (controller.busy_workers_mean, controller.active_workers_peak, controller.longest_running_seconds)
+    values = [signal.value for signal in running if signal.known and signal.quality is not Quality.ESTIMATED]
+    return controller.reconciles_per_second.value == 0.0 and bool(values) and not any(values)
 
 
 def _may_hang(controller: ControllerSignals) -> bool:

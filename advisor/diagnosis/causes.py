@@ -25,6 +25,8 @@ _HALF_BUSY = 0.5
 """Utilisation up to which a worker is idle often enough for no key to wait for one."""
 _NOTHING_WAITS = 0.02
 """Share of busy workers in the limiter below which the limiter is excluded as a cause."""
+_NEGLIGIBLE_WAIT_SECONDS = 0.0005
+"""A mean wait in the limiter that is a small part of even the fastest request."""
 _NO_CHANCE = 0.05
 """Relative distance of a rate from a limit up to which chance is unlikely."""
 _UNEXPLAINED_PART = 0.25
@@ -46,7 +48,7 @@ def cpu_bound(case: Case) -> bool | None:
 def limiter_bound(case: Case) -> bool | None:
     """Whether the client's own rate limiter takes the time, measured or by the request rate."""
     signals, limits = case.signals, case.thresholds
-    if signals.settings.limiter_off:
+    if signals.settings.limiter_off or _limiter_wait_is_negligible(case):
         return False
     share, runs_empty = signals.budget.client_limiter, signals.client.limited_share
     if share.known:
@@ -59,6 +61,13 @@ def limiter_bound(case: Case) -> bool | None:
         return False
     full = (waiting or 0.0) >= limits.limiter_share or batch_seconds_at_qps(case) is not None or _at_ceiling(case)
     return full or (False if _limiter_excluded(case) else None)
+
+
+def _limiter_wait_is_negligible(case: Case) -> bool:
+    """Whether requests pass the limiter without a wait, however little else the workers have to do."""
+    client = case.signals.client
+    is_short = 0.0 < client.limiter_wait_seconds_mean.or_else(0.0) < _NEGLIGIBLE_WAIT_SECONDS
+    return is_short and not client.limited_share.at_least(_NOTHING_WAITS) and not _requests_wait_long(case)
 
 
 def _requests_wait_long(case: Case) -> bool:
@@ -175,6 +184,8 @@ def errors_dominate(case: Case) -> bool | None:
     uncounted = client.conflict_ratio.at_least(limits.conflict_ratio) and not client.conflicts_per_second.known
     if ratio is None or (uncounted and ratio < MAX_CONFLICT_RATIO):
         return None
+    if case.is_excerpt:
+        errors = ratio * sum(controller.counted_reconciles.or_else(0.0) for controller in case.signals.controllers)
     return ratio >= limits.error_ratio and (errors is None or errors >= limits.fewest_errors)
 
 

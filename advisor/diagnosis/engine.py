@@ -5,9 +5,10 @@ from dataclasses import dataclass
 
 import msgspec
 
-from advisor.diagnosis.candidates import Candidate, best_questions
+from advisor.diagnosis.candidates import Candidate, Support
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings import RULES, insufficient_data
+from advisor.diagnosis.questions import best_questions
 from advisor.diagnosis.rule import Role, Rule
 from advisor.errors import UnknownNameError, nearest
 from advisor.model.finding import Confidence, Finding, FindingCode, PossibleCause, Question, Severity
@@ -23,12 +24,14 @@ _SLIGHT_DOUBT = 0.15
 class Diagnosis:
     """The findings of one episode in rank order; never empty.
 
-    Without a proven cause ``candidates`` are the possible ones, the likeliest first.
+    Without a proven cause ``open_causes`` are all that are not excluded, the likeliest first, and ``supported`` those
+    of them that a figure points to.
     """
 
     case: Case
     findings: tuple[Finding, ...]
     open_causes: tuple[Candidate, ...] = ()
+    supported: tuple[Candidate, ...] = ()
 
     @property
     def primary(self) -> Finding:
@@ -52,15 +55,15 @@ class Diagnosis:
 
     @property
     def candidates(self) -> tuple[PossibleCause, ...]:
-        """The possible causes, for a report."""
-        return tuple(PossibleCause(code=candidate.code, reason=candidate.reason) for candidate in self.open_causes)
+        """The possible causes that a figure points to, for a report."""
+        return tuple(PossibleCause(code=candidate.code, reason=candidate.reason) for candidate in self.supported)
 
     @property
     def questions(self) -> tuple[Question, ...]:
         """The figures that would decide between the possible causes."""
         if self.case.scrapes is not None and not self.case.signals.controllers:
             return ()  # no single figure makes up for all metrics
-        return best_questions(self.open_causes, self.case)
+        return best_questions(self.supported, self.case) or best_questions(self.open_causes, self.case)
 
 
 def rule_for(code: str) -> Rule:
@@ -89,19 +92,26 @@ def diagnose(case: Case) -> Diagnosis:
         ]
         is_explained = get_role(refusals[0]) is Role.CAUSE
         left = () if is_explained else (*_early_signs(found.values()), *_list_candidates(case))
-        return Diagnosis(case, (*refusals, *context), left)
+        supported = _select_supported(case, left)
+        if supported and refusals[0].code is FindingCode.INSUFFICIENT_DATA and case.scrapes is None:
+            refusals[0] = insufficient_data.undecided(case, supported, left)  # facts need no controller
+        return Diagnosis(case, (*refusals, *context), left, supported)
     if problem:
         found.pop(FindingCode.HEALTHY, None)
     elif not any(get_role(finding) is Role.ALL_CLEAR for finding in found.values()):
-        return _undecided(case, found.values(), _list_candidates(case))
+        left = _list_candidates(case)
+        return _undecided(case, found.values(), left, _select_supported(case, left))
     claim, *others = sorted(_drop_refined(found), key=_order)
     claimed = {claim.code, rule_for(claim.code).refines}
     refuting = {rule.code for rule in RULES if not claimed.isdisjoint(rule.excludes)}
     left = _list_candidates(case) if refuting else ()
     rivals = [candidate for candidate in left if candidate.code in refuting]
     doubt = sum(candidate.weight for candidate in rivals)
-    if doubt >= _DOUBT:
-        return _undecided(case, others, _with_claim(claim, rivals, left))
+    # What a process does not expose, nobody can find out: only a figure puts its all-clear in doubt.
+    is_complete = get_role(claim) is Role.ALL_CLEAR and (case.scrapes is not None or case.is_excerpt)
+    if doubt >= _DOUBT and not (is_complete and all(rival.support is not Support.FIGURE for rival in rivals)):
+        left = _with_claim(claim, rivals, left)
+        return _undecided(case, others, left, left)
     if doubt >= _SLIGHT_DOUBT and claim.confidence is Confidence.HIGH:
         claim = msgspec.structs.replace(claim, confidence=Confidence.MEDIUM)
     return Diagnosis(case, (claim, *others))
@@ -121,6 +131,14 @@ def _list_candidates(case: Case) -> tuple[Candidate, ...]:
     """Return the causes that are neither proven nor excluded, the likeliest first."""
     found = (candidate for rule in RULES if (candidate := rule.suspect(case)) is not None)
     return tuple(sorted(found, key=lambda candidate: (-candidate.weight, rule_for(candidate.code).causal_order)))
+
+
+def _select_supported(case: Case, candidates: tuple[Candidate, ...]) -> tuple[Candidate, ...]:
+    """Return the candidates that a figure points to. A delay points to all that could cause it."""
+    if case.shows_delay:
+        return candidates
+    accepted = (Support.FIGURE, Support.SETTING) if case.may_be_loaded else (Support.FIGURE,)
+    return tuple(candidate for candidate in candidates if candidate.support in accepted)
 
 
 def _drop_refined(found: Mapping[FindingCode, Finding]) -> list[Finding]:
@@ -143,16 +161,18 @@ def _early_signs(found: Iterable[Finding]) -> tuple[Candidate, ...]:
     )
 
 
-def _undecided(case: Case, others: Iterable[Finding], candidates: tuple[Candidate, ...]) -> Diagnosis:
+def _undecided(
+    case: Case, others: Iterable[Finding], candidates: tuple[Candidate, ...], supported: tuple[Candidate, ...]
+) -> Diagnosis:
     """Return a diagnosis without a cause; notes and missing series are kept."""
     notes = [finding for finding in others if not is_cause(finding) and finding.code is not FindingCode.HEALTHY]
-    refusal = insufficient_data.undecided(case, candidates)
-    return Diagnosis(case, (refusal, *sorted(notes, key=_order)), candidates)
+    refusal = insufficient_data.undecided(case, supported, candidates)
+    return Diagnosis(case, (refusal, *sorted(notes, key=_order)), candidates, supported)
 
 
 def _with_claim(claim: Finding, rivals: Iterable[Candidate], left: Iterable[Candidate]) -> tuple[Candidate, ...]:
     """Return an uncertain finding and its rivals as candidates, the likeliest first."""
-    reason = next((candidate.reason for candidate in left if candidate.code == claim.code), claim.title)
+    reason = next((candidate.reason for candidate in left if candidate.code == claim.code), claim.summary.rstrip("."))
     claimed = Candidate(claim.code, 1.0 - _DOUBT, reason, ())
     return tuple(sorted((claimed, *rivals), key=lambda candidate: -candidate.weight))
 

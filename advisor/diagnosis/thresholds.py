@@ -55,6 +55,8 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     """Number of workers at which unused ones are reported: an idle worker is only a sleeping goroutine."""
     over_provisioned_ratio: float = 0.25
     """Largest fraction of the workers ever busy, below which the setting is more risk than use."""
+    lowering_seconds: float = 1800.0
+    """Shortest observation from which fewer workers are advised: a shorter one seldom includes a burst."""
     peak_of_mean: float = 4.0
     """Workers busy at a peak for each one busy on average, where no peak is known."""
     initial_list_keys: float = 10.0

@@ -14,6 +14,12 @@ from advisor.knowledge.profiles import GENERIC, KUBERAY, PROFILES
 from advisor.model.formatting import format_names
 
 _MAX_NAMED: Final = 4
+_MAX_BESIDE_ONE_MATCH: Final = 8
+"""Among more controllers, or beside another program's series, one known name such as "bucket" is a coincidence."""
+_FIND_OPERATOR: Final = (
+    "KubeRay's operator has its own metrics: kubectl port-forward deployment/kuberay-operator 8080 in its namespace, "
+    "then curl localhost:8080/metrics; or use analyze --kubernetes"
+)
 
 
 class SeenOperator(msgspec.Struct, frozen=True, kw_only=True):
@@ -24,6 +30,7 @@ class SeenOperator(msgspec.Struct, frozen=True, kw_only=True):
     leases: Collection[str] = ()
     series: Collection[str] = ()
     labels: Mapping[str, Collection[str]] = {}
+    typical_series: str | None = None  # with the prefix of most of its own series, unless that is KubeRay's
 
 
 class ProfileChoice(msgspec.Struct, frozen=True, kw_only=True):
@@ -31,6 +38,7 @@ class ProfileChoice(msgspec.Struct, frozen=True, kw_only=True):
 
     profile: Profile
     why: str
+    program: str = ""  # what an operator without a profile seems to be, by the prefix of its own series
 
 
 def recognise_profile(seen: SeenOperator) -> ProfileChoice:
@@ -47,6 +55,9 @@ def recognise_profile(seen: SeenOperator) -> ProfileChoice:
         return ProfileChoice(profile=best, why=f"{what} {format_names(names, _MAX_NAMED)}")
     if seen.operator is not None:
         return ProfileChoice(profile=GENERIC, why=f"no profile is for an operator called {seen.operator}")
+    if seen.typical_series is not None:
+        program = seen.typical_series.partition("_")[0]
+        return ProfileChoice(profile=GENERIC, why=f"most of its own series begin with {program}_", program=program)
     if seen.controllers:
         return ProfileChoice(
             profile=GENERIC,
@@ -58,11 +69,15 @@ def recognise_profile(seen: SeenOperator) -> ProfileChoice:
 def list_matches(profile: Profile, seen: SeenOperator) -> dict[str, list[str]]:
     """Return the matching signs by kind, the most significant kind first."""
     signs = profile.recognised_by
+    controllers = sorted(set(signs.controllers).intersection(seen.controllers))
+    is_foreign = seen.typical_series is not None and len(seen.controllers) > 1
+    is_chance = len(controllers) == 1 and (is_foreign or len(seen.controllers) > _MAX_BESIDE_ONE_MATCH)
+    series = {*seen.series, *filter(None, [seen.typical_series])}
     return {
-        "by its controllers": sorted(set(signs.controllers).intersection(seen.controllers)),
+        "by its controllers": [] if is_chance else controllers,
         "by its lease": [profile.lease] if profile.lease in seen.leases and profile.lease is not None else [],
         "by its series": sorted(
-            name for name in seen.series if any(matches_pattern(pattern, name) for pattern in signs.series)
+            name for name in series if any(matches_pattern(pattern, name) for pattern in signs.series)
         ),
         "by its labels": sorted(
             f"{label}={value}"
@@ -71,6 +86,20 @@ def list_matches(profile: Profile, seen: SeenOperator) -> dict[str, list[str]]:
             if any(matches_pattern(pattern, value) for pattern in patterns)
         ),
     }
+
+
+def describe_other_program(seen: SeenOperator) -> tuple[str, str] | None:
+    """Return a message and a hint if the series are of a program that shows no controller, lease or client."""
+    has_client = any(name.startswith("rest_client_") for name in seen.series)
+    if seen.typical_series is None or seen.controllers or seen.leases or has_client:
+        return None
+    program = seen.typical_series.partition("_")[0]
+    if program in ("ray", "autoscaler"):
+        return "these are the metrics of a Ray head or worker, not of an operator", _FIND_OPERATOR
+    return (
+        f"these seem to be the metrics of {program} ({seen.typical_series}), not of KubeRay, and show no work queue",
+        f"state what is known of its controllers in a facts file. {_FIND_OPERATOR}",
+    )
 
 
 def _rank(found: dict[str, list[str]]) -> tuple[int, ...]:

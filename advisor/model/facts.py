@@ -74,6 +74,7 @@ class ControllerFacts(_Part, frozen=True, kw_only=True):
     concurrency_change: ConcurrencyChange | None = None
     retry_qps: Amount | None = None
     retry_burst: Amount | None = None
+    counted_reconciles: Count | None = None  # those that the ratios and means are of
 
 
 class ClientFacts(_Part, frozen=True, kw_only=True):

@@ -24,6 +24,7 @@ class FindingCode(enum.StrEnum):
     METRICS_MISREAD = "metrics-misread"
     PRIORITY_STARVATION = "priority-starvation"
     QUEUE_LIMITER_BOUND = "queue-limiter-bound"
+    QUEUE_NOT_SERVED = "queue-not-served"
     SETTING_NOT_APPLIED = "setting-not-applied"
     OVER_PROVISIONED = "over-provisioned"
     RESYNC_LOAD = "resync-load"
@@ -108,8 +109,9 @@ class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Question(msgspec.Struct, frozen=True, kw_only=True):
-    """A figure that would decide between causes: its key in a facts file, and how to get it."""
+    """A figure that would decide between causes: its key in a facts file, how to get it, and it in words."""
 
     figure: str
     tells_apart: tuple[FindingCode, ...]
     how: str
+    text: str = ""  # such as "how long keys of rayjob wait in the queue"

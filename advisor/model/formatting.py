@@ -143,7 +143,12 @@ def format_setting(name: str, value: float | None, unknown: str = UNKNOWN) -> st
 
 
 def format_setting_change(name: str, before: float | None, after: float | None) -> str:
-    """Describe a change of a setting, such as ``concurrency 1 -> 4``."""
+    """Describe a change of a setting, such as ``concurrency 1 -> 4``; without a new value it is raised."""
+    if after is None:
+        now = "its value is not known" if before is None else f"now {format_setting(name, before)}"
+        return f"a higher {get_setting_name(name)} ({now})"
+    if before is None:
+        return f"{get_setting_name(name)} to {format_setting(name, after)}"
     return f"{get_setting_name(name)} {format_setting(name, before)} -> {format_setting(name, after)}"
 
 

@@ -85,6 +85,8 @@ class ControllerSignals(msgspec.Struct, frozen=True, kw_only=True):
     # Refill rate of the work queue's own retry bucket; client-go's default is 10.
     retry_qps: Signal = _unstated(Unit.PER_SECOND)
     retry_burst: Signal = _unstated(Unit.COUNT)  # size of that bucket; client-go's default is 100
+    # Reconciles that a scrape file counts. Facts have no window, so their `reconciles` are those of a nominal hour.
+    counted_reconciles: Signal = _unstated(Unit.COUNT)
 
     def depth_at(self, priority: int) -> PriorityDepth | None:
         """Return the queue depth at one priority; None if unknown."""

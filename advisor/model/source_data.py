@@ -6,8 +6,9 @@ The types are the same for every source, so the signals need only one implementa
 import enum
 from array import array
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -68,16 +69,44 @@ class SeriesStore:
         return sum(len(series) for series in self)
 
 
+class SeriesAlias(NamedTuple):
+    """The usual name of a series that a program exposes under another one."""
+
+    name: str
+    labels: Mapping[str, str]  # the usual name of each label that has another one
+    values: Mapping[str, str]  # the usual values of those labels
+
+    def rename_labels(self, labels: Mapping[str, str]) -> dict[str, str]:
+        """Return the labels with their usual names and values."""
+        kept = {label: value for label, value in labels.items() if label not in self.labels}
+        renamed = {self.labels[label]: value for label, value in labels.items() if label in self.labels}
+        return {label: self.values.get(value, value) for label, value in renamed.items()} | kept
+
+
+PROGRAM_SERIES: Final = "kuberay_advisor_scraped_program_info"
+"""Added to a scrape of another program than KubeRay: its label ``series`` names one of that program's own series."""
+
+
 @dataclass(frozen=True, slots=True)
 class Selection:
     """The samples that a source has to read.
 
     ``names`` are read unchanged. ``aggregated`` maps names of series that exist for each object to the labels to keep;
     values of the same time are summed over all others, so that ten thousand objects stay one series.
+    ``find_alias`` gives the usual name of a series, and ``find_typical_name`` the label of `PROGRAM_SERIES`.
     """
 
     names: frozenset[str]
     aggregated: dict[str, tuple[str, ...]]
+    find_alias: Callable[[str], SeriesAlias | None] | None = None
+    find_typical_name: Callable[[frozenset[str]], str | None] | None = None
+
+    def resolve(self, name: str) -> SeriesAlias | None:
+        """Return the name and labels under which a series is read; None if it is not selected."""
+        if name in self.names or name in self.aggregated or (name == PROGRAM_SERIES and self.find_typical_name):
+            return SeriesAlias(name, {}, {})
+        alias = None if self.find_alias is None else self.find_alias(name)
+        return alias if alias is not None and alias.name in self.names else None
 
 
 class Subject(enum.StrEnum):

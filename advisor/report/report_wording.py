@@ -136,8 +136,8 @@ def summarise_advice(report: Report) -> str:
         return f"Set {', '.join(changed)}; keep the rest."
     if first.is_stated:
         return "No operator setting helps."
-    if report.ask and len(report.candidates) > 1:
-        return f"{report.ask[0].figure} would tell the causes apart: find it out before any setting is changed."
+    if report.ask:
+        return f"Before you change a setting, find out {report.ask[0].text or report.ask[0].figure}."
     if all(knob.direction is Direction.NO_NUMBER for _, knob in knobs):
         return "The data is not enough for advice on any setting."
     return "Keep all settings."

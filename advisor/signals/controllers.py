@@ -20,7 +20,10 @@ from advisor.signals.signal_factory import SignalFactory
 
 _OWN_PREFIX = "advisor-"
 """Prefix of the sidecar's own controllers, which are not diagnosed."""
-_NAMED_BY = ("controller_runtime_max_concurrent_reconciles", "workqueue_adds_total", "workqueue_depth")
+_NAMED_BY = (
+    *("controller_runtime_max_concurrent_reconciles", "controller_runtime_reconcile_total"),
+    *("workqueue_adds_total", "workqueue_depth", "workqueue_work_duration_seconds_count"),
+)
 
 
 def _label(series: Series) -> str:
@@ -91,12 +94,12 @@ class ControllerSeries:
         self.work = curves("workqueue_work_duration_seconds_sum")
         self.done = curves("workqueue_work_duration_seconds_count")
         self.retries = curves("workqueue_retries_total")
-        self.errors = curves("controller_runtime_reconcile_errors_total")
         self.terminal = curves("controller_runtime_terminal_reconcile_errors_total")
         self.results = {
             result: curves("controller_runtime_reconcile_total", result=result)
             for result in ("success", "error", "requeue", "requeue_after")
         }
+        self.errors = curves("controller_runtime_reconcile_errors_total") or self.results["error"]
         self.time = Histogram.read(
             of("controller_runtime_reconcile_time_seconds_bucket"),
             of("controller_runtime_reconcile_time_seconds_sum"),
@@ -339,7 +342,7 @@ def _make_times(series: ControllerSeries, make: SignalFactory) -> dict[str, Sign
 def _make_results(series: ControllerSeries, make: SignalFactory, log: LogShare) -> dict[str, Signal]:
     window, total = make.window, "controller_runtime_reconcile_total"
     results = [one for curves in series.results.values() if (one := increase(curves, window)) is not None]
-    done = sum(results) if results else increase(series.done, window)
+    done = sum(results) if results else increase(series.done or series.gets, window)
     failed, terminal = (f"controller_runtime_{kind}reconcile_errors_total" for kind in ("", "terminal_"))
     errors, on_purpose, net = increase(series.errors, window), log.control_flow_errors, None
     if errors is not None and done and on_purpose is not None:

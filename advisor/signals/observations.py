@@ -11,7 +11,7 @@ from advisor.model.report import Timeline, TimelineSeries
 from advisor.model.settings import Settings
 from advisor.model.signal import Unit, Window
 from advisor.model.signals import Episode
-from advisor.model.source_data import SeriesStore, Setup
+from advisor.model.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.start import ClusterStart
 from advisor.signals.binned_series import Intervals, round_value
 from advisor.signals.client import ApiServerSeries, ClientSeries
@@ -64,7 +64,8 @@ class Observations:
         self._traces = traces
         self._instances = Instances(store)
         self.controllers, self.controllers_left_out = controller_series(store, self._instances)
-        self.choice = chosen or recognise_profile(_observe_operator(store, [one.name for one in self.controllers]))
+        self.seen = _observe_operator(store, [one.name for one in self.controllers])
+        self.choice = chosen or recognise_profile(self.seen)
         """The operator's profile and the reason for its choice."""
         self._profile = self.choice.profile
         self._client = ClientSeries(store, self._instances, is_kuberay=self._profile.is_kuberay)
@@ -203,8 +204,13 @@ def _observe_operator(store: SeriesStore, controllers: Sequence[str]) -> SeenOpe
         if not is_foreign(series.name):
             for label in _OPERATOR_LABELS & series.labels.keys():
                 labels.setdefault(label, set()).add(series.labels[label])
-    leases = {name for series in store.get(LEASE) if (name := series.labels.get("name"))}
-    return SeenOperator(controllers=controllers, leases=leases, series=store.names(), labels=labels)
+    return SeenOperator(
+        controllers=controllers,
+        leases={series.labels.get("name", "") for series in store.get(LEASE)},
+        series=store.names() - {PROGRAM_SERIES},
+        labels=labels,
+        typical_series=next((series.labels.get("series") for series in store.get(PROGRAM_SERIES)), None),
+    )
 
 
 _CONTROLLER_UNITS = {

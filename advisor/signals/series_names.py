@@ -4,6 +4,7 @@ import enum
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from advisor.knowledge.series_aliases import find_alias, find_typical_name
 from advisor.model.source_data import Selection
 
 
@@ -85,6 +86,8 @@ SERIES: Final[Mapping[str, SeriesFamily]] = {
 SELECTION: Final = Selection(
     names=frozenset(name for name, family in SERIES.items() if not family.sum_by),
     aggregated={name: family.sum_by for name, family in SERIES.items() if family.sum_by},
+    find_alias=find_alias,
+    find_typical_name=find_typical_name,
 )
 """The samples that a source has to read; series of single objects are summed."""
 API_SERVER_SERIES: Final = {name: family.sum_by for name, family in SERIES.items() if family.scope is Scope.API_SERVER}

@@ -16,7 +16,7 @@ _Value = TypeVar("_Value")
 _MATERIAL: Final = 1.5
 """Factor between two figures from which their difference is reported."""
 _AMOUNT_UNITS: Final = (Unit.WORKER_SECONDS, Unit.KEY_SECONDS)
-_AMOUNTS: Final = frozenset({"cpu_seconds", "limiter_wait_seconds", "api_seconds", "reconciles"})
+_AMOUNTS: Final = frozenset({"cpu_seconds", "limiter_wait_seconds", "api_seconds", "reconciles", "counted_reconciles"})
 """Signals that grow with the window; the stated ones have another window than the samples."""
 _OWN_KINDS: Final = (Window, Profile, TimeBudget)
 """Parts that are not filled."""

@@ -7,7 +7,7 @@ import math
 import re
 from typing import NamedTuple
 
-from advisor.model.source_data import Selection
+from advisor.model.source_data import PROGRAM_SERIES, Selection, SeriesAlias
 from advisor.sources.openmetrics_reader import SAMPLE, parse_series_key
 
 _LONGEST_LINE_BYTES = 1 << 18
@@ -16,6 +16,7 @@ _MOST_SAMPLES = 500_000
 """Limit of one response; an operator with ten thousand clusters exposes a tenth of it."""
 _MOST_TYPES = 20_000
 _TYPE = re.compile(rb"#[ \t]+TYPE[ \t]+([a-zA-Z_:][a-zA-Z0-9_:]*)[ \t]+([a-z]+)\Z")
+_NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]{0,255}\Z")
 _NUMBER = re.compile(rb"[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?\Z")
 _END_MARKER = b"# EOF"
 
@@ -51,7 +52,9 @@ class ExpositionParser:
     """
 
     def __init__(self, selection: Selection | None, instance: str) -> None:
-        self._wanted = None if selection is None else selection.names | selection.aggregated.keys()
+        self._selection = selection
+        self._aliases: dict[str, SeriesAlias | None] = {}
+        self._renamed: dict[_Identity, float] = {}
         self._kept_labels = {} if selection is None else selection.aggregated
         self._instance = instance
         self._rest = b""
@@ -80,7 +83,28 @@ class ExpositionParser:
         if not self._any:
             raise UnusableExpositionError("the answer holds no sample in the Prometheus text format or OpenMetrics")
         samples = [Sample(name, labels, value) for (name, labels), value in self._values.items()]
+        # A program may expose a queue under both names.
+        usual = {(sample.name, dict(sample.labels).get("name")) for sample in samples} if self._renamed else set()
+        samples += [
+            Sample(name, labels, value)
+            for (name, labels), value in self._renamed.items()
+            if (name, dict(labels).get("name")) not in usual
+        ]
+        find_typical_name = None if self._selection is None else self._selection.find_typical_name
+        if find_typical_name is not None and (typical := find_typical_name(frozenset(self._aliases))) is not None:
+            samples.append(Sample(PROGRAM_SERIES, (("instance", self._instance), ("series", typical)), 1.0))
         return Exposition(samples, self._types, self._malformed, self._ended)
+
+    def _resolve(self, name: str) -> SeriesAlias | None:
+        """Return how a series is read, and remember its name; None if it is not selected."""
+        if name in self._aliases:
+            return self._aliases[name]
+        if self._selection is None or _NAME.match(name) is None:
+            return None
+        alias = self._selection.resolve(name)
+        if len(self._aliases) < _MOST_TYPES:
+            self._aliases[name] = alias
+        return alias
 
     def _line(self, line: bytes) -> None:
         if not line:
@@ -90,7 +114,7 @@ class ExpositionParser:
             return
         self._ended = False
         name = line.partition(b"{")[0].replace(b"\t", b" ").partition(b" ")[0].decode("ascii", "replace")
-        if self._any and self._wanted is not None and name not in self._wanted:
+        if self._any and self._selection is not None and self._resolve(name) is None:
             return
         match = SAMPLE.match(line)
         if match is None or not _is_number(match["value"]):
@@ -108,7 +132,8 @@ class ExpositionParser:
             self._types[match[1].decode()] = match[2].decode()
 
     def _take(self, key: bytes, name: str, value: float) -> None:
-        if not math.isfinite(value) or (self._wanted is not None and name not in self._wanted) or key in self._seen:
+        alias = SeriesAlias(name, {}, {}) if self._selection is None else self._resolve(name)
+        if not math.isfinite(value) or alias is None or key in self._seen:
             return
         parsed = parse_series_key(key.decode("utf-8", "replace"))
         if parsed is None or "__name__" in parsed[1]:
@@ -121,6 +146,9 @@ class ExpositionParser:
         if "instance" in labels:
             labels["exported_instance"] = labels.pop("instance")
         labels["instance"] = self._instance
+        if alias.name != name:
+            self._renamed.setdefault((alias.name, tuple(sorted(alias.rename_labels(labels).items()))), value)
+            return
         kept = self._kept_labels.get(name)
         if kept is None:
             self._values.setdefault((name, tuple(sorted(labels.items()))), value)

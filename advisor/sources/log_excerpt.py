@@ -156,6 +156,7 @@ def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]
             continue
         found.setdefault(name, {}).update(
             distinct_keys=len(keys),
+            counted_reconciles=reconciles,
             reconciles_per_second=reconciles / window.seconds,
             error_ratio=min(1.0, sum(one.errors for one in keys) / reconciles),
         )

@@ -211,7 +211,7 @@ class _Collector:
             self.untimed.add(number)
             return
         time = self.times[match["time"]]
-        if name not in self._selection.names and name not in self._selection.aggregated:
+        if self._selection.resolve(name) is None:
             self._unneeded.add(match["name"])
             return
         if key not in self._takes:
@@ -228,6 +228,8 @@ class _Collector:
         if parsed is None:
             raise ValueError(key)
         name, labels = parsed
+        if (alias := self._selection.resolve(name)) is not None:
+            name, labels = alias.name, alias.rename_labels(labels)
         kept = self._selection.aggregated.get(name)
         if kept is not None:
             identity = (name, tuple((label, labels.get(label, "")) for label in kept))

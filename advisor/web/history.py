@@ -13,7 +13,7 @@ from advisor.model.finding import FindingCode
 from advisor.model.fleet import FleetFailure
 from advisor.model.report import Report
 from advisor.model.signal import Window
-from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.source_data import PROGRAM_SERIES, LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
 from advisor.report.json_report import render_json
 from advisor.sources.exposition_parser import Exposition
 from advisor.store.errors import StoreReadError, StoreWriteError
@@ -38,7 +38,7 @@ class StoredSource:
 
     def series(self, selection: Selection) -> SeriesStore:
         """Return the selected samples."""
-        wanted = selection.names | selection.aggregated.keys()
+        wanted = selection.names | selection.aggregated.keys() | {PROGRAM_SERIES}
         found = self._store.series(self._operator, self._span)
         return SeriesStore((one for one in found if one.name in wanted), origin=f"history of {self._operator}")
 

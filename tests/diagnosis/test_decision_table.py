@@ -11,6 +11,7 @@ from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
 from advisor.model.policy import Policy
+from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.advise import make_advice
 from tests.diagnosis.builders import (
@@ -210,7 +211,7 @@ ROWS: Final = (
     ),
     Row(
         "far more workers than were ever busy",
-        case(controller(workers=64.0), client(), kind=QUIET),
+        case(controller(workers=64.0), client(), kind=QUIET, window=Window(0.0, 3600.0)),
         FindingCode.OVER_PROVISIONED,
         (LOWER, KEEP, KEEP),
     ),

@@ -9,6 +9,7 @@ from advisor.model.advice import Direction
 from advisor.model.facts import ScalingPoint
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.policy import Policy
+from advisor.model.signal import Window
 from advisor.recommend.concurrency import concurrency_advice, needed_workers, offered_workers
 from tests.diagnosis.builders import (
     Given,
@@ -257,23 +258,33 @@ def test_warning_of_another_bottleneck_forbids_a_raise(code: FindingCode) -> Non
     assert free.direction is Direction.RAISE
 
 
-def lowered(workers: float, peak: float, chosen: Policy = POLICY) -> tuple[Direction, float | None]:
+HOUR = Window(0.0, 3600.0)
+
+
+def lowered(
+    workers: float, peak: float, chosen: Policy = POLICY, window: Window = HOUR
+) -> tuple[Direction, float | None]:
     """Advice for an operator with far too many workers."""
-    one = case(controller(workers=workers, active_workers_peak=peak))
+    one = case(controller(workers=workers, active_workers_peak=peak), window=window)
     made = concurrency_advice(diagnosis_of(a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO), of=one), chosen)
     return made.direction, made.value
 
 
 def test_lowering_leaves_headroom() -> None:
     assert lowered(64.0, 3.0) == (Direction.LOWER, 12.0)
-    assert lowered(64.0, 0.0) == (Direction.LOWER, 4.0)
+    assert lowered(64.0, 1.0) == (Direction.LOWER, 4.0)
     assert lowered(64.0, 3.0, policy(lower_headroom=2.0)) == (Direction.LOWER, 6.0)
-    assert lowered(64.0, 0.0, policy(fewest_workers=8.0)) == (Direction.LOWER, 8.0)
+    assert lowered(64.0, 1.0, policy(fewest_workers=8.0)) == (Direction.LOWER, 8.0)
     assert lowered(16.0, 4.0) == (Direction.KEEP, 16.0)
 
 
+def test_lowering_needs_a_long_observation_with_load() -> None:
+    assert lowered(64.0, 3.0, window=Window(0.0, 1799.0)) == (Direction.KEEP, 64.0)
+    assert lowered(64.0, 0.0) == (Direction.KEEP, 64.0)
+
+
 def test_an_unknown_setting_is_not_lowered() -> None:
-    one = case(controller(workers=64.0), settings(concurrency=None))
+    one = case(controller(workers=64.0), settings(concurrency=None), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
     made = concurrency_advice(diagnosis_of(found, of=one), POLICY)
     assert (made.direction, made.value) == (Direction.KEEP, None)
@@ -362,12 +373,12 @@ def test_offered_load_includes_unfinished_arrivals() -> None:
 
 def test_lowering_estimates_an_unknown_peak_from_the_mean() -> None:
     """Two busy workers on average count as eight at the peak, each with a headroom of four."""
-    one = case(controller(workers=64.0, active_workers_peak=None, busy_workers_mean=2.0))
+    one = case(controller(workers=64.0, active_workers_peak=None, busy_workers_mean=2.0), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
     made = concurrency_advice(diagnosis_of(found, of=one), POLICY)
     assert (made.direction, made.value) == (Direction.LOWER, 32.0)
     unknown = case(unknown_controller(max_concurrent_reconciles=64.0), settings(concurrency=64.0))
-    assert concurrency_advice(diagnosis_of(found, of=unknown), POLICY).value == 4.0
+    assert concurrency_advice(diagnosis_of(found, of=unknown), POLICY).direction is Direction.KEEP
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from advisor.diagnosis.candidates import (
     SLIGHT,
     Candidate,
     estimate_request_seconds,
+    get_support,
 )
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
@@ -51,6 +52,8 @@ _PAGE = Page(
         "target_utilisation",
     ),
 )
+_DEEP_KEYS = 10.0
+_MANY_CONTROLLERS = 3
 
 
 def _severity(case: Case) -> Severity:
@@ -78,6 +81,8 @@ def _examine(case: Case) -> Finding | None:
         return None
     signals = case.signals
     shedding = causes.server_sheds_load(case)
+    if case.idle and _severity(case) is Severity.INFO and not signals.client.write_api_seconds_mean.known:
+        return None  # nothing is delayed, and the time of a write is only inferred
     lost = causes.excess_share(case) * (case.backlog_key_seconds + case.busy_seconds)
     return finding(
         case,
@@ -135,10 +140,12 @@ def _suspect(case: Case) -> Candidate | None:
         weight, reason = LIKELY, "requests take long, at the API server or in the client's limiter"
     elif client.request_seconds_p99.at_least(case.thresholds.wait_warning_seconds):
         weight, reason = LIKELY, "some requests take seconds"
-    elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds:
+    elif sum(controller.depth_mean.at_least(_DEEP_KEYS) for controller in case.served) >= _MANY_CONTROLLERS:
+        weight, reason = LIKELY, "the queues of several controllers are deep, and all of them use the API server"
+    elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.idle:
         weight, reason = EVEN, "each request takes long, and the API server may be why"
     figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
-    return Candidate(_PAGE.code, weight, reason, figures)
+    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
 
 
 RULE = Rule(

@@ -86,17 +86,22 @@ def _examine(case: Case) -> Finding | None:
 
 
 def _examine_facts(case: Case) -> Finding | None:
-    """Objects are pending by the facts file, and keys are known not to wait."""
+    """Objects are pending by the facts, and keys do not wait, or Pods do, which the operator cannot start."""
     demand = case.signals.demand
     pending = demand.clusters_pending.at_least(1.0) or demand.pods_pending.at_least(1.0)
     lasting = demand.pending_seconds.at_least(case.thresholds.elsewhere_seconds)
-    if not pending or not lasting or not case.waiting_is_short:
+    is_outside = case.waiting_is_short or (demand.pods_pending.at_least(1.0) and not case.shows_delay)
+    if not pending or not lasting or not is_outside:
         return None
     return finding(
         case,
         _PAGE,
         confidence=Confidence.MEDIUM,
-        summary="Clusters or Pods have been pending for long, although objects do not wait in the operator's queue.",
+        summary=(
+            "Pods exist and have been pending for long: the operator has created them, and cannot start them."
+            if demand.pods_pending.at_least(1.0)
+            else "Clusters have been pending for long, although objects do not wait in the operator's queue."
+        ),
         shown=(
             evidence("clusters pending", demand.clusters_pending),
             evidence("Pods pending", demand.pods_pending),
@@ -205,28 +210,33 @@ def _explain_starts(case: Case) -> _Explanation:
 
 def _checks(case: Case) -> tuple[Check, ...]:
     may_be_refused = bool(case.true_errors) and any(not group.has_pods for group in case.signals.demand.unready.groups)
+    waited = f"they waited {case.backlog_key_seconds:.1f} s in all, {case.busy_workers:.2g} reconcile workers busy"
+    is_known = case.scrapes is not None or case.waiting_is_known
+    if case.scrapes is None:
+        waited = "their wait is short" if is_known else "their wait is not known"
     return (
+        check("Do objects wait for the operator?", waited, refuted=False if is_known else None),
         check(
-            "Do objects wait for the operator?",
-            f"they waited {case.backlog_key_seconds:.1f} s in all, {case.busy_workers:.2g} reconcile workers busy",
+            "Do reconciles fail?", case.failures, refuted=None if may_be_refused or case.failed_ratio is None else False
         ),
-        check("Do reconciles fail?", case.failures, refuted=None if may_be_refused else False),
     )
 
 
 def _suspect(case: Case) -> Candidate | None:
     demand = case.signals.demand
     waiting = max(demand.clusters_pending.or_else(0.0), demand.pods_pending.or_else(0.0))
-    if not waiting or case.waiting_is_known:
+    if not waiting or (case.waiting_is_known and (demand.pending_seconds.known or not case.waiting_is_short)):
         return None
-    reason = f"{waiting:.0f} objects exist and are pending, which the operator cannot change"
-    return Candidate(_PAGE.code, LIKELY, reason, name_figures(case, "queue_wait_seconds_mean"))
+    reason = f"objects exist and are pending ({waiting:.0f}), which the operator cannot change"
+    figures = ("demand.pending_seconds", *name_figures(case, "queue_wait_seconds_mean"))
+    return Candidate(_PAGE.code, LIKELY, reason, figures)
 
 
 RULE = Rule(
     _PAGE,
     _examine,
     past_title="clusters waited for something other than the operator",
+    excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=120,
     yields_to_bottleneck=True,

@@ -5,6 +5,7 @@ from advisor.diagnosis.candidates import (
     EVEN,
     SLIGHT,
     Candidate,
+    Support,
     estimate_request_seconds,
     name_figures,
 )
@@ -94,6 +95,8 @@ def _examine(case: Case) -> Finding | None:
     measured = signals.budget.client_limiter.known or signals.client.limiter_wait_seconds_mean.known
     batch = causes.batch_seconds_at_qps(case)
     share = signals.budget.client_limiter.or_else(1.0)
+    if _severity(case, share) is Severity.INFO and signals.budget.client_limiter.low == 0.0:
+        return None  # nothing is delayed, and all waits may be those of other callers
     shown = [
         evidence("limiter share of reconcile time", signals.budget.client_limiter),
         evidence("limiter wait of a request, mean", signals.client.limiter_wait_seconds_mean),
@@ -156,8 +159,11 @@ def _suspect(case: Case) -> Candidate | None:
         most = max(1.0, workers) / case.thresholds.usual_write_seconds
         weight = 0.9 * most / (most + qps)
         reason = f"{workers:.0f} reconcile workers can send some {most:.0f} requests a second, and QPS is {qps:g}"
-    figures = ("client.limiter_wait_seconds_mean", "client.requests_per_second")
-    return Candidate(_PAGE.code, weight, reason, (*figures, *name_figures(case, "api_calls_per_reconcile")))
+    figures: tuple[str, ...] = ("client.limiter_wait_seconds_mean", "client.requests_per_second")
+    figures += name_figures(case, "api_calls_per_reconcile")
+    is_slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.idle
+    support = Support.FIGURE if is_slow else Support.SETTING if qps else Support.NONE
+    return Candidate(_PAGE.code, weight, reason, figures, support)
 
 
 RULE = Rule(

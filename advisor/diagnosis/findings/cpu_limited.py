@@ -8,6 +8,7 @@ from advisor.diagnosis.candidates import (
     USUAL_CALLS,
     Candidate,
     estimate_request_seconds,
+    get_support,
 )
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding, warning_at_least
@@ -80,13 +81,15 @@ def _suspect(case: Case) -> Candidate | None:
     slow |= _time_is_unexplained(case) and not case.signals.external.call_seconds_mean.known
     if causes.api_slow(case) and not causes.server_sheds_load(case):
         weight = EVEN  # both make requests look slow
-    elif slow:
+    elif slow and not case.idle:
         weight = _HALF_EXPLAINED
     else:
         weight = SLIGHT if quota is not None and quota <= _SMALL_QUOTA_CORES else REMOTE
     known = f"the CPU limit is {quota:g} cores" if quota else "CPU limit and use are not known"
     reason = f"{known}, and it is not known whether the process is throttled"
-    return Candidate(_PAGE.code, weight, reason, ("process.cpu_throttled_ratio", "process.cpu_cores"))
+    return Candidate(
+        _PAGE.code, weight, reason, ("process.cpu_throttled_ratio", "process.cpu_cores"), get_support(weight)
+    )
 
 
 def _time_is_unexplained(case: Case) -> bool:

@@ -7,6 +7,7 @@ from advisor.diagnosis.candidates import (
     LONG_RECONCILE_SECONDS,
     REMOTE,
     Candidate,
+    get_support,
     name_figures,
 )
 from advisor.diagnosis.case import Case
@@ -113,12 +114,13 @@ def _suspect(case: Case) -> Candidate | None:
         weight, reason = LIKELY, "reconciles call something outside the cluster's API"
     elif any(
         controller.work_seconds_mean.at_least(LONG_RECONCILE_SECONDS)
+        or controller.reconcile_seconds_p99.at_least(LONG_RECONCILE_SECONDS)
         or controller.longest_running_seconds.at_least(LONG_RECONCILE_SECONDS)
         for controller in outside
     ):
         weight, reason = EVEN, "reconciles run for longer than requests and CPU usually explain"
     figures = ("external.call_seconds_mean", *name_figures(case, "reconcile_seconds_mean"))
-    return Candidate(_PAGE.code, weight, reason, figures)
+    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
 
 
 RULE = Rule(

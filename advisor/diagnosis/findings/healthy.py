@@ -9,6 +9,7 @@ from advisor.diagnosis.candidates import (
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Role, Rule, evidence, finding
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
     code=FindingCode.HEALTHY,
@@ -25,34 +26,64 @@ _PAGE = Page(
     ),
     thresholds=("wait_warning_seconds", "wait_target_seconds", "fewest_reconciles"),
 )
+_SELDOM_PER_SECOND = 0.05
 
 
 def _examine(case: Case) -> Finding | None:
     if not case.waiting_is_short:
         return None
-    busiest = max(case.signals.controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0))
+    controllers = case.signals.controllers
+    busiest = max(controllers, key=lambda controller: _get_work(case, controller))
+    slowest = max(controllers, key=lambda controller: controller.queue_wait_seconds_mean.or_else(-1.0))
+    failing = max(controllers, key=lambda controller: (controller.error_ratio.or_else(-1.0), controller is busiest))
+    count = sum(case.count_reconciles(controller) or 0.0 for controller in controllers) if case.is_excerpt else None
+    is_enough = (case.reconciles if count is None else count) >= case.thresholds.fewest_reconciles
+    summary = "Objects are reconciled without delay and nothing holds the operator back."
+    if case.waited_for_start(slowest) and slowest.queue_wait_seconds_mean.at_least(
+        case.thresholds.wait_warning_seconds
+    ):
+        summary += f" Those of {slowest.controller} waited only for that controller to start."
+    if count == 0.0:
+        summary = "No object waits, and no controller has had anything to do."
+    elif not failing.error_ratio.known and case.failed_ratio is None:
+        summary += " Whether reconciles fail is not known."
     return finding(
         case,
         _PAGE,
         severity=Severity.INFO,
-        confidence=Confidence.HIGH if case.reconciles >= case.thresholds.fewest_reconciles else Confidence.MEDIUM,
-        summary="Objects are reconciled without delay and nothing holds the operator back.",
+        confidence=Confidence.HIGH if is_enough else Confidence.MEDIUM,
+        summary=summary,
         shown=(
-            evidence("queue wait, mean", busiest.queue_wait_seconds_mean),
+            evidence(f"queue wait of {slowest.controller}, mean", slowest.queue_wait_seconds_mean),
             evidence(f"reconcile workers of {busiest.controller} busy", busiest.utilisation),
-            evidence("errors", busiest.error_ratio),
-            evidence("time of one reconcile, mean", busiest.work_seconds_mean),
+            evidence(f"failed reconciles of {failing.controller}", failing.error_ratio),
+            evidence(f"time of one {busiest.controller} reconcile, mean", busiest.work_seconds_mean),
         ),
     )
 
 
+def _get_work(case: Case, controller: ControllerSignals) -> tuple[float, float]:
+    """Return a controller's busy seconds, also those by its count of reconciles if no rate is known."""
+    counted = (case.count_reconciles(controller) or 0.0) * controller.work_seconds_mean.or_else(0.0)
+    return controller.busy_worker_seconds.or_else(0.0), counted
+
+
 def _suspect(case: Case) -> Candidate | None:
-    """Likely if workers are mostly idle; a known short wait makes it a finding."""
+    """Likely if workers are mostly idle or have hardly any keys; a known short wait makes it a finding."""
     main = get_main_controller(case)
-    if main is None or case.waiting_is_known or not main.utilisation.below(case.thresholds.target_utilisation):
+    if main is None or case.waiting_is_known:
         return None
-    figures = name_figures(case, "queue_wait_seconds_mean", "depth_mean")
-    return Candidate(_PAGE.code, EVEN, "reconcile workers are idle for much of the time", figures)
+    if main.utilisation.below(case.thresholds.target_utilisation):
+        reason = f"reconcile workers of {main.controller} are idle for much of the time"
+    elif case.shows_delay or case.signals.process.restarts.at_least(1.0):
+        return None
+    elif case.cannot_queue(main):
+        reason = f"{main.controller} has too few objects for one to wait for another"
+    elif 0.0 < main.reconciles_per_second.or_else(0.0) < _SELDOM_PER_SECOND and not main.work_seconds_mean.known:
+        reason = f"{main.controller} seldom has anything to do"
+    else:
+        return None
+    return Candidate(_PAGE.code, EVEN, reason, name_figures(case, "queue_wait_seconds_mean", "depth_mean"))
 
 
 RULE = Rule(

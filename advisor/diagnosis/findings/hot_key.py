@@ -1,5 +1,6 @@
 """One key takes most of the busy time, and workers cannot share it."""
 
+import math
 import shlex
 
 from advisor.diagnosis import causes
@@ -7,13 +8,14 @@ from advisor.diagnosis.candidates import (
     LIKELY,
     REMOTE,
     Candidate,
+    get_support,
     name_figures,
 )
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
-from advisor.model.signals import KeyLoad
+from advisor.model.signals import ControllerSignals, KeyLoad
 
 _PAGE = Page(
     code=FindingCode.HOT_KEY,
@@ -26,9 +28,10 @@ _PAGE = Page(
     ),
     condition=(
         "One key has most of the busy time that the log shows while no other key waits for a worker; or, without a "
-        "log, keys stay in the queue although workers are idle and one reconcile runs long."
+        "log, keys stay in the queue although workers are idle and one reconcile runs long. Or a controller's objects "
+        "are each reconciled every second or faster, for minutes and without creating anything, even if no key waits."
     ),
-    refuted_by="Other keys waiting for a worker so long that it is noticed, or many keys with similar shares.",
+    refuted_by="Other keys waiting for a worker so long that it is noticed, or many keys that each come seldom.",
     what_to_do=(
         "Find who writes to the object (managedFields name the writer) and make it write less often, split a very "
         "large worker group, or let it pass: others are not held up while workers are idle."
@@ -48,6 +51,15 @@ _PAGE = Page(
         "wait_target_seconds",
     ),
 )
+_MIN_LOOP_SECONDS = 60.0
+"""A change causes a chain of reconciles that is over within seconds."""
+_CHAIN_RECONCILES = 2.0
+"""A reconcile that writes causes another one."""
+_MANY_PODS = 10.0
+_BUSY_CORES = 2.0
+"""CPU that an operator which mostly waits for the API server does not use."""
+_MAX_CREATING_SHARE = 0.1
+"""Creations for each reconcile from which the reconciles are real work."""
 
 _SHOW_WRITERS = ("--output=yaml", "--show-managed-fields")
 
@@ -71,21 +83,78 @@ def _severity(case: Case, key: KeyLoad | None) -> Severity | None:
 
 
 def _examine(case: Case) -> Finding | None:
+    return _examine_one_key(case) or _examine_loop(case)
+
+
+def _count_keys(case: Case, controller: ControllerSignals) -> float | None:
+    return controller.distinct_keys.value or case.count_objects(controller)
+
+
+def _is_looping(case: Case, controller: ControllerSignals) -> bool:
+    """Whether keys are reconciled more often on average than any timer, failure or new object explains."""
+    limits, demand = case.thresholds, case.signals.demand
+    keys, rate = _count_keys(case, controller), controller.reconciles_per_second.or_else(0.0)
+    if not keys or case.signals.window.seconds < _MIN_LOOP_SECONDS or case.has_backlog(controller):
+        return False
+    creates = case.signals.client.post_requests_per_second.at_least(_MAX_CREATING_SHARE * rate)
+    if creates or demand.items_in_burst.known or demand.pods_created.at_least(1.0):
+        return False
+    if controller.error_ratio.at_least(limits.error_ratio):
+        return False
+    fastest = _CHAIN_RECONCILES * limits.hot_key_per_second
+    if controller.api_calls_per_reconcile.below(1.0):
+        fastest = limits.hot_key_per_second
+    elif "pod" in demand.objects and demand.objects["pod"].at_least(_MANY_PODS * keys):
+        fastest = limits.hot_key_loop_per_second  # each Pod has events of its own
+    return rate / keys >= max(fastest, _CHAIN_RECONCILES / demand.resync_seconds.or_else(math.inf))
+
+
+def _examine_loop(case: Case) -> Finding | None:
+    """Find a few objects that are reconciled without pause, although none of them has most of the time."""
+    looping = [controller for controller in case.signals.controllers if _is_looping(case, controller)]
+    if not looping:
+        return None
+    worst = max(looping, key=lambda controller: controller.reconciles_per_second.or_else(0.0))
+    keys = _count_keys(case, worst) or 1.0
+    each = format_value(worst.reconciles_per_second.or_else(0.0) / keys, "per_second")
+    return finding(
+        case,
+        _PAGE,
+        title="Objects are reconciled without pause",
+        confidence=Confidence.MEDIUM,
+        summary=(
+            f"The objects of {worst.controller} ({keys:.0f}) are reconciled {each} each on average, more often than a "
+            "timer causes. Nothing waits, but this costs CPU and API requests."
+        ),
+        shown=(
+            evidence(f"reconciles of {worst.controller}", worst.reconciles_per_second),
+            evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
+            evidence("API requests", case.signals.client.requests_per_second),
+            evidence("CPU used", case.signals.process.cpu_cores),
+        ),
+        next_steps=("find what changes in each pass, and who writes it: kubectl get KIND --watch --output yaml",),
+        subject=worst.controller,
+        lost_seconds=worst.busy_worker_seconds.or_else(0.0),
+    )
+
+
+def _examine_one_key(case: Case) -> Finding | None:
     if not case.signals.controllers or not causes.one_key_decides(case):
         return None
     key = case.hottest
     severity = _severity(case, key)
     if severity is None:
         return None
-    worst = case.longest_waiting or case.signals.controllers[0]
+    own = None if key is None else case.signals.controller(key.controller)
+    worst = case.longest_waiting or own or case.signals.controllers[0]
     shown: list[Evidence] = []
     name = ""
     if key is not None:
         name = _name(key)
+        counts = f", {key.reconciles} reconciles, {key.pods_created} Pods created" if key.name else ""
         shown.append(
             Evidence(
-                text=f"{key.controller} {name}: {key.busy_share:.0%} of the busy time, {key.reconciles} "
-                f"reconciles, {key.pods_created} Pods created",
+                text=f"{key.controller + ' ' if key.name else ''}{name}: {key.busy_share:.0%} of the busy time{counts}",
                 value=key.busy_share,
                 unit="ratio",
                 origin="operator log" if key.name else "facts file",
@@ -154,8 +223,10 @@ def _suspect(case: Case) -> Candidate | None:
     weight, reason = REMOTE, "the load of single objects is not known"
     if case.reconciles - by_timers >= least * case.signals.window.seconds and causes.foreign_writer(case):
         weight, reason = LIKELY, "reconciles come far more often than the operator writes"
+    elif case.signals.process.cpu_cores.at_least(_BUSY_CORES) and not case.shows_delay and not objects:
+        weight, reason = LIKELY, "the operator computes all the time, as it does when an object is reconciled in a loop"
     figures = name_figures(case, "hottest_key_share", "reconciles_per_second", "distinct_keys")
-    return Candidate(_PAGE.code, weight, reason, figures)
+    return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))
 
 
 RULE = Rule(

@@ -2,13 +2,11 @@
 
 from collections.abc import Sequence
 
-from advisor.diagnosis.candidates import (
-    Candidate,
-    best_questions,
-)
+from advisor.diagnosis.candidates import Candidate, Support, get_main_controller
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.questions import best_questions
 from advisor.diagnosis.rule import Decision, Page, Role, Rule, evidence, finding, warning_at_least
-from advisor.model.finding import Evidence, Finding, FindingCode
+from advisor.model.finding import Evidence, Finding, FindingCode, Severity
 
 _PAGE = Page(
     code=FindingCode.INSUFFICIENT_DATA,
@@ -16,7 +14,8 @@ _PAGE = Page(
     decisions=(Decision("Too little data", "collect more", concurrency="no number", limiter="no number"),),
     meaning=(
         "There are too few samples, or the figures fit several causes that ask for different settings. The report "
-        "names the likeliest ones and the figure that would decide between them."
+        "names those that a figure points to, and the figure that would decide between them. If no figure shows a "
+        "delay or a failure, it says what is known and what is not, and is no warning."
     ),
     condition=(
         "Fewer scrapes than rates need; no controller and no sign of a standby; or causes that are neither proven nor "
@@ -42,6 +41,8 @@ def _examine(case: Case) -> Finding | None:
         f"{case.scrapes} scrapes in all; rates need at least {case.thresholds.fewest_scrapes}"
         if not blind
         else "no controller and no work queue series was found"
+        if case.scrapes is not None
+        else "the input has no figure of any controller"
     )
     return finding(
         case,
@@ -56,25 +57,57 @@ def _examine(case: Case) -> Finding | None:
     )
 
 
-def undecided(case: Case, candidates: Sequence[Candidate]) -> Finding:
-    """Return the finding for figures that fit several causes, with the two likeliest."""
-    waits = case.longest_waiting
-    likeliest = " or ".join(candidate.code.value for candidate in candidates[:2]) or "a cause that no figure here shows"
+def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Candidate]) -> Finding:
+    """Return the finding for figures that prove no cause; only those that a figure points to are ranked."""
+    questions = best_questions(supported, case) or best_questions(possible, case)
+    signs = [
+        candidate
+        for candidate in supported
+        if candidate.support is Support.FIGURE and candidate.code is not FindingCode.HEALTHY
+    ]
+    is_harmed = case.shows_delay or bool(signs)
+    shown = [candidate for candidate in supported[:_MAX_SHOWN] if is_harmed or candidate.support is Support.SETTING]
+    names = " or ".join(candidate.code.value for candidate in shown[:2])
+    if is_harmed:
+        title = "More than one cause is possible" if len(supported) > 1 else "The cause is not proven"
+        summary = f"The figures do not decide why. Most likely: {names or 'a cause that no figure here shows'}."
+    else:
+        title, summary = (
+            "No figure shows a problem",
+            "No figure shows a delay or a failure, but too little is known to rule one out.",
+        )
+        summary += f" If the operator is slow, its settings point to {names}." if names else ""
+    if signs and signs[0].code is FindingCode.OPERATOR_FAILS:
+        title = "The operator restarts, and the data does not say why"
     return finding(
         case,
         _PAGE,
-        title="More than one cause is possible",
-        severity=warning_at_least(case.harm),
+        title=title,
+        severity=warning_at_least(case.harm) if is_harmed else Severity.INFO,
         refuses=True,
-        summary=f"The figures do not decide why. Most likely: {likeliest}.",
+        summary=summary,
         shown=(
-            *(Evidence(text=f"{candidate.code.value}: {candidate.reason}") for candidate in candidates[:_MAX_SHOWN]),
-            *((evidence("queue wait, mean", waits.queue_wait_seconds_mean),) if waits is not None else ()),
+            *(Evidence(text=f"{candidate.code.value}: {candidate.reason}") for candidate in shown),
+            *_list_known(case),
+            Evidence(text=f"not known: {'; '.join(question.text for question in questions) or 'anything else'}"),
         ),
-        next_steps=tuple(
-            f"find out {question.figure}: {question.how}" for question in best_questions(candidates, case)
-        ),
+        next_steps=tuple(f"find out {question.text} ({question.figure}): {question.how}" for question in questions),
     )
+
+
+def _list_known(case: Case) -> tuple[Evidence, ...]:
+    """Return what is known of the controller in question."""
+    main = get_main_controller(case)
+    if main is None:
+        return ()
+    known = (
+        evidence(f"queue wait of {main.controller}, mean", main.queue_wait_seconds_mean),
+        evidence(f"objects of {main.controller} waiting, mean", main.depth_mean),
+        evidence(f"reconcile workers of {main.controller} busy", main.utilisation),
+        evidence(f"time of one {main.controller} reconcile, mean", main.work_seconds_mean),
+        evidence(f"failed reconciles of {main.controller}", main.error_ratio),
+    )
+    return tuple(figure for figure in known if figure.value is not None)
 
 
 RULE = Rule(_PAGE, _examine, role=Role.ABOUT_DATA, needs_attention=False)

@@ -4,13 +4,18 @@ import math
 
 from advisor.diagnosis.candidates import (
     EVEN,
+    LIKELY,
     SLIGHT,
     Candidate,
+    Support,
+    get_support,
 )
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.formatting import format_value
 from advisor.model.policy import Policy
 
 _PAGE = Page(
@@ -36,6 +41,8 @@ _PAGE = Page(
     ),
     thresholds=("memory_used_ratio",),
 )
+_NEAR_RATIO = 0.8
+_FIGURES = ("process.oom_kills", "process.memory_bytes")
 _KEEP_WORKERS = "each busy reconcile worker needs memory of its own; raise the memory limit first"
 
 
@@ -75,17 +82,23 @@ def _examine(case: Case) -> Finding | None:
 
 def _suspect(case: Case) -> Candidate | None:
     process = case.signals.process
-    if process.oom_kills.known or (process.memory_bytes.known and process.memory_limit_bytes.known):
+    limit, used = process.memory_limit_bytes.value, process.memory_bytes.value
+    if process.oom_kills.known or (limit and used is not None and used < _NEAR_RATIO * limit):
         return None
-    if case.signals.absent_series and not case.signals.controllers:
+    if limit and used is not None:
+        weight, reason = LIKELY, f"{used / limit:.0%} of the memory limit is in use, and a peak may exceed it"
+    elif case.signals.absent_series and not case.signals.controllers:
         weight, reason = EVEN, "no controller has any series, as if the process never started to work"
     elif process.restarts.at_least(1.0):
-        weight, reason = EVEN, "the process restarted for an unknown reason"
+        weight, reason = EVEN, "a kill for memory is a common reason for restarts"
+    elif limit and limit < CHART_MEMORY_LIMIT_BYTES and case.signals.profile.is_kuberay and not case.waiting_is_known:
+        reason = f"the memory limit of {format_value(limit, 'bytes')} is below that of KubeRay's chart"
+        return Candidate(_PAGE.code, LIKELY, reason, _FIGURES, Support.SETTING)
     elif process.memory_limit_bytes.known:
         weight, reason = SLIGHT, "there is a limit, and use is not known"
     else:
         return None
-    return Candidate(_PAGE.code, weight, reason, ("process.oom_kills", "process.memory_bytes"))
+    return Candidate(_PAGE.code, weight, reason, _FIGURES, get_support(weight))
 
 
 def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdvice:

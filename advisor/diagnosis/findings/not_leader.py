@@ -6,6 +6,7 @@ from advisor.diagnosis.candidates import (
     Candidate,
 )
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Finding, FindingCode
 
@@ -58,7 +59,7 @@ def _standby(case: Case) -> Finding:
             evidence("share of the time as leader", case.signals.process.leader),
             evidence("API requests", case.signals.client.requests_per_second),
         ),
-        checks=(check("Did this instance reconcile anything?", f"{case.reconciles:.0f} reconciles"),),
+        checks=(check("Did this instance reconcile anything?", "no reconcile is counted"),),
         next_steps=("scrape every replica, or the one that holds the lease (kubectl get lease -A)",),
         refuses=True,
     )
@@ -78,6 +79,7 @@ def _losing_the_lease(case: Case) -> Finding:
             evidence("lease errors an hour", process.lease_errors_per_hour),
             evidence("lease losses in the log", case.signals.log.lease_losses),
             evidence("restarts", process.restarts),
+            evidence("time of a request, 0.99 quantile", case.signals.client.request_seconds_p99),
             evidence("out-of-memory kills", process.oom_kills),
         ),
         checks=(
@@ -88,6 +90,7 @@ def _losing_the_lease(case: Case) -> Finding:
             ),
         ),
         next_steps=(
+            READ_PREVIOUS_LOG,
             "look at API server latency and CPU throttling at the times of the restarts",
             "with one replica, leader election can be switched off",
         ),
@@ -97,6 +100,9 @@ def _losing_the_lease(case: Case) -> Finding:
 
 def _suspect(case: Case) -> Candidate | None:
     process = case.signals.process
+    if process.lease_errors_per_hour.or_else(0.0) > 0.0 and not case.waiting_is_known:
+        reason = "the operator has lost its lease, though seldom, and restarts each time"
+        return Candidate(_PAGE.code, LIKELY, reason, ("process.oom_kills", "client.request_seconds_mean"))
     if process.leader.known or not process.replicas.at_least(2.0) or case.reconciles > 0:
         return None
     weight, reason = EVEN, "only one of the replicas works"

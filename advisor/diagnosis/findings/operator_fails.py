@@ -1,5 +1,7 @@
 """The operator does not run, or cannot work."""
 
+from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, Candidate
+from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule
 from advisor.model.finding import FindingCode
 
@@ -13,7 +15,7 @@ _PAGE = Page(
     ),
     condition=(
         "The status of the operator's Pod or its log states a reason that lasts to the end of the data. A kill for "
-        "memory is `memory-limited`."
+        "memory is `memory-limited`. Restarts without a stated reason make it a possible cause."
     ),
     refuted_by="A container that has run for two minutes since its last exit, without the error in its log.",
     what_to_do="Follow the reason in the report: it quotes the message and names the next step.",
@@ -24,4 +26,21 @@ _PAGE = Page(
     ),
 )
 
-RULE = Rule(_PAGE)
+READ_PREVIOUS_LOG = "read why its last container ended: kubectl logs --previous POD, and give that log to analyze"
+
+
+def _suspect(case: Case) -> Candidate | None:
+    """Likely after restarts that neither memory, the lease nor a load explains."""
+    process = case.signals.process
+    restarts = process.restarts.or_else(0.0)
+    if not restarts or process.oom_kills.at_least(1.0) or process.lease_errors_per_hour.or_else(0.0) > 0.0:
+        return None
+    weight = EVEN if case.may_be_loaded else LIKELY
+    if restarts <= 1.0 and (case.shows_delay or case.waiting_is_short):
+        weight = REMOTE  # a rollout, or one incident that is over
+    reason = f"the operator restarted {'once' if restarts <= 1.0 else f'{restarts:.0f} times'}, for an unknown reason"
+    figures = ("process.oom_kills", "process.lease_errors_per_hour")
+    return Candidate(_PAGE.code, weight, reason, figures)
+
+
+RULE = Rule(_PAGE, excludes=(FindingCode.HEALTHY,), suspect=_suspect, causal_order=15)

@@ -7,6 +7,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Role, Rule, check, evidence, finding
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_value
 from advisor.model.policy import Policy
 
 _PAGE = Page(
@@ -22,15 +23,21 @@ _PAGE = Page(
     ),
     refuted_by="A backlog, or a peak of busy workers near the number configured.",
     what_to_do=(
-        "Lower concurrency to what the busiest observed time needs with headroom, if the observation covers a "
-        "busy time."
+        "Lower concurrency to what the busiest observed time needs with headroom. That is advised only after a long "
+        "observation that includes load, and never from saved scrapes, which show no peak."
     ),
     what_not_to_do="Do not lower it because of a quiet hour: the next rollout may need the workers.",
     rests_on=(
         "An idle worker is a goroutine that waits for a key (kubernetes-sigs/controller-runtime, "
         "`pkg/internal/controller/controller.go`): it costs nothing, and takes a key as soon as there is one."
     ),
-    thresholds=("over_provisioned_workers", "over_provisioned_ratio", "peak_of_mean", "wait_warning_seconds"),
+    thresholds=(
+        "over_provisioned_workers",
+        "over_provisioned_ratio",
+        "lowering_seconds",
+        "peak_of_mean",
+        "wait_warning_seconds",
+    ),
 )
 
 
@@ -38,7 +45,7 @@ def _examine(case: Case) -> Finding | None:
     limits = case.thresholds
     controllers = case.whole.controllers
     workers = max((controller.max_concurrent_reconciles.or_else(0.0) for controller in controllers), default=0.0)
-    if workers < limits.over_provisioned_workers or case.harm is not Severity.INFO:
+    if workers < limits.over_provisioned_workers or case.harm is not Severity.INFO or case.is_excerpt:
         return None
     peak = max(
         workers if (seen := causes.peak_workers(controller, limits)) is None else seen for controller in controllers
@@ -48,13 +55,17 @@ def _examine(case: Case) -> Finding | None:
     )
     if peak > limits.over_provisioned_ratio * workers or long_wait:
         return None
-    busiest = max(controllers, key=lambda controller: controller.busy_workers_mean.or_else(0.0))
+    largest = [controller for controller in controllers if controller.max_concurrent_reconciles.value == workers]
+    busiest = max(largest, key=lambda controller: controller.busy_workers_mean.or_else(0.0))
+    used = f"at most {math.ceil(peak)} were seen busy"
+    if not busiest.active_workers_peak.known:
+        used = f"about {math.ceil(peak)} are busy at a peak, judging by the mean"
     return finding(
         case,
         _PAGE,
         severity=Severity.INFO,
         confidence=Confidence.MEDIUM,
-        summary=f"Of {workers:.0f} reconcile workers at most {peak:.0f} were seen busy, and nothing waited for one.",
+        summary=f"Of {workers:.0f} reconcile workers {used}, and nothing waited for one.",
         shown=(
             evidence("reconcile workers", busiest.max_concurrent_reconciles),
             evidence("reconcile workers busy, peak at a scrape", busiest.active_workers_peak),
@@ -77,6 +88,11 @@ def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdv
         (causes.peak_workers(controller, case.thresholds) or 0.0 for controller in case.whole.controllers),
         default=0.0,
     )
+    limits = case.thresholds
+    reconciles = sum(controller.reconciles.or_else(0.0) for controller in case.whole.controllers)
+    if case.whole.window.seconds < limits.lowering_seconds or peak < 1.0 or reconciles < limits.fewest_reconciles:
+        needed = format_value(limits.lowering_seconds, "seconds")
+        return keep_setting(current, f"lowering it needs an observation of at least {needed} that includes load")
     value = max(policy.fewest_workers, float(math.ceil(peak * policy.lower_headroom)))
     if current is None or value >= current:
         return keep_setting(current, "the reconcile workers seen busy leave no room to lower it")

@@ -4,13 +4,16 @@ from advisor.diagnosis.candidates import (
     EVEN,
     LIKELY,
     Candidate,
+    Support,
     get_main_controller,
     name_figures,
 )
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.findings.operator_fails import READ_PREVIOUS_LOG
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.knowledge.defaults import PRIORITY_INITIAL_LIST
-from advisor.model.finding import Confidence, Finding, FindingCode
+from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_value
 from advisor.model.signals import ControllerSignals, EpisodeKind
 
 _PAGE = Page(
@@ -24,8 +27,8 @@ _PAGE = Page(
     ),
     condition=(
         "A start-up episode in which many keys wait at priority -100; restarts together with a queue that contains "
-        "nearly every object; or a periodic load (objects / period) above the rate of reconciles although no key "
-        "waits for a worker."
+        "nearly every object; a backlog although workers are partly idle, where the periodic load (objects / period) "
+        "is most of the reconciles; or a periodic load above the rate of reconciles although no key waits for a worker."
     ),
     refuted_by="Depth at priority 0, which comes from real changes.",
     what_to_do=(
@@ -47,16 +50,20 @@ _PAGE = Page(
         "wait_target_seconds",
     ),
 )
+_MIN_RESYNC_SHARE = 0.6
+"""Share of the reconciles from which the resync, and not the changes, is the load."""
+_MAX_DRAINING_UTILISATION = 0.9
+"""Busy share of the workers up to which a backlog is gone before the next resync."""
 
 
 def _examine(case: Case) -> Finding | None:
-    return _at_start(case) or _after_restart(case) or _late_period(case)
+    return _at_start(case) or _after_restart(case) or _with_each_period(case) or _late_period(case)
 
 
 def _after_restart(case: Case) -> Finding | None:
     """Find restarts together with a queue that contains nearly every object."""
     limits = case.thresholds
-    listed = [(controller, _objects_of(case, controller)) for controller in case.signals.controllers]
+    listed = [(controller, case.count_objects(controller)) for controller in case.signals.controllers]
     deep = [
         controller
         for controller, objects in listed
@@ -77,18 +84,60 @@ def _after_restart(case: Case) -> Finding | None:
             evidence(f"objects of {controller.controller} waiting, peak", controller.depth_peak),
             evidence("queue wait, mean", controller.queue_wait_seconds_mean),
         ),
-        checks=(check("Is it a load of real changes?", f"{_objects_of(case, controller):.0f} objects exist"),),
-        next_steps=("find out why the operator restarts (kubectl describe pod: last state, exit code)",),
+        checks=(check("Is it a load of real changes?", f"{case.count_objects(controller):.0f} objects exist"),),
+        next_steps=(READ_PREVIOUS_LOG,),
         subject=controller.controller,
         lost_seconds=case.backlog_key_seconds,
     )
 
 
-def _objects_of(case: Case, controller: ControllerSignals) -> float:
-    """Objects that a controller lists: its own kind where that is known, else all."""
-    objects = case.signals.demand.objects
-    own = objects.get(controller.controller)
-    return sum(count.or_else(0.0) for count in objects.values()) if own is None else own.or_else(0.0)
+def is_periodic_backlog(case: Case, controller: ControllerSignals) -> bool:
+    """Whether keys wait after each resync: it causes most reconciles, and workers get idle before the next one."""
+    period, objects = case.signals.demand.resync_seconds.value, case.count_objects(controller)
+    if not period or not objects or not case.has_backlog(controller) or case.harm_of(controller) is Severity.INFO:
+        return False
+    rate, work = controller.reconciles_per_second.value, controller.work_seconds_mean.value
+    if rate is None:
+        is_resync = controller.depth_peak.at_least(case.thresholds.initial_list_ratio * objects)
+    else:
+        is_resync = _MIN_RESYNC_SHARE * rate <= objects / period <= rate / _MIN_RESYNC_SHARE
+    busy = controller.utilisation.value
+    if busy is None and work and (workers := controller.max_concurrent_reconciles.value):
+        busy = objects / period * work / workers
+    return is_resync and busy is not None and busy < _MAX_DRAINING_UTILISATION
+
+
+def _with_each_period(case: Case) -> Finding | None:
+    """Find a backlog that returns with each resync."""
+    found = [controller for controller in case.signals.controllers if is_periodic_backlog(case, controller)]
+    if not found:
+        return None
+    worst = max(found, key=lambda controller: controller.waiting_key_seconds.or_else(0.0))
+    period = format_value(case.signals.demand.resync_seconds.or_else(0.0), "seconds")
+    return finding(
+        case,
+        _PAGE,
+        title="A backlog returns with each periodic resync",
+        severity=case.harm_of(worst),
+        confidence=Confidence.MEDIUM,
+        summary=(
+            f"Every {period} all {case.count_objects(worst):.0f} objects of {worst.controller} enter the queue without "
+            "a change, and real changes wait behind them. In between the reconcile workers are idle."
+        ),
+        shown=(
+            evidence(f"objects of {worst.controller} waiting, peak", worst.depth_peak),
+            evidence(f"queue wait of {worst.controller}, mean", worst.queue_wait_seconds_mean),
+            evidence(f"reconcile workers of {worst.controller} busy", worst.utilisation),
+            evidence(f"reconciles of {worst.controller}", worst.reconciles_per_second),
+        ),
+        checks=(check("Is it a load of real changes?", "objects / period explains the load"),),
+        next_steps=(
+            "set a longer resync period, or use a release with the priority queue, which takes real changes first",
+            "if the period has to stay, more reconcile workers shorten each backlog",
+        ),
+        subject=worst.controller,
+        lost_seconds=worst.waiting_key_seconds.or_else(0.0),
+    )
 
 
 def _late_period(case: Case) -> Finding | None:
@@ -156,7 +205,7 @@ def _at_start(case: Case) -> Finding | None:
                 "the objects waited at priority -100, which only the initial list and resyncs get",
             ),
         ),
-        next_steps=("find out why the operator restarted (kubectl describe pod: last state, exit code)",),
+        next_steps=("find out why the operator restarted: kubectl describe pod, and kubectl logs --previous",),
         subject=controller.controller,
         lost_seconds=case.backlog_key_seconds,
     )
@@ -171,8 +220,9 @@ def _suspect(case: Case) -> Candidate | None:
         reason = (
             f"{count:.0f} objects every {period:g} s are {count / period:.3g} reconciles a second without any change"
         )
-        return Candidate(_PAGE.code, EVEN, reason, name_figures(case, "reconciles_per_second", "utilisation"))
-    if case.signals.process.restarts.at_least(1.0) and not case.waiting_is_short:
+        figures = name_figures(case, "reconciles_per_second", "utilisation")
+        return Candidate(_PAGE.code, EVEN, reason, figures, Support.SETTING)
+    if case.signals.process.restarts.at_least(1.0) and not case.waiting_is_short and case.may_be_loaded:
         reason = "after a restart every object enters the queue"
         return Candidate(_PAGE.code, LIKELY, reason, name_figures(case, "depth_max"))
     return None
@@ -187,5 +237,5 @@ RULE = Rule(
     causal_order=110,
     yields_to_bottleneck=True,
     has_unrelated_waits=True,
-    keep_workers="the initial list drains by itself; judge the setting under load",
+    keep_workers="the load of a start or a resync drains by itself; judge the setting under a load of changes",
 )

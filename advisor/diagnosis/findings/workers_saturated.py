@@ -5,10 +5,12 @@ from advisor.diagnosis.candidates import (
     LIKELY,
     SLIGHT,
     Candidate,
+    Support,
     get_main_controller,
     name_figures,
 )
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.findings.resync_load import is_periodic_backlog
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Check, Evidence, Finding, FindingCode, Severity
 from advisor.model.signals import ClientSignals, ControllerSignals
@@ -68,7 +70,7 @@ def _checks(case: Case) -> tuple[Check, ...]:
         ),
         check(
             "Is much of the work done again after failures or conflicts?",
-            f"{case.failures}, {case.conflicts:.0f} conflicts",
+            f"{case.failures}, {case.conflicts_text}",
             refuted=causes.retries_dominate(case),
         ),
     )
@@ -106,6 +108,7 @@ def _lasting_backlog(case: Case, controller: ControllerSignals) -> bool:
 def _worst(case: Case) -> ControllerSignals | None:
     """Return the controller whose keys wait longest in total, among those with a noticeable wait."""
     backlogged = [controller for controller in case.signals.controllers if _lasting_backlog(case, controller)]
+    backlogged = [controller for controller in backlogged if not is_periodic_backlog(case, controller)]
     noticed = [controller for controller in backlogged if case.harm_of(controller) is not Severity.INFO]
     return max(noticed, key=lambda controller: controller.waiting_key_seconds.or_else(0.0), default=None)
 
@@ -151,18 +154,33 @@ def _suspect(case: Case) -> Candidate | None:
     main = get_main_controller(case)
     if case.waiting_is_short or (main is not None and causes.levelled_off(main, case.thresholds)):
         return None
+    if main is not None and not case.backlogged and all(map(case.cannot_queue, case.served)):
+        return None
     workers = 1.0 if main is None else main.max_concurrent_reconciles.or_else(1.0)
     weight = LIKELY * min(1.0, 4.0 / (3.0 + workers))
+    is_known = main is not None and main.max_concurrent_reconciles.known
     if case.backlogged:
         reason = "objects wait for a reconcile worker"
     elif main is not None and main.utilisation.below(case.thresholds.target_utilisation):
         weight, reason = SLIGHT, "reconcile workers are idle on average, but may be short at times"
+    elif not is_known:
+        reason = "the number of reconcile workers is not known"
     elif workers <= 1.0:
         reason = "a single reconcile worker serves all objects, one after the other"
     else:
         reason = f"{workers:.0f} reconcile workers may be too few"
     figures = name_figures(case, "queue_wait_seconds_mean", "utilisation")
-    return Candidate(_PAGE.code, weight, reason, figures)
+    # One worker is the default: it points here only beside a load, or beside another limit.
+    demand = case.signals.demand
+    limits = (case.signals.settings.qps, case.signals.settings.cpu_limit_cores)
+    has_context = any(limit.known for limit in limits) or bool(demand.objects) or demand.items_in_burst.known
+    return Candidate(
+        _PAGE.code,
+        weight,
+        reason,
+        figures,
+        Support.SETTING if is_known and has_context and weight > SLIGHT else Support.NONE,
+    )
 
 
 RULE = Rule(

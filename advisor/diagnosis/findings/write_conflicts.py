@@ -1,5 +1,7 @@
 """Writes are refused because the object has changed since it was read."""
 
+import math
+
 from advisor.diagnosis import causes
 from advisor.diagnosis.candidates import (
     EVEN,
@@ -7,6 +9,7 @@ from advisor.diagnosis.candidates import (
     REMOTE,
     SLIGHT,
     Candidate,
+    get_support,
 )
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
@@ -47,7 +50,9 @@ def _examine(case: Case) -> Finding | None:
     client, limits = case.signals.client, case.thresholds
     conflicts = case.conflicts
     counted = case.signals.log.conflicts.known or client.conflicts_per_second.known
-    if counted and conflicts < limits.fewest_errors:
+    if case.is_excerpt:  # each conflict fails a reconcile, and those are counted
+        conflicts = min(conflicts if counted else math.inf, _count_failures(case))
+    if (counted or case.is_excerpt) and conflicts < limits.fewest_errors:
         return None
     if not client.conflict_ratio.at_least(limits.conflict_ratio):
         return None
@@ -82,7 +87,7 @@ def _examine(case: Case) -> Finding | None:
                 (
                     check(
                         "Does the operator conflict with itself?",
-                        f"{case.reconciles:.0f} reconciles for {writes:.0f} writes of its own",
+                        f"{case.reconciles / max(writes, 1.0):.3g} reconciles for each write of its own",
                     ),
                 )
                 if foreign
@@ -93,7 +98,15 @@ def _examine(case: Case) -> Finding | None:
             "look at managedFields of the named objects for a second writer",
             *(("check whether two operators watch the same namespaces",) if foreign else ()),
         ),
-        lost_seconds=conflicts * mean_work,
+        lost_seconds=case.conflicts * mean_work,
+    )
+
+
+def _count_failures(case: Case) -> float:
+    """Return the most reconciles that can have failed."""
+    return sum(
+        controller.counted_reconciles.or_else(0.0) * controller.error_ratio.or_else(1.0)
+        for controller in case.signals.controllers
     )
 
 
@@ -112,7 +125,7 @@ def _suspect(case: Case) -> Candidate | None:
     reason = "how many writes are refused with 409 is not known"
     if failed is not None and least <= failed < causes.MAX_CONFLICT_RATIO:
         weight, reason = EVEN, "reconciles fail, and conflicts may be why"
-    return Candidate(_PAGE.code, weight, reason, ("client.conflict_ratio",))
+    return Candidate(_PAGE.code, weight, reason, ("client.conflict_ratio",), get_support(weight))
 
 
 RULE = Rule(

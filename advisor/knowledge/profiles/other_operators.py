@@ -15,6 +15,7 @@ FLUX: Final = Profile(
     recognised_by=Recognition(
         operators=("flux", *_FLUX_DEPLOYMENTS),
         controllers=("kustomization", "helmrelease", *_FLUX_SOURCES),
+        series=("gotk_*",),
         labels={
             "job": tuple(f"{name}*" for name in _FLUX_DEPLOYMENTS),
             "container": ("kustomize-controller",),
@@ -93,6 +94,7 @@ KUEUE: Final = Profile(
             *(f"{name}_controller" for name in (*_KUEUE_NAMES, "cohort", "resourceflavor", "admissioncheck")),
             *_KUEUE_NAMES,
         ),
+        series=("kueue_*",),
     ),
     concurrency=Knob(
         words="set for each kind in its configuration, controller.groupKindConcurrency, as Workload.kueue.x-k8s.io",
@@ -160,8 +162,8 @@ CERT_MANAGER: Final = Profile(
     docs=("cert-manager documentation, scaling cert-manager",),
     notes=(
         (
-            "It is not built on controller-runtime, and its controller exposes neither work queues nor requests of the "
-            "client (pkg/metrics/metrics.go): give facts."
+            "It is not built on controller-runtime: it counts each controller's calls and errors, but exposes neither "
+            "work queues nor requests of the client (pkg/metrics/metrics.go). Give those as facts."
         ),
         (
             "Where the API server has priority and fairness, its page on scaling sets 10000 for both QPS and Burst, so "
@@ -187,9 +189,8 @@ _WORKFLOW_QUEUES: Final = {
 }
 """Flag and default of the workers of each queue."""
 _ARGO_QUEUE: Final = (
-    "It is not built on controller-runtime but has queues of its own: what is read of work queues and of the client "
-    "means the same where it is exposed, workers and reconciles under controller-runtime's names are not there. A "
-    "store of metrics is searched by the latter, so give facts, or scrape it directly."
+    "It is not built on controller-runtime: its work queues are read, but no series has the number of workers or "
+    "failed reconciles. A store of metrics is searched by controller-runtime's series, so scrape it directly."
 )
 
 ARGO_CD: Final = Profile(
@@ -231,7 +232,9 @@ ARGO_WORKFLOWS: Final = Profile(
     name="argo-workflows",
     title="Argo Workflows",
     summary="The workflow controller of Argo Workflows.",
-    recognised_by=Recognition(operators=("argo-workflows",), controllers=tuple(_WORKFLOW_QUEUES)),
+    recognised_by=Recognition(
+        operators=("argo-workflows",), controllers=tuple(_WORKFLOW_QUEUES), series=("argo_workflows_*",)
+    ),
     concurrency=Knob(
         flags={queue: flag for queue, (flag, _) in _WORKFLOW_QUEUES.items()},
         words="each queue has workers of its own; more of them only with free CPU cores",
@@ -290,8 +293,8 @@ SPARK_OPERATOR: Final = Profile(
             "done than with 10 (Kubeflow's benchmark)."
         ),
         (
-            "Its queue has a bucket of its own, 50 a second with a burst of 500, beside the client's "
-            "(spark-operator#2186)."
+            "Its queue has a bucket of its own beside the client's: 10 a second with a burst of 100, which its chart "
+            "raises to 50 and 500 (--workqueue-ratelimiter-bucket-qps; spark-operator#2186)."
         ),
         "More replicas are standbys; more operators, split by namespace, share the work (spark-operator#2192).",
     ),

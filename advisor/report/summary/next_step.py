@@ -41,7 +41,8 @@ def make_next_step(report: Report) -> NextStep:
         return NextStep(f"{reason.fix} No operator setting helps.", reason.next_step)
     if report.ask and report.candidates:
         question = report.ask[0]
-        return NextStep(f"Find out {describe_figure(question.figure)} before you change a setting: {question.how}")
+        what = question.text or describe_figure(question.figure)
+        return NextStep(f"Find out {what} before you change a setting: {question.how}")
     if first.severity is Severity.INFO and not first.refuses:
         return NextStep("Nothing.")
     steps = list_steps(first.next_steps)

@@ -43,7 +43,7 @@ def test_repeated_lease_loss_is_a_warning_without_refusal() -> None:
     made = must_find(CODE, one)
     assert (made.severity, made.confidence, made.refuses) == (Severity.WARNING, Confidence.HIGH, False)
     assert "keeps losing its lease" in made.title
-    assert [shown.value for shown in made.evidence] == [4.0, None, 3.0, 0.0]
+    assert [shown.value for shown in made.evidence] == [4.0, None, 3.0, None, 0.0]
     assert list(checks_of(made).items()) == [(Mentions("memory"), False)]
     assert made.lost_ratio == 1.0
 

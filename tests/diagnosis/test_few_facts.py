@@ -1,0 +1,139 @@
+"""A cause is ranked only if a figure points to it, and counts are shown only if they were counted."""
+
+import re
+
+import msgspec
+import pytest
+import yaml
+
+from advisor.analysis import Options, load_facts, make_report
+from advisor.model.advice import Direction
+from advisor.model.facts import Facts
+from advisor.model.finding import Severity
+
+HEALTHY = "max_concurrent_reconciles: 4, queue_wait_seconds_mean: 0.001, reconcile_seconds_mean: 0.01, error_ratio: 0"
+QUIET = "client: {limiter_wait_seconds_mean: 0, conflict_ratio: 0}, process: {cpu_throttled_ratio: 0}"
+
+
+def analyse(text):
+    return make_report(load_facts(msgspec.convert(yaml.safe_load(f"{{{text}}}"), Facts)), Options())
+
+
+def list_candidates(report):
+    return [candidate.code.value for candidate in report.candidates]
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [
+        "",
+        "controllers: {raycluster: {}}",
+        "controllers: {raycluster: {max_concurrent_reconciles: 1}}",
+        "controllers: {raycluster: {max_concurrent_reconciles: 1, utilisation: 0.0007}}, client: {qps: 20}",
+        "controllers: {raycluster: {max_concurrent_reconciles: 1}}, client: {qps: 20}, demand: {objects: {pod: 2}}",
+    ],
+)
+def test_capacity_is_not_suspected_without_a_sign(facts):
+    report = analyse(facts)
+    assert not {"workers-saturated", "client-throttled"} & set(list_candidates(report))
+    assert report.ask
+
+
+def test_settings_alone_point_to_a_limit_without_a_warning():
+    report = analyse("controllers: {raycluster: {max_concurrent_reconciles: 1}}, client: {qps: 5}")
+    assert report.findings[0].severity is Severity.INFO
+    assert set(list_candidates(report)) == {"client-throttled", "workers-saturated"}
+
+
+def test_one_quick_object_is_healthy():
+    figures = "reconciles_per_second: 0.33, reconcile_seconds_mean: 0.001, distinct_keys: 1, error_ratio: 0"
+    assert analyse(f"controllers: {{rayjob: {{{figures}}}}}").findings[0].code == "healthy"
+
+
+@pytest.mark.parametrize("controllers", ["{}", "{raycluster: {max_concurrent_reconciles: 1}}"])
+def test_restarts_without_load_lead_to_the_previous_log(controllers):
+    report = analyse(f"controllers: {controllers}, process: {{restarts: 10}}, demand: {{objects: {{raycluster: 1}}}}")
+    assert report.findings[0].severity is Severity.WARNING
+    assert list_candidates(report) == ["operator-fails", "memory-limited"]
+    assert "kubectl logs --previous" in report.ask[0].how
+
+
+def test_repeated_restarts_are_not_healthy():
+    report = analyse(f"controllers: {{raycluster: {{{HEALTHY}}}}}, process: {{restarts: 10, oom_kills: 0}}")
+    assert "operator-fails" in list_candidates(report)
+
+
+def test_long_pending_pods_count_without_a_controller():
+    assert analyse("demand: {pods_pending: 1, pending_seconds: 1200}").findings[0].code == "bottleneck-elsewhere"
+    assert list_candidates(analyse("demand: {pods_pending: 1}")) == ["bottleneck-elsewhere"]
+
+
+@pytest.mark.parametrize(
+    ("facts", "cause"),
+    [
+        ("process: {memory_bytes: 85, memory_limit_bytes: 100}", "memory-limited"),
+        ("process: {memory_limit_bytes: 134217728}", "memory-limited"),
+        ("process: {lease_errors_per_hour: 0.02}", "not-leader"),
+        ("controllers: {a: {}}, process: {cpu_cores: 3}", "hot-key"),
+        ("controllers: {a: {reconcile_seconds_p99: 12}}", "external-call-slow"),
+        ("controllers: {a: {reconciles_per_second: 0.01}}", "healthy"),
+        ("controllers: {a: {}}, demand: {objects: {a: 1}}", "healthy"),
+        (
+            "controllers: {a: &deep {depth_mean: 50, max_concurrent_reconciles: 10}, b: *deep, c: *deep}",
+            "api-server-slow",
+        ),
+    ],
+)
+def test_single_figure_points_to_its_cause(facts, cause):
+    assert list_candidates(analyse(facts))[0] == cause
+
+
+@pytest.mark.parametrize(
+    ("figures", "demand", "code"),
+    [
+        ("distinct_keys: 4, reconciles_per_second: 12", "", "hot-key"),
+        ("reconciles_per_second: 90", "objects: {widget: 30}", "hot-key"),
+        ("distinct_keys: 4, reconciles_per_second: 5, api_calls_per_reconcile: 0", "", "hot-key"),
+        ("distinct_keys: 4, reconciles_per_second: 2", "", "healthy"),
+        ("distinct_keys: 4, reconciles_per_second: 12", "objects: {pod: 900}", "healthy"),
+        ("distinct_keys: 4, reconciles_per_second: 12", "items_in_burst: 500", "healthy"),
+        ("distinct_keys: 4, reconciles_per_second: 12", "resync_seconds: 0.4", "healthy"),
+    ],
+)
+def test_objects_reconciled_without_pause_are_a_hot_key(figures, demand, code):
+    report = analyse(f"controllers: {{widget: {{{HEALTHY}, {figures}}}}}, demand: {{{demand}}}, {QUIET}")
+    assert report.findings[0].code == code
+    assert report.advice.concurrency.direction is Direction.KEEP
+
+
+@pytest.mark.parametrize(
+    ("figures", "code"),
+    [
+        ("utilisation: 0.35, reconciles_per_second: 13.3", "resync-load"),
+        ("depth_max: 8000, reconcile_seconds_mean: 0.026", "resync-load"),
+        ("utilisation: 1, reconciles_per_second: 13.3", "workers-saturated"),
+        ("utilisation: 0.8, reconciles_per_second: 40", "workers-saturated"),
+    ],
+)
+def test_backlog_that_returns_with_each_period_is_resync_load(figures, code):
+    job = f"max_concurrent_reconciles: 1, depth_mean: 1500, error_ratio: 0, {figures}"
+    demand = "objects: {job: 8000}, resync_seconds: 600"
+    assert analyse(f"controllers: {{job: {{{job}}}}}, demand: {{{demand}}}, {QUIET}").findings[0].code == code
+
+
+@pytest.mark.parametrize(
+    "figures",
+    [
+        "error_ratio: 1.0",
+        "error_ratio: 0.6, reconciles_per_second: 4",
+        "max_concurrent_reconciles: 1, utilisation: 1, depth_mean: 25, reconciles_per_second: 4, error_ratio: 0",
+        f"{HEALTHY}, distinct_keys: 1, reconciles_per_second: 9",
+    ],
+)
+def test_facts_without_counts_give_none(figures):
+    report = analyse(f"controllers: {{raycluster: {{{figures}}}}}, {QUIET}")
+    first = report.findings[0]
+    text = " ".join((*(figure.text for figure in first.evidence), *(check.answer for check in first.checks)))
+    assert not re.search(r"of \d|\d (reconciles|conflicts|Pods)", text)
+    assert report.keys == ()
+    assert "controllers.raycluster.reconciles" not in report.figures
