@@ -1,5 +1,6 @@
-"""Loaders from before the registry of file forms."""
+"""Loaders from before the registry of file forms and the specification of a source."""
 
+import shlex
 from collections.abc import Callable, Sequence
 from copy import copy
 from pathlib import Path
@@ -17,6 +18,11 @@ from advisor.sources.forms import scrape
 from advisor.sources.forms.contents import Contents, InputFile
 from advisor.sources.log_excerpt import LogExcerpt
 from advisor.sources.pasted_metrics import SavedScrapes
+from advisor.sources.prometheus.authentication import Access
+from advisor.sources.prometheus.operators import OperatorFilter
+from advisor.sources.specs import PrometheusSpec
+
+_ACCESS_FILES = ("bearer_token_file", "password_file", "client_cert", "client_key", "ca_file")
 
 
 def read_log_excerpt(path: Path) -> LogExcerpt:
@@ -51,6 +57,31 @@ def revise_signals(observed: Observation, revise: Callable[[OperatorSignals], Op
     revised = copy(observed)
     vars(revised)["signals"] = lambda window: revise(observed.signals(window))
     return revised
+
+
+def make_store_spec(
+    url: str, access: Access, where: OperatorFilter, *, seconds: float, until: float | None
+) -> PrometheusSpec:
+    """Describe a store as a fleet file does; secrets of `access` are in files or in the URL."""
+    files = {name: getattr(access, name) for name in _ACCESS_FILES}
+    return PrometheusSpec(
+        url=url,
+        cluster=where.cluster or None,
+        cluster_label=where.cluster_label or None,
+        namespace=where.namespace or None,
+        job=where.job or None,
+        matchers=tuple(map(str, where.matchers)),
+        last=f"{seconds:.15g}s",
+        until=until,
+        user=access.user,
+        headers=dict(access.headers),
+        header_files={name: str(path.absolute()) for name, path in access.header_files.items()},
+        tenant=access.tenant,
+        token_command=shlex.join(access.token_command) or None,
+        insecure=bool(access.insecure),
+        sigv4_region=access.sigv4_region,
+        **{name: str(path.absolute()) for name, path in files.items() if path is not None},
+    )
 
 
 def _read_scrapes(paths: Sequence[Path]) -> tuple[SavedScrapes, ...]:

@@ -1,57 +1,30 @@
 """Opens the source of an operator in a fleet, and lists operators of a store."""
 
-import datetime as dt
-import shlex
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from pathlib import Path
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from advisor.analysis.loading import LoadedInput, Source, load_facts, load_source
+from advisor.analysis.loading import LoadedInput
+from advisor.analysis.source_opening import open_source
 from advisor.errors import NothingToAnalyseError
-from advisor.model.signal import Window
 from advisor.model.source_data import Setup
 from advisor.report.markup import printable
-from advisor.sources.fleet_file import FleetEntry, PrometheusSpec, ScrapeSpec, file_stem, make_access, scrape_plan
-from advisor.sources.log_time import parse_duration, to_unix_seconds
-from advisor.sources.profiles import select_profile
+from advisor.sources.fleet_file import FleetEntry, file_stem, make_access
+from advisor.sources.log_time import parse_duration
+from advisor.sources.specs import PrometheusSpec
 
 if TYPE_CHECKING:
     from advisor.knowledge.profile import Profile
-    from advisor.sources.prometheus.authentication import Access
-    from advisor.sources.prometheus.operators import Operator, OperatorFilter
+    from advisor.sources.prometheus.operators import Operator
 
-_ACCESS_FILES: Final = ("bearer_token_file", "password_file", "client_cert", "client_key", "ca_file")
 _LONGEST_NAME: Final = 190
 _NOTHING_TOLD: Final = Setup()
 
 
 def load_entry(entry: FleetEntry, now: float) -> LoadedInput:
-    """Read the source of an operator; `now` is the Unix time at which ranges end by default.
-
-    Raises:
-        InputError: the source cannot be read.
-        NothingToAnalyseError: it was read and holds nothing to analyse.
-        UnknownNameError: several operators in the store match.
-    """
-    # Each kind is imported on demand: a worker mostly needs one.
-    if entry.facts is not None:
-        from advisor.sources.facts import read_facts
-
-        return load_facts(read_facts(Path(entry.facts)), entry.profile)
-    assert isinstance(entry.args, tuple)
-    overrides = Setup(version=entry.version, args=entry.args, profile=entry.profile)
-    if entry.recording is not None:
-        from advisor.sources.recording import RecordingSource
-
-        return load_source(RecordingSource(Path(entry.recording)), overrides=overrides)
-    if entry.scrape is not None:
-        return load_source(_make_scrape_source(entry.scrape), overrides=overrides)
-    assert entry.prometheus is not None
-    with open_prometheus(entry.prometheus, now, entry.profile) as source:
-        return load_source(source, overrides=overrides)
+    """Read the source of an operator in a fleet; ``now`` and errors are those of `open_source`."""
+    return open_source(entry.to_source(), now=now)
 
 
 def get_observation_seconds(entry: FleetEntry) -> float:
@@ -59,81 +32,25 @@ def get_observation_seconds(entry: FleetEntry) -> float:
     return 0.0 if entry.scrape is None else parse_duration(entry.scrape.duration)
 
 
-def _make_scrape_source(spec: ScrapeSpec) -> Source:
-    from advisor.sources.endpoint import Access, tls_context
-    from advisor.sources.scraping import ScrapeSource
-
-    endpoints, plan = scrape_plan(spec)
-    token_file = None if spec.bearer_token_file is None else Path(spec.bearer_token_file)
-    ca_file = None if spec.ca_file is None else Path(spec.ca_file)
-    return ScrapeSource(endpoints, Access(spec.headers, token_file, tls_context(ca_file, insecure=spec.insecure)), plan)
-
-
-@contextmanager
-def open_prometheus(spec: PrometheusSpec, now: float, profile: str | None = None) -> Iterator[Source]:
-    """Open the source of one operator in a store; its connections are closed at the end.
+def find_entries(
+    spec: PrometheusSpec, overrides: Setup, now: float, *, names_excluded: bool = False
+) -> tuple[FleetEntry, ...]:
+    """Make an entry for each operator in a store; with ``names_excluded`` an error names those outside the filter.
 
     Raises:
         InputError: the store returns an error.
-        NothingToAnalyseError: there is no operator.
-        UnknownNameError: there are several.
+        NothingToAnalyseError: there is none.
     """
+    from advisor.analysis.prometheus_source import get_time_range, make_filter
     from advisor.sources.prometheus.client import PrometheusClient
-    from advisor.sources.prometheus.operators import find_operator
-    from advisor.sources.prometheus.source import PrometheusSource
+    from advisor.sources.prometheus.operators import check_filter, find_operators
 
-    assert spec.url is not None
-    span = get_time_range(spec, now)
-    with PrometheusClient(spec.url, make_access(spec)) as client:
-        yield PrometheusSource(client, find_operator(client, make_filter(spec, profile), span), span)
-
-
-def get_time_range(spec: PrometheusSpec, now: float) -> Window:
-    """Return the time range to read from a store."""
-    until = to_unix_seconds(spec.until) if isinstance(spec.until, dt.datetime) else spec.until
-    until = now if until is None else until
-    return Window(until - parse_duration(spec.last), until)
-
-
-def make_filter(spec: PrometheusSpec, profile: str | None) -> "OperatorFilter":
-    """Return the labels and the profile by which operators are found in a store."""
-    from advisor.sources.prometheus.operators import OperatorFilter
-    from advisor.sources.prometheus.promql import Matcher
-
-    chosen = select_profile(profile)
-    return OperatorFilter(
-        spec.cluster or "",
-        spec.cluster_label or "",
-        spec.namespace or "",
-        spec.job or "",
-        tuple(map(Matcher.parse, spec.matchers)),
-        None if chosen is None else chosen.profile,
-    )
-
-
-def make_store_spec(
-    url: str, access: "Access", where: "OperatorFilter", *, seconds: float, until: float | None
-) -> PrometheusSpec:
-    """Describe a store as a fleet file does; secrets of `access` are in files or in the URL."""
-    files = {name: getattr(access, name) for name in _ACCESS_FILES}
-    return PrometheusSpec(
-        url=url,
-        cluster=where.cluster or None,
-        cluster_label=where.cluster_label or None,
-        namespace=where.namespace or None,
-        job=where.job or None,
-        matchers=tuple(map(str, where.matchers)),
-        last=f"{seconds:.15g}s",
-        until=until,
-        user=access.user,
-        headers=dict(access.headers),
-        header_files={name: str(path.absolute()) for name, path in access.header_files.items()},
-        tenant=access.tenant,
-        token_command=shlex.join(access.token_command) or None,
-        insecure=bool(access.insecure),
-        sigv4_region=access.sigv4_region,
-        **{name: str(path.absolute()) for name, path in files.items() if path is not None},
-    )
+    where, span = make_filter(spec, overrides.profile), get_time_range(spec, now)
+    with PrometheusClient(spec.url or "", make_access(spec)) as client:
+        found = find_operators(client, where, span)
+        if not found and names_excluded:
+            check_filter(client, where, span)
+    return make_entries(found, spec, narrowed=where.narrows, overrides=overrides, profile=where.profile)
 
 
 def make_entries(

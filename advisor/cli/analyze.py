@@ -8,16 +8,18 @@ from typing import Any
 import click
 
 from advisor.analysis import Options, make_report, override
+from advisor.analysis.source_opening import open_source
 from advisor.cli.entry import FOUND
+from advisor.cli.first_answer import FirstAnswerPrinter
 from advisor.cli.fleet_options import FleetOptions, fleet_options
-from advisor.cli.input_options import InputOptions, input_options, load_input, override_options
+from advisor.cli.input_options import StderrReporter, input_options, require_input
 from advisor.cli.option_types import option_group, output_option
 from advisor.cli.output import delayed_progress, show_document
 from advisor.model.finding import Severity
 from advisor.model.report import Report
-from advisor.model.source_data import Setup
 from advisor.report.renderers import FORMS, render
 from advisor.report.report_document import make_report_document
+from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +69,6 @@ output_options = option_group(
 
 @click.command()
 @input_options
-@override_options
 @fleet_options
 @output_options
 @click.option(
@@ -95,8 +96,7 @@ output_options = option_group(
 )
 def analyze(
     *,
-    given: InputOptions,
-    overrides: Setup,
+    given: SourceSpec,
     fleet: FleetOptions | None,
     output: ReportOutput,
     explain_queries: bool,
@@ -109,9 +109,11 @@ def analyze(
     Each FILE is recognised by its content: a recording, a scrape, a log or facts. - is standard input.
     """
     if explain_queries:
-        if given.prometheus is None:
+        if not isinstance(given.live, PrometheusSpec):
             raise click.UsageError("--explain-queries belongs to --prometheus URL.")
-        click.echo(given.prometheus.explain_queries(), nl=False)
+        from advisor.cli import prometheus_request
+
+        click.echo(prometheus_request.explain_queries(given.live), nl=False)
         return 0
     options = override(Options(), assignments)
     if patched is not None:
@@ -119,11 +121,11 @@ def analyze(
     if fleet is not None:
         from advisor.cli.fleet_command import FleetRequest, list_entries, run_fleet
 
-        return run_fleet(
-            FleetRequest(list_entries(fleet, given, overrides), output.file, output.form, options, fleet, fail_on)
-        )
+        return run_fleet(FleetRequest(list_entries(fleet, given), output.file, output.form, options, fleet, fail_on))
+    require_input(given)
+    answer = FirstAnswerPrinter(options, isinstance(given.live, KubernetesSpec) and given.live.seconds is None)
     with delayed_progress("reading") as progress:
-        loaded = load_input(given, progress, overrides, lambda first: make_report(first, options))
+        loaded = open_source(given, StderrReporter(progress), answer=answer)
         report = make_report(loaded, options)
     if patched is None or output.file is not None:
         output.show(report)

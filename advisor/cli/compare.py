@@ -8,7 +8,8 @@ import msgspec
 from advisor.analysis import Options, make_report, override
 from advisor.analysis.comparison import compare_reports
 from advisor.analysis.loading import Progress
-from advisor.cli.input_options import InputOptions, load_input, profile_option
+from advisor.analysis.source_opening import open_source
+from advisor.cli.input_options import StderrReporter, profile_option
 from advisor.cli.option_types import output_option
 from advisor.cli.output import delayed_progress, show_document
 from advisor.errors import InputFormatError, InputNotFoundError
@@ -18,6 +19,7 @@ from advisor.model.source_data import Setup
 from advisor.report.comparison_document import make_comparison_document
 from advisor.report.json_report import format_json
 from advisor.sources.forms import FileSpec
+from advisor.sources.specs import SourceSpec
 from advisor.sources.text_stream import plain_text
 
 WORSE = 1
@@ -70,7 +72,7 @@ def load_report(path: Path, options: Options, progress: Progress, overrides: Set
         return _read_report(path)
     is_facts = path.suffix in (".yaml", ".yml") and not path.is_dir()
     files = (FileSpec(path, "facts" if is_facts else "recording"),)
-    return make_report(load_input(InputOptions(files=files), progress, overrides), options)
+    return make_report(open_source(SourceSpec(None, files, overrides), StderrReporter(progress)), options)
 
 
 def _read_report(path: Path) -> Report:

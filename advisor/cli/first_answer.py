@@ -1,13 +1,39 @@
 """The few lines that an observation of a cluster prints after its first seconds."""
 
+from dataclasses import dataclass
 from typing import Final
 
+import click
+
+from advisor.analysis import LoadedInput, Options, make_report
 from advisor.diagnosis.engine import rule_for
 from advisor.model.formatting import format_names
 from advisor.model.report import Report
 from advisor.report.markup import printable
 
 _MAX_MESSAGE_CHARACTERS: Final = 400
+
+
+@dataclass(slots=True)
+class FirstAnswerPrinter:
+    """Prints the first answer once, and decides whether the observation ends."""
+
+    options: Options
+    may_end_early: bool
+    has_answered: bool = False
+
+    def __call__(self, loaded: LoadedInput, is_complete: bool, /) -> bool:
+        """Return whether the observation ends here."""
+        report = make_report(loaded, self.options)
+        if report.is_certain and is_complete and self.may_end_early:
+            click.echo(
+                "the cause is certain, so the observation ends here; --for DURATION observes for longer", err=True
+            )
+            return True
+        if not self.has_answered:
+            click.echo(format_first_answer(report, is_complete=is_complete), err=True)
+        self.has_answered = True
+        return False
 
 
 def format_first_answer(report: Report, *, is_complete: bool) -> str:

@@ -1,5 +1,6 @@
 """Analyses many operators: ``analyze --fleet`` and ``analyze --prometheus URL --all``."""
 
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -8,18 +9,17 @@ from typing import Final
 import click
 
 from advisor.analysis.fleet import FleetInterruptedError, FleetPlan, analyse_fleet
-from advisor.analysis.fleet_sources import make_entries
+from advisor.analysis.fleet_sources import find_entries
 from advisor.analysis.options import Options
 from advisor.cli.entry import FOUND, INTERRUPTED
 from advisor.cli.fleet_options import FleetOptions
-from advisor.cli.input_options import InputOptions
 from advisor.cli.output import delayed_progress, show_document
 from advisor.engines.base import get_engine
 from advisor.model.finding import Severity
 from advisor.model.fleet import Fleet
-from advisor.model.source_data import Setup
 from advisor.report.report_wording import format_utc
 from advisor.sources.fleet_file import FleetEntry, read_fleet
+from advisor.sources.specs import PrometheusSpec, SourceSpec
 
 ALL_FAILED: Final = 3
 """Exit code where no operator could be analysed."""
@@ -38,23 +38,17 @@ class FleetRequest:
     fail_on: str | None = None
 
 
-def list_entries(how: FleetOptions, given: InputOptions, overrides: Setup) -> tuple[FleetEntry, ...]:
+def list_entries(how: FleetOptions, given: SourceSpec) -> tuple[FleetEntry, ...]:
     """List the operators of a fleet file, or of a store."""
     if how.file is not None:
-        if given != InputOptions() or overrides != Setup():
+        if given != SourceSpec():
             raise click.UsageError(
                 "A fleet file says itself where its operators are: --fleet FILE goes without an input."
             )
         return read_fleet(how.file)
-    if given.prometheus is None:
+    if not isinstance(given.live, PrometheusSpec):
         raise click.UsageError("--all belongs to --prometheus URL.")
-    given.check()
-    request = given.prometheus.with_profile(overrides.profile)
-    with request.client() as client:
-        operators = request.operators(client)
-    return make_entries(
-        operators, request.spec(), narrowed=request.where.narrows, overrides=overrides, profile=request.where.profile
-    )
+    return find_entries(given.live, given.overrides, time.time(), names_excluded=True)
 
 
 def run_fleet(request: FleetRequest) -> int:

@@ -1,15 +1,12 @@
-"""Options that select an input and describe the operator, and how each input is read."""
+"""Options that select an input and describe the operator; together they are a `SourceSpec`."""
 
 import shlex
 from collections.abc import Callable
-from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
 
-from advisor.analysis import LoadedInput, load_source
-from advisor.analysis.file_loading import add_files, load_files
 from advisor.analysis.loading import Progress
 from advisor.cli.entry import KUBECTL_PLUGIN
 from advisor.cli.option_types import (
@@ -22,19 +19,12 @@ from advisor.cli.option_types import (
     take_given,
 )
 from advisor.model.source_data import Setup
-from advisor.sources.forms import FileSpec, open_files
+from advisor.sources.forms import FileSpec
 from advisor.sources.profiles import AUTO
-
-if TYPE_CHECKING:
-    from advisor.cli.kubernetes_request import KubernetesRequest
-    from advisor.cli.prometheus_request import PrometheusRequest
-    from advisor.cli.scrape_request import ScrapeRequest
-    from advisor.model.report import Report
-    from advisor.sources.endpoint import Access, Endpoint
+from advisor.sources.specs import KubernetesSpec, LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec
 
 _PATH: Final = click.Path(path_type=Path)
 _FILE: Final = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
-_NO_OVERRIDES: Final = Setup()
 _SHARED: Final = ("headers", "bearer_token_file", "ca_file", "insecure")
 """Options of --scrape that --prometheus and --sidecar use as well."""
 
@@ -53,8 +43,8 @@ class StderrReporter:
 _SCRAPE: Final = ("seconds", "interval", *_SHARED)
 
 
-def _take_scrape(values: dict[str, Any]) -> "ScrapeRequest | None":
-    """Build the scrape request."""
+def _take_scrape(values: dict[str, Any]) -> ScrapeSpec | None:
+    """Build the specification of a scrape."""
     given = take_given(values, "urls", _SCRAPE, "--scrape URL")
     if given is None:
         return None
@@ -116,8 +106,8 @@ def take_shared(values: dict[str, Any]) -> dict[str, Any]:
     return shared
 
 
-def _take_prometheus(values: dict[str, Any]) -> "PrometheusRequest | None":
-    """Build the request to a Prometheus."""
+def _take_prometheus(values: dict[str, Any]) -> PrometheusSpec | None:
+    """Build the specification of a Prometheus."""
     given = take_given(values, "url", _PROMETHEUS, "--prometheus URL")
     if given is None:
         return None
@@ -164,27 +154,19 @@ prometheus_options = option_group(
 """Adds the argument ``prometheus``, None without ``--prometheus``; outside of ``scrape_options``."""
 
 
-@dataclass(frozen=True, slots=True)
-class SidecarRequest:
-    """The address of a sidecar, and credentials for it."""
-
-    sidecar: "Endpoint"
-    access: "Access"
-
-
-def _take_sidecar(values: dict[str, Any]) -> SidecarRequest | None:
-    """Build the request to a sidecar."""
+def _take_sidecar(values: dict[str, Any]) -> SidecarSpec | None:
+    """Build the specification of a sidecar."""
     url = values.pop("sidecar_url")
     if url is None:
         return None
-    from advisor.cli.scrape_request import make_access
+    from advisor.cli.scrape_request import check_access
     from advisor.sources.sidecar import parse_sidecar_url
 
     try:
-        sidecar = parse_sidecar_url(url)
+        parse_sidecar_url(url)
     except ValueError as error:
         raise click.UsageError(f"--sidecar: {url}: {error}.") from None
-    return SidecarRequest(sidecar, make_access(**take_shared(values)))
+    return SidecarSpec(url=url, **check_access(**take_shared(values)))
 
 
 sidecar_options = option_group(
@@ -203,19 +185,24 @@ sidecar_options = option_group(
 """Adds the argument ``sidecar``, None without ``--sidecar``; outside of ``scrape_options``."""
 
 
-def _take_kubernetes(values: dict[str, Any]) -> "KubernetesRequest | None":
-    """Build the request to observe an operator through the API server."""
+def _take_kubernetes(values: dict[str, Any]) -> KubernetesSpec | None:
+    """Build the specification of an operator behind the API server."""
     given = {name: values.pop(name) for name in ("use_kubernetes", "kubeconfig", "context", "operator")}
     is_plugin = click.get_current_context().find_root().info_name == KUBECTL_PLUGIN
     if not given.pop("use_kubernetes") and not (is_plugin and not has_input()):
         reject_stray_options(given, "--kubernetes")
         return None
-    from advisor.cli.kubernetes_request import make_request
+    from advisor.analysis.cluster_source import make_plan
 
     # These three also belong to --prometheus and --scrape, which must not ask for their address then.
     shared = {name: values[name] for name in ("namespace", "seconds", "interval")}
     values.update(dict.fromkeys(shared))
-    return make_request(**given, **shared)
+    spec = KubernetesSpec(**given | shared | {"kubeconfig": given["kubeconfig"] and str(given["kubeconfig"])})
+    try:
+        make_plan(spec)
+    except ValueError as error:
+        raise click.UsageError(f"--for and --interval: {error}.") from None
+    return spec
 
 
 kubernetes_options = option_group(
@@ -235,32 +222,6 @@ kubernetes_options = option_group(
     _take_kubernetes,
 )
 """Adds the argument ``kubernetes``; outside of ``prometheus_options`` and ``scrape_options``."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class InputOptions:
-    """The selected inputs: one, or several that complement each other."""
-
-    files: tuple[FileSpec, ...] = ()
-    scrape: "ScrapeRequest | None" = None
-    prometheus: "PrometheusRequest | None" = None
-    sidecar: SidecarRequest | None = None
-    kubernetes: "KubernetesRequest | None" = None
-
-    def check(self) -> None:
-        """Reject a missing input, or several that cannot be combined."""
-        has_recording = any(file.form == "recording" for file in self.files)
-        sampled = sum(map(bool, (self.kubernetes, self.scrape, self.prometheus, self.sidecar, has_recording)))
-        if sampled > 1 or not (sampled or self.files):
-            raise click.UsageError(
-                "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, or files (- for standard "
-                "input). Facts and logs also go with another input."
-            )
-
-    @property
-    def is_live(self) -> bool:
-        """Whether the input is read over the network."""
-        return any((self.kubernetes, self.scrape, self.prometheus, self.sidecar))
 
 
 def _file_option(form: str, metavar: str, help: str) -> Callable[[Command], Command]:
@@ -294,24 +255,6 @@ _file_options = option_group(
 )
 
 
-def _take_inputs(*names: str) -> Callable[[dict[str, Any]], InputOptions]:
-    return lambda values: InputOptions(**{name: values.pop(name) for name in names})
-
-
-input_options = option_group(
-    "given",
-    (kubernetes_options, _file_options, sidecar_options, prometheus_options, scrape_options),
-    _take_inputs(*(field.name for field in fields(InputOptions))),
-)
-"""Adds all inputs as the argument ``given``."""
-
-live_options = option_group(
-    "given",
-    (kubernetes_options, prometheus_options, scrape_options),
-    _take_inputs("scrape", "prometheus", "kubernetes"),
-)
-"""Adds the inputs that ``record`` reads as the argument ``given``."""
-
 profile_option = click.option(
     "--profile",
     default=AUTO,
@@ -344,40 +287,35 @@ override_options = option_group(
 )
 """Adds the argument ``overrides``."""
 
-
-def load_input(
-    given: InputOptions,
-    progress: Progress,
-    overrides: Setup = _NO_OVERRIDES,
-    analyse: "Callable[[LoadedInput], Report] | None" = None,
-) -> LoadedInput:
-    """Read the selected inputs; with ``analyse``, an observation of a cluster gives a first answer."""
-    given.check()
-    with open_files(given.files) as contents:
-        if not given.is_live:
-            return load_files(contents, overrides, progress)
-        for note in contents.list_notes():  # before minutes of observing
-            click.echo(f"{note.where}: {note.message}", err=True)
-        if given.kubernetes is not None:
-            loaded = given.kubernetes.load(overrides, StderrReporter(progress), analyse)
-        else:
-            loaded = _load_live(given, progress, overrides)
-        return add_files(loaded, contents, overrides, progress)
+GIVE_ONE_INPUT: Final = (
+    "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, or files (- for standard input). "
+    "Facts and logs also go with another input."
+)
 
 
-def _load_live(given: InputOptions, progress: Progress, overrides: Setup) -> LoadedInput:
-    if given.prometheus is not None:
-        prometheus = given.prometheus.with_profile(overrides.profile)
-        with prometheus.client() as client:
-            return load_source(prometheus.source(client, progress), progress, overrides)
-    if given.scrape is not None:
-        from advisor.sources.scraping import ScrapeSource
+def _source_options(conflict: str, *inputs: Callable[[Command], Command]) -> Callable[[Command], Command]:
+    """Return a decorator that adds inputs and overrides as the argument ``given``, which may name no input."""
 
-        scrape = given.scrape
-        source = ScrapeSource(scrape.endpoints, scrape.access, scrape.plan, reporter=StderrReporter(progress))
-        return load_source(source, progress, overrides)
-    from advisor.sources.sidecar import SidecarSource
+    def take(values: dict[str, Any]) -> SourceSpec:
+        kinds = [spec.kind for spec in LiveSpec.__subclasses__()]
+        live = [spec for kind in kinds if (spec := values.pop(kind, None)) is not None]
+        files = values.pop("files", ())
+        if len(live) + any(file.form == "recording" for file in files) > 1:
+            raise click.UsageError(conflict)
+        return SourceSpec(next(iter(live), None), files, values.pop("overrides"))
 
-    assert given.sidecar is not None
-    with SidecarSource(given.sidecar.sidecar, given.sidecar.access) as sidecar:
-        return load_source(sidecar, progress, overrides)
+    return option_group("given", (*inputs, override_options), take)
+
+
+input_options = _source_options(
+    GIVE_ONE_INPUT, kubernetes_options, _file_options, sidecar_options, prometheus_options, scrape_options
+)
+GIVE_LIVE_INPUT: Final = "Give --kubernetes, --scrape URL or --prometheus URL."
+live_options = _source_options(GIVE_LIVE_INPUT, kubernetes_options, prometheus_options, scrape_options)
+"""The inputs that ``record`` reads."""
+
+
+def require_input(given: SourceSpec) -> None:
+    """Reject options that name no input."""
+    if given.live is None and not given.files:
+        raise click.UsageError(GIVE_ONE_INPUT)

@@ -24,10 +24,10 @@ from advisor.model.report import Report
 from advisor.signals.series_names import SELECTION
 from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.exposition_parser import Exposition
-from advisor.sources.fleet_file import ScrapeSpec
 from advisor.sources.scraping import Clock
+from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from advisor.store.store import Store
-from advisor.web.configuration.operators import OperatorSpec, SidecarSpec
+from advisor.web.configuration.operators import OperatorSpec
 from advisor.web.configuration.settings import Config, load_config
 from advisor.web.history import SampleHistory, StoreSink
 from advisor.web.scheduling.targets import AnalysisContext, OperatorTarget

@@ -1,8 +1,6 @@
 """The command ``mcp``: serves read-only tools to an agent."""
 
-import time
 from collections.abc import Mapping
-from dataclasses import replace
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -12,12 +10,13 @@ import click
 
 from advisor.analysis import Options, override
 from advisor.analysis.loading import ignore_progress
+from advisor.analysis.source_opening import open_source
 from advisor.cli.fleet_options import FleetOptions
-from advisor.cli.input_options import InputOptions, input_options, load_input, override_options, take_shared
+from advisor.cli.input_options import StderrReporter, input_options, require_input, take_shared
 from advisor.cli.option_types import option_group, select_input
 from advisor.errors import SettingsError, make_install_hint
-from advisor.model.signal import Window
 from advisor.model.source_data import Setup
+from advisor.sources.specs import PrometheusSpec, ScrapeSpec, SourceSpec
 
 if TYPE_CHECKING:
     from advisor.mcp.local_operators import Source
@@ -32,15 +31,16 @@ def _take_service(values: dict[str, Any]) -> "CallTool | None":
     if url is None:
         return None
     _require_sdk()
-    from advisor.cli.scrape_request import make_access
+    from advisor.cli.scrape_request import check_access
     from advisor.mcp.service_client import call_service
     from advisor.sources.endpoint import Endpoint
+    from advisor.sources.fleet_file import make_scrape_access
 
     try:
         endpoint = Endpoint.parse(f"{url.rstrip('/').removesuffix('/mcp')}/mcp")
     except ValueError as error:
         raise click.UsageError(f"--service: {error}.") from None
-    return partial(call_service, endpoint.url, make_access(**take_shared(values)))
+    return partial(call_service, endpoint.url, make_scrape_access(ScrapeSpec(**check_access(**take_shared(values)))))
 
 
 _service_option = option_group(
@@ -57,7 +57,6 @@ _service_option = option_group(
 @click.command()
 @_service_option
 @input_options
-@override_options
 @click.option("--fleet", type=_PATH, metavar="FILE", callback=select_input, help="A fleet file: many operators.")
 @click.option("--before", type=_PATH, help="A recording, facts file or JSON report from before a change.")
 @click.option("--set", "assignments", multiple=True, metavar="SECTION.NAME=VALUE", help="As for analyze.")
@@ -66,8 +65,7 @@ _service_option = option_group(
 def mcp(
     *,
     service: "CallTool | None",
-    given: InputOptions,
-    overrides: Setup,
+    given: SourceSpec,
     fleet: Path | None,
     before: Path | None,
     assignments: tuple[str, ...],
@@ -81,7 +79,7 @@ def mcp(
     if arguments and (tool is None or not all("=" in one for one in arguments)):
         raise click.UsageError("Write --call TOOL --with NAME=VALUE.")
     _check_inputs(given, fleet, has_service=service is not None)
-    if (service or fleet) and (before or overrides != Setup()):
+    if (service or fleet) and (before or given.overrides != Setup()):
         raise click.UsageError("--before, --version, --args and --profile do not go with --service or --fleet.")
     if service and assignments:
         raise click.UsageError("--set does not go with --service.")
@@ -92,9 +90,11 @@ def mcp(
 
     options = override(Options(), assignments)
     operators = LocalOperators(
-        partial(_find_sources, given, overrides, fleet),
+        partial(_find_sources, given, fleet),
         options,
-        before=load_report(before, options, ignore_progress, Setup(profile=overrides.profile)) if before else None,
+        before=load_report(before, options, ignore_progress, Setup(profile=given.overrides.profile))
+        if before
+        else None,
         wait_seconds=WAIT_SECONDS if tool is None else None,
     )
     call = service or partial(call_tool, operators)
@@ -115,23 +115,19 @@ def _require_sdk() -> None:
         raise SettingsError(f"the MCP server needs its SDK: {error}", hint=make_install_hint("mcp")) from error
 
 
-def _check_inputs(given: InputOptions, fleet: Path | None, *, has_service: bool) -> None:
+def _check_inputs(given: SourceSpec, fleet: Path | None, *, has_service: bool) -> None:
     if not has_service and fleet is None:
-        given.check()
-    elif given != InputOptions() or (has_service and fleet):
+        require_input(given)
+    elif given.live or given.files or (has_service and fleet):
         raise click.UsageError("--service and --fleet each go without another input.")
     for path in (file.path.absolute() for file in given.files if not file.is_stored):
         raise click.UsageError(f"{path} is no file or folder; pipes cannot be read again for each call.")
 
 
-def _find_sources(given: InputOptions, overrides: Setup, fleet: Path | None) -> Mapping[str, "Source"]:
+def _find_sources(given: SourceSpec, fleet: Path | None) -> Mapping[str, "Source"]:
     """Return the configured operators by name, as of now."""
     from advisor.cli.fleet_command import list_entries
 
-    store = given.prometheus
-    if store is not None and not store.has_end:
-        now = time.time()
-        given = replace(given, prometheus=replace(store, span=Window(now - store.span.seconds, now)))
-    if fleet is not None or (store is not None and not given.files):
-        return {one.name: one for one in list_entries(FleetOptions(fleet), given, overrides)}
-    return {"operator": partial(load_input, given, ignore_progress, overrides)}
+    if fleet is not None or (isinstance(given.live, PrometheusSpec) and not given.files):
+        return {entry.name: entry for entry in list_entries(FleetOptions(fleet), given)}
+    return {"operator": partial(open_source, given, StderrReporter(ignore_progress))}

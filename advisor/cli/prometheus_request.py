@@ -1,103 +1,51 @@
-"""Requests to a Prometheus, built from the options; imported only if they are used."""
+"""The specification of a Prometheus, built from the options; imported only if they are used."""
 
 import datetime as dt
-import shlex
 import time
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 import click
 
-from advisor.analysis.fleet_sources import make_store_spec
+from advisor.analysis.prometheus_source import get_time_range, make_filter
 from advisor.errors import AdvisorError
-from advisor.model.signal import Window
 from advisor.signals.series_names import SELECTION
-from advisor.sources.fleet_file import PrometheusSpec
+from advisor.sources.fleet_file import make_access
 from advisor.sources.log_time import to_unix_seconds
-from advisor.sources.profiles import select_profile
 from advisor.sources.prometheus.authentication import Access
-from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.operators import (
-    Operator,
-    OperatorFilter,
-    check_filter,
-    find_operator,
-    find_operators,
-)
+from advisor.sources.prometheus.operators import Operator
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.prometheus.query_plan import PlannedQuery, plan_queries
-from advisor.sources.prometheus.source import USUAL_INTERVAL, PrometheusSource
+from advisor.sources.prometheus.source import USUAL_INTERVAL
+from advisor.sources.specs import PrometheusSpec
 
 DEFAULT_SECONDS = 6 * 3600.0
-_ACCESS = (
-    *("bearer_token_file", "user", "password_file", "tenant", "client_cert", "client_key", "ca_file", "insecure"),
-    "sigv4_region",
-)
-"""Options that are passed on as they are."""
 
 
-@dataclass(frozen=True, slots=True)
-class PrometheusRequest:
-    """A store, credentials for it, and the operators and time range to read."""
-
-    url: str
-    access: Access
-    where: OperatorFilter
-    span: Window
-    has_end: bool = False
-    """Whether the end was given; it is now otherwise."""
-
-    def with_profile(self, profile: str | None) -> "PrometheusRequest":
-        """Return the request for operators of a profile, given by name or file."""
-        chosen = select_profile(profile)
-        return self if chosen is None else replace(self, where=replace(self.where, profile=chosen.profile))
-
-    def client(self) -> PrometheusClient:
-        """Return a client; it sends nothing yet."""
-        return PrometheusClient(self.url, self.access)
-
-    def operators(self, client: PrometheusClient) -> tuple[Operator, ...]:
-        """Find all operators; a NothingToAnalyseError if the options exclude all that there are."""
-        found = find_operators(client, self.where, self.span)
-        if not found:
-            check_filter(client, self.where, self.span)
-        return found
-
-    def source(self, client: PrometheusClient, progress: Callable[[str], None]) -> PrometheusSource:
-        """Find the operator and return it as a source."""
-        progress("looking for the operator")
-        return PrometheusSource(client, find_operator(client, self.where, self.span), self.span, progress)
-
-    def spec(self) -> PrometheusSpec:
-        """Return the store as an entry of a fleet file."""
-        until = self.span.end if self.has_end else None
-        return make_store_spec(self.url, self.access, self.where, seconds=self.span.seconds, until=until)
-
-    def explain_queries(self) -> str:
-        """Describe the queries for one operator, without sending any."""
-        where = self.where
-        operator = Operator(where.cluster, where.namespace, where.job, where.cluster_label, further=where.matchers)
-        notes = (
-            f"Assumed: one scrape in {USUAL_INTERVAL:.0f} s. Queries for the operator and its Pods come first.",
-            "[...]: the busiest times, known after the queries before.",
-            "One more compares copies of the series, where an HA pair wrote them.",
-        )
-        return describe_queries(list(plan_queries(operator, SELECTION, self.span, USUAL_INTERVAL)), notes)
+def make_request(given: Mapping[str, Any]) -> PrometheusSpec:
+    """Build the specification from the option values, which have the names of its fields."""
+    fields = dict(given)
+    fields |= {name: str(path.absolute()) for name, path in given.items() if isinstance(path, Path)}
+    fields |= {"last": f"{given['last'] or DEFAULT_SECONDS:.15g}s", "matchers": tuple(map(_matcher, given["matchers"]))}
+    try:
+        spec = PrometheusSpec(**fields | {"headers": dict(map(Access.header, given["headers"]))})
+        make_access(spec)
+    except (AdvisorError, ValueError) as error:
+        raise click.UsageError(f"{error}.") from None
+    return spec
 
 
-def make_request(given: Mapping[str, Any]) -> PrometheusRequest:
-    """Build the request from the option values."""
-    until = time.time() if given["until"] is None else given["until"]
-    where = OperatorFilter(
-        given["cluster"] or "",
-        given["cluster_label"] or "",
-        given["namespace"] or "",
-        given["job"] or "",
-        tuple(map(_matcher, given["matchers"])),
+def explain_queries(spec: PrometheusSpec) -> str:
+    """Describe the queries for one operator, without sending any."""
+    where, span = make_filter(spec, None), get_time_range(spec, time.time())
+    operator = Operator(where.cluster, where.namespace, where.job, where.cluster_label, further=where.matchers)
+    notes = (
+        f"Assumed: one scrape in {USUAL_INTERVAL:.0f} s. Queries for the operator and its Pods come first.",
+        "[...]: the busiest times, known after the queries before.",
+        "One more compares copies of the series, where an HA pair wrote them.",
     )
-    span = Window(until - (given["last"] or DEFAULT_SECONDS), until)
-    return PrometheusRequest(given["url"], _access(given), where, span, has_end=given["until"] is not None)
+    return describe_queries(list(plan_queries(operator, SELECTION, span, USUAL_INTERVAL)), notes)
 
 
 def parse_time(text: str) -> float:
@@ -108,22 +56,11 @@ def parse_time(text: str) -> float:
         return to_unix_seconds(dt.datetime.fromisoformat(text))
 
 
-def _matcher(text: str) -> Matcher:
+def _matcher(text: str) -> str:
     try:
-        return Matcher.parse(text)
+        return str(Matcher.parse(text))
     except ValueError as error:
         raise click.UsageError(f"--match: {error}.") from None
-
-
-def _access(given: Mapping[str, Any]) -> Access:
-    try:
-        return Access(
-            headers=dict(map(Access.header, given["headers"])),
-            token_command=tuple(shlex.split(given["token_command"] or "")),
-            **{name: given[name] for name in _ACCESS},
-        )
-    except (AdvisorError, ValueError) as error:
-        raise click.UsageError(f"{error}.") from None
 
 
 def describe_queries(queries: Sequence[PlannedQuery], notes: Sequence[str]) -> str:

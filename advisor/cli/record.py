@@ -1,25 +1,24 @@
 """The command ``record``: writes a recording that ``analyze --recording`` reads."""
 
 import shlex
+import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
 from advisor.analysis.loading import Progress
-from advisor.cli.input_options import InputOptions, StderrReporter, live_options, override_options
+from advisor.cli.input_options import GIVE_LIVE_INPUT, StderrReporter, live_options
 from advisor.cli.output import delayed_progress
 from advisor.knowledge.profiles import get_profile
-from advisor.model.source_data import ReadNote, Setup
+from advisor.model.source_data import ReadNote
 from advisor.signals.series_names import SELECTION
+from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.profiles import select_profile
 from advisor.sources.pseudonyms import Pseudonyms
 from advisor.sources.recorder import Recorder, RecordingDetails
 from advisor.sources.scraping import Clock, Scraping
-
-if TYPE_CHECKING:
-    from advisor.cli.prometheus_request import PrometheusRequest
+from advisor.sources.specs import KubernetesSpec, PrometheusSpec, ScrapeSpec, SourceSpec
 
 _FILE = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
 
@@ -29,7 +28,6 @@ _FILE = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
 @click.option("--out", type=click.Path(path_type=Path), required=True, metavar="DIR", help="A new or empty folder.")
 @click.option("--log", type=_FILE, metavar="FILE", help="The operator's log, copied when the scraping is over.")
 @click.option("--objects", type=_FILE, metavar="FILE", help="Object changes as JSON lines, copied likewise.")
-@override_options
 @click.option("--all-series", is_flag=True, help="Keep every series, not only those that an analysis reads.")
 @click.option(
     "--pseudonyms",
@@ -38,11 +36,10 @@ _FILE = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
 )
 def record(
     *,
-    given: InputOptions,
+    given: SourceSpec,
     out: Path,
     log: Path | None,
     objects: Path | None,
-    overrides: Setup,
     all_series: bool,
     pseudonyms: bool,
 ) -> None:
@@ -51,8 +48,9 @@ def record(
     --kubernetes and --scrape record from now on; Ctrl-C ends it early, and what was recorded is kept. --prometheus
     records what a store already has.
     """
-    if sum(map(bool, (given.scrape, given.prometheus, given.kubernetes))) != 1:
-        raise click.UsageError("Give --kubernetes, --scrape URL or --prometheus URL.")
+    spec, overrides = given.live, given.overrides
+    if spec is None:
+        raise click.UsageError(GIVE_LIVE_INPUT)
     # Only built-in profiles are named: a profile's file may be missing where the recording is read.
     chosen = select_profile(overrides.profile)
     profile = None if chosen is None or get_profile(chosen.profile.name) != chosen.profile else chosen.profile.name
@@ -61,23 +59,22 @@ def record(
     selection = None if all_series else SELECTION
     notes: Sequence[ReadNote]
     with delayed_progress("recording") as progress:
-        if given.kubernetes is not None:
-            with given.kubernetes.open(overrides, StderrReporter(progress), selection) as live:
+        if isinstance(spec, KubernetesSpec):
+            from advisor.analysis.cluster_source import make_plan, open_cluster
+
+            with open_cluster(spec, overrides, StderrReporter(progress), selection) as live:
                 recorder = Recorder(out, details, names)
-                notes = recorder.record(live, given.kubernetes.plan, lambda: live.details).notes
-        elif given.scrape is not None:
+                notes = recorder.record(live, make_plan(spec), lambda: live.details).notes
+        elif isinstance(spec, ScrapeSpec):
+            (endpoints, plan), access = scrape_plan(spec), make_scrape_access(spec)
             recorder = Recorder(out, details, names)
-            scrape, reporter = given.scrape, StderrReporter(progress)
-            scraping = Scraping(
-                scrape.endpoints, scrape.access, scrape.plan, selection, reporter=reporter, clock=Clock()
-            )
-            notes = recorder.record(scraping, scrape.plan).notes
+            scraping = Scraping(endpoints, access, plan, selection, reporter=StderrReporter(progress), clock=Clock())
+            notes = recorder.record(scraping, plan).notes
         else:
-            assert given.prometheus is not None
+            assert isinstance(spec, PrometheusSpec)
             recorder = Recorder(out, details, names)
             try:
-                store = given.prometheus.with_profile(overrides.profile)
-                notes = _from_store(store, recorder, progress, all_series=all_series)
+                notes = _from_store(spec, overrides.profile, recorder, progress, all_series=all_series)
             except BaseException:  # also Ctrl-C: a store is recorded whole or not at all
                 recorder.withdraw()
                 raise
@@ -87,13 +84,16 @@ def record(
 
 
 def _from_store(
-    prometheus: "PrometheusRequest", recorder: Recorder, progress: Progress, *, all_series: bool
+    spec: PrometheusSpec, profile: str | None, recorder: Recorder, progress: Progress, *, all_series: bool
 ) -> Sequence[ReadNote]:
     """Read the store's samples."""
     if all_series:
         raise click.UsageError("--all-series belongs to --scrape: of a store, what an analysis reads is taken.")
-    with prometheus.client() as client:
-        source = prometheus.source(client, progress)
+    from advisor.analysis.prometheus_source import get_time_range, open_prometheus
+
+    now = time.time()
+    with open_prometheus(spec, now, profile, progress) as source:
         store = source.series(SELECTION)
-    recorder.keep(store, source.setup().version, prometheus.span.start, prometheus.span.end)
+    span = get_time_range(spec, now)
+    recorder.keep(store, source.setup().version, span.start, span.end)
     return source.notes

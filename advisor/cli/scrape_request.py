@@ -1,64 +1,45 @@
-"""Requests to scrape an operator, built from the options; imported only if they are used."""
+"""The specification of a scrape, built from the options; imported only if they are used."""
 
-from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import click
 
-from advisor.sources.endpoint import Access, Endpoint, ScrapeFailedError, tls_context
+from advisor.sources.endpoint import Access, Endpoint, ScrapeFailedError
+from advisor.sources.fleet_file import scrape_plan
 from advisor.sources.http_url import suggest_url
-from advisor.sources.scraping import ScrapePlan, distinguish_endpoints
-
-_DEFAULT_SECONDS = 300.0
-_DEFAULT_INTERVAL = 2.0
+from advisor.sources.scraping import distinguish_endpoints
+from advisor.sources.specs import ScrapeSpec
 
 
-@dataclass(frozen=True, slots=True)
-class ScrapeRequest:
-    """Endpoints to scrape, credentials, duration and interval."""
-
-    endpoints: tuple[Endpoint, ...]
-    access: Access
-    plan: ScrapePlan
-
-
-def make_request(
-    *,
-    urls: tuple[str, ...],
-    seconds: float | None,
-    interval: float | None,
-    headers: tuple[str, ...],
-    bearer_token_file: Path | None,
-    ca_file: Path | None,
-    insecure: bool,
-) -> ScrapeRequest:
-    """Build the request from the option values."""
+def make_request(*, urls: tuple[str, ...], seconds: float | None, interval: float | None, **shared: Any) -> ScrapeSpec:
+    """Build the specification from the option values."""
     try:
-        endpoints = distinguish_endpoints([_endpoint(url) for url in urls])
+        distinguish_endpoints([_endpoint(url) for url in urls])
     except ValueError as error:
         raise click.UsageError(f"--scrape: {error}.") from None
+    times = {name: f"{value:.15g}s" for name, value in (("duration", seconds), ("interval", interval)) if value}
+    spec = ScrapeSpec(urls=urls, **check_access(**shared) | times)
     try:
-        plan = ScrapePlan(seconds or _DEFAULT_SECONDS, interval or _DEFAULT_INTERVAL)
+        scrape_plan(spec)
     except ValueError as error:
         raise click.UsageError(f"--for and --interval: {error}.") from None
-    access = make_access(headers=headers, bearer_token_file=bearer_token_file, ca_file=ca_file, insecure=insecure)
-    return ScrapeRequest(endpoints, access, plan)
+    return spec
 
 
-def make_access(
+def check_access(
     *, headers: tuple[str, ...], bearer_token_file: Path | None, ca_file: Path | None, insecure: bool
-) -> Access:
-    """Build credentials from the options."""
+) -> dict[str, Any]:
+    """Check the options for credentials, and return them as fields of a specification."""
     try:
-        given_headers = dict(map(Access.header, headers))
+        parsed = dict(map(Access.header, headers))
+        Access(parsed, bearer_token_file).all_headers()
     except ValueError as error:
         raise click.UsageError(f"--header: {error}.") from None
-    access = Access(given_headers, bearer_token_file, tls_context(ca_file, insecure=insecure))
-    try:
-        access.all_headers()
     except ScrapeFailedError as error:
         raise click.UsageError(f"--bearer-token-file: {error}.") from None
-    return access
+    files = {"bearer_token_file": bearer_token_file, "ca_file": ca_file}
+    return {"headers": parsed, "insecure": insecure} | {name: str(path) for name, path in files.items() if path}
 
 
 def _endpoint(url: str) -> Endpoint:

@@ -9,16 +9,17 @@ import click
 
 from advisor.analysis.loading import Progress
 from advisor.analysis.options import Options
+from advisor.analysis.source_opening import open_source
 from advisor.cli.entry import INTERRUPTED
-from advisor.cli.input_options import InputOptions, load_input, override_options, scrape_options
+from advisor.cli.input_options import StderrReporter, override_options, scrape_options
 from advisor.cli.option_types import NumberRange, option_group, output_option
 from advisor.cli.output import delayed_progress, show_document
 from advisor.model.source_data import Setup
 from advisor.sources.forms import FileSpec
+from advisor.sources.specs import ScrapeSpec, SourceSpec
 
 if TYPE_CHECKING:
     from advisor.analysis.loading import LoadedInput
-    from advisor.cli.scrape_request import ScrapeRequest
     from advisor.whatif.scenario import Scenario
 
 _PATH = click.Path(path_type=Path)
@@ -30,7 +31,7 @@ class WhatIfInputs:
     """Where load and request times come from."""
 
     recordings: tuple[Path, ...]
-    scrape: "ScrapeRequest | None"
+    scrape: ScrapeSpec | None
     workload: Path | None
     facts: Path | None
     overrides: Setup
@@ -65,11 +66,13 @@ class WhatIfInputs:
     def _load(self, progress: Progress) -> list[tuple[str, "LoadedInput"]]:
         """Read the observed or stated operators, each with a name."""
         if self.facts is not None:
-            given = InputOptions(files=(FileSpec(self.facts, "facts"),))
-            return [(self.facts.name, load_input(given, progress, self.overrides))]
+            facts = SourceSpec(None, (FileSpec(self.facts, "facts"),), self.overrides)
+            return [(self.facts.name, open_source(facts, StderrReporter(progress)))]
         if self.scrape is not None:
-            loaded = load_input(InputOptions(scrape=self.scrape), progress, self.overrides)
-            return [(self.scrape.endpoints[0].url, loaded)]
+            from advisor.sources.endpoint import Endpoint
+
+            loaded = open_source(SourceSpec(self.scrape, (), self.overrides), StderrReporter(progress))
+            return [(Endpoint.parse(self.scrape.urls[0]).url, loaded)]
         from advisor.analysis.loading import load_source
         from advisor.sources.recording import RecordingSource
 

@@ -4,21 +4,17 @@ import shlex
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Final
 
 import click
 
 from advisor.cli.inject import read_manifest
-from advisor.cli.input_options import InputOptions
 from advisor.errors import SettingsError
 from advisor.file_patch.checkout import Checkout
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.report import Report
 from advisor.report.atomic_write import write_whole
 from advisor.report.patch_summary import render_patch_summary
-
-_SELECTING: Final = ("cluster", "cluster_label", "namespace", "job", "matchers", "tenant", "context", "operator")
-"""Options that the summary repeats. It is published, so it has no addresses and no credentials."""
+from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 
 
 def open_checkout(path: Path) -> Checkout:
@@ -30,7 +26,7 @@ def write_patch(
     path: Path,
     report: Report,
     args: tuple[str, ...],
-    given: InputOptions,
+    given: SourceSpec,
     saved: Path | None,
     placement: Placement = UNKNOWN_PLACEMENT,
 ) -> str:
@@ -48,12 +44,12 @@ def write_patch(
     return render_patch_summary(report, edits, [f"kuberay-advisor {one}" for one in _list_checks(report, given, saved)])
 
 
-def _list_checks(report: Report, given: InputOptions, saved: Path | None) -> Iterator[str]:
+def _list_checks(report: Report, given: SourceSpec, saved: Path | None) -> Iterator[str]:
     """Yield the commands that compare the operator before and after the change."""
     files = [file.path for file in given.files if file.form != "log"]
-    before = saved or (files[0] if len(files) == 1 and not given.is_live and files[0].exists() else None)
+    before = saved or (files[0] if len(files) == 1 and given.live is None and files[0].exists() else None)
     analyze = " ".join(("analyze", *_list_input_words(report, given), "--output json"))
-    if given.prometheus is not None:
+    if isinstance(given.live, PrometheusSpec):
         # Prometheus still has the samples when a pipeline's files are gone.
         before, until = None, datetime.fromtimestamp(report.source.window.end, UTC)
         yield f"{analyze} --out before.json --until {until:%Y-%m-%dT%H:%M:%SZ}"
@@ -63,14 +59,15 @@ def _list_checks(report: Report, given: InputOptions, saved: Path | None) -> Ite
     yield f"compare {shlex.quote(str(before or 'before.json'))} after.json --fail-on-worse"
 
 
-def _list_input_words(report: Report, given: InputOptions) -> Iterator[str]:
+def _list_input_words(report: Report, given: SourceSpec) -> Iterator[str]:
     """Yield the options that read the same operator again; in place of files, the cluster."""
-    if given.prometheus is not None:
-        window = report.source.window
-        yield f'--prometheus "$PROMETHEUS_URL" --last {window.end - window.start:.0f}s'
+    live = given.live or KubernetesSpec()
+    if isinstance(live, PrometheusSpec):
+        yield f'--prometheus "$PROMETHEUS_URL" --last {report.source.window.seconds:.0f}s'
     else:
-        yield '--scrape "$URL"' if given.scrape else '--sidecar "$URL"' if given.sidecar else "--kubernetes"
+        yield "--kubernetes" if isinstance(live, KubernetesSpec) else f'--{live.kind} "$URL"'
+    # The summary is published, so it has no addresses and no credentials.
     context = click.get_current_context()
     for option in context.command.params:
-        if option.name in _SELECTING and (value := context.params[option.name]):
+        if option.name in live.selectors and (value := context.params[option.name]):
             yield from (f"{option.opts[0]} {shlex.quote(one)}" for one in (value if option.multiple else [value]))

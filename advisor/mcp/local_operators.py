@@ -12,7 +12,8 @@ import msgspec
 from advisor.analysis import LoadedInput, Options, make_report
 from advisor.analysis.comparison import compare_reports
 from advisor.analysis.fleet import summarise_report
-from advisor.analysis.fleet_sources import get_time_range, load_entry
+from advisor.analysis.fleet_sources import load_entry
+from advisor.analysis.prometheus_source import get_time_range
 from advisor.analysis.setting_changes import ChangeRules, find_changes
 from advisor.engines.local import LocalEngine
 from advisor.errors import AdvisorError, NothingToAnalyseError

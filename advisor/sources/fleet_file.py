@@ -3,7 +3,6 @@
 All errors in the file itself are reported before any source is read.
 """
 
-import datetime as dt
 import shlex
 from collections.abc import Callable
 from hashlib import sha256
@@ -15,69 +14,26 @@ import msgspec
 from msgspec import Meta
 
 from advisor.errors import AdvisorError
+from advisor.model.source_data import Setup
 from advisor.sources.endpoint import Access as ScrapeAccess
-from advisor.sources.endpoint import Endpoint
+from advisor.sources.endpoint import Endpoint, tls_context
+from advisor.sources.forms import FileSpec
 from advisor.sources.log_time import parse_duration
 from advisor.sources.profiles import check_profile, make_profile_absolute
 from advisor.sources.prometheus.authentication import Access, Address
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.scraping import ScrapePlan, distinguish_endpoints
+from advisor.sources.specs import LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text
 from advisor.sources.strict_yaml import YamlFormat, add_place
 from advisor.sources.user_text import is_printable
 
 SCHEMA: Final = "kuberay-advisor/fleet/v1"
 
-Text = Annotated[str, Meta(min_length=1, max_length=4096)]
 Name = Annotated[str, Meta(min_length=1, max_length=200)]
 
 
 class _Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Part of a fleet file, which rejects unknown keys."""
-
-
-class PrometheusSpec(_Part, frozen=True, kw_only=True):
-    """An operator in a Prometheus-compatible store: URL, labels, time range, authentication."""
-
-    url: Text | None = None
-    cluster: Text | None = None
-    cluster_label: Text | None = None
-    namespace: Text | None = None
-    job: Text | None = None
-    matchers: tuple[Text, ...] = ()
-    last: Text = "6h"
-    until: dt.datetime | float | None = None
-    bearer_token_file: Text | None = None
-    user: Text | None = None
-    password_file: Text | None = None
-    headers: dict[Text, str] = {}
-    header_files: dict[Text, Text] = {}
-    tenant: Text | None = None
-    token_command: Text | None = None
-    client_cert: Text | None = None
-    client_key: Text | None = None
-    ca_file: Text | None = None
-    insecure: bool = False
-    sigv4_region: Text | None = None
-
-    def __repr__(self) -> str:
-        """Hide the fields, as the URL and headers may contain secrets."""
-        return f"{type(self).__name__}(...)"
-
-
-class ScrapeSpec(_Part, frozen=True, kw_only=True):
-    """The operator's ``/metrics``, with one URL for each replica."""
-
-    urls: tuple[Text, ...] = ()
-    duration: Text = msgspec.field(name="for", default="5m")
-    interval: Text = "2s"
-    headers: dict[Text, str] = {}
-    bearer_token_file: Text | None = None
-    ca_file: Text | None = None
-    insecure: bool = False
-
-    def __repr__(self) -> str:
-        """Hide the fields, as headers may contain secrets."""
-        return f"{type(self).__name__}(...)"
 
 
 class DefaultsSpec(_Part, frozen=True, kw_only=True):
@@ -104,6 +60,13 @@ class FleetEntry(_Part, frozen=True, kw_only=True):
     version: Text | None = None
     args: Text | tuple[str, ...] = ()
     profile: Text | None = None
+
+    def to_source(self) -> SourceSpec:
+        """Return what to read, of a checked entry."""
+        assert isinstance(self.args, tuple)
+        files = tuple(FileSpec(Path(path), form) for form in ("recording", "facts") if (path := getattr(self, form)))
+        overrides = Setup(version=self.version, args=self.args, profile=self.profile)
+        return SourceSpec(self.prometheus or self.scrape, files, overrides)
 
 
 class FleetSpec(_Part, frozen=True, kw_only=True):
@@ -185,15 +148,17 @@ def _resolve_paths(entry: FleetEntry, folder: Path) -> FleetEntry:
     }
     if entry.profile is not None:
         changed["profile"] = make_profile_absolute(entry.profile, folder)
-    for kind in ("prometheus", "scrape"):
-        source = getattr(entry, kind)
-        if source is not None:
-            named = {name: getattr(source, name, None) for name in _FILES}
-            files: dict[str, Any] = {name: str(folder / path) for name, path in named.items() if path is not None}
-            if kind == "prometheus":
-                files["header_files"] = {name: str(folder / path) for name, path in source.header_files.items()}
-            changed[kind] = msgspec.structs.replace(source, **files)
+    live = entry.prometheus, entry.scrape
+    changed |= {spec.kind: resolve_files(spec, folder) for spec in live if spec is not None}
     return msgspec.structs.replace(entry, **changed)
+
+
+def resolve_files(spec: LiveSpec, folder: Path) -> LiveSpec:
+    """Make the paths of a source's credentials absolute."""
+    files: dict[str, Any] = {name: str(folder / path) for name in _FILES if (path := getattr(spec, name, None))}
+    if isinstance(spec, PrometheusSpec):
+        files["header_files"] = {name: str(folder / path) for name, path in spec.header_files.items()}
+    return msgspec.structs.replace(spec, **files)
 
 
 def check_entry(entry: FleetEntry) -> FleetEntry:
@@ -253,6 +218,12 @@ def make_access(spec: PrometheusSpec) -> Access:
         sigv4_region=spec.sigv4_region,
         **files,
     )
+
+
+def make_scrape_access(spec: ScrapeSpec | SidecarSpec) -> ScrapeAccess:
+    """Build the authentication for an operator or a sidecar; an InputNotFoundError if the CA file is unusable."""
+    token_file, ca_file = (None if path is None else Path(path) for path in (spec.bearer_token_file, spec.ca_file))
+    return ScrapeAccess(spec.headers, token_file, tls_context(ca_file, insecure=spec.insecure))
 
 
 def scrape_plan(spec: ScrapeSpec) -> tuple[tuple[Endpoint, ...], ScrapePlan]:

@@ -6,19 +6,18 @@ from typing import Self
 
 import pytest
 
+from advisor._legacy.loading import make_store_spec
+from advisor.analysis import prometheus_source
 from advisor.analysis.fleet_sources import (
     get_observation_seconds,
     load_entry,
     make_entries,
-    make_store_spec,
-    open_prometheus,
 )
+from advisor.analysis.prometheus_source import open_prometheus
 from advisor.errors import InputNotFoundError, NothingToAnalyseError
 from advisor.model.signal import Window
 from advisor.model.source_data import Setup
 from advisor.sources.fleet_file import FleetEntry, PrometheusSpec, ScrapeSpec, check_entry, file_stem, make_access
-from advisor.sources.prometheus import client as client_module
-from advisor.sources.prometheus import operators as discovery_module
 from advisor.sources.prometheus import source as source_module
 from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.operators import Operator, OperatorFilter
@@ -85,8 +84,8 @@ def test_store_client_gets_the_spec_and_is_closed_afterwards(
         found.append((client, where, span))
         return RAY
 
-    monkeypatch.setattr(client_module, "PrometheusClient", Asked)
-    monkeypatch.setattr(discovery_module, "find_operator", find)
+    monkeypatch.setattr(prometheus_source, "PrometheusClient", Asked)
+    monkeypatch.setattr(prometheus_source, "find_operator", find)
     spec = PrometheusSpec(
         url=STORE, cluster="eu", namespace="ray", matchers=('env="prod"',), last="10m", until=until, tenant="t"
     )
@@ -104,8 +103,8 @@ def test_store_entry_without_samples_is_nothing_to_analyse(monkeypatch: pytest.M
     def empty(self: PrometheusSource, selection: object) -> object:
         raise NothingToAnalyseError("no samples", where="here")
 
-    monkeypatch.setattr(client_module, "PrometheusClient", Asked)
-    monkeypatch.setattr(discovery_module, "find_operator", lambda *_: RAY)
+    monkeypatch.setattr(prometheus_source, "PrometheusClient", Asked)
+    monkeypatch.setattr(prometheus_source, "find_operator", lambda *_: RAY)
     monkeypatch.setattr(source_module.PrometheusSource, "series", empty)
     with pytest.raises(NothingToAnalyseError, match="here: no samples"):
         load_entry(FleetEntry(name="a", prometheus=PrometheusSpec(url=STORE)), 0.0)

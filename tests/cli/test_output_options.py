@@ -166,11 +166,11 @@ INTERRUPTED = f"""
 import time
 from advisor.cli import analyze, main, output
 output._PATIENCE_SECONDS = 0.0
-def slow(given, progress, *_):
-    progress("reading metrics")
+def slow(given, reporter, **_):
+    reporter.update("reading metrics")
     time.sleep(30)
 import sys
-sys.modules["advisor.cli.analyze"].load_input = slow
+sys.modules["advisor.cli.analyze"].open_source = slow
 main(["analyze", "--recording", "{EXAMPLE}"])
 """
 

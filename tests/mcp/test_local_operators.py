@@ -7,14 +7,13 @@ from functools import cache, partial
 import pytest
 
 from advisor.analysis import Options, load_source
-from advisor.analysis.fleet_sources import get_time_range, make_store_spec
+from advisor.analysis.prometheus_source import get_time_range
+from advisor.cli.prometheus_request import make_request
 from advisor.errors import InputError
 from advisor.mcp.local_operators import KEEP_SECONDS, LocalOperators
 from advisor.mcp.operators import ToolCallError
 from advisor.mcp.tools import call_tool
 from advisor.report.report_wording import format_utc
-from advisor.sources.prometheus.authentication import Access
-from advisor.sources.prometheus.operators import OperatorFilter
 from advisor.sources.recording import RecordingSource
 from tests.mcp.clients import RECORDINGS, SATURATED
 from tests.prometheusserver.fixtures import system_prometheus_of
@@ -95,5 +94,5 @@ def test_a_large_fleet_is_listed_in_part_and_says_so(tmp_path, capsys):
 
 
 def test_a_time_range_of_weeks_reaches_the_store_whole():
-    spec = make_store_spec("http://store.example", Access(), OperatorFilter(), seconds=14 * 86_400.0, until=None)
+    spec = make_request({"url": "http://store.example", "last": 14 * 86_400.0, "matchers": (), "headers": ()})
     assert get_time_range(spec, 2e9).seconds == 14 * 86_400.0

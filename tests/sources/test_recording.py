@@ -195,7 +195,16 @@ class TestSetup:
         assert source.setup() == msgspec.convert(KNOWN, Setup)
         assert source.notes == []
         place = {"namespace", "deployment", "container"}
-        assert set(Setup.__struct_fields__) == {"version", "args", "start", "end", "profile", "configuration", *place}
+        assert set(Setup.__struct_fields__) == {
+            "version",
+            "args",
+            "start",
+            "end",
+            "profile",
+            "configuration",
+            *place,
+            "has_live_log",
+        }
 
     @pytest.mark.parametrize(
         ("member", "value"), [("version", 7), ("args", "--qps=5"), ("args", ["x", 5]), ("start", "10"), ("end", [])]

@@ -7,35 +7,21 @@ from typing import Any, Final
 import msgspec
 
 from advisor.errors import SettingsError, nearest
+from advisor.model.source_data import Setup
 from advisor.sources.endpoint import Access
-from advisor.sources.fleet_file import FleetEntry, Name, PrometheusSpec, ScrapeSpec, Text, check_entry, file_stem
+from advisor.sources.fleet_file import FleetEntry, Name, check_entry, file_stem, resolve_files
 from advisor.sources.log_time import parse_duration
 from advisor.sources.profiles import make_profile_absolute
 from advisor.sources.sidecar import parse_sidecar_url
+from advisor.sources.specs import PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text
 from advisor.sources.strict_yaml import add_place, explain_message, reject_invalid_values
 
 DEFAULTS: Final = "defaults"
-_FILES: Final = ("bearer_token_file", "password_file", "client_cert", "client_key", "ca_file")
 _MASK: Final = "***"
 _MOST_OPERATORS: Final = 10_000
 _STAND_IN: Final = "http://localhost:1"
 _SHORTEST_SECONDS, _LONGEST_SECONDS = 1.0, 600.0
 """Bounds of a sidecar's scrape interval."""
-
-
-class SidecarSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A sidecar of the advisor: URL, scrape interval and credentials."""
-
-    url: Text
-    interval: Text = "15s"
-    headers: dict[Text, str] = {}
-    bearer_token_file: Text | None = None
-    ca_file: Text | None = None
-    insecure: bool = False
-
-    def __repr__(self) -> str:
-        """Hide the fields, because headers may hold secrets."""
-        return f"{type(self).__name__}(...)"
 
 
 _TABLES: Final[dict[str, type[msgspec.Struct]]] = {
@@ -66,6 +52,13 @@ class OperatorSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
     def kind(self) -> str:
         """Return the kind of its source, one of `KINDS`."""
         return next(kind for kind in KINDS if getattr(self, kind) is not None)
+
+    def to_source(self) -> SourceSpec:
+        """Return what to read, of a parsed operator."""
+        assert isinstance(self.args, tuple)
+        return SourceSpec(
+            getattr(self, self.kind), (), Setup(version=self.version, args=self.args, profile=self.profile)
+        )
 
     def entry(self) -> FleetEntry:
         """Return the operator, if it is no sidecar, as an entry of a fleet file."""
@@ -190,16 +183,7 @@ def _check_sidecar(spec: SidecarSpec) -> None:
 
 def _resolve_paths(spec: OperatorSpec, folder: Path) -> OperatorSpec:
     """Return the operator with absolute paths."""
-    changed: dict[str, Any] = {}
-    for kind in KINDS:
-        source = getattr(spec, kind)
-        if source is None:
-            continue
-        named = {name: getattr(source, name, None) for name in _FILES}
-        files: dict[str, Any] = {name: str(folder / path) for name, path in named.items() if path is not None}
-        if isinstance(source, PrometheusSpec):
-            files["header_files"] = {name: str(folder / path) for name, path in source.header_files.items()}
-        changed[kind] = msgspec.structs.replace(source, **files)
+    changed: dict[str, Any] = {kind: resolve_files(live, folder) for kind in KINDS if (live := getattr(spec, kind))}
     if spec.profile is not None:
         changed["profile"] = make_profile_absolute(spec.profile, folder)
     return msgspec.structs.replace(spec, **changed)

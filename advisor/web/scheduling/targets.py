@@ -9,31 +9,28 @@ import threading
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
-from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import Final, NamedTuple, Protocol
 
 from advisor.analysis import LoadedInput, Options, load_source, make_report
-from advisor.analysis.fleet_sources import get_observation_seconds, load_entry, make_entries, make_filter
+from advisor.analysis.fleet_sources import find_entries, get_observation_seconds
 from advisor.analysis.loading import Source
+from advisor.analysis.source_opening import open_source
 from advisor.engines.base import Outcome
 from advisor.engines.local import LocalEngine
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
 from advisor.model.report import Report
 from advisor.model.signal import Window
-from advisor.model.source_data import Setup
 from advisor.report.report_wording import format_utc
 from advisor.signals.series_names import SIDECAR_SELECTION
-from advisor.sources.endpoint import Access, tls_context
-from advisor.sources.fleet_file import ScrapeSpec, make_access, scrape_plan
+from advisor.sources.fleet_file import make_scrape_access, scrape_plan
 from advisor.sources.log_time import parse_duration
-from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.operators import find_operators
 from advisor.sources.scraping import Clock
-from advisor.sources.sidecar import SidecarSource, get_metrics_url, parse_sidecar_url
+from advisor.sources.sidecar import get_metrics_url, parse_sidecar_url
+from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from advisor.store.errors import StoreWriteError
 from advisor.store.store import Store
-from advisor.web.configuration.operators import OperatorSpec, SidecarSpec
+from advisor.web.configuration.operators import OperatorSpec
 from advisor.web.configuration.settings import ScheduleSettings
 from advisor.web.history import SampleHistory
 from advisor.web.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
@@ -74,11 +71,7 @@ RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
 
 def analyse_task(task: AnalysisTask) -> AnalysisResult:
     """Analyse one operator from its own source."""
-    spec = task.spec
-    if spec.sidecar is None:
-        return _analyse(load_entry(spec.entry(), task.now), spec, task.options)
-    with SidecarSource(parse_sidecar_url(spec.sidecar.url), _make_scrape_access(spec.sidecar)) as source:
-        return _analyse(load_source(source, overrides=_get_overrides(spec)), spec, task.options)
+    return _analyse(open_source(task.spec.to_source(), now=task.now), task.spec, task.options)
 
 
 def _analyse(
@@ -92,17 +85,6 @@ def _analyse(
         return AnalysisResult(report, encode_snapshot(take_snapshot(spec.name, loaded)))
     except NothingToAnalyseError as error:
         return AnalysisResult(report, None, error.message)
-
-
-def _get_overrides(spec: OperatorSpec) -> Setup:
-    assert isinstance(spec.args, tuple)
-    return Setup(version=spec.version, args=spec.args, profile=spec.profile)
-
-
-def _make_scrape_access(spec: ScrapeSpec | SidecarSpec) -> Access:
-    token_file = None if spec.bearer_token_file is None else Path(spec.bearer_token_file)
-    ca_file = None if spec.ca_file is None else Path(spec.ca_file)
-    return Access(spec.headers, token_file, tls_context(ca_file, insecure=spec.insecure))
 
 
 def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) -> AnalysisResult:
@@ -199,7 +181,7 @@ class OperatorTarget:
             found = context.run(AnalysisTask(self.spec, now, context.options), self._seconds, stop)
         else:
             source = self.history.source(self.name, Window(now - context.last_seconds, now))
-            loaded = load_source(source, overrides=_get_overrides(self.spec))
+            loaded = load_source(source, overrides=self.spec.to_source().overrides)
             found = _analyse(loaded, self.spec, context.options, with_snapshot=context.snapshots is not None)
         if context.snapshots is not None:
             try:
@@ -235,12 +217,7 @@ class StoreDiscovery:
         """Return the operators with samples in the time range."""
         store = self.spec.fleet
         assert store is not None
-        overrides = _get_overrides(self.spec)
-        where = make_filter(store, overrides.profile)
-        now = self.context.clock.wall()
-        with PrometheusClient(store.url or "", make_access(store)) as client:
-            found = find_operators(client, where, Window(now - parse_duration(store.last), now))
-        entries = make_entries(found, store, narrowed=where.narrows, overrides=overrides, profile=where.profile)
+        entries = find_entries(store, self.spec.to_source().overrides, self.context.clock.wall())
         return tuple(
             OperatorTarget(
                 OperatorSpec(
@@ -298,7 +275,7 @@ def make_watch_plan(
 
 def _scrapes(operator: str, spec: ScrapeSpec, history: SampleHistory, clock: Clock) -> tuple[BackgroundScraper, ...]:
     endpoints, plan = scrape_plan(spec)
-    access = _make_scrape_access(spec)
+    access = make_scrape_access(spec)
     return tuple(
         BackgroundScraper(operator, one, access, plan.interval, history=history, clock=clock) for one in endpoints
     )
@@ -308,7 +285,7 @@ def _sidecar_scrape(operator: str, spec: SidecarSpec, history: SampleHistory, cl
     return BackgroundScraper(
         operator,
         get_metrics_url(parse_sidecar_url(spec.url)),
-        _make_scrape_access(spec),
+        make_scrape_access(spec),
         parse_duration(spec.interval),
         history=history,
         clock=clock,
