@@ -23,6 +23,17 @@ toolsets:
         parameters:
           operator: &operator {description: A name from kuberay_list_operators if there are several, required: false}
           patch: {description: helm-values or kustomize, required: false}
+      - name: kuberay_why
+        description: Why is a RayJob, RayService or RayCluster not ready? The link that blocks, its reason and the next step.
+        command: >-
+          kuberay-advisor mcp $KUBERAY_ADVISOR_INPUT --call why
+          --with operator={{ operator }}
+          --with name={{ name }}
+          --with namespace={{ namespace }}
+        parameters:
+          operator: *operator
+          name: {description: Such as rayjob/train; omit it for all that are not ready, required: false}
+          namespace: {description: The namespace of the Ray objects, required: false}
       - name: kuberay_list_operators
         description: List the KubeRay operators with finding, queue wait and advice.
         command: >-

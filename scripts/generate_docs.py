@@ -22,7 +22,7 @@ from advisor.knowledge.catalogue import METRICS, render_markdown
 from advisor.knowledge.profiles import PROFILES
 from advisor.knowledge.reason_kinds import PAGES
 from advisor.knowledge.reason_patterns import PATTERNS
-from advisor.report.json_report import comparison_schema, fleet_schema, report_schema
+from advisor.report.json_report import comparison_schema, fleet_schema, report_schema, why_schema
 from advisor.report.reference_text import profile_row, render_finding_page
 from advisor.sidecar.metric_families import EXPOSED, Exposed, Section
 from advisor.whatif.rendering import whatif_schema
@@ -74,6 +74,7 @@ def pages() -> Iterator[tuple[str, str]]:
     yield "advisor/schemas/report-v1.schema.json", json.dumps(report_schema(), indent=1) + "\n"
     yield "advisor/schemas/comparison-v1.schema.json", json.dumps(comparison_schema(), indent=1) + "\n"
     yield "advisor/schemas/fleet-v1.schema.json", json.dumps(fleet_schema(), indent=1) + "\n"
+    yield "advisor/schemas/why-v1.schema.json", json.dumps(why_schema(), indent=1) + "\n"
     yield "advisor/schemas/whatif-v1.schema.json", json.dumps(whatif_schema(), indent=1) + "\n"
 
 

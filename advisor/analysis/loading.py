@@ -13,6 +13,7 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, describe_other_program
 from advisor.laws import Contradiction
+from advisor.model.chain import Chain
 from advisor.model.facts import Facts
 from advisor.model.formatting import format_clock, format_instant
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
@@ -89,6 +90,7 @@ class LoadedInput:
     starts: tuple[ClusterStart, ...] = ()  # the slowest ones
     reasons: tuple[Reason, ...] = ()
     placement: Placement = UNKNOWN_PLACEMENT
+    chains: tuple[Chain, ...] = ()
 
 
 def ignore_progress(_: str) -> None:
@@ -104,6 +106,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
         NothingToAnalyseError: it has fewer than two scrapes of any operator series.
     """
     # Imported here: facts need none of it, and load faster without.
+    from advisor.signals.chains.judge import ChainCollector
     from advisor.signals.demand import TraceBuilder
     from advisor.signals.object_timeline import ObjectTimeline
     from advisor.signals.observations import Observations
@@ -115,9 +118,10 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     setup = source.setup()
     digest, tracker, other_time = _read_log(source, setup, store)
     progress("reading object changes")
-    timeline, traces = ObjectTimeline(), TraceBuilder()
+    timeline, traces, collector = ObjectTimeline(), TraceBuilder(), ChainCollector()
     for change in source.changes():
         tracker.add_change(change)
+        collector.add(change)
         if change.kind not in (OPERATOR_KIND, WORKLOAD_KIND):  # no load of the operator
             timeline.add(change)
             traces.add(change)
@@ -145,9 +149,10 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     )
     name, starts = observed.choice.program or name_of(observed.choice.profile), observed.slowest_starts()
     # The scrapes end early where the operator has crashed.
-    reasons = tracker.list_reasons(whole.start, max(whole.end, setup.end or 0.0))
+    end = max(whole.end, setup.end or 0.0)
+    reasons, chains = tracker.list_reasons(whole.start, end), collector.list_chains(tracker, end)
     placement = Placement(setup.namespace, setup.deployment, setup.container)
-    return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement)
+    return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement, chains)
 
 
 def _read_log(

@@ -202,6 +202,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         candidates=verdict.candidates if is_open else (),
         ask=verdict.questions if is_open else (),
         reasons=loaded.reasons,
+        chains=loaded.chains,
         state=present.state,
     )
 

@@ -31,6 +31,7 @@ _MODULES = {
     "sidecar": "advisor.cli.sidecar",
     "size": "advisor.cli.size",
     "whatif": "advisor.cli.whatif",
+    "why": "advisor.cli.why",
     "simulate": "advisor.cli.simulate",
 }
 _ELSEWHERE = {
@@ -43,6 +44,7 @@ _EPILOG = """\
 \b
 First steps:
   kuberay-advisor demo               # needs nothing else
+  kuberay-advisor why rayjob/NAME    # what one object waits for
   kuberay-advisor analyze --help     # the inputs
   kuberay-advisor docs               # the manual
   kuberay-advisor completion --help  # for your shell

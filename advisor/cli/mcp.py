@@ -84,6 +84,7 @@ def mcp(
     if service and assignments:
         raise click.UsageError("--set does not go with --service.")
     from advisor.cli.compare import load_report
+    from advisor.kubernetes.chain_reader import read_chains
     from advisor.mcp.local_operators import LocalOperators
     from advisor.mcp.operators import WAIT_SECONDS
     from advisor.mcp.tools import call_tool
@@ -96,6 +97,7 @@ def mcp(
         if before
         else None,
         wait_seconds=WAIT_SECONDS if tool is None else None,
+        read_chains=partial(read_chains, given.kubernetes.client) if given.kubernetes else None,
     )
     call = service or partial(call_tool, operators)
     if tool is not None:

@@ -9,20 +9,24 @@ from typing import TYPE_CHECKING
 
 import click
 
-from advisor.analysis.loading import Progress, ignore_progress
 from advisor.report.document_model import Document
 from advisor.report.renderers import render_document
 
 if TYPE_CHECKING:
     from rich.console import Console
 
+    from advisor.analysis.loading import Progress
+
 _PATIENCE_SECONDS = 1.0
 """Shorter runs show nothing, so that they do not flicker."""
 
 
 @contextmanager
-def delayed_progress(first: str) -> Iterator[Progress]:
+def delayed_progress(first: str) -> Iterator["Progress"]:
     """Yield a function that shows the current step on a terminal, beginning with ``first``."""
+    # Imported here, as commands that analyse nothing start faster without.
+    from advisor.analysis.loading import ignore_progress
+
     if not sys.stderr.isatty():
         yield ignore_progress
         return

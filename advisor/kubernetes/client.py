@@ -203,10 +203,11 @@ class KubeClient:
         }
         return self._stream(("Pod/log", "get"), f"/api/v1/namespaces/{namespace}/pods/{name}/log", parameters, "*/*")
 
-    def get(self, selection: Selection, name: str) -> bytes:
+    def get(self, selection: Selection, name: str, *, timeout_seconds: float | None = None) -> bytes:
         """Return one object; the error's status is 404 if there is none."""
         kind = selection.kind
-        return self._whole((kind.name, "get"), kind.path(selection.namespace, name), {}, kind.accept(is_list=False))
+        path = kind.path(selection.namespace, name)
+        return self._whole((kind.name, "get"), path, {}, kind.accept(is_list=False), timeout_seconds)
 
     def get_text(self, path: str, kind: str, *, timeout_seconds: float | None = None, **parameters: str) -> bytes:
         """Return a plain text, such as metrics behind the server's proxy; the kind is for limiter and counts."""

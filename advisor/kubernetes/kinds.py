@@ -10,13 +10,17 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Final
 
+from msgspec import UNSET
+
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement
-from advisor.model.source_data import ObjectChange
+from advisor.model.source_data import ObjectChange, RayDetails
 from advisor.model.start import PodStart
 from advisor.queueing.informer import Change, ChangeType
 from advisor.queueing.object_store import OwnerReference
 
 RAY_GROUP: Final = "ray.io"
+KUBERAY_CONTROLLER: Final = "ray.io/kuberay-operator"
+"""KubeRay skips objects with any other ``spec.managedBy`` (controllers/ray/utils, ManagedByExternalController)."""
 CREATED_BY_KUBERAY: Final = "app.kubernetes.io/created-by=kuberay-operator"
 _KEPT_LABELS: Final = frozenset({"ray.io/cluster", "ray.io/group", "ray.io/node-type"})
 
@@ -135,6 +139,7 @@ class ObservedObject:
     observed_generation: int | None = None
     pod_start: PodStart | None = None
     statements: tuple[Statement, ...] = ()
+    details: RayDetails | None = None  # for Ray kinds and Workloads
 
     @property
     def key(self) -> str:
@@ -190,6 +195,7 @@ def as_object_change(
         created_at=one.created,
         owner=None if is_pod else next(owners, None),
         statements=(*one.statements, *events),
+        details=one.details or UNSET,
     )
 
 

@@ -9,10 +9,11 @@ from typing import Any, Generic, NamedTuple, TypeVar
 
 import msgspec
 
-from advisor.kubernetes.kinds import Kind, ObservedObject, Writer
+from advisor.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer
 from advisor.kubernetes.reader import KubeError, Status
-from advisor.kubernetes.statuses import PodStatus, RayStatus, WorkloadStatus, cut_message, to_seconds
+from advisor.kubernetes.statuses import QUEUE_LABEL, PodStatus, RayStatus, WorkloadStatus, cut_message, to_seconds
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
+from advisor.model.source_data import RayDetails
 from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
 
 _DIGEST_BYTES = 8
@@ -55,8 +56,26 @@ class _Metadata(_OwnedMetadata, rename="camel"):
     finalizers: list[str] | None = None
 
 
+class _WorkerGroup(msgspec.Struct, rename="camel"):
+    replicas: int | None = None
+    min_replicas: int | None = None
+    max_replicas: int | None = None
+    num_of_hosts: int | None = None
+    suspend: bool | None = None
+
+    def count_pods(self) -> int:
+        """Count as KubeRay does (controllers/ray/utils, GetWorkerGroupDesiredReplicas)."""
+        replicas = max(self.replicas or 0, self.min_replicas or 0)
+        replicas = replicas if self.max_replicas is None else min(replicas, self.max_replicas)
+        return 0 if self.suspend else replicas * (1 if self.num_of_hosts is None else self.num_of_hosts)
+
+
 class _RaySpec(msgspec.Struct, rename="camel"):
     managed_by: str | None = None
+    suspend: bool | None = None
+    submission_mode: str | None = None
+    cluster_selector: dict[str, str] | None = None
+    worker_group_specs: list[_WorkerGroup] | None = None
 
 
 class _RayObject(msgspec.Struct):
@@ -253,8 +272,28 @@ class ObjectDecoder:
             writers=writers,
             managed_by=item.spec.managed_by if isinstance(item, _RayObject) and item.spec else None,
             statements=tuple(_list_statements(item, writers)),
+            details=_read_details(item, writers),
             **_read_status(item, self._kind.name),
         )
+
+
+def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> RayDetails | None:
+    if isinstance(item, _Workload):
+        return RayDetails(reached_at=(item.status or WorkloadStatus()).get_true_since("Admitted"))
+    if not isinstance(item, _RayObject):
+        return None
+    spec = item.spec or _RaySpec()
+    groups = spec.worker_group_specs
+    return msgspec.structs.replace(
+        (item.status or RayStatus()).make_details(),
+        is_cluster_selected=bool(spec.cluster_selector),
+        is_suspended=bool(spec.suspend),
+        queue=(item.metadata.labels or {}).get(QUEUE_LABEL, ""),
+        other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
+        submission_mode=_intern(spec.submission_mode or ""),
+        workers=None if groups is None else sum(group.count_pods() for group in groups),
+        written_at=max((writer.time for writer in writers), default=None),
+    )
 
 
 def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:

@@ -69,4 +69,5 @@ def _make_observed(change: ObjectChange, version: int, created: float | None, st
         observed_generation=change.observed,
         pod_start=start,
         statements=change.statements,
+        details=change.details or None,
     )

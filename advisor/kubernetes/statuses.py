@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 
 from advisor.model.reason import Statement, StatementSource
+from advisor.model.source_data import RayDetails
 from advisor.model.start import PodStart
 
 MAX_MESSAGE_CHARACTERS: Final = 4096
@@ -24,7 +25,7 @@ _BAD_CONDITIONS: Final = frozenset(
         ("Admitted", "False"),
     }
 )
-_QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
+QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
 
 
 @lru_cache(maxsize=1024)
@@ -62,6 +63,11 @@ class _Conditions(msgspec.Struct, rename="camel"):
     def get_condition(self, name: str, status: str) -> _Condition | None:
         """Return the condition of that type, if it has that status."""
         return next((found for found in self.conditions or () if (found.type, found.status) == (name, status)), None)
+
+    def get_true_since(self, name: str) -> float | None:
+        """Return since when a condition has been true; None if it is not."""
+        condition = self.get_condition(name, "True")
+        return None if condition is None else to_seconds(condition.last_transition_time)
 
     def _list_bad_conditions(self) -> Iterator[Statement]:
         for condition in self.conditions or ():
@@ -167,13 +173,31 @@ def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | No
         yield None if run is None else to_seconds(run.started_at)
 
 
-class _Application(msgspec.Struct):
+class _Deployment(msgspec.Struct):
     status: str = ""
     message: str = ""
 
 
+class _Application(_Deployment, rename="camel"):
+    serve_deployment_statuses: dict[str, _Deployment] | None = None
+
+
+class _JobInfo(msgspec.Struct, rename="camel"):
+    start_time: datetime | None = None
+
+
 class _ServeStatus(msgspec.Struct, rename="camel"):
     application_statuses: dict[str, _Application] | None = None
+    ray_cluster_name: str = ""
+
+    def get_work(self) -> tuple[str, str]:
+        """Return status and message of the first application that does not run; "RUNNING" if all do."""
+        applications = self.application_statuses or {}
+        for name, application in applications.items():
+            if application.status != "RUNNING":
+                parts = (application, *(application.serve_deployment_statuses or {}).values())
+                return application.status, ": ".join((name, *(part.message for part in parts if part.message)))
+        return "RUNNING" if applications else "", ""
 
 
 class RayStatus(_Conditions, rename="camel"):
@@ -191,6 +215,10 @@ class RayStatus(_Conditions, rename="camel"):
     end_time: datetime | None = None
     active_service_status: _ServeStatus | None = None
     pending_service_status: _ServeStatus | None = None
+    ray_cluster_name: str = ""
+    ray_job_info: _JobInfo | None = None
+    ray_cluster_status: _Conditions | None = None
+    state_transition_times: dict[str, datetime | None] | None = None
 
     @property
     def any_state(self) -> str | None:
@@ -202,6 +230,25 @@ class RayStatus(_Conditions, rename="camel"):
         """Whether Ray has a RayJob's job, or a RayService serves."""
         return bool(self.job_status) or self.service_status == "Running" or bool(self.get_condition("Ready", "True"))
 
+    def make_details(self) -> RayDetails:
+        """Return the details that come from the status."""
+        statuses = (self.pending_service_status, self.active_service_status)
+        if serves := [serve for serve in statuses if serve and serve.ray_cluster_name]:
+            cluster, (state, message) = serves[0].ray_cluster_name, serves[0].get_work()
+        else:
+            cluster, state = self.ray_cluster_name, self.job_status
+            message = self.message if state in ("PENDING", "FAILED") else ""
+        reached = (self.ray_job_info or _JobInfo()).start_time or (self.state_transition_times or {}).get("ready")
+        by_condition = self.get_true_since("RayClusterProvisioned") or self.get_true_since("Ready")
+        return RayDetails(
+            cluster=cluster,
+            is_upgrading=len(serves) > 1,
+            work_state=state,
+            work_message=cut_message(message),
+            reached_at=by_condition or to_seconds(reached),
+            cluster_ready_at=(self.ray_cluster_status or _Conditions()).get_true_since("RayClusterProvisioned"),
+        )
+
     def list_statements(self, labels: dict[str, str], last_write: float | None) -> Iterator[Statement]:
         """Yield what holds the object up, or why it failed; its state is at least as old as ``last_write``."""
         source = StatementSource.STATUS
@@ -211,8 +258,8 @@ class RayStatus(_Conditions, rename="camel"):
             reason, message = cut_message(self.reason or self.any_state or ""), cut_message(self.message)
             at = to_seconds(self.end_time)
             yield Statement(source=source, reason=reason, message=message, since=at or last_write, at=at)
-        elif (self.any_state or "").lower() == "suspended" and (queue := labels.get(_QUEUE_LABEL)):
-            yield Statement(source=source, reason="Suspended", message=f"{_QUEUE_LABEL}={queue}", since=last_write)
+        elif (self.any_state or "").lower() == "suspended" and (queue := labels.get(QUEUE_LABEL)):
+            yield Statement(source=source, reason="Suspended", message=f"{QUEUE_LABEL}={queue}", since=last_write)
         yield from self._list_bad_conditions()
         if (unready := self.get_condition("Ready", "False")) is not None:
             yield unready.as_statement()

@@ -18,7 +18,15 @@ from advisor.analysis.setting_changes import ChangeRules, find_changes
 from advisor.engines.local import LocalEngine
 from advisor.errors import AdvisorError, NothingToAnalyseError
 from advisor.mcp.background import run_in_background
-from advisor.mcp.operators import MOST_LISTED, WAIT_SECONDS, LastChange, LatestReport, OperatorState, ToolCallError
+from advisor.mcp.operators import (
+    MOST_LISTED,
+    WAIT_SECONDS,
+    LastChange,
+    LatestReport,
+    OperatorState,
+    ReadChains,
+    ToolCallError,
+)
 from advisor.model.report import Report
 from advisor.model.whatif import WhatIf
 from advisor.report.report_wording import format_utc
@@ -62,7 +70,9 @@ class LocalOperators:
         before: Report | None = None,
         wait_seconds: float | None = WAIT_SECONDS,
         clock: Callable[[], float] = time.time,
+        read_chains: ReadChains | None = None,
     ) -> None:
+        self.read_chains = read_chains
         self._find_sources = find_sources
         self._options = options
         self._given_before = before

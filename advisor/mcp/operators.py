@@ -1,14 +1,20 @@
 """What the tools need of the configured operators, wherever their data is."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import ClassVar, Final, Protocol
+from typing import TYPE_CHECKING, ClassVar, Final, Protocol
 
 from advisor.errors import AdvisorError
+from advisor.model.chain import ChainReport
 from advisor.model.comparison import Comparison
 from advisor.model.fleet import FleetVerdict
 from advisor.model.report import Report
 from advisor.model.whatif import WhatIf
+
+if TYPE_CHECKING:
+    from advisor.kubernetes.chain_reader import ChainQuery
+
+ReadChains = Callable[["ChainQuery"], ChainReport]
 
 WAIT_SECONDS: Final = 45.0
 """Longest wait of a call for a result; many clients give up after a minute."""
@@ -50,6 +56,9 @@ class LastChange:
 
 class Operators(Protocol):
     """The configured operators. Methods take names of `list_names`, and raise an AdvisorError."""
+
+    read_chains: ReadChains | None
+    """Reads Ray objects from the configured cluster; None if the input is no cluster."""
 
     def list_names(self) -> Sequence[str]:
         """Return all names."""

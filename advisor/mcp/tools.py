@@ -12,7 +12,8 @@ from msgspec import UNSET, Meta, UnsetType
 
 from advisor.errors import AdvisorError, nearest
 from advisor.knowledge import find_metric
-from advisor.mcp import answers
+from advisor.kubernetes.chain_reader import ChainQuery
+from advisor.mcp import answers, chain_answers
 from advisor.mcp.answer_text import MESSAGE_BYTES, Paragraph, join_answer, quote
 from advisor.mcp.operators import Operators, ToolCallError
 from advisor.mcp.resources import PAGES
@@ -78,6 +79,20 @@ class Diagnose(_OperatorTool, frozen=True, kw_only=True):
         return answers.describe_diagnosis(
             operators.get_report(self.select(operators), refresh=self.refresh), self.patch
         )
+
+
+class Why(_OperatorTool, frozen=True, kw_only=True):
+    """Why is a RayJob, RayService or RayCluster not ready? The link that blocks, its reason and the next step."""
+
+    name: Annotated[_Text, Meta(description="Such as rayjob/train; omit it for all that are not ready.")] = ""
+    namespace: Annotated[_Text, Meta(description="The namespace of the Ray objects.")] = ""
+
+    def answer(self, operators: Operators) -> Iterable[Paragraph]:
+        """Describe chains from the cluster, or else from the last report."""
+        query = ChainQuery.parse(self.name, self.namespace)
+        if operators.read_chains is not None:
+            return chain_answers.describe_live_chains(operators.read_chains(query), query)
+        return chain_answers.describe_reported_chains(operators.get_report(self.select(operators)), query)
 
 
 class WhatIf(_OperatorTool, frozen=True, kw_only=True):
@@ -147,6 +162,7 @@ class Explain(Tool, frozen=True, kw_only=True):
 
 TOOLS: Final[Mapping[str, type[Tool]]] = {
     "diagnose": Diagnose,
+    "why": Why,
     "list_operators": ListOperators,
     "what_if": WhatIf,
     "top_load": TopLoad,

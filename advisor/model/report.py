@@ -5,6 +5,7 @@ from typing import Literal
 import msgspec
 
 from advisor.model.advice import Advice, Prediction
+from advisor.model.chain import Chain
 from advisor.model.finding import Finding, PossibleCause, Question
 from advisor.model.reason import Reason, ReasonKind, State
 from advisor.model.settings import Settings
@@ -114,6 +115,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     candidates: tuple[PossibleCause, ...] = ()  # the possible causes if none is proven, the likeliest first
     ask: tuple[Question, ...] = ()  # the figures that would decide between them, the most informative first
     reasons: tuple[Reason, ...] = ()  # ongoing ones first, and of those the one that holds up most objects
+    chains: tuple[Chain, ...] = ()  # of the oldest Ray objects that are not ready at the end
     state: State | None = None  # None for facts, which have no time, and in reports of older versions
 
     @property

@@ -148,6 +148,30 @@ class LogRecord(msgspec.Struct, frozen=True, kw_only=True):
     exact: bool = False  # whether the line is one of the verbose exact start and end markers
 
 
+class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """What a Ray object or a Workload says about the steps of its start; times are Unix seconds.
+
+    ``cluster`` is the RayCluster that a RayJob's or RayService's status names; during an upgrade, the new one.
+    ``work_state`` is Ray's status of a RayJob's job, or of a RayService's first application that does not run.
+    ``reached_at`` is when a Workload was admitted, a RayCluster was first ready, a RayJob's job began to run, or a
+    RayService last became ready.
+    """
+
+    cluster: str = ""
+    is_cluster_selected: bool = False  # by spec.clusterSelector, so that the operator does not create it
+    is_upgrading: bool = False
+    is_suspended: bool = False  # by its spec; the status lags behind
+    queue: str = ""
+    other_manager: str = ""  # spec.managedBy, unless that is KubeRay
+    submission_mode: str = ""
+    workers: int | None = None  # worker Pods that a RayCluster's spec asks for
+    work_state: str = ""
+    work_message: str = ""
+    written_at: float | None = None
+    reached_at: float | None = None
+    cluster_ready_at: float | None = None  # from a RayJob's copy of its RayCluster's status, which outlives that
+
+
 class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     """One observed change of one object; ``event`` is ADDED, MODIFIED, DELETED or EXISTING."""
 
@@ -172,6 +196,7 @@ class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
     """``Kind/name`` of the Ray object that owns a RayCluster or a Workload."""
     statements: tuple[Statement, ...] = ()
     """Everything that is stated about the object at this time, its Warning Events included."""
+    details: RayDetails | msgspec.UnsetType = msgspec.UNSET
 
 
 class Setup(msgspec.Struct, frozen=True, kw_only=True):

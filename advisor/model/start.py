@@ -70,6 +70,11 @@ _WAITS: Final = {
 """What is seen of a RayCluster that is in each phase."""
 
 
+def describe_phase(phase: StartPhase, *, is_head: bool) -> str:
+    """Say what is seen of a RayCluster that waits in a phase, for its head or a worker."""
+    return _WAITS[phase].format(pod="the head" if is_head else "a worker")
+
+
 class PodStart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Unix times of a Pod's start; None if not reached or unknown.
 
@@ -129,7 +134,7 @@ class UnreadyGroup(msgspec.Struct, frozen=True, kw_only=True):
             return "queued or suspended"
         if not self.has_pods and self.phase is not StartPhase.ADMISSION:
             return "no Pod is seen" if self.phase in OPERATOR_PHASES else "the data lacks the Pod that it waits for"
-        return _WAITS[self.phase].format(pod="the head" if self.is_head else "a worker")
+        return describe_phase(self.phase, is_head=self.is_head)
 
     def describe_names(self) -> str:
         """Name the first ones, and count the rest."""

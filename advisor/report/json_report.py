@@ -2,6 +2,7 @@
 
 import msgspec
 
+from advisor.model.chain import ChainReport
 from advisor.model.comparison import Comparison
 from advisor.model.fleet import SCHEMA, Fleet
 from advisor.model.report import Report
@@ -33,6 +34,11 @@ def report_schema() -> dict[str, object]:
 def format_json(value: object) -> str:
     """Render a value as indented JSON."""
     return msgspec.json.format(msgspec.json.encode(value), indent=2).decode() + "\n"
+
+
+def why_schema() -> dict[str, object]:
+    """Return the JSON Schema of the answers of ``why``."""
+    return _schema("kuberay-advisor/why/v1", ChainReport)
 
 
 def comparison_schema() -> dict[str, object]:

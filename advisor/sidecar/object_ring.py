@@ -34,6 +34,7 @@ class _Entry(msgspec.Struct, frozen=True, gc=False):
     def weight(self) -> int:
         """The number of changes that it counts as: a stuck object's messages can be larger than the rest."""
         characters = sum(len(statement.message) for statement in self.observed.statements)
+        characters += len(self.observed.details.work_message) if self.observed.details else 0
         return 1 + characters // _CHARACTERS_PER_CHANGE
 
     def as_change(self) -> Change[ObservedObject]:

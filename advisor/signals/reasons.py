@@ -117,7 +117,7 @@ class ReasonTracker:
             if change.node_type == "head" and cluster in self._objects:
                 self._objects[cluster].is_head_ready = None if change.event == "DELETED" else bool(change.ready)
             return cluster if change.statements or subject in self._holds else None
-        return {OPERATOR_KIND: subject, WORKLOAD_KIND: owner}.get(change.kind)
+        return {OPERATOR_KIND: subject, WORKLOAD_KIND: owner, "Pod": owner}.get(change.kind)
 
     def _note_creation(self, owner: ObjectId | None, change: ObjectChange) -> None:
         if owner is not None and change.event in ("ADDED", "EXISTING"):
@@ -226,6 +226,12 @@ class ReasonTracker:
             causes = [blocked for blocked in found if not blocked.hold.match.is_symptom]
             yield from causes or [min(found, key=_rank_symptom)]
         yield from filter(None, expired)
+
+    def list_current_holds(self, now: float) -> Iterator[Hold]:
+        """Yield what is stated now, also if it is still usual, or if the RayJob that it held up has ended."""
+        for _, hold, applies in self._list_holds(now):
+            if applies or (hold.statement.source is not StatementSource.LOG and now < hold.expires):
+                yield hold
 
     def count_blocked(self, now: float) -> Counter[tuple[str, ReasonKind]]:
         """Return the number of objects that are held up, by their kind and the kind of reason."""

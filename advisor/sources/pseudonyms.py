@@ -40,7 +40,7 @@ from advisor.knowledge.logs import (
 )
 from advisor.knowledge.reason_patterns import PATTERNS
 from advisor.model.reason import Statement
-from advisor.model.source_data import LogRecord, ObjectChange, Series, Subject
+from advisor.model.source_data import LogRecord, ObjectChange, RayDetails, Series, Subject
 from advisor.sources.exposition_parser import Exposition, Sample
 from advisor.sources.operator_log import BACKOFF
 
@@ -73,6 +73,7 @@ _SHORT_NUMBER = re.compile(r"\d{1,5}")
 _CAPITALISED = re.compile(r"[A-Z][A-Za-z]{0,31}")
 """A state or kind, since names in Kubernetes have no capital letters."""
 _OPEN_WORDS = ("", "ready", "suspended", "failed", "unhealthy", "head", "worker", "wait-gcs-ready")
+_SUBMISSION_MODES = ("K8sJobMode", "HTTPMode", "InteractiveMode", "SidecarMode")
 _REASON = re.compile(r"[A-Z][A-Za-z_]{0,63}")
 _UNKNOWN = "\N{HORIZONTAL ELLIPSIS}"
 _THROTTLED = re.compile(r"(?P<verb>[A-Z]{1,10}) .*?/(?:api/v1|apis/[^/]+/[^/]+)/(?:namespaces/[^/]+/)?(?P<kind>[a-z]+)")
@@ -186,7 +187,19 @@ class Pseudonyms:
         )
         # After the names above, which are then replaced in messages too.
         statements = tuple(map(self._statement, change.statements))
-        return msgspec.json.encode(msgspec.structs.replace(clean, statements=statements)).decode()
+        details = self._details(change.details) if change.details else msgspec.UNSET
+        return msgspec.json.encode(msgspec.structs.replace(clean, statements=statements, details=details)).decode()
+
+    def _details(self, details: RayDetails) -> RayDetails:
+        return msgspec.structs.replace(
+            details,
+            cluster=details.cluster and self.get(details.cluster),
+            queue=details.queue and self.get(details.queue),
+            other_manager=details.other_manager and self.get(details.other_manager),
+            submission_mode=details.submission_mode if details.submission_mode in _SUBMISSION_MODES else "",
+            work_state=details.work_state if _REASON.fullmatch(details.work_state) else "",
+            work_message=self.text(details.work_message),
+        )
 
     def _owner(self, owner: str) -> str:
         kind, _, name = owner.partition("/")

@@ -10,7 +10,7 @@ from typing import Final
 from flask import Blueprint, Response, abort, request
 
 from advisor.errors import InputError, NothingToAnalyseError, make_install_hint
-from advisor.mcp.operators import WAIT_SECONDS, LastChange, LatestReport, OperatorState, ToolCallError
+from advisor.mcp.operators import WAIT_SECONDS, LastChange, LatestReport, OperatorState, ReadChains, ToolCallError
 from advisor.model.formatting import format_setting_change
 from advisor.model.whatif import WhatIf
 from advisor.report.report_wording import format_utc
@@ -47,6 +47,8 @@ def create_mcp(service: Service) -> Blueprint:
 
 class StoredOperators:
     """The operators of a service; no call reaches their sources."""
+
+    read_chains: ReadChains | None = None
 
     def __init__(self, service: Service) -> None:
         self._service = service

@@ -265,10 +265,11 @@ def _key(body: dict[str, Any]) -> str:
 
 
 def _matches(body: dict[str, Any], asked: Asked, namespace: str) -> bool:
+    fields = body | {"involvedObject.name": body.get("involvedObject", {}).get("name")}
     return (
         namespace in ("", body["metadata"]["namespace"])
         and _has_all(body["metadata"].get("labels") or {}, asked.query.get("labelSelector", ""))
-        and _has_all(body, asked.query.get("fieldSelector", ""))
+        and _has_all(fields, asked.query.get("fieldSelector", ""))
     )
 
 

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 import advisor.model
 from advisor.model.advice import Advice, Direction, Knob, KnobAdvice, Patch, Prediction
+from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.comparison import (
     BacktestRow,
     ChangeBasis,
@@ -57,7 +58,7 @@ from advisor.model.report import (
 from advisor.model.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
-from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Series, Setup, Subject
+from advisor.model.source_data import LogRecord, ObjectChange, RayDetails, ReadNote, Series, Setup, Subject
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.signals.operator_signals import OperatorSignals
 from tests.model import history_examples
@@ -246,6 +247,22 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     SIGNALS,
     LOG_RECORD,
     CHANGE,
+    RayDetails(cluster="demo", workers=2),
+    ChainReport(
+        namespace="team",
+        time=1.0,
+        object_count=1,
+        chains=(
+            Chain(
+                kind="RayJob",
+                namespace="team",
+                name="a",
+                state=ChainState.BLOCKED,
+                links=(Link(kind=LinkKind.HEAD, state=LinkState.BLOCKED),),
+                cause=Cause(link=LinkKind.HEAD, summary="s"),
+            ),
+        ),
+    ),
     Statement(source=StatementSource.CONTAINER, about="ray-head", exit_reason="OOMKilled", exit_code=137, count=2),
     Reason(
         kind=ReasonKind.QUEUED,

@@ -14,6 +14,7 @@ from advisor.kubernetes.client import KubeClient
 from advisor.kubernetes.image_pulls import ImagePulls
 from advisor.kubernetes.kinds import (
     KINDS,
+    KUBERAY_CONTROLLER,
     OPERATOR_PODS,
     PODS,
     PULL_EVENTS,
@@ -31,8 +32,6 @@ from advisor.queueing.informer import Change, ChangeType, InformerCache
 from advisor.queueing.object_store import WatchEvent
 
 _RECORDED_KINDS: Final = ("RayService", "RayJob", "RayCluster", "Pod")
-_KUBERAY_CONTROLLER: Final = "ray.io/kuberay-operator"
-"""KubeRay skips objects with any other ``spec.managedBy`` (controllers/ray/utils, ManagedByExternalController)."""
 _Changes = list[Change[ObservedObject]]
 
 
@@ -161,7 +160,7 @@ class ObjectChanges:
 
 
 def _is_own(observed: ObservedObject | None) -> bool:
-    return observed is not None and observed.managed_by in (None, _KUBERAY_CONTROLLER)
+    return observed is not None and observed.managed_by in (None, KUBERAY_CONTROLLER)
 
 
 def _rank(change: Change[ObservedObject]) -> int:

@@ -17,6 +17,7 @@ from advisor.report.report_wording import KEY_HEADS, START_HEADS, key_cells, pha
 from advisor.store.records import ReportRow
 from advisor.web.json_values import MOST_KEYS, make_key_values
 from advisor.web.page_layout import View, make_time_element, render_view
+from advisor.web.pages.chains import render_chain_list, render_chains
 from advisor.web.pages.components import (
     Span,
     abort_if_unknown,
@@ -117,12 +118,22 @@ def _keys(service: Service, name: str) -> View:
         title, heading = f"Key {wanted} of {name}", f"Key {wanted}"
         selected = {"key": wanted, "controller": controller or None}
         found = [] if history is None else _find_key(history.keys, wanted, controller)
-        sections = [*_render_start(service, name, wanted), *_render_one_key(history, found, name, span, wanted)]
+        chains = render_chains(service, name, wanted)
+        sections = [
+            *chains,
+            *_render_start(service, name, wanted),
+            *_render_one_key(history, found, name, span, wanted),
+        ]
         data |= {"key": wanted, "keys": found}
     else:
         title, heading, selected = f"Keys of {name}", "Keys", {}
         first = [_explain_missing_keys(service, name, span)] if history is None else _render_keys(history, name, span)
-        sections = [*first, *_render_starts(service, name, span), *_report_keys(service, name, span)]
+        sections = [
+            *first,
+            *render_chain_list(service, name, span),
+            *_render_starts(service, name, span),
+            *_report_keys(service, name, span),
+        ]
     header = make_history_header(
         element("h1", wrap_name(heading)), service, name, span, history, _doubts(history), **selected
     )

@@ -16,6 +16,7 @@ from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, install
 from tests.lab.node.images import build_images, list_images
 from tests.lab.node.machine import USER, Node, start_node
 from tests.lab.node.programs import build_programs
+from tests.lab.node.round_trip import FOLDER
 from tests.lab.node.runner import run_case
 from tests.lab.processes import LabError
 
@@ -28,10 +29,12 @@ def _open_node() -> Node:
     return Node(build_programs(lambda _: None), cache_folder() / "running-node")
 
 
-def _prepare(stack: contextlib.ExitStack, node: Node) -> None:
-    """Build the images, start the node unless it runs, and install the source tree's product."""
+def _prepare(stack: contextlib.ExitStack, node: Node, *, has_chart: bool = True) -> None:
+    """Build the images, start the node unless it runs, and install KubeRay and the source tree's chart."""
     tools = build_programs(_say)
-    images = list_images(tools)
+    images = {
+        name: image for name, image in list_images(tools).items() if has_chart or name not in ("compiler", RELEASE)
+    }
     build_images(images.values(), _say)
     if node.find_pid() is None:
         stack.enter_context(start_node(node))
@@ -74,21 +77,25 @@ def list_command() -> None:
 @click.argument("names", nargs=-1)
 @click.option("--out", type=click.Path(path_type=Path), default=Path("lab-recordings/node"), show_default=True)
 @click.option("--keep-recordings", is_flag=True, help="Copy the recordings of right cases into tests/data/node.")
-def test(names: tuple[str, ...], out: Path, keep_recordings: bool) -> None:
+@click.option("--lean", is_flag=True, help="Only the round trip of kubectl's output and why, without the chart.")
+def test(names: tuple[str, ...], out: Path, keep_recordings: bool, lean: bool) -> None:
     """Run all cases or the named ones, on the running node or on a new one, and check the product's reports."""
     cases, node, faults = load_cases(names), _open_node(), []
     with contextlib.ExitStack() as stack:
-        _prepare(stack, node)
-        node.run("helm", "test", RELEASE, IN_OPERATOR_NAMESPACE)
-        _say("helm test: passed")
+        _prepare(stack, node, has_chart=not lean)
+        if not lean:
+            node.run("helm", "test", RELEASE, IN_OPERATOR_NAMESPACE)
+            _say("helm test: passed")
         for name, case in cases.items():
             begin = time.monotonic()
-            found = run_case(node, case, out.resolve() / name)
+            found = run_case(node, case, out.resolve() / name, is_lean=lean)
             _say(f"{name}: {'; '.join(found) or 'right'} ({time.monotonic() - begin:.0f} s)")
             faults += found
             if keep_recordings and not found:
-                shutil.rmtree(RECORDINGS / name, ignore_errors=True)
-                shutil.copytree(out / name / "recording", RECORDINGS / name)
+                if not lean:
+                    shutil.rmtree(RECORDINGS / name, ignore_errors=True)
+                    shutil.copytree(out / name / "recording", RECORDINGS / name)
+                shutil.copytree(out / name / FOLDER, RECORDINGS / name / FOLDER, dirs_exist_ok=True)
     click.echo(f"{len(cases)} cases, {len(faults)} faults; reports and evidence are in {out}")
     sys.exit(1 if faults else 0)
 

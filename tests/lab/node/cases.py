@@ -16,6 +16,7 @@ from tests.lab.processes import LabError
 from tests.support import ROOT
 
 RECORDINGS: Final = ROOT / "tests" / "data" / "node"
+NAMESPACE: Final = "team-a"
 _CASES: Final = Path(__file__).parent / "cases"
 _READ_VERBS: Final = frozenset({"get", "list", "watch"})
 _NOT_STORED: Final = frozenset({"portforward", "selfsubjectaccessreviews"})
@@ -50,11 +51,12 @@ class Step(_Record, frozen=True, kw_only=True):
 
 
 class ExpectedReason(_Record, frozen=True, kw_only=True):
-    """The report's first reason. ``object`` and ``message`` are regular expressions."""
+    """The report's first reason. ``object`` and ``message`` are regular expressions; ``link`` is what ``why`` marks."""
 
     kind: str
     object: str
     message: str
+    link: str = "head"
 
 
 class Case(_Record, frozen=True, kw_only=True):
@@ -70,6 +72,13 @@ class Case(_Record, frozen=True, kw_only=True):
     """Settings whose increase is the fix, and no tuning."""
     requests: tuple[str, ...] = ()
     """Subresources that the command line must have used."""
+    paste_namespace: str = NAMESPACE
+    """Where a user would run kubectl to see the fault."""
+
+    @property
+    def ray_object(self) -> str:
+        """The Ray object as kubectl names it."""
+        return next(f"{step.ray.kind.lower()}/demo" for step in (*self.before, *self.meanwhile) if step.ray)
 
 
 def load_cases(names: Iterable[str] = (), folder: Path = _CASES) -> dict[str, Case]:

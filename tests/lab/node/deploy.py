@@ -36,15 +36,17 @@ def apply(node: Node, manifests: Manifests, namespace: str = OPERATOR_NAMESPACE)
 
 
 def install(node: Node, tools: Toolbox, images: Mapping[str, Image]) -> None:
-    """Install everything, or bring it up to date with the source tree."""
-    advisor_tag = images["kuberay-advisor"].tag()
-    tags = {"pause": "1", "ray": RAY_VERSION, "kuberay-operator": f"v{_KUBERAY}", "kuberay-advisor": advisor_tag}
+    """Install everything, or bring it up to date with the source tree; the chart only if its image is given."""
+    tags = {"pause": "1", "ray": RAY_VERSION, "kuberay-operator": f"v{_KUBERAY}"}
+    tags |= {RELEASE: images[RELEASE].tag()} if RELEASE in images else {}
     for name, tag in tags.items():
         target = f"docker://{NODE_ADDRESS}/{name}:{tag}"
         node.run(*buildah("push", "--quiet", "--tls-verify=false", images[name].reference(), target))
     node.run("kubectl", "apply", "--server-side", f"--filename={tools.path(f'crds-{_KUBERAY}')}")
-    apply(node, [create_namespace(OPERATOR_NAMESPACE), *_read_documented_role(), *read_kuberay()])
-    values = json.dumps(_VALUES | {"image": {"registry": REGISTRY, "tag": advisor_tag}})
+    apply(node, [create_namespace(OPERATOR_NAMESPACE), *read_documented_role("pods/proxy", USER), *read_kuberay()])
+    if RELEASE not in images:
+        return
+    values = json.dumps(_VALUES | {"image": {"registry": REGISTRY, "tag": tags[RELEASE]}})
     options = (IN_OPERATOR_NAMESPACE, "--wait", "--values=-")
     node.run("helm", "upgrade", "--install", RELEASE, CHART, *options, stdin=values)
 
@@ -67,18 +69,18 @@ def read_kuberay() -> Manifests:
     return manifests
 
 
-def _read_documented_role() -> Manifests:
-    """The manual's role for ``analyze --kubernetes``, and its binding to the product's user."""
+def read_documented_role(text: str, user: str) -> Manifests:
+    """The manual's Role or ClusterRole that contains a text, and its binding to a user."""
     pages = "\n".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "docs").rglob("*.md")))
-    blocks = [block for block in re.findall(r"```yaml\n(.*?)```", pages, re.DOTALL) if "pods/proxy" in block]
+    blocks = [block for block in re.findall(r"```yaml\n(.*?)```", pages, re.DOTALL) if text in block]
     if not blocks:
-        raise LabError("the manual has no role with pods/proxy")
+        raise LabError(f"the manual has no role with {text}")
     role = read_all(blocks[0])[0]
     binding = {
         "apiVersion": role["apiVersion"],
-        "kind": "ClusterRoleBinding",
+        "kind": f"{role['kind']}Binding",
         "metadata": role["metadata"],
-        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role["metadata"]["name"]},
-        "subjects": [{"kind": "User", "name": USER}],
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": role["kind"], "name": role["metadata"]["name"]},
+        "subjects": [{"kind": "User", "name": user}],
     }
     return [role, binding]

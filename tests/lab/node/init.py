@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import Final
 
-from tests.lab.node.machine import API_SERVER_GROUP, NODE_ADDRESS, USER, read_hierarchies
+from tests.lab.node.machine import API_SERVER_GROUP, NODE_ADDRESS, RAY_USER, USER, read_hierarchies
 from tests.lab.processes import LabError, Process, Processes, run_command, wait_until
 
 _LAB: Final = "/var/lib/lab"
@@ -97,9 +97,10 @@ def _create_credentials() -> None:
     # kubeadm would look a version up online to make this key.
     _run(f"openssl genrsa -out {_PKI}/sa.key 2048")
     _run(f"kubeadm init phase kubeconfig all {config} --kubeconfig-dir={_LAB}")
-    kubeconfig = Path(_LAB, f"{USER}.conf")
-    kubeconfig.touch(mode=0o600)
-    kubeconfig.write_text(_run(f"kubeadm kubeconfig user {config} --client-name={USER}"), encoding="utf-8")
+    for user in (USER, RAY_USER):
+        kubeconfig = Path(_LAB, f"{user}.conf")
+        kubeconfig.touch(mode=0o600)
+        kubeconfig.write_text(_run(f"kubeadm kubeconfig user {config} --client-name={user}"), encoding="utf-8")
 
 
 def _start(processes: Processes, commands: dict[str, str]) -> None:

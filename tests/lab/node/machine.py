@@ -19,6 +19,8 @@ REGISTRY: Final = "registry.test"
 """containerd resolves this name to the node's own registry."""
 USER: Final = "advisor"
 """The Kubernetes user of the product's command line."""
+RAY_USER: Final = "ray-user"
+"""Has only the manual's Role for ``why``, in the namespace of the cases."""
 API_SERVER_GROUP: Final = 6443
 """The API server's group ID, by which a firewall rule can tell its packets from the kubelet's."""
 _CGROUP: Final = "kuberay-lab-node"

@@ -10,22 +10,26 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Final
 
-from tests.lab.node.cases import Case, Step, check_audit_log, check_report
-from tests.lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, apply, create_namespace, read_kuberay
-from tests.lab.node.machine import USER, Node
+from tests.lab.node.cases import NAMESPACE, Case, Step, check_audit_log, check_report
+from tests.lab.node.deploy import (
+    IN_OPERATOR_NAMESPACE,
+    RELEASE,
+    apply,
+    create_namespace,
+    read_documented_role,
+    read_kuberay,
+)
+from tests.lab.node.machine import RAY_USER, USER, Node
 from tests.lab.node.ray_manifest import render_ray_object
+from tests.lab.node.round_trip import FOLDER, check_round_trip, save_round_trip
 from tests.lab.processes import LabError, run_command, wait_until
 
-_NAMESPACE: Final = "team-a"
 _STEP_SECONDS: Final = 420
 _SERVICE_SECONDS: Final = 75
 _RECORD_SECONDS: Final = 20
 _OPERATOR_LOG: Final = f"logs {IN_OPERATOR_NAMESPACE} deployment/kuberay-operator"
 _EVIDENCE: Final = {
     "objects.json": "get pods,rayclusters,rayjobs,rayservices,jobs,events --all-namespaces --output=json",
-    "get-pods.txt": "get pods --all-namespaces",
-    "get-events.txt": "get events --all-namespaces",
-    "describe.txt": "describe pods,rayclusters,rayjobs,rayservices --all-namespaces",
     "operator.log": _OPERATOR_LOG,
     "operator.previous.log": f"{_OPERATOR_LOG} --previous",
     "service.log": f"logs {IN_OPERATOR_NAMESPACE} deployment/{RELEASE}",
@@ -33,16 +37,24 @@ _EVIDENCE: Final = {
 }
 
 
-def run_case(node: Node, case: Case, out: Path) -> list[str]:
-    """Run a case, and return what is wrong. Reports, a recording and kubectl's output are left in ``out``."""
+def run_case(node: Node, case: Case, out: Path, *, is_lean: bool = False) -> list[str]:
+    """Run a case, and return what is wrong. Reports, a recording and kubectl's output are left in ``out``.
+
+    A lean run makes only the round trip.
+    """
     shutil.rmtree(out, ignore_errors=True)
     out.mkdir(parents=True)
     _restart_operator_and_chart(node)
     audit_offset = node.audit_log.stat().st_size
     try:
-        apply(node, [create_namespace(_NAMESPACE)])
-        _run_steps(node, case.before)
-        faults = _ask_product(node, case, out)
+        apply(node, [create_namespace(NAMESPACE)])
+        apply(node, read_documented_role("kuberay-advisor-why", RAY_USER), NAMESPACE)
+        _run_steps(node, (*case.before, *case.meanwhile) if is_lean else case.before)
+        faults = [] if is_lean else _ask_product(node, case, out)
+        save_round_trip(node, case, out / FOLDER)
+        faults += check_round_trip(node, case, out / FOLDER)
+        if is_lean:
+            return faults
         with node.audit_log.open(encoding="utf-8") as log:
             log.seek(audit_offset)
             return faults + check_audit_log(case, (line for line in log if line.endswith("\n")), USER)
@@ -53,7 +65,7 @@ def run_case(node: Node, case: Case, out: Path) -> list[str]:
             (out / name).write_text(node.try_run("kubectl", *arguments.split()), encoding="utf-8")
         _run_steps(node, case.after)
         apply(node, read_kuberay())
-        node.run("kubectl", "delete", "namespace", _NAMESPACE, "--ignore-not-found")
+        node.run("kubectl", "delete", "namespace", NAMESPACE, "--ignore-not-found")
 
 
 def _restart_operator_and_chart(node: Node) -> None:
@@ -67,9 +79,9 @@ def _restart_operator_and_chart(node: Node) -> None:
 def _run_steps(node: Node, steps: Iterable[Step]) -> None:
     for step in steps:
         if step.ray:
-            apply(node, [render_ray_object(step.ray)], _NAMESPACE)
+            apply(node, [render_ray_object(step.ray)], NAMESPACE)
         elif step.apply:
-            apply(node, [step.apply], _NAMESPACE)
+            apply(node, [step.apply], NAMESPACE)
         elif step.until:
             _wait_for_output(node, step.run, step.until)
         else:

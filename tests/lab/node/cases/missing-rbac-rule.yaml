@@ -7,4 +7,4 @@ before:
       {"op": "remove", "path": "/rules/2/verbs/0"}]'
   - ray: {}
   - {run: kubectl get events --namespace=team-a, until: is forbidden}
-expected: {kind: rbac-denied, object: RayCluster team-a/demo, message: cannot create resource "pods"}
+expected: {kind: rbac-denied, object: RayCluster team-a/demo, message: cannot create resource "pods", link: operator}

@@ -3,5 +3,6 @@ before:
   - run: kubectl set resources --namespace=kuberay deployment/kuberay-operator --limits=memory=8Mi --requests=memory=8Mi
   - {run: kubectl get pods --namespace=kuberay --output=json, until: '"lastState": \{[^}]*OOMKilled'}
   - ray: {}
-expected: {kind: operator-oom-killed, object: '\w+ kuberay/kuberay-operator.*', message: OOMKilled}
+expected: {kind: operator-oom-killed, object: '\w+ kuberay/kuberay-operator.*', message: OOMKilled, link: operator}
+paste_namespace: kuberay
 may_raise: [memory_bytes]

@@ -5,5 +5,6 @@ rules:
   - level: Metadata
     users:
       - advisor
+      - ray-user
       - system:serviceaccount:kuberay:kuberay-advisor
       - system:serviceaccount:kuberay:kuberay-advisor-watcher

@@ -1,0 +1,171 @@
+"""Makes the chain of a Ray object: marks the link that blocks, with its reason and the next step."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import islice
+from typing import Final
+
+from advisor.knowledge.reason_kinds import PAGES
+from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
+from advisor.model.formatting import format_age, format_instant
+from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ReasonKind
+from advisor.model.source_data import ObjectChange
+from advisor.signals.chains.cluster_steps import rank_hold
+from advisor.signals.chains.owner_steps import list_steps
+from advisor.signals.chains.snapshot import Snapshot, get_id
+from advisor.signals.chains.start_times import split_start
+from advisor.signals.chains.step import ANALYZE_COMMAND, Step
+from advisor.signals.holds import FINISHED_STATES, Hold, ObjectId
+from advisor.signals.reason_groups import Blocked, group_reasons
+from advisor.signals.reasons import ReasonTracker
+
+MAX_REPORT_CHAINS: Final = 20
+_LAST_LINKS: Final = {"RayJob": (LinkKind.SUBMITTER, LinkKind.JOB), "RayService": (LinkKind.SERVE,)}
+_OPERATOR_REASONS: Final = frozenset(
+    {ReasonKind.RBAC_DENIED, ReasonKind.CRD_MISSING, ReasonKind.OPERATOR_PANIC, ReasonKind.API_UNREACHABLE}
+)
+"""Stated about a Ray object, but only whoever runs the operator can fix them."""
+
+
+def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
+    """Return the chain of one Ray object."""
+    now = snapshot.now
+    steps = [judged for step in list_steps(snapshot, top) for judged in _judge(step, now)]
+    marked = _mark(steps, now)
+    state = _get_state(top, steps, marked)
+    return Chain(
+        kind=top.kind,
+        namespace=top.namespace,
+        name=top.name,
+        state=state,
+        links=(*map(_make_link, steps), *_list_unreached(top, steps)),
+        cause=None if marked is None else _make_cause(marked, get_id(top), now),
+        created=None if top.created_at is None else format_instant(top.created_at),
+        start_seconds=split_start(snapshot, top) if state in (ChainState.READY, ChainState.FINISHED) else {},
+    )
+
+
+def list_unready_chains(snapshot: Snapshot, limit: int | None = None) -> tuple[Chain, ...]:
+    """Return the chains that are not ready, the most urgent first; with a limit, those of the oldest objects."""
+    tops = sorted(snapshot.list_top_objects(), key=lambda top: top.state in FINISHED_STATES)
+    chains = (make_chain(snapshot, top) for top in tops)
+    unready = islice((chain for chain in chains if chain.state not in (ChainState.READY, ChainState.FINISHED)), limit)
+    return tuple(sorted(unready, key=lambda chain: list(ChainState).index(chain.state)))
+
+
+class ChainCollector:
+    """Takes the changes of an observation in order, and gives the chains at its end."""
+
+    def __init__(self) -> None:
+        self._latest: dict[ObjectId, ObjectChange] = {}
+        self._seen_kinds: set[str] = set()
+        self._partial_kinds: set[str] = set()
+
+    def add(self, change: ObjectChange) -> None:
+        """Add one change."""
+        subject = get_id(change)
+        self._seen_kinds.add(change.kind)
+        if change.event == "DELETED":
+            self._latest.pop(subject, None)
+            return
+        if change.event == "MODIFIED" and subject not in self._latest:
+            # The data begins in mid-watch, so it lacks the objects that have not changed.
+            self._partial_kinds |= {"Pod", change.kind}
+        self._latest[subject] = change
+
+    def list_chains(self, tracker: ReasonTracker, now: float) -> tuple[Chain, ...]:
+        """Return the first chains that are not ready. The Pods of submitter Jobs are not observed."""
+        unseen = {*RAY_KINDS, WORKLOAD_KIND, "Pod", "Job"} - self._seen_kinds
+        snapshot = Snapshot(self._latest.values(), tracker, now, unseen | self._partial_kinds)
+        return list_unready_chains(snapshot, MAX_REPORT_CHAINS)
+
+
+def _get_hold(step: Step, now: float) -> Hold | None:
+    return min(step.holds, key=lambda hold: rank_hold(hold, now), default=None)
+
+
+def _judge(step: Step, now: float) -> Iterator[Step]:
+    """Yield a step as blocked if it has waited unusually long; before it the operator, if that is the cause."""
+    if step.state is not LinkState.WAITING:
+        yield step
+        return
+    hold = _get_hold(step, now)
+    if hold is not None and hold.match.kind in _OPERATOR_REASONS and step.kind is not LinkKind.OPERATOR:
+        state = LinkState.BLOCKED if hold.is_unusual(now) else LinkState.WAITING
+        yield Step(LinkKind.OPERATOR, state, "its reconciles fail", holds=[hold], command=ANALYZE_COMMAND)
+        yield replace(step, holds=(), since=None)
+    elif hold is not None and hold.is_unusual(now):
+        yield replace(step, state=LinkState.BLOCKED)
+    elif step.since is not None and now - step.since >= step.usual_seconds:
+        yield replace(step, state=LinkState.BLOCKED)
+    else:
+        yield step
+
+
+def _mark(steps: Sequence[Step], now: float) -> Step | None:
+    """Return the first step with a stated cause; else one that failed; else the first one that is not done."""
+
+    def rank(step: Step) -> tuple[bool, bool]:
+        hold = _get_hold(step, now)
+        has_cause = hold is not None and hold.is_unusual(now) and not hold.match.is_symptom
+        return not has_cause, step.state is not LinkState.FAILED
+
+    pending = [step for step in steps if step.state in (LinkState.WAITING, LinkState.BLOCKED, LinkState.FAILED)]
+    return min(pending, key=rank, default=None)
+
+
+def _get_state(top: ObjectChange, steps: Sequence[Step], marked: Step | None) -> ChainState:
+    if any(step.state is LinkState.FAILED for step in steps):
+        return ChainState.FAILED
+    if marked is not None:
+        return ChainState.BLOCKED if marked.state is LinkState.BLOCKED else ChainState.WAITING
+    if top.state == "Complete":
+        return ChainState.FINISHED
+    return ChainState.READY if top.ready or top.state == "ready" else ChainState.UNKNOWN
+
+
+def _make_link(step: Step) -> Link:
+    shown = "" if step.subject is None else f"{step.subject.kind}/{step.subject.name}"
+    return Link(kind=step.kind, state=step.state, object=shown, detail=step.detail)
+
+
+def _list_unreached(top: ObjectChange, steps: Sequence[Step]) -> Iterator[Link]:
+    """Yield the links after the last one that was reached; a RayCluster need not have workers."""
+    order = (LinkKind.CLUSTER, LinkKind.HEAD, *_LAST_LINKS.get(top.kind, ()))
+    reached = max((order.index(step.kind) for step in steps if step.kind in order), default=-1)
+    if steps[-1].kind is LinkKind.OBJECT or all(step.state is LinkState.DONE for step in steps):
+        return
+    is_unknown = all(step.state in (LinkState.DONE, LinkState.UNKNOWN) for step in steps)
+    for kind in order[reached + 1 :]:
+        yield Link(kind=kind, state=LinkState.UNKNOWN if is_unknown else LinkState.NOT_REACHED)
+
+
+def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
+    hold = _get_hold(step, now)
+    is_usual = step.state is LinkState.WAITING
+    if hold is None or not (is_usual or hold.is_unusual(now)):
+        wait = step.since is not None and is_usual and not step.message
+        return Cause(
+            link=step.kind,
+            summary=step.detail,
+            message=step.message if hold is None else hold.statement.text,
+            since=format_instant(step.since) if step.since and step.kind is LinkKind.OPERATOR else None,
+            fix=_describe_usual(step.usual_seconds) if wait else step.fix,
+            next_step=step.command,
+        )
+    kind = hold.match.kind
+    (reason,) = group_reasons([Blocked.from_holds(top, [hold], now, is_ongoing=True)])
+    fix, command = (step.fix, step.command) if kind in step.own_advice else (reason.fix, reason.next_step)
+    return Cause(
+        link=step.kind,
+        summary=step.detail if is_usual or PAGES[kind].is_vague or step.kind is LinkKind.QUEUE else PAGES[kind].meaning,
+        reason=kind,
+        message=reason.message,
+        since=reason.first_seen,
+        fix=_describe_usual(hold.match.usual_seconds) if is_usual else fix,
+        next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR else command,
+    )
+
+
+def _describe_usual(seconds: float) -> str:
+    return f"Nothing yet: this can take up to {format_age(min(seconds, 3600.0))} without a fault. Ask again then."

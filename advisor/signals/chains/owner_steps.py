@@ -1,0 +1,241 @@
+"""The steps of a RayJob, a RayService or a RayCluster, in order.
+
+They follow ray-project/kuberay, ray-operator/controllers/ray: rayjob_controller.go and rayservice_controller.go.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from advisor.model.chain import LinkKind, LinkState
+from advisor.model.reason import ReasonKind, StatementSource
+from advisor.model.source_data import ObjectChange
+from advisor.signals.chains.cluster_steps import list_cluster_steps, list_ray_pods
+from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
+from advisor.signals.chains.step import (
+    ANALYZE_COMMAND,
+    START_USUAL_SECONDS,
+    Step,
+    find_object_step,
+    find_queue_step,
+    format_kubectl,
+    get_last_change,
+    is_suspended,
+    make_operator_step,
+)
+from advisor.signals.holds import FINISHED_STATES, Hold, ObjectId
+
+_OPERATOR_TURNS: Final = {
+    "Suspended": "it has not resumed the RayJob",
+    "Suspending": "it has not finished deleting the RayCluster and the submitter",
+    "Retrying": "it has not finished deleting the RayCluster and the submitter of the failed attempt",
+}
+"""By the state of a RayJob that is not suspended."""
+_UNSUBMITTED_STATES: Final = frozenset({"Initializing", "WaitForDashboard", "WaitForDashboardReady"})
+"""The last two are KubeRay 1.0's."""
+_SUBMIT_USUAL_SECONDS: Final = 120.0
+_DASHBOARD: Final = f"the operator is behind or cannot reach Ray's dashboard, which `{ANALYZE_COMMAND}` shows"
+_SUBMITTER_FIX: Final = f"Read the submitter's log. If it has submitted the job, {_DASHBOARD}."
+_LOG_OPTIONS: Final = "--tail=50"
+
+
+def list_steps(snapshot: Snapshot, top: ObjectChange) -> list[Step]:
+    """Return the steps that a Ray object has reached."""
+    if (own := find_object_step(snapshot, top)) is not None:
+        return [own]
+    if top.state in FINISHED_STATES:
+        return list(_list_ended_steps(snapshot, top))
+    steps = list(filter(None, [find_queue_step(snapshot, top)]))
+    if is_suspended(snapshot, top):
+        return steps
+    if manager := get_details(top).other_manager:
+        detail = f"spec.managedBy hands it to {manager}, so KubeRay in this cluster does not start it"
+        return [*steps, Step(LinkKind.OBJECT, LinkState.UNKNOWN, detail, get_id(top))]
+    if top.kind == "RayCluster":
+        return [*steps, *list_cluster_steps(snapshot, top)]
+    if top.kind == "RayJob" and top.state in _OPERATOR_TURNS:
+        return [*steps, make_operator_step(snapshot, _OPERATOR_TURNS[top.state], top)]
+    steps += _list_owned_cluster_steps(snapshot, top)
+    if top.kind == "RayJob":
+        is_reached = top.ready or top.state not in (None, *_UNSUBMITTED_STATES) or _are_done(steps)
+        return [*steps, *_list_job_steps(snapshot, top)] if is_reached else steps
+    has_head = any(step.kind is LinkKind.HEAD and step.state is LinkState.DONE for step in steps)
+    return [*steps, _make_serve_step(snapshot, top)] if has_head or top.ready else steps
+
+
+def _are_done(steps: Sequence[Step]) -> bool:
+    return all(step.state is LinkState.DONE for step in steps)
+
+
+def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator[Step]:
+    wanted, holds = snapshot.get_cluster_id(top), snapshot.list_holds(top)
+    cluster = None if wanted is None else snapshot.get_object(wanted)
+    if cluster is not None:
+        own = find_object_step(snapshot, cluster)
+        yield from filter(None, [find_queue_step(snapshot, cluster), own and replace(own, kind=LinkKind.CLUSTER)])
+        if own is None and not is_suspended(snapshot, cluster):
+            yield from list_cluster_steps(snapshot, cluster)
+    elif wanted is not None and "RayCluster" in snapshot.unread:
+        yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "RayClusters were not read", wanted)
+        if list_ray_pods(snapshot, wanted):
+            stand_in = ObjectChange(t=top.t, event="EXISTING", state="ready", **wanted._asdict())
+            yield from list(list_cluster_steps(snapshot, stand_in))[1:]
+    elif wanted is not None and get_details(top).is_cluster_selected:
+        detail = "the RayCluster that spec.clusterSelector names does not exist"
+        fix = "Create that RayCluster, or submit the RayJob again with the name of one that exists."
+        command = format_kubectl("describe", get_id(top))
+        yield Step(LinkKind.CLUSTER, LinkState.BLOCKED, detail, wanted, fix=fix, command=command)
+    elif holds:
+        yield Step(LinkKind.CLUSTER, LinkState.WAITING, "the RayCluster cannot be created", get_id(top), holds)
+    elif top.state is None and wanted is None:
+        yield make_operator_step(snapshot, f"it has not handled the {top.kind}: its status names no RayCluster", top)
+    elif top.details:
+        yield make_operator_step(snapshot, "it has not created the RayCluster", top)
+    else:
+        yield Step(LinkKind.CLUSTER, LinkState.UNKNOWN, "the data does not name its RayCluster")
+
+
+def _get_cluster_objects(snapshot: Snapshot, top: ObjectChange) -> list[ObjectChange]:
+    """Return an object's RayCluster and its Pods, as far as they are known."""
+    wanted = snapshot.get_cluster_id(top)
+    return [] if wanted is None else [*filter(None, [snapshot.get_object(wanted)]), *list_ray_pods(snapshot, wanted)]
+
+
+def _format_submitter_log(snapshot: Snapshot, job: ObjectChange) -> str:
+    """Return the command that shows the submitter's output, which includes that of the job."""
+    mode = get_details(job).submission_mode
+    heads = [pod for pod in _get_cluster_objects(snapshot, job) if pod.node_type == "head"]
+    if mode == "SidecarMode" and heads:
+        return format_kubectl("logs", get_id(heads[0]), f"--container=ray-job-submitter {_LOG_OPTIONS}")
+    if mode in ("", "K8sJobMode"):
+        return format_kubectl("logs", ObjectId("Job", job.namespace, job.name), _LOG_OPTIONS)
+    return format_kubectl("describe", get_id(job))
+
+
+def _list_job_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
+    details = get_details(job)
+    if not job.ready:
+        yield _make_submitter_step(snapshot, job)
+        return
+    yield Step(LinkKind.SUBMITTER, LinkState.DONE, "submitted")
+    if details.work_state != "PENDING":
+        state = LinkState.FAILED if details.work_state == "FAILED" else LinkState.DONE
+        yield _make_job_step(snapshot, job, state)
+        return
+    yield Step(
+        LinkKind.JOB,
+        LinkState.WAITING,
+        "Ray has the job, but has not started it",
+        since=get_last_change(job),
+        usual_seconds=START_USUAL_SECONDS,
+        message=details.work_message,
+        fix="Ray installs the runtime environment, or waits for a node with the resources of the entrypoint.",
+        command=_format_submitter_log(snapshot, job),
+    )
+
+
+def _make_job_step(snapshot: Snapshot, job: ObjectChange, state: LinkState) -> Step:
+    details = get_details(job)
+    detail = f"Ray reports {details.work_state}" if details.work_state else "Ray has the job"
+    fix, command = "Read the job's output, and correct the program.", _format_submitter_log(snapshot, job)
+    return Step(LinkKind.JOB, state, detail, message=details.work_message, fix=fix, command=command)
+
+
+def _make_submitter_step(snapshot: Snapshot, job: ObjectChange) -> Step:
+    """Return the step of a RayJob whose RayCluster was ready, and whose job Ray has not reported."""
+    mode, holds = get_details(job).submission_mode, snapshot.list_holds(job)
+    earlier = (job, *_get_cluster_objects(snapshot, job))
+    if job.state == "Waiting":
+        detail = "in InteractiveMode, KubeRay waits for you to submit the job"
+        fix = "Submit the job to the RayCluster, then set spec.jobId to its submission ID."
+        return Step(LinkKind.SUBMITTER, LinkState.BLOCKED, detail, fix=fix)
+    if job.state in _UNSUBMITTED_STATES or mode == "HTTPMode":
+        if holds:
+            return Step(LinkKind.SUBMITTER, LinkState.WAITING, "the operator cannot submit the job", get_id(job), holds)
+        return make_operator_step(snapshot, "the RayCluster is ready, but it has not submitted the job", *earlier)
+    step = Step(
+        LinkKind.SUBMITTER,
+        LinkState.WAITING,
+        "Ray has not reported the job",
+        None if mode not in ("", "K8sJobMode") else ObjectId("Job", job.namespace, job.name),
+        holds,
+        since=get_last_change(*earlier),
+        usual_seconds=_SUBMIT_USUAL_SECONDS,
+        fix=_SUBMITTER_FIX,
+        command=_format_submitter_log(snapshot, job),
+        own_advice=(ReasonKind.CONTAINER_CRASHES,),
+    )
+    return _follow_submitter_pod(snapshot, step, snapshot.get_pods(get_id(job)))
+
+
+def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectChange]) -> Step:
+    if not pods:
+        if step.subject is None or "Job" in snapshot.unread:
+            return step
+        fix = "The Job's conditions and Events say why; Kueue suspends Jobs that it manages."
+        return replace(step, detail="its Job has no Pod", fix=fix, command=format_kubectl("describe", step.subject))
+    # The RayJob has the Events of all its submitters, also about steps that have succeeded since.
+    of_pods = {statement for pod in pods for statement in pod.statements}
+    pod = pods[-1]
+    holds = [*snapshot.list_holds(pod), *(hold for hold in step.holds if hold.statement not in of_pods)]
+    started = pod.pod_start.started if pod.pod_start else None
+    step = replace(step, subject=get_id(pod), holds=holds, since=started or pod.created_at)
+    if pod.phase == "Succeeded" and not holds:
+        return make_operator_step(snapshot, "the submitter has finished, but it has not read the job's status", pod)
+    if pod.phase != "Pending":
+        return step
+    command = format_kubectl("describe", get_id(pod))
+    fix = "Nothing states a reason. The Pod's Events show how far it is."
+    return replace(step, detail="its Pod has not started", usual_seconds=START_USUAL_SECONDS, fix=fix, command=command)
+
+
+def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
+    """Yield the steps of a RayJob that is complete or has failed; its RayCluster may be gone."""
+    stated = next((found for found in job.statements if found.source is StatementSource.STATUS), None)
+    if job.state == "Complete" or stated is None:
+        has_failed = job.state == "Failed" or get_details(job).work_state == "FAILED"
+        yield _make_job_step(snapshot, job, LinkState.FAILED if has_failed else LinkState.DONE)
+        return
+    failed = replace(_make_job_step(snapshot, job, LinkState.FAILED), message=stated.text, since=stated.at)
+    if stated.reason == "AppFailed":
+        yield failed
+    elif stated.reason == "SubmissionFailed":
+        yield replace(failed, kind=LinkKind.SUBMITTER, detail="the submitter failed", fix="Read the submitter's log.")
+    else:
+        wanted = snapshot.get_cluster_id(job)
+        if not job.ready and wanted is not None and (cluster := snapshot.get_object(wanted)) is not None:
+            yield from list_cluster_steps(snapshot, cluster)
+        fix = "Remove the cause that the message names, or raise the time limit, and submit the RayJob again."
+        detail, command = f"KubeRay ended it: {stated.reason or 'Failed'}", format_kubectl("describe", get_id(job))
+        yield replace(failed, kind=LinkKind.OBJECT, detail=detail, subject=get_id(job), fix=fix, command=command)
+
+
+def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
+    details = get_details(service)
+    holds: Sequence[Hold] = snapshot.list_holds(service)
+    if service.ready and not details.is_upgrading and details.work_state in ("", "RUNNING") and not holds:
+        return Step(LinkKind.SERVE, LinkState.DONE, "serving")
+    if details.work_state == "RUNNING":
+        detail = "its applications run, but get no traffic"
+        fix = f"Check that a Pod with a Serve proxy is ready. If so, {_DASHBOARD}."
+    elif details.work_state:
+        detail = f"an application is {details.work_state}"
+        fix = "Serve's message says what it waits for; replicas need free resources on the workers."
+    else:
+        detail = "no Serve application is reported"
+        fix = f"Check that serveConfigV2 has an application. If so, {_DASHBOARD}."
+    return Step(
+        LinkKind.SERVE,
+        LinkState.WAITING,
+        f"{detail}; the earlier RayCluster stays active" if details.is_upgrading else detail,
+        holds=holds,
+        since=max(filter(None, map(_get_ready_time, _get_cluster_objects(snapshot, service))), default=None),
+        usual_seconds=START_USUAL_SECONDS,
+        message=details.work_message,
+        fix=fix,
+        command=format_kubectl("describe", get_id(service)),
+    )
+
+
+def _get_ready_time(change: ObjectChange) -> float | None:
+    return change.pod_start.ready if change.pod_start else change.created_at

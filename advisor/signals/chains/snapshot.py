@@ -1,0 +1,84 @@
+"""The objects at one time, with their relations and what is stated about each."""
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Final
+
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ReasonKind
+from advisor.model.source_data import ObjectChange, RayDetails
+from advisor.signals.holds import Hold, ObjectId
+from advisor.signals.reasons import ReasonTracker
+
+_NO_DETAILS: Final = RayDetails()
+
+
+def get_id(change: ObjectChange) -> ObjectId:
+    """Return kind, namespace and name."""
+    return ObjectId(change.kind, change.namespace, change.name)
+
+
+def get_details(change: ObjectChange) -> RayDetails:
+    """Return the details, which older recordings lack."""
+    return change.details or _NO_DETAILS
+
+
+class Snapshot:
+    """The last change of each object at a Unix time.
+
+    Args:
+        tracker: has been given the same objects.
+        unread: kinds of which objects may be missing, so that their absence proves nothing.
+    """
+
+    def __init__(
+        self, objects: Iterable[ObjectChange], tracker: ReasonTracker, now: float, unread: Collection[str] = ()
+    ) -> None:
+        self.now = now
+        self.unread = unread
+        self.operator_holds: list[Hold] = []
+        self._ray_objects: dict[ObjectId, ObjectChange] = {}
+        self._children: dict[tuple[ObjectId, str], list[ObjectChange]] = {}
+        self._holds: dict[ObjectId, list[Hold]] = {}
+        for change in sorted(objects, key=lambda change: (change.created_at or 0.0, change.name)):
+            if change.kind in RAY_KINDS:
+                self._ray_objects[get_id(change)] = change
+            if (parent := _get_parent(change)) is not None:
+                self._children.setdefault((parent, change.kind), []).append(change)
+        for hold in tracker.list_current_holds(now):
+            if hold.subject.kind == OPERATOR_KIND:
+                self.operator_holds.append(hold)
+            elif hold.match.kind is not ReasonKind.CLUSTER_NOT_READY:  # a chain says more
+                self._holds.setdefault(hold.subject, []).append(hold)
+
+    def get_object(self, wanted: ObjectId) -> ObjectChange | None:
+        """Return a Ray object, if it exists."""
+        return self._ray_objects.get(wanted)
+
+    def list_top_objects(self) -> list[ObjectChange]:
+        """Return the Ray objects whose owner is not among them, the oldest first."""
+        return [change for change in self._ray_objects.values() if _get_parent(change) not in self._ray_objects]
+
+    def get_cluster_id(self, owner: ObjectChange) -> ObjectId | None:
+        """Return the RayCluster that a status names, or else the newest one that the object owns."""
+        owned = self._children.get((get_id(owner), "RayCluster"))
+        name = get_details(owner).cluster or (owned[-1].name if owned else "")
+        return ObjectId("RayCluster", owner.namespace, name) if name else None
+
+    def get_workload(self, owner: ObjectChange) -> ObjectChange | None:
+        """Return an object's newest Workload."""
+        workloads = self._children.get((get_id(owner), WORKLOAD_KIND))
+        return workloads[-1] if workloads else None
+
+    def get_pods(self, parent: ObjectId) -> Sequence[ObjectChange]:
+        """Return the Pods of a RayCluster or the submitters of a RayJob, the oldest first."""
+        return self._children.get((parent, "Pod"), ())
+
+    def list_holds(self, *objects: ObjectChange) -> list[Hold]:
+        """Return what is stated about some objects."""
+        return [hold for change in objects for hold in self._holds.get(get_id(change), ())]
+
+
+def _get_parent(change: ObjectChange) -> ObjectId | None:
+    if change.cluster:
+        return ObjectId("RayCluster", change.namespace, change.cluster)
+    kind, _, name = (change.owner or "").partition("/")
+    return ObjectId(kind, change.namespace, name) if name else None
