@@ -16,10 +16,11 @@ from advisor.cli.input_options import StderrReporter, input_options, require_inp
 from advisor.cli.option_types import option_group, select_input
 from advisor.errors import SettingsError, make_install_hint
 from advisor.model.source_data import Setup
-from advisor.sources.specs import PrometheusSpec, ScrapeSpec, SourceSpec
+from advisor.sources.specs import KubernetesSpec, PrometheusSpec, ScrapeSpec, SourceSpec
 
 if TYPE_CHECKING:
     from advisor.mcp.local_operators import Source
+    from advisor.mcp.operators import ReadChains
     from advisor.mcp.server import CallTool
 
 _PATH = click.Path(exists=True, path_type=Path)
@@ -84,7 +85,6 @@ def mcp(
     if service and assignments:
         raise click.UsageError("--set does not go with --service.")
     from advisor.cli.compare import load_report
-    from advisor.kubernetes.chain_reader import read_chains
     from advisor.mcp.local_operators import LocalOperators
     from advisor.mcp.operators import WAIT_SECONDS
     from advisor.mcp.tools import call_tool
@@ -97,7 +97,7 @@ def mcp(
         if before
         else None,
         wait_seconds=WAIT_SECONDS if tool is None else None,
-        read_chains=partial(read_chains, given.kubernetes.client) if given.kubernetes else None,
+        read_chains=_make_chain_reader(given),
     )
     call = service or partial(call_tool, operators)
     if tool is not None:
@@ -108,6 +108,17 @@ def mcp(
 
     click.echo("serving MCP on standard input and output; --call diagnose shows what an agent gets", err=True)
     serve_stdio(call)
+
+
+def _make_chain_reader(given: SourceSpec) -> "ReadChains | None":
+    """Return what reads Ray objects, if the input is a cluster."""
+    if not isinstance(given.live, KubernetesSpec):
+        return None
+    from advisor.kubernetes.chain_reader import read_chains
+    from advisor.kubernetes.client import ClientSettings
+
+    kubeconfig = Path(given.live.kubeconfig) if given.live.kubeconfig else None
+    return partial(read_chains, ClientSettings(kubeconfig=kubeconfig, context=given.live.context or ""))
 
 
 def _require_sdk() -> None:

@@ -54,6 +54,10 @@ class Hold:
         end = now if self.expires == math.inf else self.get_last(now)
         return max(0.0, end - self.first) >= seconds
 
+    def is_unusual(self, now: float) -> bool:
+        """Whether it has lasted longer than it does in a healthy start."""
+        return self.has_lasted(self.match.usual_seconds, now)
+
 
 def list_holds(change: ObjectChange, operator_container: str | None = None) -> Iterator[Hold]:
     """Yield the holds of an object at the time of a change."""

@@ -5,10 +5,10 @@ from dataclasses import replace
 from itertools import islice
 from typing import Final
 
-from advisor.knowledge.reason_kinds import PAGES
+from advisor.knowledge.reason_kinds import OPERATOR_FAILURES, PAGES
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant
-from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ReasonKind
+from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND
 from advisor.model.source_data import ObjectChange
 from advisor.signals.chains.cluster_steps import rank_hold
 from advisor.signals.chains.owner_steps import list_steps
@@ -21,10 +21,6 @@ from advisor.signals.reasons import ReasonTracker
 
 MAX_REPORT_CHAINS: Final = 20
 _LAST_LINKS: Final = {"RayJob": (LinkKind.SUBMITTER, LinkKind.JOB), "RayService": (LinkKind.SERVE,)}
-_OPERATOR_REASONS: Final = frozenset(
-    {ReasonKind.RBAC_DENIED, ReasonKind.CRD_MISSING, ReasonKind.OPERATOR_PANIC, ReasonKind.API_UNREACHABLE}
-)
-"""Stated about a Ray object, but only whoever runs the operator can fix them."""
 
 
 def make_chain(snapshot: Snapshot, top: ObjectChange) -> Chain:
@@ -90,7 +86,7 @@ def _judge(step: Step, now: float) -> Iterator[Step]:
         yield step
         return
     hold = _get_hold(step, now)
-    if hold is not None and hold.match.kind in _OPERATOR_REASONS and step.kind is not LinkKind.OPERATOR:
+    if hold is not None and hold.match.kind in OPERATOR_FAILURES and step.kind is not LinkKind.OPERATOR:
         state = LinkState.BLOCKED if hold.is_unusual(now) else LinkState.WAITING
         yield Step(LinkKind.OPERATOR, state, "its reconciles fail", holds=[hold], command=ANALYZE_COMMAND)
         yield replace(step, holds=(), since=None)
