@@ -206,11 +206,16 @@ class Case:
         )
 
     @cached_property
+    def seems_idle(self) -> bool:
+        """Whether workers are idle, or saved scrapes show no delay: a long reconcile then points to no cause."""
+        return self.idle or (self.is_excerpt and not self.shows_delay)
+
+    @cached_property
     def may_be_loaded(self) -> bool:
         """Whether no figure shows that the operator has little to do: idle workers, or a handful of objects."""
         demand = self.signals.demand
         objects = sum(count.or_else(0.0) for count in demand.objects.values()) + demand.items_in_burst.or_else(0.0)
-        return not self.idle and not 0.0 < objects < _FEW_OBJECTS
+        return not self.seems_idle and not 0.0 < objects < _FEW_OBJECTS
 
     @property
     def waiting_is_short(self) -> bool:

@@ -59,7 +59,11 @@ def recognise_profile(seen: SeenOperator) -> ProfileChoice:
         program = seen.typical_series.partition("_")[0]
         return ProfileChoice(profile=GENERIC, why=f"most of its own series begin with {program}_", program=program)
     if seen.controllers:
+        has_other_library = bool(seen.series) and not any(
+            name.startswith("controller_runtime_") for name in seen.series
+        )
         return ProfileChoice(
+            program="unknown" if has_other_library else "",
             profile=GENERIC,
             why=f"no profile knows its controllers {format_names(sorted(seen.controllers), _MAX_NAMED)}",
         )

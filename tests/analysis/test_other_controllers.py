@@ -83,6 +83,14 @@ def test_empty_queue_in_an_untimed_scrape_implies_no_rate(analyse):
     assert "controllers.jobs.reconciles_per_second" not in report.figures
 
 
+@pytest.mark.parametrize("has_queue", [True, False])
+def test_long_reconciles_without_a_delay_are_no_warning(analyse, has_queue):
+    slow = queue("builds", work=3.0).splitlines(keepends=True)
+    report = analyse("".join(line for line in slow if has_queue or "work_duration" in line))
+    assert report.findings[0].severity is Severity.INFO
+    assert report.operator == "unknown"
+
+
 def test_controllers_that_never_ran_are_healthy(analyse):
     assert analyse(CLOCK + controller("widget", succeeded=0)).findings[0].code is FindingCode.HEALTHY
 

@@ -142,7 +142,7 @@ def _suspect(case: Case) -> Candidate | None:
         weight, reason = LIKELY, "some requests take seconds"
     elif sum(controller.depth_mean.at_least(_DEEP_KEYS) for controller in case.served) >= _MANY_CONTROLLERS:
         weight, reason = LIKELY, "the queues of several controllers are deep, and all of them use the API server"
-    elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.idle:
+    elif estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.seems_idle:
         weight, reason = EVEN, "each request takes long, and the API server may be why"
     figures = ("client.request_seconds_mean", "client.limiter_wait_seconds_mean")
     return Candidate(_PAGE.code, weight, reason, figures, get_support(weight))

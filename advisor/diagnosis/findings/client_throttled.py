@@ -161,7 +161,7 @@ def _suspect(case: Case) -> Candidate | None:
         reason = f"{workers:.0f} reconcile workers can send some {most:.0f} requests a second, and QPS is {qps:g}"
     figures: tuple[str, ...] = ("client.limiter_wait_seconds_mean", "client.requests_per_second")
     figures += name_figures(case, "api_calls_per_reconcile")
-    is_slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.idle
+    is_slow = estimate_request_seconds(case) >= case.thresholds.slow_write_seconds and not case.seems_idle
     support = Support.FIGURE if is_slow else Support.SETTING if qps else Support.NONE
     return Candidate(_PAGE.code, weight, reason, figures, support)
 

@@ -81,7 +81,7 @@ def _suspect(case: Case) -> Candidate | None:
     slow |= _time_is_unexplained(case) and not case.signals.external.call_seconds_mean.known
     if causes.api_slow(case) and not causes.server_sheds_load(case):
         weight = EVEN  # both make requests look slow
-    elif slow and not case.idle:
+    elif slow and not case.seems_idle:
         weight = _HALF_EXPLAINED
     else:
         weight = SLIGHT if quota is not None and quota <= _SMALL_QUOTA_CORES else REMOTE

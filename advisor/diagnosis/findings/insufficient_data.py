@@ -77,7 +77,7 @@ def undecided(case: Case, supported: Sequence[Candidate], possible: Sequence[Can
             "No figure shows a delay or a failure, but too little is known to rule one out.",
         )
         summary += f" If the operator is slow, its settings point to {names}." if names else ""
-    if signs and signs[0].code is FindingCode.OPERATOR_FAILS:
+    if not case.shows_delay and any(sign.code is FindingCode.OPERATOR_FAILS for sign in signs):
         title = "The operator restarts, and the data does not say why"
     return finding(
         case,

@@ -1,6 +1,6 @@
 """The operator does not run, or cannot work."""
 
-from advisor.diagnosis.candidates import EVEN, LIKELY, REMOTE, Candidate
+from advisor.diagnosis.candidates import LIKELY, REMOTE, Candidate
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule
 from advisor.model.finding import FindingCode
@@ -26,6 +26,8 @@ _PAGE = Page(
     ),
 )
 
+_BELOW_MEMORY = 0.45
+"""Under load, memory is the commoner reason for restarts."""
 READ_PREVIOUS_LOG = "read why its last container ended: kubectl logs --previous POD, and give that log to analyze"
 
 
@@ -35,7 +37,7 @@ def _suspect(case: Case) -> Candidate | None:
     restarts = process.restarts.or_else(0.0)
     if not restarts or process.oom_kills.at_least(1.0) or process.lease_errors_per_hour.or_else(0.0) > 0.0:
         return None
-    weight = EVEN if case.may_be_loaded else LIKELY
+    weight = _BELOW_MEMORY if case.may_be_loaded else LIKELY
     if restarts <= 1.0 and (case.shows_delay or case.waiting_is_short):
         weight = REMOTE  # a rollout, or one incident that is over
     reason = f"the operator restarted {'once' if restarts <= 1.0 else f'{restarts:.0f} times'}, for an unknown reason"

@@ -39,7 +39,8 @@ def _examine(case: Case) -> Finding | None:
         title=f"Nothing serves the queue of {names}",
         confidence=Confidence.MEDIUM,
         summary=(
-            f"Nothing takes the objects of {names} from the queue: that controller has not started, or is switched off."
+            f"Nothing takes the objects of {names} from the queue: "
+            "that controller has not started, is switched off, or is a standby."
         ),
         shown=tuple(
             evidence(f"objects of {controller.controller} waiting", controller.depth_mean)
