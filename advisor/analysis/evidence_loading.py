@@ -147,7 +147,10 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
         notes=(*notes, *combined.notes, *contents.list_notes()),
     )
     name = operator.name or observed.choice.program or name_of(observed.choice.profile)
-    return LoadedInput(name, observed, setup.args, info, reasons=() if pasted is None else pasted.reasons)
+    if pasted is None:
+        return LoadedInput(name, observed, setup.args, info)
+    all_clear = "" if contents.facts or contents.scrapes else pasted.all_clear
+    return LoadedInput(name, observed, setup.args, info, reasons=pasted.reasons, all_clear=all_clear)
 
 
 def _read_texts(contents: Contents, progress: Progress) -> "tuple[Contents, dict[Path, LogExcerpt], Pasted | None]":

@@ -91,6 +91,7 @@ class LoadedInput:
     reasons: tuple[Reason, ...] = ()
     placement: Placement = UNKNOWN_PLACEMENT
     chains: tuple[Chain, ...] = ()
+    all_clear: str = ""  # the verdict on logs and pastes that have neither reasons nor figures
 
 
 def ignore_progress(_: str) -> None:

@@ -166,14 +166,14 @@ def analyse(source: Source, options: Options, progress: Progress = ignore_progre
 def make_report(loaded: LoadedInput, options: Options) -> Report:
     """Make the report in three steps: signals of each episode, diagnosis, advice."""
     cases, tail = _make_cases(loaded.observed, loaded.info.window, options)
-    diagnoses, verdict, present = diagnose_observation(cases, tail, loaded.reasons)
+    diagnoses, verdict, present = diagnose_observation(cases, tail, loaded.reasons, loaded.all_clear)
     advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args, loaded.placement, present)
     advice, predictions = _simulate_advice(loaded, basis, advice, options)
     signals, profile = verdict.case.signals, loaded.observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)
     if verdict.case.scrapes is None:  # nobody counted the reconciles of the nominal hour
         figures = {name: figure for name, figure in figures.items() if not name.endswith(".reconciles")}
-    is_open = present.findings[0].code is verdict.primary.code and present.reason is None
+    is_open = present.findings[0].code is verdict.primary.code and present.reason is None and not present.is_all_clear
     return Report(
         operator=loaded.operator,
         verdict=_sentence(present, loaded.info),

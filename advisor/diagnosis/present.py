@@ -28,14 +28,17 @@ class Present:
     basis: Diagnosis
     reason: Reason | None = None
     overrules: bool = False
+    is_all_clear: bool = False  # a paste states no failure, so no figure is asked for
 
 
 def diagnose_observation(
-    cases: Sequence[Case], tail: Case | None, reasons: Sequence[Reason]
+    cases: Sequence[Case], tail: Case | None, reasons: Sequence[Reason], all_clear: str = ""
 ) -> tuple[list[Diagnosis], Diagnosis, Present]:
     """Return the diagnosis of each episode, the verdict's, and what holds at the end, which ``tail`` shows."""
     diagnoses = [diagnose(case) for case in cases]
     verdict, last = diagnoses[verdict_index(diagnoses)], diagnoses[-1]
+    if all_clear and not reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates:
+        return diagnoses, verdict, Present((_make_all_clear(all_clear),), None, verdict, is_all_clear=True)
     return diagnoses, verdict, judge_present(verdict, last, last if tail is None else diagnose(tail), reasons)
 
 
@@ -71,9 +74,26 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     return Present(findings, state, basis, overrules=overrules)
 
 
+def _make_all_clear(title: str) -> Finding:
+    """Return the finding for a log or a paste that has no reason, and no figure that points to a cause."""
+    return Finding(
+        code=FindingCode.INSUFFICIENT_DATA,
+        severity=Severity.INFO,
+        confidence=Confidence.MEDIUM,
+        title=title,
+        summary="The input is too little to say whether the operator is fast enough.",
+        evidence=(),
+        next_steps=(
+            "if a Ray object is stuck, give `kubectl describe` of it and of its Pods",
+            "if the operator is slow, run `kubectl kuberay-advisor analyze` while users wait",
+        ),
+        refuses=True,
+    )
+
+
 def _judge_without_times(verdict: Diagnosis, reasons: Sequence[Reason]) -> Present:
     """Let pasted reasons lead; vague ones and those that are over only if the figures show no cause."""
-    has_cause = any(is_cause(finding) for finding in verdict.findings)
+    has_cause = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
     ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and PAGES[reason.kind].is_vague)]
     if ongoing:
         return _add_reasons(verdict, verdict, verdict.findings, ongoing)

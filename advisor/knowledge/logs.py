@@ -122,6 +122,8 @@ THROTTLE_LINE_INTERVAL_SECONDS: Final = 10.0
 """At most one line in this time for the whole process."""
 THROTTLE_VERBOSE_MIN_WAIT_SECONDS: Final = 0.05
 """At verbosity 3 every wait above this is written."""
+DISCOVERY_QUERY: Final = "?timeout=32s"
+"""Ends each request of the discovery client, which has a limiter of its own and runs at the start."""
 THROTTLE_MESSAGES: Final[tuple[ThrottleMessage, ...]] = (
     ThrottleMessage(
         prefix="Waited for ",

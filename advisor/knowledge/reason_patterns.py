@@ -20,7 +20,13 @@ import re
 from functools import cache, lru_cache
 from typing import Final, NamedTuple
 
-from advisor.knowledge.logs import ALREADY_EXISTS_TEXT, CONFLICT_TEXT, CONTROL_FLOW_ERRORS, LEADER_LOST_TEXT
+from advisor.knowledge.logs import (
+    ALREADY_EXISTS_TEXT,
+    CONFLICT_TEXT,
+    CONTROL_FLOW_ERRORS,
+    DISCOVERY_QUERY,
+    LEADER_LOST_TEXT,
+)
 from advisor.model.reason import ReasonKind as Kind
 from advisor.model.reason import Statement, StatementSource
 
@@ -89,7 +95,8 @@ _HARMLESS = {
     ),
     "the watch is renewed": r"too old resource version|watch (?:of \S+ )?ended with|very short watch",
     "it only concerns the discovery of APIs": (
-        r"couldn't get (?:resource list for|current server API group list)|^log Throttling request .*timeout=32s$"
+        r"couldn't get (?:resource list for|current server API group list)"
+        rf"|^log (?:Throttling request took|Waited for) .*{re.escape(DISCOVERY_QUERY)}$"
     ),
 }
 """By the reason why they are."""
@@ -225,16 +232,17 @@ PATTERNS: Final[tuple[ReasonPattern, ...]] = (
     ReasonPattern(Kind.UNSCHEDULABLE, r"\b0/\d+ nodes are (?:un)?available|no nodes available to schedule", 20.0),
     ReasonPattern(
         Kind.UNSCHEDULABLE,
-        r"^PodScheduled |^event FailedScheduling|^HeadPodReady Unschedulable|didn't trigger scale-up",
+        r"^PodScheduled |^event FailedScheduling|^\w+ Unschedulable|didn't trigger scale-up",
         20.0,
     ),
     ReasonPattern(Kind.UNSCHEDULABLE, r"^status Pending: no node is assigned", 20.0, is_symptom=True),
     ReasonPattern(Kind.UNSCHEDULABLE, r"^(?:status|event) (?:OutOf\w+|NodeAffinity|\w+A(?:dmission|ffinity)Error)"),
     ReasonPattern(Kind.WAITS_FOR_HEAD, r"^status Init:.*wait-gcs-ready", 120.0, is_symptom=True),
-    ReasonPattern(Kind.FINALIZER_STAYS, r"^log The Redis cleanup Job has failed"),
+    ReasonPattern(Kind.FINALIZER_STAYS, r"^log The Redis cleanup Job has failed|has finalizers remaining: "),
     ReasonPattern(
         Kind.FINALIZER_STAYS,
-        r"^finalizer |^log (?:Redis cleanup Job already exists|Wait for the head Pod to be terminated)",
+        r"^finalizer |^status Terminating"
+        r"|^log (?:Redis cleanup Job already exists|Wait for the head Pod to be terminated)",
         300.0,
         is_symptom=True,
     ),

@@ -30,7 +30,6 @@ SYMPTOMS: Final = (
 )
 """Kinds that often follow from another; a paste seldom shows whether their objects belong together."""
 _YOUNG_SECONDS: Final = 120.0
-_YOUNG_IN_LOG_SECONDS: Final = 300.0
 _NO_TIME: Final = "no time is stated"
 
 
@@ -39,11 +38,9 @@ def judge_log(tracker: ReasonTracker, errors: LogErrors, *, is_excerpt: bool) ->
 
     def get_usual_seconds(hold: Hold) -> float:
         usual = hold.match.usual_seconds
-        return (
-            0.0
-            if usual == math.inf or (is_excerpt and not hold.match.is_routine)
-            else min(usual, _YOUNG_IN_LOG_SECONDS)
-        )
+        if hold.match.is_routine:
+            return usual
+        return 0.0 if usual == math.inf or is_excerpt else min(usual, _YOUNG_SECONDS)
 
     reasons = tracker.list_reasons(-math.inf, errors.end, get_usual_seconds)
     return [

@@ -16,9 +16,12 @@ from advisor.pastes.log_lines import KlogTime, read_fields
 from advisor.signals.reasons import ReasonTracker
 from advisor.sources.log_time import LogClock
 
+ROUTINE: Final = "usual for a moment while an object starts"
 _CONTROLLER: Final = re.compile(r"ray(?:cluster|job|service|cronjob)", re.IGNORECASE)
 _KEY_FIELDS: Final = ("NamespacedName", "ServiceName", "cluster name", "name")
 """Where releases before 1.1 name the object."""
+_EMPTY_MESSAGES: Final = (ERROR_MESSAGE, "Reconciliation error", "Error reconcile resources")
+"""They add nothing to their error."""
 _ERROR_LEVELS: Final = frozenset({"error", "dpanic", "panic", "fatal"})
 _RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayService|the cluster component)", re.I)
 """The first line of a reconcile before KubeRay 1.1, which had no reconcile IDs."""
@@ -71,7 +74,6 @@ class LogErrors:
         self._end: float | None = None
         self._keys: dict[str, _Key] = {}  # the latest of each controller
         self._stated: dict[_Key, _Stated] = {}
-        self._waiting: set[_Key] = set()
 
     @property
     def end(self) -> float:
@@ -84,7 +86,7 @@ class LogErrors:
             is_plain = b'"reconcileID"' in line and b'"error"' not in line and line.startswith(b'{"level":"')
             start = line.find(b'"msg":"') + len('"msg":"')
             is_notable = not is_plain or _is_notable(line[start : line.find(b'"', start)])
-            if is_notable or (self._waiting and b"JobDeploymentStatus" in line):
+            if is_notable or (self._stated and b"JobDeploymentStatus" in line):
                 self._add_entry(read_fields(line))
             else:
                 self.entries += 1
@@ -103,25 +105,24 @@ class LogErrors:
         self.entries += 1
         self._read_time(fields.get("ts"))
         key, reconcile_id = self._find_key(fields), _get_text(fields, RECONCILE_ID_FIELD)
-        state = _get_text(fields, "newJobDeploymentStatus", "JobDeploymentStatus")
-        if key in self._waiting and state not in _WAITING_STATES:
-            self._waiting.remove(key)
-            self._tracker.add_record(self._make_record(Subject.END, key, state))
+        if key in self._stated and _shows_progress(fields, self._stated[key].match.kind):
+            del self._stated[key]
+            self._tracker.add_record(self._make_record(Subject.END, key, f"after {reconcile_id}"))
         if not reconcile_id and _RECONCILE_START.match(message):
             self._tracker.add_record(self._make_record(Subject.LINE, key, str(self._time)))
         error = _get_text(fields, "error", "err", "panic", "detail")
-        text = error if message in (ERROR_MESSAGE, error) and error else ": ".join(filter(None, (message, error)))
+        text = error if message in (*_EMPTY_MESSAGES, error) and error else ": ".join(filter(None, (message, error)))
         statement = Statement(source=StatementSource.LOG, message=cut_message(text))
         level = _get_text(fields, "level").lower()
         match = match_statement(statement)
         if match is None:
-            meaning = explain_harmless(statement) or ""
-            first, count = self.harmless.get(meaning, (text, 0))
-            self.harmless[meaning] = first, count + 1
-        elif (level in _ERROR_LEVELS and " " in text) or (
-            match.is_known and (error or level == "warn" or match.kind in _STATED_BY_MESSAGE)
-        ):
+            self._count_harmless(explain_harmless(statement) or "", text)
+        elif (level in _ERROR_LEVELS and " " in text) or _is_failure(match, level, has_error=bool(error)):
             self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, statement.message), match)
+
+    def _count_harmless(self, meaning: str, text: str) -> None:
+        first, count = self.harmless.get(meaning, (text, 0))
+        self.harmless[meaning] = first, count + 1
 
     def _add_error(self, record: LogRecord, match: Match) -> None:
         """Pass an error on, unless it only repeats or follows from one that its reconcile has logged."""
@@ -133,10 +134,9 @@ class LogErrors:
             if (is_same and match.rank >= before.match.rank) or (before.match.is_known and not match.is_known):
                 return
         self._stated[key] = _Stated(record.reconcile_id, record.time, match)
-        if match.kind is ReasonKind.CLUSTER_NOT_READY:
-            self._waiting.add(key)
-        else:
-            self._waiting.discard(key)
+        if match.is_routine:
+            self._count_harmless(ROUTINE, record.detail)
+        elif match.kind is not ReasonKind.CLUSTER_NOT_READY:
             self.last_error = record.detail
         if match.kind in OPERATOR_FAILURES and not key.name:
             self._tracker.add_record(self._make_record(Subject.FAILURE, _Key(), "", record.detail))
@@ -179,6 +179,20 @@ class LogErrors:
                 break
         self._keys[controller] = latest
         return latest
+
+
+def _is_failure(match: Match, level: str, *, has_error: bool) -> bool:
+    """Whether a line below the level of errors states a failure."""
+    by_message = match.kind in _STATED_BY_MESSAGE and not match.is_routine
+    return match.is_known and (has_error or level == "warn" or by_message)
+
+
+def _shows_progress(fields: dict[str, Any], kind: ReasonKind) -> bool:
+    """Whether a line shows that a RayJob has passed the step at which it failed or waited."""
+    state = _get_text(fields, "newJobDeploymentStatus", "JobDeploymentStatus")
+    if kind is ReasonKind.CLUSTER_NOT_READY:
+        return state not in _WAITING_STATES
+    return state == "Complete" or _get_text(fields, "newJobStatus") in ("RUNNING", "SUCCEEDED")
 
 
 def _get_text(fields: dict[str, Any], *names: str) -> str:

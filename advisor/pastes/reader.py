@@ -9,14 +9,14 @@ from typing import Final, NamedTuple
 
 from advisor.errors import InputFormatError
 from advisor.knowledge.reason_kinds import PAGES
-from advisor.knowledge.reason_patterns import explain_harmless
+from advisor.knowledge.reason_patterns import explain_harmless, match_statement
 from advisor.model.facts import Facts, ProcessFacts
 from advisor.model.formatting import format_names
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.source_data import ReadNote
 from advisor.pastes import judgement
 from advisor.pastes.kubectl.blocks import KubectlOutput
-from advisor.pastes.log_errors import LogErrors
+from advisor.pastes.log_errors import ROUTINE, LogErrors
 from advisor.pastes.log_lines import STAMP
 from advisor.pastes.loose_messages import list_loose_messages
 from advisor.pastes.objects import Snapshot, make_snapshot
@@ -44,7 +44,7 @@ class Pasted(NamedTuple):
     notes: tuple[ReadNote, ...]
     facts: Facts
     log_lines: int
-    objects: int
+    all_clear: str  # what to say if there is no reason
 
 
 class PasteReader:
@@ -57,6 +57,7 @@ class PasteReader:
         self._names: list[str] = []
         self._saved_at = 0.0
         self._log_lines = 0
+        self._has_harmless = self._has_errors = False
 
     def read(self, path: Path) -> LogExcerpt:
         """Read a file, and return the figures of its log.
@@ -88,6 +89,8 @@ class PasteReader:
         reasons = judgement.judge_log(tracker, errors, is_excerpt=errors.entries <= _MAX_EXCERPT_ENTRIES)
         self._reasons += reasons
         self._log_lines += errors.entries
+        self._has_harmless |= bool(errors.harmless)
+        self._has_errors |= bool(errors.last_error)
         self._names += [path.name] if has_objects else []
         messages = (reader.problem, *_describe_log(errors, reasons, splitter.lines_left_out))
         self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
@@ -107,8 +110,13 @@ class PasteReader:
         facts = Facts(
             process=ProcessFacts(memory_limit_bytes=snapshot.operator_memory_limit_bytes if is_killed else None)
         )
-        objects = len({view.subject for view in self._output.objects})
-        return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, objects)
+        is_harmless = self._has_harmless and not self._has_errors
+        all_clear = (
+            "The errors in the input are harmless"
+            if is_harmless
+            else "The input states nothing that holds an object up"
+        )
+        return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, all_clear)
 
 
 def _find_first_time(lines: Iterable[bytes]) -> float | None:
@@ -127,7 +135,10 @@ def _quote(text: str) -> str:
 
 
 def _describe_log(errors: LogErrors, reasons: Sequence[Reason], lines_left_out: int) -> Iterator[str]:
+    is_held = any(reason.is_ongoing for reason in reasons)
     for meaning, (text, count) in errors.harmless.items():
+        if meaning == ROUTINE and is_held:  # it may be the reason by now
+            continue
         yield f"harmless, {meaning}: {_quote(text)}" + (f" and {count - 1:,} more" if count > 1 else "")
     if errors.last_error and not reasons:
         yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
@@ -139,6 +150,9 @@ def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator
     if not reasons:
         harmless = {explain_harmless(found): found for change in snapshot.changes for found in change.statements}
         yield from (f"no reason, {meaning}: {_quote(found.text)}" for meaning, found in harmless.items() if meaning)
+        unready = (change for change in snapshot.changes if change.name and not change.ready)
+        if young := [change.name for change in unready if any(map(match_statement, change.statements))]:
+            yield f"not ready, but for no longer than in a healthy start: {format_names(young, _MAX_NAMED)}"
     troubled = [f"{change.kind} {change.name}" for change in snapshot.unrelated if change.statements]
     if troubled:
         named = format_names(troubled, _MAX_NAMED)

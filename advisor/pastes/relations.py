@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from advisor.knowledge.reason_patterns import match_statement
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
 from advisor.model.source_data import ObjectChange
 from advisor.pastes import names
@@ -90,7 +91,8 @@ class Relations:
         cluster = self._objects.get(ObjectId("RayCluster", pod.namespace, pod.cluster or ""))
         if cluster is None or pod.node_type != "head" or pod.ready:
             return []
-        return [statement for statement in cluster.change.statements if statement.about == "HeadPodReady"]
+        copies = (found for found in cluster.change.statements if found.about == "HeadPodReady")
+        return [msgspec.structs.replace(found, about="Pod") for found in copies if match_statement(found)]
 
 
 def _is_ray(subject: ObjectId) -> bool:

@@ -48,8 +48,8 @@ class Splitter:
         yield from self._end_block()
 
     def _add(self, line: str) -> Iterator[bytes]:
-        if line.startswith("# ") and is_output_start(line[2:]):  # as Ray's manual prints output
-            line = line[2:]
+        if line.lstrip().startswith("# ") and is_output_start(line.lstrip()[2:]):  # as Ray's manual prints output
+            line = line.lstrip()[2:]
         if self._is_after_entry and is_stack_line(line) and not (self._pieces and is_unfinished(self._pieces[0])):
             return
         is_start = is_log_start(line) and not self._is_ray_log()

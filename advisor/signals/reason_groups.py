@@ -83,6 +83,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
     kind, is_operator = first.hold.match.kind, first.top.kind == OPERATOR_KIND
     is_several = len(group) > 1 and not is_operator
     verb = ("are" if is_several else "is") if first.is_ongoing else ("were" if is_several else "was")
+    who = "the operator" if is_operator else _format_group(group)
     return Reason(
         kind=kind,
         message=first.hold.statement.text,
@@ -93,7 +94,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
         last_seen=format_instant(max(blocked.last for blocked in group)),
         next_step=format_command(kind, _get_values(first.hold)),
         fix=PAGES[kind].fix,
-        summary=f"{'The operator' if is_operator else _format_group(group)} {verb} held up: {PAGES[kind].meaning}",
+        summary=f"{who[0].upper()}{who[1:]} {verb} held up: {PAGES[kind].meaning}",
         is_ongoing=first.is_ongoing,
         is_operator=is_operator,
     )

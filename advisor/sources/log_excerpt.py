@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from advisor.knowledge.logs import LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT
+from advisor.knowledge.logs import DISCOVERY_QUERY, LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT
 from advisor.model.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
 from advisor.model.signal import Window
 from advisor.model.source_data import LogRecord, ReadNote, Subject
@@ -83,7 +83,7 @@ class _ThrottleScanner:
                 yield line
                 continue
             text = line.decode("utf-8", "replace").replace("\u00a0", " ")
-            throttled = _THROTTLED.search(text)
+            throttled = None if DISCOVERY_QUERY in text else _THROTTLED.search(text)
             seconds = None if throttled is None else parse_delay(throttled["text"] or throttled["field"])
             if seconds is not None:
                 self.waits.append(seconds)

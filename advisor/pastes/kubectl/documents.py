@@ -11,6 +11,8 @@ _JSON_START: Final = re.compile(r'\s*(?:[{\[]\s*$|\[?\{\s*")')
 _OMISSION: Final = re.compile(r"\s*(?:\.{3,}|…|\[\.\.\.\]|<snip>|\(\.\.\.\)),?\s*")
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _MAX_DEPTH: Final = 40
+_MAX_ERRORS: Final = 30
+"""In one document; with more it is no YAML."""
 
 
 class Document(NamedTuple):
@@ -22,15 +24,15 @@ class Document(NamedTuple):
 
 def find_documents(lines: Sequence[str]) -> Iterator[Document]:
     """Yield each document; what follows a damaged line begins a new one."""
-    start = end = 0
+    start = end = errors = 0
     while start < len(lines):
         if not (_KEY.match(lines[start]) or _JSON_START.match(lines[start])):
             start += 1
             continue
-        end = end if start < end else _find_end(lines, start)
+        end, errors = (end, errors + 1) if start < end else (_find_end(lines, start), 0)
         tree, length = _parse(lines, start, end)
         yield Document(tree, range(start, start + length))
-        start += length
+        start = start + length if errors < _MAX_ERRORS else end
 
 
 def _get_indent(line: str) -> int:

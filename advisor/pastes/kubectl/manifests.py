@@ -143,6 +143,11 @@ def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool
     containers = [*_as_list(status.get("initContainerStatuses")), *_as_list(status.get("containerStatuses"))]
     if subject.kind == "Pod":
         change = _allow_for_gaps(change, status, containers)
+        if "deletionTimestamp" in stated and isinstance(finalizers := stated.get("finalizers"), list):
+            stays = Statement(
+                source=StatementSource.STATUS, reason="Terminating", message=", ".join(map(str, finalizers))
+            )
+            change = msgspec.structs.replace(change, statements=(stays,), phase=None)
     runs = {run for container in containers for key in ("state", "lastState") for run in _as_dict(container.get(key))}
     specs = _as_list(_as_dict(manifest.get("spec")).get("containers"))
     own = next((spec for spec in (*specs, *containers) if names.is_operator(_as_text(spec.get("name")))), None)

@@ -36,6 +36,8 @@ _JOB_STATUSES: Final = frozenset({"PENDING", "RUNNING", "STOPPED", "SUCCEEDED", 
 _CLUSTER_STATES: Final = frozenset({"ready", "suspended", "failed", "unhealthy"})
 _STARTING: Final = re.compile(r"Pending|ContainerCreating|PodInitializing|Init:\d+/\d+")
 _EXITED: Final = re.compile(r"Error|OOMKilled|CrashLoopBackOff|StartError|ContainerCannotRun|(?:ExitCode|Signal):\d+")
+_MANY_RESTARTS: Final = 5
+_DAY_SECONDS: Final = 86400.0
 _RECENT_SECONDS: Final = 600.0
 """The kubelet forgets a crash after as long."""
 
@@ -139,7 +141,8 @@ def _get_pod_statement(row: re.Match[str], *, is_ready: bool) -> Statement | Non
         return None
     if status == "Running":
         is_recent = not is_ready if restarted is None else restarted > -_RECENT_SECONDS
-        if restarts > 1 and (is_recent or names.is_operator(row["name"])):
+        is_frequent = restarts >= _MANY_RESTARTS and (restarted or 0.0) > -_DAY_SECONDS
+        if (restarts > 1 and is_recent) or (is_frequent and names.is_operator(row["name"])):
             message = f"Running after {counted}"
             source, reason = StatementSource.CONTAINER, "Restarting" if is_recent else ""
             return Statement(source=source, reason=reason, message=message, at=restarted, count=restarts)

@@ -1,0 +1,124 @@
+"""What a report says about a paste: its verdict, times, notes and advice."""
+
+import json
+
+import pytest
+
+from advisor.cli import main
+from advisor.pastes import reader, splitter
+from tests.paste.pasting import EXAMPLES, list_kinds, read
+
+REFUSED = 'Get "http://train-head-svc:8265/api/jobs/x": connection refused'
+
+
+@pytest.fixture
+def analyse(tmp_path, capsys):
+    def run(text):
+        (tmp_path / "paste.txt").write_text(text)
+        with pytest.raises(SystemExit) as ended:
+            main(["analyze", str(tmp_path / "paste.txt"), "--output", "json"])
+        assert ended.value.code == 0
+        return json.loads(capsys.readouterr().out)
+
+    return run
+
+
+def make_log(seconds, failing):
+    """Return a log with one reconcile a second; those in ``failing`` fail."""
+    for second in range(seconds):
+        line = {"level": "info", "ts": 1.7e9 + second, "logger": "controllers.RayJob", "msg": "RayJob"}
+        line |= {"RayJob": {"name": "train", "namespace": "ml"}, "reconcileID": str(second)}
+        line |= {"level": "error", "msg": "Reconciler error", "error": REFUSED} if second in failing else {}
+        yield json.dumps(line, separators=(",", ":"))
+
+
+def test_reason_leads_and_no_setting_is_moved(analyse):
+    report = analyse(EXAMPLES["JSON log"].text)
+    assert (report["findings"][0]["is_stated"], report["state"]["is_ongoing"], report["candidates"]) == (True, True, [])
+    assert {report["advice"][name]["direction"] for name in ("concurrency", "qps", "burst")} == {"keep"}
+    assert report["reasons"][0]["next_step"] == "kubectl describe service hook --namespace policy"
+
+
+def test_killed_operator_gets_more_than_its_pasted_limit(analyse):
+    memory = analyse(EXAMPLES["operator out of memory"].text)["advice"]["memory_bytes"]
+    assert memory["current"] == 1 << 30 < memory["value"]
+
+
+def test_harmless_errors_are_called_harmless_and_raise_no_warning(analyse):
+    report = analyse(EXAMPLES["control flow and a deleted object"].text)
+    assert "harmless" in report["verdict"]
+    assert ([finding["severity"] for finding in report["findings"]], report["ask"]) == (["info"], [])
+    assert sum("harmless" in note["message"] for note in report["source"]["notes"]) == 2
+
+
+def test_failed_submission_leads_as_over(analyse):
+    report = analyse("jobDeploymentStatus: Failed\nreason: SubmissionFailed\nendTime: 2025-03-04T10:00:00Z\n")
+    assert report["state"] == {"is_ongoing": False, "since": "2025-03-04T10:00:00Z", "until": "2025-03-04T10:00:00Z"}
+    assert "over" in report["verdict"]
+
+
+def test_scrape_and_events_in_one_paste_are_both_read(analyse):
+    report = analyse(f'workqueue_depth{{name="raycluster"}} 3\n\n{EXAMPLES["kubectl events"].text}')
+    assert report["source"]["kind"] == "scrape and paste"
+    assert report["reasons"][0]["kind"] == "sandbox-failed"
+
+
+@pytest.mark.parametrize(
+    ("name", "when"),
+    [
+        ("JSON log", "logged once, at 2025-03-04 10:00:20 UTC"),
+        ("structured klog", "logged once"),
+        ("kubectl events", "for about 8 min"),
+        ("described Workload", "stated at 2025-03-04 10:00:00 UTC"),
+        ("message alone", "no time is stated"),
+    ],
+)
+def test_only_stated_times_are_shown(name, when):
+    assert read(EXAMPLES[name].text).reasons[0].when == when
+
+
+@pytest.mark.parametrize(
+    ("seconds", "failing", "kinds"),
+    [
+        (3, range(3), ["dashboard-unreachable"]),
+        (300, range(290, 300), []),
+        (300, range(200, 300), ["dashboard-unreachable"]),
+    ],
+)
+def test_long_log_needs_the_usual_time_and_an_excerpt_does_not(seconds, failing, kinds):
+    assert list_kinds("\n".join(make_log(seconds, failing))) == kinds
+
+
+def test_error_that_later_reconciles_do_not_repeat_is_a_note():
+    pasted = read("\n".join(make_log(10, range(2))))
+    assert pasted.reasons == ()
+    assert REFUSED in pasted.notes[0].message
+
+
+@pytest.mark.parametrize("kept_lines", [10, 1000])
+def test_newest_first_log_has_the_same_reason(kept_lines, monkeypatch):
+    monkeypatch.setattr(reader, "_MAX_KEPT_LINES", kept_lines)
+    lines = list(make_log(50, range(30, 50)))
+    assert read("\n".join(reversed(lines)) + "\n").reasons == read("\n".join(lines)).reasons != ()
+
+
+@pytest.mark.parametrize(
+    ("name", "named"),
+    [
+        ("restarts of the operator", "coredns"),
+        ("young Pods", "train-head"),
+        ("failure of the user's program", "AppFailed"),
+    ],
+)
+def test_what_is_no_reason_is_a_note(name, named):
+    assert any(named in note.message for note in read(EXAMPLES[name].text).notes)
+
+
+def test_eviction_is_over_once_the_pod_is_replaced():
+    (reason,) = read(f"{EXAMPLES['evicted worker'].text}train-gpu-worker-x7k2p  1/1  Running  0  30m").reasons
+    assert (reason.kind, reason.is_ongoing) == ("evicted", False)
+
+
+def test_output_beyond_the_limit_is_a_note(monkeypatch):
+    monkeypatch.setattr(splitter, "_MAX_BLOCK_LINES", 1)
+    assert "1 lines" in read(EXAMPLES["rows without a header"].text).notes[0].message
