@@ -16,11 +16,14 @@ def job(state="Initializing", ray="", *, cluster="demo", status=None, **more):
     return make("RayJob", "train", uid="uid-train", status=state and status, **more)
 
 
-def service(*, ready=False, application=None, active="demo", pending="", conditions=(), **more):
+def service(*, ready=False, application=None, earlier=None, active="demo", pending="", conditions=(), **more):
     applications = {"applicationStatuses": application and {"chat": application}}
     status = {
         "conditions": conditions or [condition("Ready", str(ready), 100, "" if ready else "Initializing")],
-        "activeServiceStatus": {"rayClusterName": active, **applications},
+        "activeServiceStatus": {
+            "rayClusterName": active,
+            **({"applicationStatuses": {"chat": earlier}} if earlier else applications),
+        },
         "pendingServiceStatus": {"rayClusterName": pending, **applications},
     }
     return make("RayService", "chat", status=status, **more)

@@ -54,6 +54,10 @@ CASES = {
         cluster("suspended", spec=SUSPEND, labels=QUEUE, uid="uid-demo", owner="RayService/chat"),
         workload(PENDING, owner="RayCluster/demo", uid="uid-demo"),
     ),
+    "admitted, state still suspended": (
+        "waiting head",
+        *(cluster("suspended", labels=QUEUE), pod(container(running(20)), age=30)),
+    ),
     "job without status": ("blocked operator", job(None)),
     "new job without status": ("waiting operator", job(None, age=3)),
     "cluster not created": ("blocked operator", job()),
@@ -163,6 +167,11 @@ CASES = {
     "upgrade follows new cluster": (
         "blocked head image-pull-failed",
         *(service(ready=True, active="old", pending="demo"), cluster(owner="RayService/chat"), pod(container(PULL))),
+    ),
+    "upgrade mends failed application": (
+        "waiting serve",
+        service(active="old", pending="demo", application={"status": "DEPLOYING"}, earlier={"status": "DEPLOY_FAILED"}),
+        *SERVED,
     ),
     "service given up": (
         "failed object",

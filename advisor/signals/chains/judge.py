@@ -1,5 +1,6 @@
 """Makes the chain of a Ray object: marks the link that blocks, with its reason and the next step."""
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
@@ -140,13 +141,12 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
     hold = _get_hold(step, now)
     is_usual = step.state is LinkState.WAITING
     if hold is None or not (is_usual or hold.is_unusual(now)):
-        wait = step.since is not None and is_usual and not step.message
         return Cause(
             link=step.kind,
             summary=step.detail,
             message=step.message if hold is None else hold.statement.text,
             since=format_instant(step.since) if step.since and step.kind is LinkKind.OPERATOR else None,
-            fix=_describe_usual(step.usual_seconds) if wait else step.fix,
+            fix=_add_usual_time(step.fix, step.usual_seconds) if is_usual else step.fix,
             next_step=step.command,
         )
     kind = hold.match.kind
@@ -158,10 +158,12 @@ def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
         reason=kind,
         message=reason.message,
         since=reason.first_seen,
-        fix=_describe_usual(hold.match.usual_seconds) if is_usual else fix,
+        fix=_add_usual_time(fix, hold.match.usual_seconds) if is_usual else fix,
         next_step=ANALYZE_COMMAND if step.kind is LinkKind.OPERATOR else command,
     )
 
 
-def _describe_usual(seconds: float) -> str:
-    return f"Nothing yet: this can take up to {format_age(min(seconds, 3600.0))} without a fault. Ask again then."
+def _add_usual_time(fix: str, seconds: float) -> str:
+    if not fix or math.isinf(seconds):
+        return fix
+    return f"Wait: up to {format_age(seconds)} is usual here. If it lasts longer: {fix}"

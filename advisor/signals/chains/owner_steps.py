@@ -23,7 +23,7 @@ from advisor.signals.chains.step import (
     is_suspended,
     make_operator_step,
 )
-from advisor.signals.holds import FINISHED_STATES, Hold, ObjectId
+from advisor.signals.holds import FINISHED_STATES, ObjectId
 
 _OPERATOR_TURNS: Final = {
     "Suspended": "it has not resumed the RayJob",
@@ -212,7 +212,9 @@ def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
 
 def _make_serve_step(snapshot: Snapshot, service: ObjectChange) -> Step:
     details = get_details(service)
-    holds: Sequence[Hold] = snapshot.list_holds(service)
+    holds = snapshot.list_holds(service)
+    if details.is_upgrading and details.work_state != "DEPLOY_FAILED":  # then it is the earlier RayCluster's failure
+        holds = [hold for hold in holds if hold.match.kind is not ReasonKind.SERVE_DEPLOY_FAILED]
     if service.ready and not details.is_upgrading and details.work_state in ("", "RUNNING") and not holds:
         return Step(LinkKind.SERVE, LinkState.DONE, "serving")
     if details.work_state == "RUNNING":

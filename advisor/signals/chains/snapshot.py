@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
-from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ReasonKind
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ReasonKind, StatementSource
 from advisor.model.source_data import ObjectChange, RayDetails
 from advisor.signals.holds import Hold, ObjectId
 from advisor.signals.reasons import ReasonTracker
@@ -46,7 +46,7 @@ class Snapshot:
         for hold in tracker.list_current_holds(now):
             if hold.subject.kind == OPERATOR_KIND:
                 self.operator_holds.append(hold)
-            elif hold.match.kind is not ReasonKind.CLUSTER_NOT_READY:  # a chain says more
+            elif not _is_state(hold):
                 self._holds.setdefault(hold.subject, []).append(hold)
 
     def get_object(self, wanted: ObjectId) -> ObjectChange | None:
@@ -75,6 +75,12 @@ class Snapshot:
     def list_holds(self, *objects: ObjectChange) -> list[Hold]:
         """Return what is stated about some objects."""
         return [hold for change in objects for hold in self._holds.get(get_id(change), ())]
+
+
+def _is_state(hold: Hold) -> bool:
+    """Whether a hold only repeats a state. A chain says more, and "suspended" stays for a while after admission."""
+    is_suspension = hold.statement.source is StatementSource.STATUS and hold.statement.reason == "Suspended"
+    return is_suspension or hold.match.kind is ReasonKind.CLUSTER_NOT_READY
 
 
 def _get_parent(change: ObjectChange) -> ObjectId | None:

@@ -38,7 +38,8 @@ def save_round_trip(node: Node, case: Case, folder: Path) -> None:
         manager.pop("fieldsV1", None)
     (folder / "objects.json.gz").write_bytes(gzip.compress(json.dumps(objects).encode(), mtime=0))
     for name, arguments in PASTES.items() if case.expected else ():
-        output = node.run("kubectl", *arguments.split(), f"--namespace={case.paste_namespace}")
+        # As on a screen: "No resources found" goes to standard error.
+        output = node.run("sh", "-c", f"kubectl {arguments} --namespace={case.paste_namespace} 2>&1")
         (folder / name).write_text(output, encoding="utf-8")
 
 
