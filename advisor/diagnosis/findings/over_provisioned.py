@@ -34,6 +34,7 @@ _PAGE = Page(
     thresholds=(
         "over_provisioned_workers",
         "over_provisioned_ratio",
+        "fewest_reconciles",
         "lowering_seconds",
         "peak_of_mean",
         "wait_warning_seconds",
@@ -53,7 +54,8 @@ def _examine(case: Case) -> Finding | None:
     long_wait = any(
         controller.queue_wait_seconds_mean.at_least(limits.wait_warning_seconds) for controller in controllers
     )
-    if peak > limits.over_provisioned_ratio * workers or long_wait:
+    reconciles = sum(controller.reconciles.or_else(math.inf) for controller in controllers)
+    if peak > limits.over_provisioned_ratio * workers or long_wait or reconciles < limits.fewest_reconciles:
         return None
     largest = [controller for controller in controllers if controller.max_concurrent_reconciles.value == workers]
     busiest = max(largest, key=lambda controller: controller.busy_workers_mean.or_else(0.0))
@@ -89,8 +91,7 @@ def _lower_workers(case: Case, current: float | None, policy: Policy) -> KnobAdv
         default=0.0,
     )
     limits = case.thresholds
-    reconciles = sum(controller.reconciles.or_else(0.0) for controller in case.whole.controllers)
-    if case.whole.window.seconds < limits.lowering_seconds or peak < 1.0 or reconciles < limits.fewest_reconciles:
+    if case.whole.window.seconds < limits.lowering_seconds or peak < 1.0:
         needed = format_value(limits.lowering_seconds, "seconds")
         return keep_setting(current, f"lowering it needs an observation of at least {needed} that includes load")
     value = max(policy.fewest_workers, float(math.ceil(peak * policy.lower_headroom)))

@@ -62,6 +62,10 @@ def test_quiet_episode_of_busy_observation_gives_no_finding() -> None:
     assert examine(CODE, case(idle(), whole=waited)) is None
 
 
+def test_observation_without_load_gives_no_finding() -> None:
+    assert examine(CODE, case(idle(reconciles_per_second=0.0))) is None
+
+
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller())) is None
     assert examine(CODE, case(NO_CONTROLLERS)) is None
