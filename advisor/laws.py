@@ -289,7 +289,7 @@ def _controller_laws(part: str, name: str) -> Iterator[Law]:
     yield Relation((busy,), (f"{part}.utilisation", workers), "busy workers = utilisation x workers")
     yield Relation((busy,), (workers,), "busy workers are workers", is_equal=False)
     yield Relation((rate, work), (busy,), "reconciles x their time keep workers busy", is_equal=False)
-    yield Relation((depth,), (f"demand.objects.{name}",), "a key is queued once", is_equal=False)
+    yield Relation((depth,), (f"demand.objects.{name}",), "an object is queued once", is_equal=False)
     for kind, most in (("mean", busy), ("peak", workers)):
         blocked, backlog = f"{part}.blocked_{kind}", f"{part}.backlog_{kind}"
         yield Sum(

@@ -152,7 +152,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
     # The scrapes end early where the operator has crashed.
     end = max(whole.end, setup.end or 0.0)
     reasons, chains = tracker.list_reasons(whole.start, end), collector.list_chains(tracker, end)
-    placement = Placement(setup.namespace, setup.deployment, setup.container)
+    placement = Placement(setup.namespace, setup.deployment, setup.container, installer=setup.installer)
     return LoadedInput(name, observed, setup.args, info, observed.timeline(), starts, reasons, placement, chains)
 
 

@@ -8,16 +8,16 @@ from advisor.analysis.loading import LoadedInput, Observation, Progress, Source,
 from advisor.analysis.options import Options
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis
-from advisor.diagnosis.present import Present, diagnose_observation
+from advisor.diagnosis.present import diagnose_observation
 from advisor.model.advice import Advice, Prediction
-from advisor.model.formatting import format_since, format_value
 from advisor.model.policy import Policy
-from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report, SourceInfo
+from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import UNSTATED, ControllerSignals, Episode, PriorityDepth, VerbSignals
 from advisor.recommend.advise import make_advice, predict, with_patches
 from advisor.recommend.concurrency import offered_workers
 from advisor.recommend.limits import bucket_demand_per_second
+from advisor.report.summary.headline import make_headline
 from advisor.signals.operator_signals import OperatorSignals
 
 _OF_CLUSTERS = frozenset(
@@ -174,9 +174,9 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     if verdict.case.scrapes is None:  # nobody counted the reconciles of the nominal hour
         figures = {name: figure for name, figure in figures.items() if not name.endswith(".reconciles")}
     is_open = present.findings[0].code is verdict.primary.code and present.reason is None and not present.is_all_clear
-    return Report(
+    report = Report(
         operator=loaded.operator,
-        verdict=_sentence(present, loaded.info),
+        verdict="",
         source=loaded.info,
         findings=present.findings,
         advice=advice,
@@ -205,6 +205,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
         chains=loaded.chains,
         state=present.state,
     )
+    return msgspec.structs.replace(report, verdict=make_headline(report))
 
 
 def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple[list[Case], Case | None]:
@@ -243,17 +244,3 @@ def _simulate_advice(
             if seen is not None:
                 return with_patches(seen.advice, basis, loaded.args, loaded.placement), seen.predictions
     return advice, predict(basis, advice)
-
-
-def _sentence(present: Present, info: SourceInfo) -> str:
-    """Return the verdict in one sentence, with its time; facts have none."""
-    if present.reason is not None:
-        when = present.reason.when or format_since(present.reason.first_seen, info.window.end)
-        return f"{present.reason.summary} ({when})."
-    verdict, title = present.basis, present.findings[0].title
-    episode, whole = verdict.case.episode, info.window
-    if verdict.case.scrapes is None:
-        return f"{title}."
-    start, length = episode.window.start - whole.start, episode.window.seconds
-    when = f"{episode.kind.value} episode, {format_value(start, 'seconds')} in, {format_value(length, 'seconds')} long"
-    return f"{title} ({when})."

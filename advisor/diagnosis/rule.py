@@ -62,6 +62,8 @@ class Rule:
     role: Role = Role.CAUSE
     past_title: str = ""
     """Its title in the past tense and as a part of a sentence, for a headline about what is over."""
+    charted: tuple[str, ...] = ("queue_wait_seconds_mean", "depth_peak")
+    """The quantities of a report's timeline that show it."""
     refines: FindingCode | None = None
     """A more general finding that this one replaces, unless that is more severe. What excludes it excludes this one."""
     excludes: tuple[FindingCode, ...] = ()

@@ -8,6 +8,7 @@ import msgspec
 from advisor.kubernetes.client import KubeClient
 from advisor.kubernetes.kinds import CONFIG_MAPS
 from advisor.kubernetes.reader import KubeError
+from advisor.model.placement import Installer
 
 _VARIABLE: Final = re.compile(r"\$\(([^()]+)\)")
 _REQUIREMENTS: Final = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "DoesNotExist": "!{}"}
@@ -148,6 +149,16 @@ class Deployment(_Struct, frozen=True):
     def title(self) -> str:
         """Namespace and name."""
         return f"{self.metadata.namespace}/{self.metadata.name}"
+
+    @property
+    def installer(self) -> Installer:
+        """What it is made from, by its labels. A chart's stay when Argo CD or Flux renders it."""
+        labels = self.metadata.labels or {}
+        manager = labels.get("app.kubernetes.io/managed-by", "")
+        if manager == "Helm" or "helm.sh/chart" in labels:
+            return "helm"
+        is_kustomized = manager.startswith("kustomize") or "kustomize.toolkit.fluxcd.io/name" in labels
+        return "kustomize" if is_kustomized else "manifests"
 
     @property
     def replica_failure(self) -> str:

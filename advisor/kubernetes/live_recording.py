@@ -137,6 +137,7 @@ class LiveRecording:
             setup.deployment,
             setup.container,
             has_live_log=True,
+            installer=setup.installer,
         )
 
     def run(self, take: _Take) -> Outcome:

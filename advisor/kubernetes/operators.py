@@ -257,6 +257,7 @@ def _read_operator(reader: KubeClient, found: _Found) -> InstalledOperator:
             namespace=namespace,
             deployment=deployment.metadata.name,
             container=container.name,
+            installer=deployment.installer,
         ),
         limits={
             name: value for name in ("cpu", "memory") if (value := parse_cores(str(limits.get(name, "")))) is not None

@@ -90,6 +90,8 @@ class Patch(msgspec.Struct, frozen=True, kw_only=True):
     kind: str
     title: str
     text: str
+    command: str = ""  # applies it in one step, where kubectl can
+    is_preferred: bool = False  # the preferred ones set every value, in the form in which the operator is installed
 
 
 class Advice(msgspec.Struct, frozen=True, kw_only=True):

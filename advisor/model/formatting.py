@@ -170,41 +170,6 @@ def describe_quantity(name: str) -> str:
     return _WORDS.get(name, name.replace("_", " "))
 
 
-_FIGURES: Final = {
-    "limiter_wait_seconds_mean": "how long requests wait in the client's rate limiter",
-    "request_seconds_mean": "how long a request takes",
-    "requests_per_second": "how many requests the operator sends",
-    "write_requests_per_second": "how many writes the operator sends",
-    "conflict_ratio": "how many updates are refused with 409",
-    "api_calls_per_reconcile": "how many requests a reconcile makes",
-    "queue_wait_seconds_mean": "how long objects wait in the operator's queue",
-    "reconcile_seconds_mean": "how long a reconcile takes",
-    "reconciles_per_second": "how many reconciles end in a second",
-    "utilisation": "how busy the reconcile workers are",
-    "depth_mean": "how many objects wait in the operator's queue",
-    "depth_max": "how long the operator's queue gets",
-    "error_ratio": "how many reconciles fail",
-    "retries_per_second": "how many reconciles are retried",
-    "hottest_key_share": "how much of the load one object causes",
-    "distinct_keys": "how many objects are reconciled",
-    "objects": "how many objects there are",
-    "resync_seconds": "the period of resyncs",
-    "scaling": "whether more reconcile workers get more done",
-    "call_seconds_mean": "how long external calls take",
-    "cpu_throttled_ratio": "whether the operator's CPU is throttled",
-    "cpu_cores": "how much CPU the operator uses",
-    "memory_bytes": "how much memory the operator uses",
-    "oom_kills": "whether the operator was killed for memory",
-    "leader": "whether this replica is the leader",
-}
-
-
-def describe_figure(key: str) -> str:
-    """Say what a key of a facts file measures, as the object of "find out"."""
-    name = "objects" if key.startswith("demand.objects.") else key.rpartition(".")[2]
-    return _FIGURES.get(name, f"the {name.replace('_', ' ')}")
-
-
 _KINDS: Final = {kind.lower(): kind for kind in ("RayCluster", "RayJob", "RayService", "RayCronJob")}
 
 

@@ -1,7 +1,10 @@
 """Where an operator runs, so that patches can name it."""
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Literal
+
+Installer = Literal["helm", "kustomize", "manifests"]
+"""What an operator's Deployment is made from."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -12,6 +15,7 @@ class Placement:
     deployment: str | None = None
     container: str | None = None
     kubectl: str = "kubectl"  # with the quoted options that select the cluster
+    installer: Installer | None = None
 
 
 UNKNOWN_PLACEMENT: Final = Placement()

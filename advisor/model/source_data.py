@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from advisor.model.placement import Installer
 from advisor.model.reason import Statement
 from advisor.model.signal import Window
 from advisor.model.start import PodStart
@@ -216,6 +217,7 @@ class Setup(msgspec.Struct, frozen=True, kw_only=True):
     namespace: str | None = None
     deployment: str | None = None
     container: str | None = None
+    installer: Installer | None = None
     has_live_log: bool = False
 
     @property

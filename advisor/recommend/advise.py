@@ -24,6 +24,7 @@ from advisor.model.signal import Signal
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.concurrency import concurrency_advice
 from advisor.recommend.limits import burst_advice, qps_advice
+from advisor.recommend.patch_choice import mark_preferred
 from advisor.recommend.patches import profile_patches, render_patches
 
 _MAX_ACTIONS = 6
@@ -179,7 +180,7 @@ def with_patches(
         patches = profile_patches(
             advice, signals.profile, args, subject if signals.controller(subject) else "", placement
         )
-    return msgspec.structs.replace(advice, patches=patches)
+    return msgspec.structs.replace(advice, patches=mark_preferred(patches, advice, placement.installer))
 
 
 _WORKERS_METHOD = "work-conserving queue, same time per reconcile; the far end of the interval is no gain"

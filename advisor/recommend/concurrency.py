@@ -13,7 +13,6 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Severity
-from advisor.model.formatting import format_value
 from advisor.model.policy import Policy
 from advisor.model.signals import ControllerSignals
 
@@ -61,7 +60,7 @@ def concurrency_advice(verdict: Diagnosis, policy: Policy) -> KnobAdvice:
     if held is not None:
         return keep_setting(current, held)
     if current is None:
-        reason = "all workers are busy, but their number is not known"
+        reason = "all reconcile workers are busy, but their number is not known"
         return KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason=reason)
     return _raise(verdict, current, policy)
 
@@ -73,9 +72,9 @@ def _find_reason_to_keep(verdict: Diagnosis) -> str | None:
         return rule.keep_workers or primary.summary
     stuck = max((stuck_workers(controller) for controller in verdict.case.signals.controllers), default=0.0)
     if stuck >= 1.0:
-        return f"{stuck:.0f} workers are blocked by reconciles that never end; more workers would be blocked as well"
+        return f"reconciles that never end block {stuck:.0f} of the reconcile workers; more would be blocked as well"
     if calls_never_end(verdict.case):
-        return "calls to others time out; more workers would wait for them as well"
+        return "calls to others time out; more reconcile workers would wait for them as well"
     level = next(
         (
             controller
@@ -85,7 +84,7 @@ def _find_reason_to_keep(verdict: Diagnosis) -> str | None:
         None,
     )
     if level is not None:
-        return f"by the measured points {level.controller} gets no more done with more workers"
+        return f"by the measured points {level.controller} gets no more done with more reconcile workers"
     for finding in verdict.findings:
         if (rule := rule_for(finding.code)).forbids_more_workers and finding.severity is not Severity.INFO:
             return rule.keep_workers or finding.summary
@@ -101,9 +100,11 @@ def _raise(verdict: Diagnosis, current: float, policy: Policy) -> KnobAdvice:
     ]
     reached = [(need, controller) for need, controller in needs if flag_reaches(signals, controller.controller)]
     if not reached and needs:
-        return keep_setting(current, f"the flag does not reach the workers of {needs[0][1].controller} in this release")
+        return keep_setting(
+            current, f"the flag does not reach the reconcile workers of {needs[0][1].controller} in this release"
+        )
     if not reached:
-        reason = "keys wait, but the busy time of the workers is not known"
+        reason = "objects wait, but the busy time of the reconcile workers is not known"
         return KnobAdvice(direction=Direction.NO_NUMBER, current=current, value=None, reason=reason)
     need, neediest = max(reached, key=lambda pair: pair[0])
     controller = neediest.controller
@@ -115,15 +116,15 @@ def _raise(verdict: Diagnosis, current: float, policy: Policy) -> KnobAdvice:
     worth = _get_worthwhile_workers(neediest, current, policy)
     value = float(min(wanted, bound, worth))
     if value <= current:
-        reason = f"{controller} needs {wanted:.0f} workers for a wait of {policy.wait_target_seconds:g} s"
+        reason = f"{controller} needs {wanted:.0f} reconcile workers for a wait of {policy.wait_target_seconds:g} s"
         if worth < wanted:
-            reason = f"keys of {controller} wait so briefly that one more worker would hardly shorten it"
+            reason = f"{controller} waits so briefly that one more reconcile worker would hardly help"
         others = [controller.controller for _, controller in needs if not flag_reaches(signals, controller.controller)]
         if others:
             reason += f"; the flag does not reach {', '.join(others)} in this release"
         return keep_setting(current, reason)
     reason = (
-        f"{controller} needs {wanted} workers for a wait of {format_value(policy.wait_target_seconds, 'seconds')} at "
+        f"{controller} needs {wanted} reconcile workers for a wait of {policy.wait_target_seconds:g} s at "
         f"{policy.target_utilisation:.0%} busy"
     )
     if worth < min(wanted, bound):

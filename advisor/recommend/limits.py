@@ -55,9 +55,7 @@ def qps_advice(verdict: Diagnosis, concurrency: KnobAdvice, policy: Policy) -> K
     wanted = ceiling if demand is None else min(ceiling, demand * policy.qps_headroom)
     value = min(ceiling, max(_round_up(wanted), _round_up(current + 1.0)))
     if demand is not None and demand * policy.qps_headroom <= ceiling:
-        reason = (
-            f"the present workers can send {demand:.0f}/s to one kind's bucket; with headroom {policy.qps_headroom:g}"
-        )
+        reason = f"reconciles can send {demand:.0f}/s to one kind's bucket; with headroom {policy.qps_headroom:g}"
     else:
         default = ", or up to KubeRay's default," if signals.settings.is_kuberay else ""
         reason = f"the demand is above it; at most {policy.largest_step:g} x{default} in one step"
@@ -106,7 +104,9 @@ def _with_workers(signals: OperatorSignals, concurrency: KnobAdvice, policy: Pol
     value = min(_round_up(wanted), _get_highest_qps(signals, current, policy))
     if value <= current:
         return None
-    reason = f"Pods are created at {rate:.3g}/s, all that QPS {current:g} allows: more workers need a higher QPS"
+    reason = (
+        f"Pods are created at {rate:.3g}/s, all that QPS {current:g} allows: more reconcile workers need a higher QPS"
+    )
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
 
 

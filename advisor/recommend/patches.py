@@ -21,7 +21,7 @@ from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 _MEBIBYTE = 1024.0**2
 _CONTAINER = "/spec/template/spec/containers/0"
 _ARGS = f"{_CONTAINER}/args"
-_WORDS = {"concurrency": "workers", "qps": "QPS", "burst": "Burst"}
+_WORDS = {"concurrency": "reconcile workers", "qps": "QPS", "burst": "Burst"}
 _PLAIN_NAME = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][a-z0-9.-]*")
 
 
@@ -204,9 +204,11 @@ def _deployment_patches(
     yaml_name, yaml_container = _quote_for_yaml(deployment.name), _quote_for_yaml(deployment.container)
     patches = []
     if flags:
-        lines = ",\n".join(f"  {json.dumps(operation)}" for operation in _argument_operations(deployment, flags))
+        operations = list(_argument_operations(deployment, flags))
+        lines = ",\n".join(f"  {json.dumps(operation)}" for operation in operations)
+        inline = f"{command} --type=json --patch {shlex.quote(json.dumps(operations, separators=(',', ':')))}"
         title = f"{command} --type=json --patch-file FILE"
-        patches.append(Patch(kind="deployment-args", title=title, text=f"[\n{lines}\n]\n"))
+        patches.append(Patch(kind="deployment-args", title=title, text=f"[\n{lines}\n]\n", command=inline))
     if limits:
         text = (
             f"apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: {yaml_name}\n"
@@ -214,7 +216,10 @@ def _deployment_patches(
             f"        - name: {yaml_container}\n          resources:\n            limits:\n"
         ) + "".join(f"              {name}: {quantity}\n" for name, quantity in limits)
         title = f"{command} --type=strategic --patch-file FILE"
-        patches.append(Patch(kind="deployment-resources", title=title, text=text))
+        container = {"name": deployment.container, "resources": {"limits": dict(limits)}}
+        merged = json.dumps({"spec": {"template": {"spec": {"containers": [container]}}}}, separators=(",", ":"))
+        inline = f"{command} --type=strategic --patch {shlex.quote(merged)}"
+        patches.append(Patch(kind="deployment-resources", title=title, text=text, command=inline))
     yield from patches
     if patches:
         text = "patches:\n"

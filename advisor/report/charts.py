@@ -53,7 +53,12 @@ def value_ticks(highest: float, unit: str) -> list[tuple[float, str]]:
         return _ratio_ticks(highest)
     seconds = unit == Unit.SECONDS
     reach = highest if highest > _TINY else 1.0
-    step = _value_step(reach, seconds=seconds)
+    # Counts have whole steps; a rate of one error in ten seconds must not look like none.
+    step = (
+        _value_step(reach * 1e3, seconds=False) / 1e3
+        if unit == Unit.PER_SECOND
+        else _value_step(reach, seconds=seconds)
+    )
     last = math.ceil(reach / step - _TINY)
     size, name = _label_unit(step, last * step) if seconds else (1.0, "")
     return [(index * step, f"{index * step / size:,g}{name if index else ''}") for index in range(last + 1)]
@@ -225,7 +230,7 @@ def _bands(episodes: Sequence[EpisodeReport], across: Scale) -> Iterator[Markup]
         yield element("rect", class_=style, x=left, y=_TOP, width=right - left, height=_BOTTOM - _TOP)
         if one.is_verdict:
             yield element("rect", class_="verdict-mark", x=left, y=_TOP - 3.0, width=right - left, height=3.0)
-        text = f"{one.episode.kind.value}{' (verdict)' if one.is_verdict else ''}"
+        text = "finding" if one.is_verdict else one.episode.kind.value
         need = len(text) * _LETTER + _LABEL_ROOM
         middle = min(max((left + right) / 2.0, _LEFT + need / 2.0), _RIGHT - need / 2.0)
         span = (middle - need / 2.0, middle + need / 2.0)
@@ -340,6 +345,12 @@ def draw_range(one: BudgetShare) -> Markup:
         preserveAspectRatio="none",
         aria_hidden="true",
     )
+
+
+def draw_bar(share: float, style: str) -> Markup:
+    """Draw a bar that fills a share of its cell."""
+    bar = element("rect", class_=f"share {style}", x=0, y=0, width=share * 100.0, height=10)
+    return element("svg", bar, class_="range", viewBox="0 0 100 10", preserveAspectRatio="none", aria_hidden="true")
 
 
 _LEAST = 1e-12

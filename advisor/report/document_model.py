@@ -10,6 +10,9 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
+PIPE_WIDTH = 120
+"""Width of text that does not go to a terminal."""
+
 
 class View(Flag):
     """Where a block or span is shown."""
@@ -71,6 +74,12 @@ class Code(Block, frozen=True):
     language: str = ""
     prompt: str = ""  # precedes it in a terminal
 
+    @property
+    def shown_text(self) -> str:
+        """The text without a last line break. A command has none at all: half of it could be copied and run."""
+        text = self.text.rstrip("\n")
+        return text.replace("\n", "\ufffd") if self.language == "sh" else text
+
 
 class Chart(Block, frozen=True):
     """A picture, as a block or a table cell. Only pages call ``draw``, which returns markup or ""."""
@@ -107,10 +116,15 @@ class Card(Group, frozen=True):
     tone: str = ""
 
 
+class Entry(Group, frozen=True):
+    """A few lines behind a short label. A brief text that is too long leaves out entries, the highest rank first."""
+
+    rank: int = 0  # 0 is never left out
+
+
 class Fold(Group, frozen=True):
     """Blocks that open on demand; a terminal shows them, and does not wrap the title."""
 
-    is_open: bool = False
     is_appendix: bool = False  # stays closed on paper
 
 
@@ -128,6 +142,7 @@ class Headline(Struct, frozen=True):
     badge: str = ""
     context: Sequence[Line] = ()
     lead: str = ""
+    blocks: Sequence[Block] = ()  # what a page must show on a phone's first screen; other forms leave them out
 
 
 class Document(Struct, frozen=True):
@@ -136,7 +151,7 @@ class Document(Struct, frozen=True):
     headline: Headline
     sections: Sequence[Section]
     title: str = ""
-    first_in_text: Sequence[str] = ()  # names of the sections that a terminal shows before the others
+    max_brief_lines: int | None = None  # at the width of a pipe; such a text ends with a hint at --verbose
     skip: str = "Skip to the result"  # text of a page's link past the headline
     style_sheets: Sequence[str] = ()  # in addition to style.css
 
@@ -169,7 +184,8 @@ def select_blocks(blocks: Iterable[Block], view: View) -> Iterator[Block]:
             case _:
                 shown = block
         if block.detail and isinstance(shown, Section):
-            yield replace(shown, blocks=[Fold(block.detail, shown.blocks, is_appendix=True)])
+            folded = [Fold(block.detail, shown.blocks, is_appendix=True)]
+            yield shown if view is View.VERBOSE else replace(shown, blocks=folded)
         else:
             yield Fold(block.detail, [shown], is_appendix=True) if block.detail else shown
 

@@ -25,6 +25,7 @@ def render_header(document: Document) -> Markup:
         *(element("p", text, class_="source") for text in map(render_line, head.context) if text),
         element("h1", render_line(badge), render_line(head.text)),
         element("p", head.lead, class_="short") if head.lead else None,
+        *_blocks(model.select_blocks(head.blocks, View.HTML)),
     ]
     return element("header", blocks(parts), class_=head.tone or None)
 
@@ -55,10 +56,13 @@ def _blocks(content: Iterable[Block]) -> Iterator[Markup]:
                 title = element("h3", render_line(block.title)), element("p", block.note, class_="about")
                 style = f"finding {block.tone}".strip()
                 yield element("article", blocks([*title, *_blocks(block.blocks)]), class_=style)
+            case model.Entry():
+                label, body = element("strong", render_line(block.title)), blocks(_blocks(block.blocks))
+                yield element("div", label, element("div", body), class_="entry")
             case model.Fold():
                 parts = element("summary", render_line(block.title)), *_blocks(block.blocks)
                 style = "appendix" if block.is_appendix else ""
-                yield element("details", *parts, open="" if block.is_open else None, class_=style or None)
+                yield element("details", *parts, class_=style or None)
             case model.Heading():
                 yield element("h3", block.text)
                 yield element("p", f"{block.note.capitalize()}.", class_="about") if block.note else Markup()
@@ -67,7 +71,7 @@ def _blocks(content: Iterable[Block]) -> Iterator[Markup]:
             case model.Bullets():
                 yield bullets(map(render_line, block.items), "about" if block.is_note else None)
             case model.Code():
-                yield element("pre", element("samp" if block.language == "text" else "code", block.text.rstrip("\n")))
+                yield element("pre", element("samp" if block.language == "text" else "code", block.shown_text))
             case model.Table():
                 rows = (list(map(render_line, row)) for row in block.rows)
                 yield wide_table(block.label, block.heads, rows, numbers=block.numbers, styles=block.row_styles)

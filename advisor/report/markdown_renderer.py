@@ -28,12 +28,17 @@ def _blocks(blocks: Iterable[Block]) -> Iterator[str]:
             case model.Card():
                 yield f"{_line(block.title)}, {_line(block.note)}"
                 yield from _blocks(block.blocks)
+            case model.Entry():
+                first, *others = _blocks(block.blocks)
+                label = _bold(_line(block.title))
+                yield from (f"{label} {first}",) if isinstance(block.blocks[0], model.Paragraph) else (label, first)
+                yield from others
             case model.Fold():
                 title = " ".join("".join(span.text for span in model.select_spans(block.title, View.MARKDOWN)).split())
                 yield f"<details><summary>{markdown.escape_links(html.escape(printable(title)))}</summary>"
                 yield from (*_blocks(block.blocks), "</details>")
             case model.Group():
-                yield f"### {_line(block.title)}" if block.title else ""
+                yield (title := _line(block.title)) and f"### {title}"
                 yield from _blocks(block.blocks)
             case model.Heading():
                 yield f"#### {_line(f'{block.text} ({block.note})' if block.note else block.text)}"
@@ -42,7 +47,7 @@ def _blocks(blocks: Iterable[Block]) -> Iterator[str]:
             case model.Bullets():
                 yield "\n".join(f"- {_line(item)}" for item in block.items)
             case model.Code():
-                yield markdown.fence_code(printable(block.text), block.language)
+                yield markdown.fence_code(printable(block.shown_text), block.language)
             case _:
                 table = cast("model.Table", block)
                 heads, *rows = ([_inline(cell, is_cell=True) for cell in row] for row in (table.heads, *table.rows))

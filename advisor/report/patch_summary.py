@@ -7,6 +7,7 @@ from advisor.model.formatting import format_setting, get_setting_name
 from advisor.model.report import Report
 from advisor.report import report_wording as wording
 from advisor.report.markdown_text import code, escape_markdown, fence_code, markdown_table
+from advisor.report.summary.next_step import make_next_step
 
 
 def render_patch_summary(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]) -> str:
@@ -21,7 +22,7 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
     if edits:
         yield "\n".join(_describe(report, one) for one in edits)
     else:
-        yield escape_markdown(wording.summarise_advice(report))
+        yield escape_markdown(make_next_step(report).text)
     yield from (f"Note: {note}" for note in dict.fromkeys(one.note for one in edits if one.note))
     if report.advice.actions:
         yield f"The report advises: {escape_markdown('; '.join(report.advice.actions))}."

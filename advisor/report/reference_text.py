@@ -8,7 +8,7 @@ from advisor.diagnosis.thresholds import Thresholds
 from advisor.knowledge.metric import Metric
 from advisor.knowledge.profile import Default, Knob, Profile
 from advisor.model.formatting import format_setting, get_setting_name
-from advisor.report.renderers import PIPE_WIDTH
+from advisor.report.document_model import PIPE_WIDTH
 
 _LABEL_WIDTH = 16
 

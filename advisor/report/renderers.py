@@ -1,12 +1,10 @@
 """The forms of a result, and the renderer of each; only the one that is used is imported."""
 
 from advisor.model.report import Report
-from advisor.report.document_model import Document
+from advisor.report.document_model import PIPE_WIDTH, Document
 
 FORMS = ("json", "markdown", "html")
 """Values of ``--output`` except ``text``, which depends on the terminal."""
-PIPE_WIDTH = 120
-"""Width of text that does not go to a terminal."""
 
 
 def render_document(document: Document, form: str, *, verbose: bool = False, width: int = PIPE_WIDTH) -> str:

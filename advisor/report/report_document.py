@@ -1,6 +1,6 @@
 """A report as a document."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 
 from advisor.model.finding import Finding
@@ -11,55 +11,59 @@ from advisor.report import report_wording as wording
 from advisor.report.charts import draw_range, draw_shares
 from advisor.report.document_model import Block, Bullets, Chart, Code, Paragraph, Section, Span, Table, View
 from advisor.report.reason_wording import describe_time, name_objects
-from advisor.report.timeline_charts import draw_timeline
+from advisor.report.summary import make_summary
+from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
+from advisor.report.summary.finding_charts import make_chart_blocks
+from advisor.report.summary.next_step import is_command, make_next_step
 
+MAX_BRIEF_LINES = 25
 _MAX_REASONS = 5
 _MAX_MISSING_REASONS = 2
 _MAX_COMMENT_EPISODES = 20
-_LANGUAGES = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
 _ABOUT_CHECKS = "Checks that would refute a finding. Ruled out: the data says no, so the finding stands."
 
 
 def make_report_document(report: Report) -> model.Document:
     """Build the document of a report."""
-    severity = report.findings[0].severity.value
-    profile = Span(wording.profile_line(report, verbose=True), views=View.VERBOSE)
-    context = [wording.source_line(report), wording.profile_line(report) or profile]
+    summary = make_summary(report)
     anchors = {(figure.value, figure.origin): f"figure-{row}" for row, figure in enumerate(report.figures.values())}
     findings = [_make_finding(finding, place, anchors) for place, finding in enumerate(report.findings)]
     keys: list[model.Row] = [(Span(name, "code"), *cells) for name, *cells in wording.key_cells(report)]
+    load = Table("Busiest objects and namespaces", wording.KEY_HEADS, keys, range(1, 6))
     notes: list[model.Line] = [(Span(note.where, "code"), f": {note.message}") for note in report.source.notes]
-    stated = Span(" that Kubernetes and the operator state", views=~View.HTML)
+    details: list[tuple[str, str, str, Iterable[Block]]] = [
+        ("reasons", "Reasons", "What Kubernetes and the operator state", _make_reasons(report)),
+        ("findings", "Findings", "Each with its evidence", findings),
+        ("checks", "Checks", "What was ruled out, and why", _make_checks(report)),
+        ("settings", "Advice", "Every setting, forecast and patch", _make_advice(report)),
+        ("budget", "Reconcile time by cause", "API server, limiter, CPU and external calls", _make_budget(report)),
+        ("start", "Start of RayClusters", "What they waited for", _make_starts(report)),
+        ("keys", load.label, "Who causes the load", [load]),
+        ("episodes", "Periods", "Each with its findings", _make_episodes(report)),
+        ("notes", "About the input", "Gaps and what was skipped", [Bullets(notes)]),
+    ]
     sections = [
-        Section(("Reasons", stated), list(_make_reasons(report)), "reasons"),
-        Section("Advice", list(_make_advice(report)), "advice"),
-        Section("Over time", [Chart(partial(draw_timeline, report))], "timeline"),
-        Section("Findings", findings, "findings"),
-        _make_checks(report),
-        Section("Busy workers' time by cause", list(_make_budget(report)), "budget"),
-        Section("Start of RayClusters", list(_make_starts(report)), "start"),
-        Section(
-            "Top keys and namespaces", [Table("Top keys and namespaces", wording.KEY_HEADS, keys, range(1, 6))], "keys"
-        ),
-        Section("Episodes", list(_make_episodes(report)), "episodes"),
-        Section("About the input", [Bullets(notes)], "notes"),
-        Section(
-            ("What is missing", Span(", and how to get it", views=View.HTML)), list(_make_missing(report)), "missing"
-        ),
+        Section(Span("Summary", views=View.HTML), list(make_entries(report)), "advice"),
+        Section("Charts", list(make_chart_blocks(report)), "timeline", views=View.HTML),
+        *(Section(title, list(blocks), name, detail=detail) for name, title, detail, blocks in details),
+        Section("What is missing", list(_make_missing(report)), "missing"),
         Section("Figures", [_make_figures(report)], "figures"),
     ]
+    about = (wording.source_line(report, has_counts=False), wording.profile_line(report))
+    context = [Span(line, views=View.HTML) for line in about]
+    step = model.Entry("Do", make_step_blocks(make_next_step(report)))
     return model.Document(
-        model.Headline(report.verdict, severity, severity, context, wording.summarise_advice(report)),
+        model.Headline(summary.headline, summary.severity.value, summary.label, context, blocks=[step]),
         sections,
-        title=f"{report.operator} operator: {report.verdict}",
-        first_in_text=("reasons", "findings"),
-        skip="Skip to the advice",
+        title=f"{report.operator} operator: {summary.headline}",
+        max_brief_lines=MAX_BRIEF_LINES,
+        skip="Skip to the summary",
     )
 
 
 def _make_reasons(report: Report) -> Iterator[Block]:
-    """Yield the reasons; a brief report and a Markdown comment have only the first ones, with their first objects."""
-    short = View.BRIEF | View.MARKDOWN
+    """Yield the reasons; a Markdown comment has only the first ones, with their first objects."""
+    short = View.MARKDOWN
     for reasons, views in ((report.reasons[:_MAX_REASONS], short), (report.reasons, ~short)):
         for reason in reasons:
             blocks: list[Block] = [Code(reason.message, "text")]
@@ -84,16 +88,15 @@ def _make_advice(report: Report) -> Iterator[Block]:
     yield Paragraph("" if rows else f"No number: {report.advice.concurrency.reason}")
     shown = {step for reason in report.reasons[:_MAX_REASONS] for step in (reason.fix, reason.next_step)}
     actions = [action for action in report.advice.actions if action not in shown]
-    yield Bullets([Span(action, "command") if action.startswith("kubectl ") else action for action in actions])
+    yield Bullets([Span(action, "command") if is_command(action) else action for action in actions])
     if report.predictions:
         yield model.Heading("Expected effect", wording.prediction_origin(report.predictions))
         effects = list(map(wording.prediction_cells, report.predictions))
         yield Table("Expected effect", wording.PREDICTION_HEADS, effects, range(1, 5))
     if report.advice.patches:
         yield model.Heading("Patches", views=View.HTML)
-    for place, patch in enumerate(report.advice.patches):
-        code = Code(patch.text, _LANGUAGES.get(patch.kind, ""))
-        yield model.Fold((Span("Patch: ", views=~View.HTML), patch.title), [code], is_open=place == 0)
+    for patch in report.advice.patches:
+        yield model.Fold((Span("Patch: ", views=~View.HTML), patch.title), [make_patch_code(patch)])
 
 
 def _make_finding(finding: Finding, place: int, anchors: Mapping[tuple[float, str], str]) -> Block:
@@ -118,20 +121,19 @@ def _make_finding(finding: Finding, place: int, anchors: Mapping[tuple[float, st
     return model.Card(title, blocks, wording.describe_finding(finding), severity)
 
 
-def _make_checks(report: Report) -> Section:
-    """Build the page's table of all checks; the other forms list them below their findings."""
-    title, heads = "What was ruled out, and why", ("check", "outcome", "what the data says", "finding")
-    rows = [cells for finding in report.findings for cells in wording.check_cells(finding)]
-    blocks = [Paragraph(_ABOUT_CHECKS if rows else "", is_note=True), Table(title, heads, rows)]
-    return Section(title, blocks, "checks", views=View.HTML)
+def _make_checks(report: Report) -> Iterator[Block]:
+    """Yield the page's table of all checks; the other forms list them below their findings."""
+    if rows := [cells for finding in report.findings for cells in wording.check_cells(finding)]:
+        yield Paragraph(_ABOUT_CHECKS, is_note=True, views=View.HTML)
+        yield Table("Checks", ("check", "outcome", "what the data says", "finding"), rows, views=View.HTML)
 
 
 def _make_budget(report: Report) -> Iterator[Block]:
     if shares := wording.budget_shares(report):
         summary = ", ".join(f"{cause.name} {cause.share:.0%}" for cause in shares)
-        yield Chart(partial(draw_shares, shares, f"Busy workers' time: {summary}"))
+        yield Chart(partial(draw_shares, shares, f"Reconcile time: {summary}"))
         rows = [(cause.name, Chart(partial(draw_range, cause)), f"{cause.share:.0%}", cause.bounds) for cause in shares]
-        yield Table("Shares of busy workers' time", ("part", "", "share", "bounds"), rows, (2, 3))
+        yield Table("Shares of reconcile time", ("part", "", "share", "bounds"), rows, (2, 3))
 
 
 def _make_starts(report: Report) -> Iterator[Block]:
@@ -153,10 +155,16 @@ def _make_episodes(report: Report) -> Iterator[Block]:
         rows = []
         for episode in episodes:
             kind, *cells = wording.episode_cells(episode, report.source.window.start)
-            rows.append(((Span(kind, "strong"), " (verdict)") if episode.is_verdict else kind, *cells))
-        yield Table("Episodes", ("episode", "from", "to", "lost", "findings"), rows, (1, 2, 3), views=views)
+            rows.append(((Span(kind, "strong"), " (measured)") if episode.is_verdict else kind, *cells))
+        yield Table(
+            "Periods",
+            ("period", "from", "to", "waits of all objects, summed", "findings"),
+            rows,
+            (1, 2, 3),
+            views=views,
+        )
     if omitted := len(ranked) - len(costliest):
-        yield Paragraph(f"{omitted} more episodes lost less.", views=View.MARKDOWN)
+        yield Paragraph(f"{omitted} more periods had less waiting.", views=View.MARKDOWN)
 
 
 def _make_missing(report: Report) -> Iterator[Block]:
@@ -191,5 +199,5 @@ def _make_figures(report: Report) -> Table:
         )
         for row, (name, figure) in enumerate(report.figures.items())
     ]
-    title, heads = f"All figures of the verdict's episode ({len(rows)})", ("figure", "value", "quality", "origin")
+    title, heads = f"All figures of the measured period ({len(rows)})", ("figure", "value", "quality", "origin")
     return Table("All figures", heads, rows, (1,), is_listed=True, detail=title, views=~View.MARKDOWN)

@@ -10,6 +10,8 @@ from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction
 from advisor.model.finding import Check, Evidence, Finding, FindingCode
 from advisor.model.formatting import (
     describe_quantity,
+    format_clock,
+    format_instant,
     format_setting,
     format_setting_change,
     format_value,
@@ -49,7 +51,7 @@ def get_hint(reason: str, *, is_kuberay: bool = True) -> str:
     return found if is_kuberay else _OF_OTHERS.get(found, found)
 
 
-KEY_HEADS = ("key", "busy", "reconciles", "errors", "conflicts", "Pods created")
+KEY_HEADS = ("object", "busy", "reconciles", "errors", "conflicts", "Pods created")
 PREDICTION_HEADS = ("quantity", "now", "then", "low", "high")
 
 _LIMITS = frozenset({"cpu_cores", "memory_bytes"})
@@ -95,7 +97,7 @@ def format_utc(time: float, form: str = "%Y-%m-%d %H:%M:%S") -> str:
     return datetime.fromtimestamp(time, tz=UTC).strftime(form)
 
 
-def source_line(report: Report) -> str:
+def source_line(report: Report, *, has_counts: bool = True) -> str:
     """Describe the operator and the input."""
     source, window = report.source, report.source.window
     version = f" {report.settings.version}" if report.settings.version else ""
@@ -109,11 +111,8 @@ def source_line(report: Report) -> str:
             f"{source.kind} from {format_utc(window.start)} UTC",
             f"{format_value(window.seconds, Unit.SECONDS)} long",
         ]
-        parts.append(f"{source.samples:,} samples")
-    if source.log_lines:
-        parts.append(f"{source.log_lines:,} log lines")
-    if source.object_changes:
-        parts.append(f"{source.object_changes:,} object changes")
+    counts = ((source.samples, "sample"), (source.log_lines, "log line"), (source.object_changes, "object change"))
+    parts += [f"{count:,} {noun}{'s' if count > 1 else ''}" for count, noun in counts if count and has_counts]
     return f"{report.operator} operator{version}: {', '.join(parts)}"
 
 
@@ -173,7 +172,7 @@ def describe_finding(finding: Finding) -> str:
         return "stated, see its reason"
     about = f"{finding.confidence.value} confidence"
     if finding.lost_ratio >= _FEWEST_SHOWN_SHARE:
-        about += f", explains {finding.lost_ratio:.0%} of the lost time"
+        about += f", explains {finding.lost_ratio:.0%} of the waiting"
     return about if finding.until is None else f"{about}; over by {format_utc(finding.until, '%H:%M:%S')} UTC"
 
 
@@ -197,7 +196,7 @@ def prediction_origin(predictions: Sequence[Prediction]) -> str:
     """Say how the expected effect was computed."""
     if any(one.simulated for one in predictions):
         return "simulated; low and high are an 80 % interval"
-    return "closed form, not simulated"
+    return "calculated, not simulated"
 
 
 def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
@@ -266,7 +265,7 @@ def describe_start(report: Report) -> str:
         and (share := report.figures.get(f"budget.{name}")) is not None
         and share.value >= _LONG_PHASE_SHARE
     ]
-    return f"{text} Judging by the workers' time, Pod creation spent {' and '.join(waits)}." if waits else text
+    return f"{text} Judging by the time of reconciles, Pod creation spent {' and '.join(waits)}." if waits else text
 
 
 def _get_start_seconds(report: Report) -> dict[StartPhase, float]:
@@ -292,7 +291,7 @@ def key_cells(report: Report) -> list[tuple[str, ...]]:
         (
             f"{key.controller} {key.namespace}/{key.name}"
             if key.name
-            else f"{key.controller}, a key that was not named",
+            else f"{key.controller}, an object that was not named",
             f"{key.busy_share:.0%}",
             str(key.reconciles),
             str(key.errors),
@@ -316,12 +315,12 @@ def key_cells(report: Report) -> list[tuple[str, ...]]:
 
 
 def episode_cells(episode: EpisodeReport, start: float) -> tuple[str, ...]:
-    """Return kind, begin, end, lost time and findings; times count from ``start``."""
+    """Return kind, begin, end, summed waits and findings; a time has its date if that is not the one of ``start``."""
     window = episode.episode.window
     return (
         episode.episode.kind.value,
-        format_value(window.start - start, Unit.SECONDS),
-        format_value(window.end - start, Unit.SECONDS),
+        format_clock(format_instant(window.start), start),
+        format_clock(format_instant(window.end), start),
         format_value(episode.lost_seconds, Unit.SECONDS),
         ", ".join(finding.code.value for finding in episode.findings),
     )

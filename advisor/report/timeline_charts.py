@@ -1,23 +1,44 @@
 """The charts of a report's timeline."""
 
-from advisor.model.report import Report, Timeline
+from collections.abc import Iterable
+from datetime import datetime
+from itertools import pairwise, starmap
+from statistics import median
+
+from msgspec.structs import replace
+
+from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.model.formatting import format_value
+from advisor.model.report import EpisodeReport, Report, Timeline
+from advisor.model.signal import Window
+from advisor.model.signals import Episode, EpisodeKind
 from advisor.report.charts import Chart, Line, draw_figure
 from advisor.report.markup import Markup, blocks, element
 
+_TITLES = {
+    "queue_wait_seconds_mean": "Wait for a reconcile",
+    "depth_peak": "Objects in the queue",
+    "errors_per_second": "Failed reconciles per second",
+    "reconciles_per_second": "Reconciles per second",
+    "api_seconds_mean": "Time of a request at the API server",
+    "limiter_wait_seconds_mean": "Wait of a request in the rate limiter",
+}
+"""The quantities that a rule can have charted."""
+_MIN_USUAL_INTERVALS = 3
 _MAX_CONTROLLERS = 3
 _MIN_SHARE_OF_BUSIEST = 0.05
 """A controller with less than this part of the busiest one's work has no charts."""
 _CONTROLLER_CHARTS = (
-    ("Keys waiting", (("depth_peak", "keys waiting", "first", True),)),
+    ("Objects waiting", (("depth_peak", "objects waiting", "first", True),)),
     (
-        "Workers",
+        "Reconcile workers",
         (("busy_workers_mean", "busy", "first", True), ("max_concurrent_reconciles", "configured", "second", False)),
     ),
     (
         "Queue wait",
         (
             ("queue_wait_seconds_mean", "mean", "first", False),
-            ("oldest_wait_seconds_peak", "oldest waiting key", "second", False),
+            ("oldest_wait_seconds_peak", "longest", "second", False),
         ),
     ),
 )
@@ -44,7 +65,9 @@ def make_charts(report: Report) -> list[Chart]:
             if (found := timeline.find(quantity, controller)) is not None
         ]
         if drawn:
-            charts.append(Chart(title, drawn[0][0], timeline.bounds, [line for _, line in drawn], report.episodes))
+            charts.append(
+                Chart(title, drawn[0][0], timeline.bounds, [line for _, line in drawn], _mark_periods(report))
+            )
     return charts
 
 
@@ -59,7 +82,53 @@ def _rank(timeline: Timeline) -> list[str]:
     return [name for name in ranked if worked[name] >= _MIN_SHARE_OF_BUSIEST * worked[ranked[0]]]
 
 
-def draw_timeline(report: Report) -> Markup:
-    """Draw all charts in a grid; "" if there are none."""
-    figures = blocks(draw_figure(chart, f"chart-{index}") for index, chart in enumerate(make_charts(report)))
+def make_finding_charts(report: Report) -> list[Chart]:
+    """Return the charts that show the first finding, each with its usual value: the median of the other times."""
+    timeline, first = report.timeline, report.findings[0]
+    if timeline is None:
+        return []
+    during, charts = _get_finding_window(report), []
+    for quantity in rule_for(first.code).charted:
+        found = (series for series in timeline.series if series.quantity == quantity)
+        series = max(found, key=lambda series: sum(filter(None, series.values)), default=None)
+        if series is None:
+            continue
+        lines = [Line("observed", "first", series.values, filled=True)]
+        intervals = zip(series.values, starmap(Window, pairwise(timeline.bounds)), strict=True)
+        others = [value for value, interval in intervals if value is not None and not _is_within(interval, during)]
+        if len(others) >= _MIN_USUAL_INTERVALS:
+            usual = median(others)
+            lines.append(Line(f"usual: {format_value(usual, series.unit)}", "usual", [usual] * len(series.values)))
+        title = f"{_TITLES[quantity]}{series.controller and ': '}{series.controller}"
+        charts.append(Chart(title, series.unit, timeline.bounds, lines, _mark_periods(report)))
+    return charts
+
+
+def _is_within(part: Window, whole: Window) -> bool:
+    """Whether the middle of one time lies within another."""
+    return whole.start < (part.start + part.end) / 2.0 < whole.end
+
+
+def _get_finding_window(report: Report) -> Window:
+    """Return the time of the first finding."""
+    state, whole = report.state, report.source.window
+    if state is None:
+        return next((period.episode.window for period in report.episodes if period.is_verdict), whole)
+    return Window(datetime.fromisoformat(state.since).timestamp(), report.findings[0].until or whole.end)
+
+
+def _mark_periods(report: Report) -> list[EpisodeReport]:
+    """Return the periods, with the time of a cause in place of the one that the figures are about."""
+    periods = [replace(period, is_verdict=False) for period in report.episodes]
+    if not is_cause(report.findings[0]):
+        return periods
+    during = _get_finding_window(report)
+    periods = [period for period in periods if not _is_within(period.episode.window, during)]
+    marked = Episode(EpisodeKind.LOAD, during, "")
+    return [*periods, EpisodeReport(episode=marked, findings=(), lost_seconds=0.0, is_verdict=True)]
+
+
+def draw_charts(charts: Iterable[Chart], prefix: str) -> Markup:
+    """Draw charts in a grid; "" if there are none. ``prefix`` makes their IDs unique on a page."""
+    figures = blocks(draw_figure(chart, f"{prefix}-{index}") for index, chart in enumerate(charts))
     return figures and element("div", figures, class_="charts")

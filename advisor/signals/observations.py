@@ -219,6 +219,8 @@ _CONTROLLER_UNITS = {
     "max_concurrent_reconciles": Unit.COUNT,
     "queue_wait_seconds_mean": Unit.SECONDS,
     "oldest_wait_seconds_peak": Unit.SECONDS,
+    "reconciles_per_second": Unit.PER_SECOND,
+    "errors_per_second": Unit.PER_SECOND,
 }
 
 
@@ -246,12 +248,15 @@ def _interval_figures(series: ControllerSeries, interval: Window) -> dict[str, f
     """Return the figures of one controller in one interval."""
     busy = series.busy_seconds(interval)
     waited, handed_out = increase(series.wait, interval), increase(series.gets, interval)
+    done, failed = increase(series.done, interval), increase(series.errors, interval)
     return {
         "depth_peak": series.depth.peak(interval),
         "busy_workers_mean": None if busy is None else busy / interval.seconds,
         "max_concurrent_reconciles": series.workers.last(interval),
         "queue_wait_seconds_mean": waited / handed_out if waited is not None and handed_out else None,
         "oldest_wait_seconds_peak": series.oldest_wait(interval),
+        "reconciles_per_second": None if done is None else done / interval.seconds,
+        "errors_per_second": None if failed is None else failed / interval.seconds,
     }
 
 

@@ -9,6 +9,7 @@ from typing import Protocol, Self
 import msgspec
 
 from advisor.errors import InputNotFoundError, NothingToAnalyseError, OutputError
+from advisor.model.placement import Installer
 from advisor.model.source_data import LogRecord, Series
 from advisor.sources.exposition_parser import Exposition
 from advisor.sources.object_export import ChangeLines, ChangeParser
@@ -35,6 +36,7 @@ class RecordingDetails:
     deployment: str | None = None
     container: str | None = None
     has_live_log: bool = False
+    installer: Installer | None = None
 
     def fill(self, others: Self) -> Self:
         """Return the details, with the others where they are empty."""
@@ -142,6 +144,7 @@ class Recorder:
             "scrape_interval_seconds": interval,
             **({} if details.profile is None else {"profile": details.profile}),
             **({} if details.configuration is None else {"configuration": details.configuration}),
+            **({} if details.installer is None else {"installer": details.installer}),
             **({"has_live_log": True} if details.has_live_log else {}),
         }
         for key in ("namespace", "deployment", "container"):

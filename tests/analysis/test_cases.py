@@ -14,6 +14,7 @@ from advisor.analysis import Options, load_facts, make_report
 from advisor.model.report import Report
 from advisor.report.json_report import render_json
 from advisor.sources.facts import read_facts
+from tests.report import readability
 from tests.verdicts import Answer
 
 ENOUGH = 0.97
@@ -55,6 +56,11 @@ def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.Captur
     deciding = [(path, wrong) for path, confidence, wrong in rows if confidence == "high"]
     right = sum(1 for _, wrong in deciding if not wrong)
     assert right >= ENOUGH * len(deciding), [(path.name, wrong) for path, wrong in deciding if wrong]
+
+
+def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path) -> None:
+    found = {path.name: readability.list_faults(report(path)) for path, _ in cases(all_shared)}
+    assert {name: wrong for name, wrong in found.items() if wrong} == {}
 
 
 def test_no_forbidden_warning_is_given(all_shared: Path) -> None:

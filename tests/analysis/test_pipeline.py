@@ -24,7 +24,7 @@ def test_progress_names_each_step() -> None:
 
 def test_verdict_names_its_episode() -> None:
     report = analyse(RecordingSource(EXAMPLE), Options())
-    assert report.verdict == f"{report.findings[0].title} (load episode, 6 s in, 28 s long)."
+    assert report.verdict.startswith("At 19:31:31 UTC, for 28 s (over)")
     assert [one.episode.kind.value for one in report.episodes if one.is_verdict] == ["load"]
 
 

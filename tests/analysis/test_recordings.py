@@ -1,5 +1,6 @@
 """Diagnoses of recordings of a real operator, against their expected verdicts."""
 
+import functools
 import json
 import shutil
 import sys
@@ -13,6 +14,7 @@ from advisor.analysis import Options, analyse, override
 from advisor.model.report import Report
 from advisor.report.json_report import render_json
 from advisor.sources.recording import RecordingSource
+from tests.report import readability
 from tests.support import shared_recordings
 from tests.verdicts import Answer
 
@@ -33,6 +35,12 @@ def recordings_with_verdict(shared: Path) -> Iterator[tuple[Path, Answer]]:
             yield folder, Answer.of(key)
 
 
+@functools.cache
+def report_on(folder: Path) -> Report:
+    """The report on a recording, made once for all tests."""
+    return analyse(RecordingSource(folder), Options())
+
+
 def table(rows: list[tuple[str, Report, list[str]]]) -> str:
     """One line a recording: what was said, what was advised, what is wrong about it."""
     lines = ["", f"{'recording':30} {'finding':22} {'concurrency':12} {'qps':10} {'burst':10} verdict"]
@@ -49,12 +57,17 @@ def test_verdicts_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]
     rows = [
         (folder.name, report, answer.faults(report))
         for folder, answer in recordings_with_verdict(all_shared)
-        for report in [analyse(RecordingSource(folder), Options())]
+        for report in [report_on(folder)]
     ]
     right = sum(1 for *_, faults in rows if not faults)
     with capsys.disabled():
         sys.stdout.write(f"{table(rows)}\n{right} of {len(rows)} right\n")
     assert right >= ENOUGH * len(rows), table(rows)
+
+
+def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path) -> None:
+    faults = {name: readability.list_faults(report_on(path)) for name, path in shared_recordings(all_shared).items()}
+    assert {name: found for name, found in faults.items() if found} == {}
 
 
 @pytest.mark.parametrize("left_out", ["operator.log.gz", "objects.jsonl.gz"])

@@ -242,7 +242,7 @@ class TestCharts:
         left, middle = box["x"] + box["width"] * 0.4, box["y"] + box["height"] / 2.0
         charts.mouse.move(left, middle)
         expect(figure.locator(".readout span")).to_have_text(re.compile(r"busy [\d.]+, configured 1$"))
-        expect(other.locator(".readout span")).to_have_text(re.compile(r"mean [\d.]+ s, oldest waiting key [\d.]+ s$"))
+        expect(other.locator(".readout span")).to_have_text(re.compile(r"mean [\d.]+ s, longest [\d.]+ s$"))
         charts.mouse.down()
         charts.mouse.move(left + 60.0, middle, steps=4)
         charts.mouse.up()

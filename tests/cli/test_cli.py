@@ -88,7 +88,7 @@ def test_truncated_file_is_analysed_with_a_note(tmp_path: Path, capsys: pytest.C
     assert run("analyze", "--recording", str(tmp_path / "cut")) == 0
     out = capsys.readouterr().out
     assert "workers-saturated" in out
-    assert "About the input\n  - metrics.om.gz: cut off after line" in out
+    assert "metrics.om.gz: cut off after line" in out
 
 
 def test_explain_lists_all_findings(capsys: pytest.CaptureFixture[str]) -> None:

@@ -35,9 +35,9 @@ def test_a_release_newer_than_all_known_is_treated_as_the_newest(
     assert run("analyze", *options, "--version", version) == 0
     text = capsys.readouterr().out
     assert run("analyze", *options, "--version", latest().series) == 0
-    assert text.partition("CRITICAL")[2] == capsys.readouterr().out.partition("CRITICAL")[2] != ""
+    assert text.partition("\nData ")[0] == capsys.readouterr().out.partition("\nData ")[0] != ""
     assert text.count("treated as") == 1
-    assert text.splitlines()[0] == Mentions(f"operator {version} ... treated as {latest().series}")
+    assert " ".join(text.split()) == Mentions(f"operator {version} ... treated as {latest().series}")
     assert f"chart {latest().series}\n" in text
 
 

@@ -111,7 +111,7 @@ def test_extras_are_installed_and_example_is_analysed(built: Built) -> None:
     (example,) = built.environment.glob("lib/python3.*/site-packages/advisor/examples/saturated-one-worker")
     done = built.run("analyze", "--recording", f"/{example.relative_to(built.machine.layer(built.stage))}")
     assert done.returncode == 0, done.stderr
-    assert "Set concurrency 1 -> 4" in done.stdout
+    assert "--reconcile-concurrency from 1 to" in done.stdout
 
 
 def test_service_answers_probes_and_exits_on_stop_signal(built: Built, tmp_path: Path) -> None:

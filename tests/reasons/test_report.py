@@ -161,7 +161,7 @@ def test_message_stays_text_in_every_form(report_with):
     assert line.endswith("»")
 
 
-def test_reasons_beyond_the_first_five_need_verbose(report_with):
+def test_reasons_beyond_the_first_few_need_verbose(report_with):
     def seven_images():
         states = (waiting("ErrImagePull", f'image "ray:{letter}"') for letter in "abcdefg")
         return [
@@ -169,9 +169,9 @@ def test_reasons_beyond_the_first_five_need_verbose(report_with):
         ]
 
     report = report_with(seven_images)
-    assert plain_report(report, width=120).count("ErrImagePull") == 5
-    assert plain_report(report, width=120, verbose=True).count("ErrImagePull") == 7
-    assert render_markdown_report(report).count("ErrImagePull") == 5
+    assert plain_report(report, width=120).count("ErrImagePull") == 4
+    verbose, markdown = plain_report(report, width=120, verbose=True), render_markdown_report(report)
+    assert [sum(reason.message in text for reason in report.reasons) for text in (verbose, markdown)] == [7, 5]
 
 
 def test_operator_killed_below_the_charts_default_is_advised_that_default():

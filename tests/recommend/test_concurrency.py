@@ -142,11 +142,11 @@ def test_shared_flag_follows_the_neediest_controller() -> None:
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=11.0, reconciles_per_second=None)
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
     assert made.value == 12.0
-    assert made.reason.startswith("raycluster needs 12 workers")
+    assert made.reason.startswith("raycluster needs 12 ")
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=25.0)
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
     assert made.value == 16.0
-    assert made.reason.startswith("rayjob needs 20 workers")
+    assert made.reason.startswith("rayjob needs 20 reconcile workers")
 
 
 def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
@@ -344,7 +344,7 @@ def test_stuck_reconciles_forbid_a_raise(rate: float, longest: float, direction:
     made = concurrency_advice(diagnosis_of(slow, of=case(stuck)), POLICY)
     assert made.direction is direction
     if direction is Direction.KEEP:
-        assert re.match("1 worker.* blocked", made.reason)
+        assert re.search("never end block 1 ", made.reason)
 
 
 @pytest.mark.parametrize(

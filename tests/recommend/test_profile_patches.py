@@ -96,9 +96,9 @@ def test_values_are_nested_as_deep_as_their_path() -> None:
 def test_instructions_name_the_controller() -> None:
     (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "workload")
     assert made.kind == "words"
-    assert made.text.startswith(f"workers of workload: 4 ({named('kueue').concurrency.words}")
+    assert made.text.startswith(f"reconcile workers of workload: 4 ({named('kueue').concurrency.words}")
     (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "")
-    assert made.text.startswith("workers: 4 (")
+    assert made.text.startswith("reconcile workers: 4 (")
 
 
 def test_found_names_give_a_patch_where_the_profile_has_none():

@@ -22,7 +22,7 @@ def hostile(report: Report) -> Report:
 
 
 def hostile_value(value: Value) -> Value:
-    """The value with every free text replaced; enumerations, units and numbers stay."""
+    """The value with every free text replaced; enumerations, units, times and numbers stay."""
     if type(value) is str:
         return TEXT
     if isinstance(value, tuple):
@@ -30,7 +30,7 @@ def hostile_value(value: Value) -> Value:
     if isinstance(value, dict):
         return {f"{key} {TEXT}" if type(key) is str else key: hostile_value(item) for key, item in value.items()}
     if isinstance(value, msgspec.Struct):
-        kept = {"schema", "unit", "quality", "quantity"}
+        kept = {"schema", "unit", "quality", "quantity", "since", "until"}
         changes = {
             field: hostile_value(getattr(value, field)) for field in value.__struct_fields__ if field not in kept
         }

@@ -72,10 +72,10 @@ def test_the_verdict_is_always_labelled_and_labels_never_overlap() -> None:
     )
     drawn = draw_chart(chart(0, 0, 0, 0, 0, 1, episodes=short), "c")
     labels = re.findall(r'<text class="band-label[^"]*" x="([\d.]+)"[^>]*>([^<]*)<', drawn)
-    assert labels == [("397", "load (verdict)"), ("220.2", "quiet")]
+    assert labels == [("417.2", "finding"), ("220.2", "quiet")]
     crowded = tuple(episode(EpisodeKind.LOAD, index, index + 1, is_verdict=index == 2) for index in range(6))
-    labels = re.findall(r">(load[^<]*)<", draw_chart(chart(0, 0, 0, 0, 0, 1, episodes=crowded), "c"))
-    assert labels == ["load (verdict)", "load", "load", "load"]
+    labels = re.findall(r">(load|finding)<", draw_chart(chart(0, 0, 0, 0, 0, 1, episodes=crowded), "c"))
+    assert labels == ["finding", *["load"] * 5]
 
 
 def test_episode_band_is_clipped_to_the_chart() -> None:

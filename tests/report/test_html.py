@@ -144,7 +144,7 @@ def test_report_without_timeline_has_no_charts(example: Report) -> None:
     )
     document = Document(render_html(bare))
     assert document.all("svg") == []
-    assert [one["id"] for one in document.all("section")] == ["advice", "findings"]
+    assert [one["id"] for one in document.all("section")] == ["advice", "findings", "settings"]
 
 
 def test_only_three_busiest_controllers_get_charts(example: Report) -> None:
@@ -158,7 +158,7 @@ def test_only_three_busiest_controllers_get_charts(example: Report) -> None:
     )
     timeline = msgspec.structs.replace(example.timeline, series=series)
     html = render_html(msgspec.structs.replace(example, timeline=timeline))
-    assert re.findall(r"<strong>Workers: (\w)</strong>", html) == ["b", "e", "d"]
+    assert re.findall(r"<strong>Reconcile workers: (\w)</strong>", html) == ["b", "e", "d"]
     assert "Time of a request" not in html
 
 

@@ -117,12 +117,12 @@ def test_only_twenty_costliest_episodes_are_listed(example: Report) -> None:
     )
     source = msgspec.structs.replace(example.source, window=Window(1e9, 1e9 + 50))
     text = render_markdown_report(msgspec.structs.replace(example, episodes=many, source=source))
-    section = text.partition("### Episodes\n\n")[2].partition("\n\n###")[0]
+    section = text.partition("### Periods\n\n")[2].partition("\n\n###")[0]
     rows = [line for line in section.splitlines() if "workers-saturated" in line]
     assert len(rows) == 20
-    assert rows[0].startswith("| **load** (verdict) | 7 s |")
-    assert rows[-1].startswith("| load | 49 s |")
-    assert "\n\n30 more episodes lost less.\n" in text
+    assert rows[0].startswith("| **load** (measured) | 01:46:47 UTC |")
+    assert rows[-1].startswith("| load | 01:47:29 UTC |")
+    assert "\n\n30 more periods had less waiting.\n" in text
 
 
 @pytest.mark.parametrize("name", ["slow-dashboard", "verbose-log", "retry-bucket-classic-queue"])

@@ -13,8 +13,8 @@ def test_every_form_lists_unready_clusters_apart_from_the_average(form, has_fini
     group = UnreadyGroup(phase=StartPhase.CONTAINER_CREATION, count=30, names=("team/<b>broken",), seconds=112.0)
     figures = example().figures if has_finished_starts else {}
     report = replace(example(), figures=figures, unready=UnreadyClusters(total=31, groups=(group,)))
-    text = plain_report(report, width=120) if form == "text" else render(report, form)
+    text = plain_report(report, width=120, verbose=True) if form == "text" else render(report, form)
     for part in ("30 of 31", "broken and 29 more", "container does not start"):
         assert part in text
-    assert ("on average" in text) == has_finished_starts
+    assert ("Those that got ready" in text) == has_finished_starts
     assert form == "text" or "/<b>broken" not in text

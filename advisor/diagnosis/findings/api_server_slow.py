@@ -113,7 +113,7 @@ def _examine(case: Case) -> Finding | None:
             ),
         ),
         next_steps=(
-            "compare with apiserver_request_duration_seconds and etcd_request_duration_seconds of the control plane",
+            "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds",
             "look for admission webhooks on the kinds that the operator writes",
         ),
         lost_seconds=lost,
@@ -152,6 +152,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="the API server was slow or shed load",
+    charted=("api_seconds_mean", "queue_wait_seconds_mean"),
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,
     causal_order=50,

@@ -115,7 +115,7 @@ def _skipped_groups(case: Case) -> Finding | None:
         shown=(
             evidence("groups skipped for longer than a create can take to be seen", log.blocked_groups),
             evidence("longest time a group was skipped", log.blocked_seconds_peak),
-            evidence("time of clusters that differ from their spec without a pending Pod", lacking),
+            evidence("time of clusters that differ from their spec without a pending Pod, summed", lacking),
             evidence("clusters that differ from their spec at the same time, peak", demand.unready_clusters_peak),
         ),
         checks=(

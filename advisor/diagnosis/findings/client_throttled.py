@@ -170,6 +170,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="the operator's own rate limit (QPS) delayed its requests",
+    charted=("limiter_wait_seconds_mean", "queue_wait_seconds_mean"),
     excludes=(FindingCode.WORKERS_SATURATED,),
     suspect=_suspect,
     causal_order=40,

@@ -155,6 +155,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="reconciles failed and were retried",
+    charted=("errors_per_second", "reconciles_per_second"),
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=70,

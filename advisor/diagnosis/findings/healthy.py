@@ -38,7 +38,7 @@ def _examine(case: Case) -> Finding | None:
     failing = max(controllers, key=lambda controller: (controller.error_ratio.or_else(-1.0), controller is busiest))
     count = sum(case.count_reconciles(controller) or 0.0 for controller in controllers) if case.is_excerpt else None
     is_enough = (case.reconciles if count is None else count) >= case.thresholds.fewest_reconciles
-    summary = "Objects are reconciled without delay and nothing holds the operator back."
+    summary = "Objects are reconciled without delay."
     if case.waited_for_start(slowest) and slowest.queue_wait_seconds_mean.at_least(
         case.thresholds.wait_warning_seconds
     ):

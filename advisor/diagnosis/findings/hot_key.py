@@ -233,6 +233,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="one object took most of the operator's time",
+    charted=("reconciles_per_second", "queue_wait_seconds_mean"),
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=90,

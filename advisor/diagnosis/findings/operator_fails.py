@@ -45,4 +45,6 @@ def _suspect(case: Case) -> Candidate | None:
     return Candidate(_PAGE.code, weight, reason, figures)
 
 
-RULE = Rule(_PAGE, excludes=(FindingCode.HEALTHY,), suspect=_suspect, causal_order=15)
+RULE = Rule(
+    _PAGE, charted=("reconciles_per_second",), excludes=(FindingCode.HEALTHY,), suspect=_suspect, causal_order=15
+)

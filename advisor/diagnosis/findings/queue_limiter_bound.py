@@ -91,6 +91,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="the queue's retry limit delayed reconciles",
+    charted=("errors_per_second", "reconciles_per_second"),
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=100,

@@ -132,12 +132,12 @@ def _examine(case: Case) -> Finding | None:
             f"unusual time, so their number is the limit."
         ),
         shown=(
-            evidence("objects in the backlog, mean", worst.backlog_mean),
-            evidence("objects in the backlog, peak", worst.backlog_peak),
-            evidence("queue wait, mean", worst.queue_wait_seconds_mean),
-            evidence("longest wait in the queue", worst.oldest_wait_seconds_peak),
             evidence("reconcile workers busy", worst.utilisation),
             evidence("time of one reconcile, mean", worst.work_seconds_mean),
+            evidence("longest wait in the queue", worst.oldest_wait_seconds_peak),
+            evidence("queue wait, mean", worst.queue_wait_seconds_mean),
+            evidence("objects in the backlog, mean", worst.backlog_mean),
+            evidence("objects in the backlog, peak", worst.backlog_peak),
         ),
         checks=checks,
         next_steps=(

@@ -132,6 +132,7 @@ RULE = Rule(
     _PAGE,
     _examine,
     past_title="updates were refused because the object had changed",
+    charted=("errors_per_second", "reconciles_per_second"),
     excludes=(FindingCode.WORKERS_SATURATED, FindingCode.ERROR_RETRIES, FindingCode.HEALTHY),
     suspect=_suspect,
     causal_order=80,

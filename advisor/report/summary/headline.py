@@ -13,6 +13,7 @@ from advisor.model.start import UnreadyClusters
 from advisor.report.reason_wording import name_objects
 
 _NOTICEABLE_WAIT_SECONDS: Final = 0.5
+_NOTICEABLE_START_SECONDS: Final = 2.0
 _STANDOUT_SHARE: Final = 2.0 / 3.0
 """Share of the load from which an object or namespace causes twice as much as all others."""
 _MAX_GROUPS: Final = 4
@@ -22,7 +23,7 @@ _WAIT: Final = ".queue_wait_seconds_mean"
 def make_headline(report: Report) -> str:
     """Say since when or when it happened, who waited, and why; in the past tense if it is over."""
     first, state, end = report.findings[0], report.state, report.source.window.end
-    if state is None and report.timeline is not None:
+    if state is None and report.timeline is not None and report.verdict:
         return report.verdict  # of an earlier version, which did not record what is over
     reason = get_leading_reason(report)
     if reason is not None and reason.when:
@@ -86,6 +87,7 @@ def get_stuck_clusters(report: Report) -> UnreadyClusters:
 def _describe_finding(report: Report, finding: Finding) -> str:
     cause, stuck = describe_cause(finding), get_stuck_clusters(report)
     if stuck.groups:
+        cause = "the cause is outside of the operator" if rule_for(finding.code).lists_unready_clusters else cause
         return f"{stuck.describe_count()} {'is' if stuck.count == 1 else 'are'} not ready: {cause}."
     if not has_own_figures(report) or not (is_cause(finding) or report.candidates):
         return f"{cause}."
@@ -133,15 +135,25 @@ def describe_affected(report: Report) -> list[str]:
     """Name the objects that are held up, or say what the first finding costs new RayClusters."""
     if reason := get_leading_reason(report):
         if reason.is_operator:
-            return [f"every object that it manages ({name_objects(reason)})"]
+            pods = name_objects(reason)
+            return ["every object that the operator manages" + (f" (it runs as {pods})" if "/" in pods else "")]
         namespaces = {name.partition(" ")[2].partition("/")[0] for name in reason.objects}
         bound = "at least " if reason.object_count > len(reason.objects) else ""
         return [name_objects(reason) + (f", in {bound}{len(namespaces)} namespaces" if len(namespaces) > 1 else "")]
     if groups := get_stuck_clusters(report).groups:
-        lines = [f"{group.describe_names()}: {group.describe_wait()}" for group in groups[:_MAX_GROUPS]]
+        lines = [
+            f"{group.describe_names()}: {group.describe_wait()} (not ready for {'up to ' * (group.count > 1)}"
+            f"{format_age(group.seconds)})"
+            for group in groups[:_MAX_GROUPS]
+        ]
         others = sum(group.count for group in groups[_MAX_GROUPS:])
         return [*lines, f"{others:,} more wait for something else"] if others else lines
     ready = report.figures.get("demand.ready_seconds_mean")
-    if ready is None or not is_cause(report.findings[0]) or not has_own_figures(report):
+    if (
+        ready is None
+        or ready.value < _NOTICEABLE_START_SECONDS
+        or not is_cause(report.findings[0])
+        or not has_own_figures(report)
+    ):
         return []
     return [f"new RayClusters, which took {format_value(ready.value, Unit.SECONDS)} on average to get ready"]

@@ -6,8 +6,8 @@ from typing import Final, NamedTuple
 from advisor.diagnosis.engine import is_cause, rule_for
 from advisor.knowledge.defaults import FLAGS
 from advisor.model.advice import Direction, KnobAdvice
-from advisor.model.finding import Severity
-from advisor.model.formatting import describe_figure, format_setting
+from advisor.model.finding import Question, Severity
+from advisor.model.formatting import format_setting
 from advisor.model.report import Report
 from advisor.report.summary.headline import capitalise, get_leading_reason, get_measured_period
 
@@ -17,8 +17,8 @@ _NAMES: Final = {
     "concurrency": "reconcile workers",
     "qps": "QPS",
     "burst": "burst",
-    "cpu_cores": "the CPU limit",
-    "memory_bytes": "the memory limit",
+    "cpu_cores": "the operator's CPU limit",
+    "memory_bytes": "the operator's memory limit",
 }
 _REFERS_TO_ADVICE: Final = " as advised"
 
@@ -34,22 +34,33 @@ class NextStep(NamedTuple):
 def make_next_step(report: Report) -> NextStep:
     """Choose the next step. Settings that are advised for another load than the first finding's are not it."""
     first = report.findings[0]
-    lead = "" if first.until is None else "for the next such load, "
     if (changes := describe_changes(report)) and _is_advice_for_first_finding(report):
+        lead = "nothing is urgent; you may " if first.severity is Severity.INFO else ""
+        lead = lead if first.until is None else "for the next such load, "
         return NextStep(make_sentence(lead + changes), changes_settings=True)
     if reason := get_leading_reason(report):
-        return NextStep(f"{reason.fix} No operator setting helps.", reason.next_step)
-    if report.ask and report.candidates:
-        question = report.ask[0]
-        what = question.text or describe_figure(question.figure)
+        return NextStep(
+            reason.fix if reason.is_operator else f"{reason.fix} No operator setting helps.", reason.next_step
+        )
+    if question := get_question(report):
+        what = question.text or question.figure
         return NextStep(f"Find out {what} before you change a setting: {question.how}")
     if first.severity is Severity.INFO and not first.refuses:
         return NextStep("Nothing.")
     steps = list_steps(first.next_steps)
+    if first.until is None and rule_for(first.code).is_about_stuck_objects:
+        steps += [reason.next_step for reason in report.reasons if reason.is_ongoing]
     command = next(filter(is_command, steps), "")
-    step = next((step for step in steps if not is_command(step)), "")
+    step = next((step for step in steps if not is_command(step)), command and "run this command to see why")
+    lead = "" if first.until is None else "before the next such load, "
     parts = (step and make_sentence(lead + step), _explain_unchanged(report) if is_cause(first) else "")
     return NextStep(" ".join(filter(None, parts)) or "Collect more data.", command)
+
+
+def get_question(report: Report) -> Question | None:
+    """Return the figure to find out. One figure does not make up for data that shows no controller at all."""
+    has_basis = report.candidates or any(name.startswith("controllers.") for name in report.figures)
+    return report.ask[0] if report.ask and has_basis else None
 
 
 def list_steps(steps: Iterable[str]) -> list[str]:
@@ -120,5 +131,5 @@ def _explain_unchanged(report: Report) -> str:
         return "No operator setting helps."
     name = _SETTINGS[resource]
     knob: KnobAdvice = getattr(report.advice, name)
-    verb = "Keep" if knob.direction is Direction.KEEP else "No value can be given for"
+    verb = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
     return make_sentence(f"{verb} {name_setting(report, name)}: {knob.reason}")

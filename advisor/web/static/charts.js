@@ -138,7 +138,7 @@ window.advisorCharts = (() => {
         ctx.fillStyle = look.mark;
         ctx.fillRect(from, bbox.top - 3 * pixel, to - from, 3 * pixel);
       }
-      const label = one.verdict ? `${one.kind} (verdict)` : one.kind;
+      const label = one.verdict ? "finding" : one.kind;
       const need = (label.length * LETTER + 8) * pixel;
       const middle = Math.min(Math.max((from + to) / 2, bbox.left + need / 2), right - need / 2);
       const span = [middle - need / 2, middle + need / 2];

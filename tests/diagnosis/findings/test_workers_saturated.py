@@ -37,8 +37,7 @@ def test_busy_workers_with_backlog_are_critical() -> None:
     made = must_find(CODE, busy())
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert made.subject == "raycluster"
-    assert made.evidence[0].value == 20.0
-    assert made.evidence[0].origin == "series of backlog_mean"
+    assert {figure.origin: figure.value for figure in made.evidence}["series of backlog_mean"] == 20.0
     assert set(checks_of(made).values()) == {False}
     assert made.lost_ratio > 0.8
 

@@ -1,0 +1,224 @@
+"""The labelled lines below a report's headline: all that a terminal shows without ``--verbose``."""
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.model.advice import Patch, Prediction
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.formatting import describe_quantity, format_instant, format_value
+from advisor.model.reason import Reason, ReasonKind
+from advisor.model.report import EpisodeReport, Report
+from advisor.model.signal import Unit
+from advisor.report import report_wording as wording
+from advisor.report.document_model import Block, Bullets, Code, Entry, Line, Paragraph, Span, View
+from advisor.report.reason_wording import describe_time, name_objects
+from advisor.report.summary import headline
+from advisor.report.summary import next_step as steps
+
+_LANGUAGES: Final = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
+_MAX_MESSAGE_CHARACTERS: Final = 1200
+"""A longer message would push the next step off the screen; it is whole with ``--verbose``."""
+_FLAG: Final = re.compile(r"(--[a-z-]{1,30})")
+_MAX_EVIDENCE: Final = 3
+_MAX_LISTED: Final = 3
+_USER_QUANTITIES: Final = ("ready_seconds_mean", "queue_wait_seconds_mean", "limiter_wait_seconds_mean")
+"""Predictions, those first that users notice most."""
+# Ranks of the entries that a terminal may leave out; it begins with the highest.
+_IMPORTANT, _USEFUL, _EXTRA = 1, 2, 3
+
+
+def make_entries(report: Report) -> Iterator[Block]:
+    """Yield impact, cause, next step, and what else is going on."""
+    step, reason = steps.make_next_step(report), headline.get_leading_reason(report)
+    yield Entry(
+        "Affected", [Paragraph(line) for line in headline.describe_affected(report) if not _is_named(line, reason)]
+    )
+    yield Entry("Cause", _quote_reason(reason)) if reason else _make_cause(report)
+    yield Entry("Evidence", [Paragraph("" if reason else _describe_evidence(report))])
+    if error := _get_unexplained_error(report):
+        yield Entry("Error", _quote_reason(error)[1:])
+    yield Entry("Do", make_step_blocks(step), views=~View.HTML)
+    if step.changes_settings:
+        yield from _make_change(report)
+    elif question := steps.get_question(report):
+        key = Span(question.figure, "code")
+        yield Entry("Then", [Paragraph(("Add it to a facts file as ", key, ", and analyse again with --facts."))])
+    yield from _make_others(report)
+    yield from _make_past(report, "" if step.changes_settings else steps.describe_changes(report))
+    notes = report.source.notes
+    lines: list[Line] = [f"{note.where}: {note.message}" for note in notes[:_MAX_LISTED]]
+    yield Entry("Input", _list_lines(lines, len(notes), "notes"), rank=_IMPORTANT)
+    about = (wording.source_line(report, has_counts=False), wording.profile_line(report))
+    yield Entry("Data", [Paragraph(line, is_note=True) for line in about], views=View.BRIEF)
+    about = (wording.source_line(report), wording.profile_line(report, verbose=True))
+    yield Entry("Data", [Paragraph(line, is_note=True) for line in about], views=View.VERBOSE | View.MARKDOWN)
+
+
+def make_step_blocks(step: steps.NextStep) -> list[Block]:
+    """Build the next step and its command."""
+    # A page would break a flag's line after its dashes.
+    parts = tuple(Span(part, "word") if _FLAG.fullmatch(part) else part for part in _FLAG.split(step.text))
+    return [Paragraph(parts), Code(step.command, "sh")]
+
+
+def make_patch_code(patch: Patch) -> Code:
+    """Build the text of a patch."""
+    return Code(patch.text, _LANGUAGES.get(patch.kind, ""))
+
+
+def _is_named(objects: str, reason: Reason | None) -> bool:
+    """Whether the headline names these objects already."""
+    return reason is not None and objects.lower() in reason.summary.lower()
+
+
+def _get_unexplained_error(report: Report) -> Reason | None:
+    """Return the message behind failing reconciles, where it is of no known kind and so does not lead."""
+    first = report.findings[0]
+    is_failing = first.code is FindingCode.ERROR_RETRIES and first.until is None and not first.is_stated
+    errors = (reason for reason in report.reasons if reason.is_ongoing and reason.kind is ReasonKind.OTHER)
+    return next(errors, None) if is_failing else None
+
+
+def _list_lines(lines: list[Line], total: int, noun: str) -> list[Block]:
+    omitted = total - len(lines)
+    return [*map(Paragraph, lines), Paragraph(f"Further {noun}: {omitted}." if omitted else "", is_note=True)]
+
+
+def _quote_reason(reason: Reason, time: str | None = None) -> list[Block]:
+    """Build a reason's kind and message in running text; with a time, also what the headline says of the first."""
+    message = " ".join(reason.message.split())
+    if len(message) > _MAX_MESSAGE_CHARACTERS:
+        message = f"{message[:_MAX_MESSAGE_CHARACTERS]} [...]"
+    kind = Span(reason.kind.value, "code")
+    names = f". {name_objects(reason)}" if reason.object_count > 1 else ""
+    title = (kind, ", with this message:") if time is None else (f"{reason.summary} (", kind, f"; {time}){names}:")
+    return [Paragraph(title), Code(message, "text")]
+
+
+def _make_cause(report: Report) -> Entry:
+    """Build the first finding, or the causes that are possible."""
+    first = report.findings[0]
+    rule = rule_for(first.code)
+    # Summaries are in the present tense; that of unready clusters has its own, and says what "Affected" does.
+    is_shown = not headline.get_stuck_clusters(report).groups if rule.lists_unready_clusters else first.until is None
+    about = "" if first.refuses else f", {first.confidence.value} confidence"
+    title = (Span(first.code.value, "code"), f"{about}. {first.summary if is_shown else ''}".rstrip())
+    label = "Cause" if is_cause(first) or report.candidates else "Finding"
+    causes = () if first.severity is Severity.INFO else report.candidates
+    lines: list[Line] = [(Span(cause.code.value, "code"), f": {cause.reason}") for cause in causes[:_MAX_LISTED]]
+    return Entry(label, [Paragraph(title), Bullets(lines)])
+
+
+def _describe_evidence(report: Report) -> str:
+    """Join the first figures that are not zero and all quoted text, with their time if that is not the headline's."""
+    finding = report.findings[0]
+    if rule_for(finding.code).lists_unready_clusters and headline.get_stuck_clusters(report).groups:
+        return ""  # what is seen of them stands under "Affected"
+    # Time that is summed over objects exceeds the data's length, and puzzles more than it shows.
+    known = [evidence for evidence in wording.select_evidence(finding) if ", summed" not in evidence.text]
+    figures = [evidence for evidence in known if evidence.value][:_MAX_EVIDENCE]
+    listed = {f"{cause.code.value}: {cause.reason}" for cause in report.candidates}
+    quoted = [evidence for evidence in known if evidence.value is None and evidence.text not in listed][:_MAX_EVIDENCE]
+    text = "; ".join(evidence.text for evidence in (*figures, *quoted))
+    period = headline.get_measured_period(report)
+    is_measured = period is not None and any(other.evidence == finding.evidence for other in period.findings)
+    if text and period and is_measured and not headline.has_own_figures(report):
+        return f"{_describe_period(report, period)}, when it was worst: {text}"
+    return text
+
+
+def _describe_period(report: Report, period: EpisodeReport) -> str:
+    window = period.episode.window
+    return headline.describe_past(window.start, window.end, report.source.window.end)
+
+
+def _make_change(report: Report) -> Iterator[Block]:
+    """Yield gain, risk and patch of the advised settings."""
+    advice = report.advice
+    parts = ", ".join(
+        f"{steps.name_setting(report, part.setting)} {format_value(part.without_seconds, Unit.SECONDS)}"
+        for part in advice.contributions
+    )
+    yield Entry("Expect", [Paragraph(_describe_gain(report))])
+    yield Entry("Each", [Paragraph(parts and f"With all changes but one; without {parts}.")], rank=_EXTRA)
+    yield Entry("Limit", [Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))], rank=_EXTRA)
+    if risk := advice.risk:
+        back = steps.describe_values(report, risk.rollback)
+        text = f"{steps.make_sentence(risk.summary)} Watch {risk.watch}{back and '; to go back, set '}{back}."
+        yield Entry("Risk", [Paragraph(text)], rank=_USEFUL)
+    blocks: list[Block] = []
+    for patch in [patch for patch in advice.patches if patch.is_preferred] or advice.patches[:1]:
+        title = Paragraph(patch.title, is_note=True)
+        blocks += [Code(patch.command, "sh")] if patch.command else [title, make_patch_code(patch)]
+    yield Entry("Patch", blocks, rank=_IMPORTANT)
+    first = report.findings[0]
+    further = [step for step in steps.list_steps(first.next_steps) if not (first.is_stated or steps.is_command(step))]
+    yield Entry("Then", [Paragraph(steps.make_sentence(step)) for step in further[:1]], rank=_USEFUL)
+
+
+def _describe_gain(report: Report) -> str:
+    """Describe the prediction that the settings were chosen for, or else the one that users notice most."""
+    by_quantity: dict[str, Prediction] = {}
+    for prediction in report.predictions:
+        by_quantity.setdefault(prediction.quantity, prediction)
+    gain = next((by_quantity[name] for name in (report.advice.goal, *_USER_QUANTITIES) if name in by_quantity), None)
+    if gain is None:
+        return ""
+    now, then, low, high = (format_value(value, gain.unit) for value in (gain.now, gain.then, gain.low, gain.high))
+    origin = "simulated, 80 % interval" if gain.simulated else "calculated,"
+    return headline.capitalise(f"{describe_quantity(gain.quantity)} {now} -> {then} ({origin} {low} to {high}).")
+
+
+def _make_others(report: Report) -> Iterator[Block]:
+    """Yield the further reasons and findings of the headline's time."""
+    first, leading = report.findings[0], headline.get_leading_reason(report) or _get_unexplained_error(report)
+    reasons = [reason for reason in report.reasons if reason.is_ongoing and reason is not leading]
+    for place, reason in enumerate(reasons[:_MAX_LISTED]):
+        blocks = _quote_reason(reason, describe_time(reason, report))
+        yield Entry("Also", blocks, rank=_USEFUL if place else _IMPORTANT)
+    lines: list[Line] = [
+        (f"{headline.capitalise(headline.describe_cause(finding))} (", Span(finding.code.value, "code"), ").")
+        for finding in report.findings[1:]
+        if finding.severity is not Severity.INFO and not finding.is_stated and finding.until in (None, first.until)
+    ]
+    yield Entry("Also", _list_lines(lines, len(lines) + len(reasons[_MAX_LISTED:]), "reasons"), rank=_IMPORTANT)
+
+
+def _make_past(report: Report, changes: str) -> Iterator[Block]:
+    """Yield the worst other period, the settings that are advised for it, and the first reason that is over."""
+    periods = sorted(_list_other_periods(report), key=lambda period: (not period.is_verdict, -period.lost_seconds))
+    for period in periods[:1]:
+        finding = period.findings[0]
+        rule = rule_for(finding.code)
+        wait = headline.describe_wait(report, is_over=True) if period.is_verdict else ""
+        text = f"{_describe_period(report, period)}, {wait}{wait and ': '}{rule.past_title or finding.title} ("
+        more = f" Further periods with a finding: {len(periods) - 1}." if periods[1:] else ""
+        is_earlier = report.state is None or format_instant(period.episode.window.start) < report.state.since
+        blocks = [
+            Paragraph((text, Span(finding.code.value, "code"), f").{more}")),
+            Paragraph(changes and f"For the next such load, {changes}."),
+        ]
+        yield Entry("Earlier" if is_earlier else "Also", blocks, rank=_IMPORTANT)
+    if changes and not periods:
+        yield Entry("Also", [Paragraph(f"For the operator itself, {changes}.")], rank=_IMPORTANT)
+    past = [reason for reason in report.reasons if not reason.is_ongoing]
+    for reason in past[:1]:
+        quoted = _quote_reason(reason, describe_time(reason, report))
+        yield Entry("Earlier", [*quoted, *_list_lines([], len(past) - 1, "reasons that are over")], rank=_USEFUL)
+
+
+def _list_other_periods(report: Report) -> Iterator[EpisodeReport]:
+    """Yield the periods with a cause that are over, apart from the headline's and from what is still stuck."""
+    stuck = {
+        finding.code
+        for finding in report.findings
+        if finding.until is None and (finding.is_stated or rule_for(finding.code).is_about_stuck_objects)
+    }
+    for period in report.episodes:
+        finding = period.findings[0]
+        is_headline = period.is_verdict and headline.has_own_figures(report)
+        is_over = period.episode.window.end < report.source.window.end
+        if is_cause(finding) and is_over and not is_headline and finding.code not in stuck:
+            yield period
