@@ -40,7 +40,8 @@ def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
             text = agent.call("diagnose")
         assert re.search(r"^Finding: (\S+)", text, re.MULTILINE)[1] in (verdict, *keys[folder]["also_accept"])
         advice = dict(re.findall(r"^- (concurrency|qps|burst): ([a-z-]+),", text, re.MULTILINE))
-        for setting, direction in keys[folder]["advice"].items():
+        too_short_to_lower = {"concurrency": "keep"} if verdict == "over-provisioned" else {}
+        for setting, direction in (keys[folder]["advice"] | too_short_to_lower).items():
             assert direction in ("any", advice.get(setting, "no-number")), folder.name
 
 
