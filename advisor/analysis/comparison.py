@@ -350,6 +350,7 @@ def _check(prediction: Prediction, pair: ReportPair, reason: str) -> PredictionC
 
 def list_deviations(advice: Advice, settings: Settings) -> Iterator[str]:
     """Yield each setting that is neither the advised one nor between that and the old one."""
+    advice = advice.after_upgrade()
     after = {
         "concurrency": settings.concurrency,
         "qps": settings.qps,

@@ -17,6 +17,7 @@ from advisor.model.signals import UNSTATED, ControllerSignals, Episode, Priority
 from advisor.recommend.advise import make_advice, predict, with_patches
 from advisor.recommend.concurrency import offered_workers
 from advisor.recommend.limits import bucket_demand_per_second
+from advisor.recommend.upgrade import advise_upgrade, assume_upgrade
 from advisor.report.summary.headline import make_headline
 from advisor.signals.operator_signals import OperatorSignals
 
@@ -168,7 +169,8 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
     cases, tail = _make_cases(loaded.observed, loaded.info.window, options)
     diagnoses, verdict, present = diagnose_observation(cases, tail, loaded.reasons, loaded.all_clear)
     advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args, loaded.placement, present)
-    advice, predictions = _simulate_advice(loaded, basis, advice, options)
+    advice, predictions = _simulate_advice(loaded, basis, assume_upgrade(advice, basis), options)
+    advice, predictions = advise_upgrade(advice, predictions, basis, options.policy)
     signals, profile = verdict.case.signals, loaded.observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)
     if verdict.case.scrapes is None:  # nobody counted the reconciles of the nominal hour

@@ -211,6 +211,18 @@ def lookup(text: str | None) -> KubeRayVersion | None:
     return candidates[-1] if candidates else None
 
 
+def lookup_or_oldest(text: str | None) -> KubeRayVersion | None:
+    """Return the record of a version as `lookup` does, and the oldest one for a release before all known ones."""
+    release = None if text is None else _parse_release(text)
+    return VERSIONS[0] if release is not None and release < VERSIONS[0].first_release else lookup(text)
+
+
+def find_qps_upgrade(text: str | None) -> KubeRayVersion | None:
+    """Return the first release that can set QPS and Burst; None if this one can, or is unknown."""
+    version = lookup_or_oldest(text)
+    return None if version is None or version.has_qps_flags else next(new for new in VERSIONS if new.has_qps_flags)
+
+
 def treated_as(text: str | None) -> str | None:
     """Return the series used for a release newer than all known ones; None for known releases."""
     return latest().series if text is not None and _is_newer_than_known(text) else None

@@ -94,6 +94,21 @@ class Patch(msgspec.Struct, frozen=True, kw_only=True):
     is_preferred: bool = False  # the preferred ones set every value, in the form in which the operator is installed
 
 
+class Upgrade(msgspec.Struct, frozen=True, kw_only=True):
+    """An upgrade to ``release`` or later, with the values that the running release cannot set; null for the others."""
+
+    release: str  # major and minor number
+    reason: str
+    concurrency: float | None = None
+    qps: float | None = None
+    burst: float | None = None
+
+    @property
+    def summary(self) -> str:
+        """The advice as the beginning of a sentence."""
+        return f"upgrade to KubeRay {self.release} or later ({self.reason})"
+
+
 class Advice(msgspec.Struct, frozen=True, kw_only=True):
     """Advice on each setting. One flag serves all controllers, so there is one concurrency."""
 
@@ -109,11 +124,21 @@ class Advice(msgspec.Struct, frozen=True, kw_only=True):
     next_limit: str = ""  # a sentence on what limits the operator once it has these settings
     risk: Risk | None = None
     is_settled: bool = False  # whether keys wait, but other settings would gain little
+    upgrade: Upgrade | None = None  # only where the release lacks the setting that would help; predictions include it
 
     @property
     def changes_settings(self) -> bool:
         """Whether any setting gets another value."""
         return any(knob.moves for _, knob in self.knobs())
+
+    def after_upgrade(self) -> "Advice":
+        """Return the advice with the values that the upgrade allows."""
+        raised = {
+            name: msgspec.structs.replace(knob, direction=Direction.RAISE, value=value)
+            for name, knob in self.knobs()
+            if (value := getattr(self.upgrade, name, None)) is not None
+        }
+        return msgspec.structs.replace(self, **raised)
 
     def knobs(self) -> tuple[tuple[str, KnobAdvice], ...]:
         """Return names and advice in display order."""

@@ -11,10 +11,11 @@ import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from advisor.knowledge.command_line import effective_flags
+from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first
+from advisor.knowledge.command_line import effective_flags, flag_values
 from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS
 from advisor.knowledge.profile import Profile
-from advisor.knowledge.versions import KubeRayVersion, latest, lookup
+from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
 from advisor.model.advice import Advice, Patch
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 
@@ -46,13 +47,48 @@ def render_patches(
     changes = _advised_changes(advice)
     if not changes:
         return ()
-    version = lookup(version_text)
-    chart = (version or latest()).series
+    version = lookup_or_oldest(version_text)
     if version is None:
-        chart += " (version not known)"
-    elif version_text == f"{version.series}+":
-        chart += " or newer"
-    return tuple(_kuberay_patches(changes, version or latest(), chart, without_program(args), placement))
+        chart = _name_charts(changes, args)
+    else:
+        chart = f"{version.series} or newer" if version_text == f"{version.series}+" else version.series
+    patches = _kuberay_patches(changes, version or latest(), chart, without_program(args), placement)
+    return tuple(_with_caveat(patch, changes, version) for patch in patches)
+
+
+def _with_caveat(patch: Patch, changes: Mapping[str, float], version: KubeRayVersion | None) -> Patch:
+    """Say in the title of a patch with flags what the release or its chart lacks."""
+    title = patch.title
+    if patch.kind not in ("arguments", "kustomize"):
+        return patch
+    if version is None and changes.keys() & {"qps", "burst"}:
+        title += f"; KubeRay before {FIRST_CHART_WITH_VALUES.series} does not start with --qps or --burst"
+    elif version is not None and not version.helm_value_paths and "concurrency" in changes:
+        title += f"; chart {version.series} has no value for the flag, so a Helm release needs a post-renderer"
+    return Patch(kind=patch.kind, title=title, text=patch.text)
+
+
+def _name_charts(changes: Mapping[str, float], args: tuple[str, ...]) -> str:
+    """Name the charts that read the values, for an operator of an unknown release."""
+    if not changes.keys() & FLAGS.keys():
+        return "of any release"
+    first = FIRST_CHART_WITH_VALUES
+    if "config" in flag_values(without_program(args)):
+        first = next(version for version in VERSIONS if version.configuration_file_carries_settings)
+    return f"{first.series} or newer; older charts ignore all but resources"
+
+
+def render_upgrade_patches(advice: Advice) -> tuple[Patch, ...]:
+    """Return the chart's values for after the upgrade; the present arguments say nothing about those of then."""
+    chart = f"{FIRST_CHART_WITH_VALUES.series} or newer, with the upgrade"
+    changes = _advised_changes(advice.after_upgrade())
+    patches = _kuberay_patches(changes, FIRST_CHART_WITH_VALUES, chart, (), UNKNOWN_PLACEMENT)
+    return tuple(patch for patch in patches if patch.kind == "helm-values")
+
+
+def format_helm_values(values: Mapping[str, str]) -> str:
+    """Return YAML for values by chart path, such as ``a.b``."""
+    return "".join(f"{line}\n" for line in _nested_values(values))
 
 
 def _advised_changes(advice: Advice) -> dict[str, float]:
@@ -79,7 +115,8 @@ def _kuberay_patches(
     present = list(effective_flags(args))
     configured = any(name == "config" for _, name, _ in present)
     paths = dict(version.helm_value_paths)
-    if configured and not version.configuration_file_carries_settings:
+    is_hidden = args[:1] == ("",) and has_feature_gates_first(version)
+    if is_hidden or (configured and not version.configuration_file_carries_settings):
         paths = {}
     lines = _nested_values(
         {paths[name]: f"{value:.1f}" if name == "qps" else _plain(value) for name, value in settings if name in paths}
@@ -96,7 +133,8 @@ def _kuberay_patches(
             text="".join(f"{CONFIGURATION_FIELDS[name]}: {_plain(value)}\n" for name, value in settings),
         )
         settings = []
-    flags = [(FLAGS[name], _plain(value)) for name, value in settings]
+    # An operator does not start with a flag that it lacks.
+    flags = [(FLAGS[name], _plain(value)) for name, value in settings if name == "concurrency" or version.has_qps_flags]
     places = {f"--{name}": (index, joined) for index, name, joined in present}
     if flags and not args:
         title = "arguments of the operator; the present ones are not known: replace them, or insert these in front"
@@ -121,8 +159,7 @@ def _profile_patches(
     limits, title = _limits(changes), profile.title
     values = {knob.helm_value: value for _, knob, value in settings if knob.helm_value}
     if values:
-        text = "".join(f"{line}\n" for line in _nested_values(values))
-        yield Patch(kind="helm-values", title=f"values for the chart of {title}", text=text)
+        yield Patch(kind="helm-values", title=f"values for the chart of {title}", text=format_helm_values(values))
     flags = [(flag, value) for _, knob, value in settings if (flag := knob.flag_for(subject)) is not None]
     deployment = None
     deployment_name, container = placement.deployment or profile.deployment, placement.container or profile.container
@@ -232,6 +269,14 @@ def _deployment_patches(
 def _quote_for_yaml(name: str) -> str:
     """Return a name that YAML reads as this text, not as a number or a truth value."""
     return name if _PLAIN_NAME.fullmatch(name) else json.dumps(name)
+
+
+def list_argument_operations(
+    flags: list[tuple[str, str]], args: tuple[str, ...], container: str
+) -> Iterator[dict[str, str]]:
+    """Yield the JSON patch that gives KubeRay's flags these values; ``args`` are the present arguments."""
+    places = {f"--{name}": (index, joined) for index, name, joined in effective_flags(args)}
+    return _argument_operations(_Deployment(UNKNOWN_PLACEMENT, CONTAINER_NAME, container, args, places), flags)
 
 
 def _argument_operations(deployment: _Deployment, flags: list[tuple[str, str]]) -> Iterator[dict[str, str]]:

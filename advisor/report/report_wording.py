@@ -129,6 +129,9 @@ def summarise_advice(report: Report) -> str:
     knobs = report.advice.knobs()
     changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if _changes(knob)]
     first = report.findings[0]
+    if report.advice.upgrade is not None:
+        changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if knob.moves]
+        return f"U{report.advice.upgrade.summary[1:]}." + (f" Also set {', '.join(changed)}." if changed else "")
     if changed and first.until is None and rule_for(first.code).is_about_stuck_objects:
         return f"No operator setting helps this. For the load on the operator, set {', '.join(changed)}."
     if changed:

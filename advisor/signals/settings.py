@@ -41,7 +41,7 @@ def _number(text: str | None) -> float | None:
 
 def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> Setting:
     given = _number(get_argument(setup.args, name))
-    if get_argument(setup.args, "config") is not None:
+    if get_argument(setup.args, "config") is not None and (version is None or version.has_qps_flags):
         # KubeRay ignores all other flags then (ray-operator/main.go).
         if setup.configuration is None:
             missing = "the operator reads a configuration file that is not in the input"

@@ -96,6 +96,17 @@ def test_charts_before_1_5_get_values_only_for_resources() -> None:
     assert patches(advice(cpu_cores=0.4), "1.4.0")["helm-values"].text == "resources:\n  limits:\n    cpu: 400m\n"
 
 
+def test_flags_that_the_release_lacks_or_ignores_are_not_printed() -> None:
+    assert "--qps" not in patches(SETTINGS, "0.6.0", ())["arguments"].text
+    assert "helm-values" not in patches(SETTINGS, "1.5.1", ("/manager", "", "--qps=100"))
+
+
+def test_unknown_release_gets_the_charts_that_read_the_values() -> None:
+    assert "1.5 or newer" in patches(SETTINGS, None)["helm-values"].title
+    assert "1.6 or newer" in patches(SETTINGS, None, ("--config=a",))["helm-values"].title
+    assert "any release" in patches(advice(cpu_cores=0.4), None)["helm-values"].title
+
+
 def test_configuration_file_is_patched_instead_of_flags() -> None:
     """With a configuration file, the operator ignores its flags."""
     args = ("--config", "/etc/kuberay/config.yaml", "--qps=20")

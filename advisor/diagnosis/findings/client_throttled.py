@@ -11,6 +11,7 @@ from advisor.diagnosis.candidates import (
 )
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.knowledge.versions import find_qps_upgrade
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
@@ -35,7 +36,10 @@ _PAGE = Page(
         "Missing throttling lines refute nothing: waits under 1 s are never logged, and with one worker a wait cannot "
         "exceed 1 / QPS."
     ),
-    what_to_do="Raise `--qps` and `--burst` first. Workers come after that, once the wait is gone and keys still wait.",
+    what_to_do=(
+        "Raise `--qps` and `--burst` first; KubeRay before 1.5 lacks both, so upgrade it. Workers come after that, "
+        "once the wait is gone and keys still wait."
+    ),
     what_not_to_do=(
         "Do not raise concurrency: workers that share a full bucket wait longer each and finish no more. Do not "
         "compare the total request rate with QPS: the limit is per kind."
@@ -137,10 +141,16 @@ def _examine(case: Case) -> Finding | None:
                 refuted=False if measured else None,
             ),
         ),
-        next_steps=("raise QPS and Burst as advised; look at concurrency again when the limiter wait is gone",),
+        next_steps=(f"{_name_remedy(case)}; look at concurrency again when the limiter wait is gone",),
         subject=signals.log.throttled_kind,
         lost_seconds=share * (case.backlog_key_seconds + case.busy_seconds),
     )
+
+
+def _name_remedy(case: Case) -> str:
+    settings = case.signals.settings
+    target = find_qps_upgrade(settings.version) if settings.is_kuberay else None
+    return "raise QPS and Burst as advised" if target is None else f"upgrade to KubeRay {target.series} or later"
 
 
 def _shown(value: float | None) -> str:

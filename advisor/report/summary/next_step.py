@@ -86,13 +86,17 @@ def name_setting(report: Report, name: str) -> str:
 def describe_changes(report: Report) -> str:
     """Describe the advised changes, as in ``set --qps from 5 to 20``; "" without any."""
     values, directions = [], []
-    for name, knob in report.advice.knobs():
+    upgrade = report.advice.upgrade
+    for name, knob in report.advice.after_upgrade().knobs():
+        if upgrade is not None and name in ("qps", "burst"):
+            continue  # the newer release starts with these values
         if knob.moves:
             now = "" if knob.current is None else f" from {format_setting(name, knob.current)}"
             values.append(f"{name_setting(report, name)}{now} to {format_setting(name, knob.value)}")
         elif _changes(knob):
             directions.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
-    return _join([f"set {_join(values)}", *directions] if values else directions)
+    changes = _join([f"set {_join(values)}", *directions] if values else directions)
+    return changes if upgrade is None else ", and ".join(filter(None, (upgrade.summary, changes)))
 
 
 def describe_values(report: Report, values: Mapping[str, float]) -> str:
@@ -111,7 +115,7 @@ def _changes(knob: KnobAdvice) -> bool:
 def _is_advice_for_first_finding(report: Report) -> bool:
     first, period = report.findings[0], get_measured_period(report)
     rule = rule_for(first.code)
-    if rule.fixed_by is not None and _changes(getattr(report.advice, _SETTINGS[rule.fixed_by])):
+    if rule.fixed_by is not None and _changes(getattr(report.advice.after_upgrade(), _SETTINGS[rule.fixed_by])):
         return True
     if first.is_stated or rule.is_about_stuck_objects:
         return False

@@ -1,0 +1,67 @@
+"""The advice on releases that lack the setting that would help."""
+
+import json
+
+import pytest
+import yaml
+
+from tests.support import run
+
+BUSY = {
+    "max_concurrent_reconciles": 1,
+    "utilisation": 1.0,
+    "depth_mean": 40,
+    "reconciles_per_second": 2.0,
+    "reconcile_seconds_mean": 0.5,
+    "queue_wait_seconds_mean": 20,
+    "error_ratio": 0.0,
+}
+
+
+@pytest.fixture
+def analyze(tmp_path, capsys):
+    def analyze(version, controller, limiter_wait_seconds, form="json"):
+        facts = {
+            "schema": "kuberay-advisor/facts/v1",
+            "controllers": {controller: BUSY},
+            "client": {"limiter_wait_seconds_mean": limiter_wait_seconds, "request_seconds_mean": 0.01},
+        }
+        (path := tmp_path / "facts.yaml").write_text(yaml.dump(facts))
+        assert run("analyze", "--facts", str(path), "--version", version, "--output", form) == 0
+        output = capsys.readouterr().out
+        return json.loads(output) if form == "json" else " ".join(output.split())
+
+    return analyze
+
+
+@pytest.mark.parametrize("version", ["1.0.0", "1.2.2", "1.3.2"])
+def test_fixed_qps_gets_the_upgrade_and_no_flag(analyze, version):
+    report = analyze(version, "raycluster", 0.045)
+    advice = report["advice"]
+    assert report["findings"][0]["code"] == "client-throttled"
+    assert (advice["upgrade"]["release"], advice["upgrade"]["qps"], advice["upgrade"]["burst"]) == ("1.5", 100, 200)
+    assert (advice["qps"]["value"], advice["burst"]["value"]) == (None, None)
+    assert [patch["kind"] for patch in advice["patches"]] == ["helm-values"]
+    assert any(prediction["then"] < prediction["now"] for prediction in report["predictions"])
+
+
+@pytest.mark.parametrize("form", ["text", "markdown", "html"])
+def test_report_leads_with_the_upgrade(analyze, form):
+    text = analyze("1.2.2", "raycluster", 0.045, form)
+    assert "Upgrade to KubeRay 1.5 or later" in text
+    assert not any(words in text for words in ("-> -", "-&gt; -", "QPS and Burst as advised", "set --qps"))
+
+
+def test_controller_that_the_flag_does_not_reach_gets_the_upgrade(analyze):
+    report = analyze("1.1.1", "rayjob", 0.0)
+    assert report["advice"]["upgrade"]["release"] == "1.2"
+    assert report["advice"]["upgrade"]["concurrency"] > 1
+    assert any(prediction["then"] < prediction["now"] for prediction in report["predictions"])
+
+
+@pytest.mark.parametrize(
+    ("version", "controller", "limiter_wait_seconds"),
+    [("1.5.1", "raycluster", 0.045), ("1.2.2", "rayjob", 0.0), ("1.1.1", "raycluster", 0.0)],
+)
+def test_setting_that_exists_needs_no_upgrade(analyze, version, controller, limiter_wait_seconds):
+    assert analyze(version, controller, limiter_wait_seconds)["advice"].get("upgrade") is None
