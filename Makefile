@@ -204,6 +204,10 @@ lab-run: .venv-test/.stamp ## run SCENARIO=NAME in the lab and analyse it
 lab-test: .venv-test/.stamp ## run the lab's scenarios and check the product's verdicts (REPEAT=5 for five runs)
 	$(LAB) test --repeat $(REPEAT) $(LAB_ARGS)
 
+.PHONY: lab-older
+lab-older: .venv-test/.stamp ## check verdicts, advice and forecasts on KubeRay 1.2, 1.4 and 1.5, and write the results
+	$(LAB).older_releases $(LAB_ARGS)
+
 NODE_TOOLS := containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins buildah:buildah debootstrap:debootstrap \
   busybox:busybox-static docker-registry:docker-registry iptables:iptables ip:iproute2 curl:curl
 

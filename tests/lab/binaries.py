@@ -57,7 +57,7 @@ class Module:
         return digest.hexdigest()[:16]
 
 
-KubeRayRelease = Literal["1.6.1", "1.7.0", "1.8.0"]
+KubeRayRelease = Literal["1.2.2", "1.4.2", "1.5.1", "1.6.1", "1.7.0", "1.8.0"]
 KUBERAY_RELEASES: Final[tuple[KubeRayRelease, ...]] = get_args(KubeRayRelease)
 """Those whose own program the lab runs, the oldest first."""
 

@@ -35,6 +35,13 @@ class Operator:
             return False
 
 
+def _list_newer_flags(settings: OperatorSettings) -> list[str]:
+    """Return the flags that only some releases have; the others keep their own QPS and burst."""
+    since = {"--enable-metrics=true": (1, 4), f"--qps={settings.qps:g}": (1, 5), f"--burst={settings.burst}": (1, 5)}
+    release = tuple(map(int, settings.release.split(".")))
+    return [flag for flag, first in since.items() if release >= first]
+
+
 def start_operator(
     plane: ControlPlane, tools: Toolbox, container: Container, folder: Path, settings: OperatorSettings, name: str
 ) -> Operator:
@@ -60,12 +67,10 @@ def start_operator(
         f"--reconcile-concurrency={settings.concurrency}",
         f"--metrics-addr=127.0.0.1:{metrics}",
         f"--health-probe-bind-address=127.0.0.1:{probes}",
-        "--enable-metrics=true",
+        *_list_newer_flags(settings),
         "--enable-leader-election=true",
         f"--leader-election-namespace={OPERATOR_NAMESPACE}",
         f"--log-file-path={log}",
-        f"--qps={settings.qps:g}",
-        f"--burst={settings.burst}",
         *(() if settings.log_level is None else (f"--zap-log-level={settings.log_level}",)),
         *settings.args,
     )

@@ -6,7 +6,7 @@ import os
 import platform
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from tests.lab.binaries import versions
 from tests.lab.processes import LabError
@@ -14,17 +14,15 @@ from tests.lab.scenario import load_scenario
 from tests.lab.suite import ADVISED, LOOP, Loop, Run, held_against
 from tests.verdicts import Answer
 
-_BEGIN: Final = "<!-- runs: begin -->\n"
-_END: Final = "<!-- runs: end -->\n"
 
-
-def rewrite(document: Path, text: str) -> None:
-    """Put the tables between the document's two marks."""
-    before, begin, rest = document.read_text(encoding="utf-8").partition(_BEGIN)
-    _, end, after = rest.partition(_END)
+def rewrite(document: Path, text: str, section: str = "runs") -> None:
+    """Put the tables between the two marks of a section of the document."""
+    first, last = f"<!-- {section}: begin -->\n", f"<!-- {section}: end -->\n"
+    before, begin, rest = document.read_text(encoding="utf-8").partition(first)
+    _, end, after = rest.partition(last)
     if not begin or not end:
-        raise LabError(f"{document} has no place for the tables: {_BEGIN.strip()} and {_END.strip()}")
-    document.write_text(f"{before}{_BEGIN}{text}{_END}{after}", encoding="utf-8")
+        raise LabError(f"{document} has no place for the tables: {first.strip()} and {last.strip()}")
+    document.write_text(f"{before}{first}{text}{last}{after}", encoding="utf-8")
 
 
 def tables(runs: Sequence[Run], shared: Mapping[str, Path]) -> str:

@@ -180,6 +180,8 @@ class Scenario(_Record, frozen=True, kw_only=True):
     after_seconds: float = 4.0
     interval_seconds: float = 2.0
     expected: Expected | None = None
+    expected_on: dict[KubeRayRelease, Expected] = {}
+    """In place of ``expected``, for those of ``more_releases`` that behave differently."""
 
 
 def names(folder: Path = FOLDER) -> list[str]:
@@ -200,7 +202,8 @@ def _read_variants(path: Path) -> Iterator[tuple[str, Scenario]]:
 
     yield path.stem, scenario
     for release in scenario.more_releases:
-        yield f"{path.stem}-{release}", change(release=release)
+        expected = scenario.expected_on.get(release, scenario.expected)
+        yield f"{path.stem}-{release}", msgspec.structs.replace(change(release=release), expected=expected)
     for workers, qps, burst in scenario.more_settings:
         yield f"{path.stem}-c{workers}-q{qps:g}", change(concurrency=workers, qps=qps, burst=burst)
 

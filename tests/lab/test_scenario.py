@@ -29,7 +29,11 @@ PARTS: Final = frozenset(
     {"etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kwok", "faultproxy", "operator"}
 )
 UNRECORDED: Final = frozenset(
-    {"operator-killed", "smoke", *(name for name in names() if name.startswith(("classic-", "sizing-", "workers-")))}
+    {
+        "operator-killed",
+        "smoke",
+        *(name for name in names() if name.startswith(("classic-", "short-", "sizing-", "workers-"))),
+    }
 )
 """Scenarios that no shared recording is of."""
 SMALL: Final = {"description": "little", "injected": "nothing", "load": [{"sleep_seconds": 1}]}
