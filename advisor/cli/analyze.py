@@ -91,8 +91,8 @@ output_options = option_group(
     "patched",
     type=click.Path(path_type=Path),
     metavar="PATH",
-    help="Write the advised settings into this values file, kustomization or manifest, and print a summary for the "
-    "commit instead of the report; --out saves the report.",
+    help="Write the advised settings into this values file, chart, kustomization, manifest, helmfile or Terraform "
+    "file, and print a summary for the commit instead of the report; --out saves the report.",
 )
 def analyze(
     *,

@@ -1,5 +1,6 @@
 """``analyze --write-patch``: reads and writes the files of a checkout."""
 
+import os
 import shlex
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -19,7 +20,18 @@ from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 
 def open_checkout(path: Path) -> Checkout:
     """Read the file to change."""
-    return Checkout(path.as_posix(), lambda name: read_manifest(Path(name))[0] if Path(name).is_file() else None)
+    return Checkout(path.as_posix(), _read_text, _list_folder)
+
+
+def _read_text(name: str) -> str | None:
+    return read_manifest(Path(name))[0] if os.path.isfile(name) else None
+
+
+def _list_folder(name: str) -> list[str]:
+    try:
+        return [entry.name for entry in Path(name).iterdir()]
+    except (OSError, ValueError):
+        return []
 
 
 def write_patch(

@@ -2,50 +2,54 @@
 
 import posixpath
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
 from advisor.errors import InputFormatError, InputNotFoundError, SettingsError
-from advisor.file_patch.helm_values import CHART, get_last
+from advisor.file_patch.files import Files, resolve_path
+from advisor.file_patch.helm.chart_folder import read_chart_folder
+from advisor.file_patch.helm.gitops import list_releases
+from advisor.file_patch.helm.release import ChartSource, Release, YamlLayer
 from advisor.file_patch.manifests import (
     CONTAINERS,
     find_container,
     list_command_flags,
     list_objects,
 )
+from advisor.file_patch.request import Pin, make_image_pin, make_pin
 from advisor.file_patch.slots import LIMITS
 from advisor.file_patch.yaml_file import Place, YamlFile
-from advisor.knowledge.defaults import CONTAINER_NAME
+from advisor.knowledge.charts import CHART
+from advisor.knowledge.defaults import CONTAINER_NAME, OPERATOR_IMAGE
 
-OpenFile = Callable[[str], YamlFile | None]
-"""Returns the file of a path, the same object each time; None if there is none."""
-
-_NAMES: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+KUSTOMIZATION_NAMES: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _POINTER: Final = "/" + "/".join(CONTAINERS)
 _SELECTORS: Final = ("label", "annotation")
 _REQUIREMENT: Final = re.compile(r"(!?)\s*([\w./-]+)\s*(?:(!=|==?|notin\b|in\b)\s*(\([^)]*\)|[\w.-]*))?")
 _USUAL_LABELS: Final = dict.fromkeys(("app.kubernetes.io/name", "app.kubernetes.io/component"), CONTAINER_NAME)
 """By these, patches select a Deployment from KubeRay's chart or from its remote base."""
+_REVISION: Final = re.compile(r"[?&](?:ref|version)=([^&]+)")
 _DEEPEST: Final = 30
 
 
-def open_file_or_kustomization(path: str, open_file: OpenFile) -> YamlFile | None:
+def open_file_or_kustomization(path: str, files: Files) -> YamlFile | None:
     """Return a file, or the kustomization in a folder."""
-    return next(filter(None, map(open_file, (path, *(posixpath.join(path, name) for name in _NAMES)))), None)
+    paths = (path, *(posixpath.join(path, name) for name in KUSTOMIZATION_NAMES))
+    return next(filter(None, map(files.open_yaml, paths)), None)
 
 
 def is_kustomization(file: YamlFile) -> bool:
     """Whether a file is a kustomization, by its name or its API group."""
     version = str(file.list_documents()[0].get("apiVersion"))
-    return posixpath.basename(file.name) in _NAMES or version.startswith("kustomize.config.k8s.io/")
+    return posixpath.basename(file.name) in KUSTOMIZATION_NAMES or version.startswith("kustomize.config.k8s.io/")
 
 
 @dataclass(slots=True)
 class BuiltOperator:
     """The operator's container as kustomize builds it, with the place that each value comes from."""
 
-    open_file: OpenFile
+    files: Files
     deployment: Place | None = None  # None if it comes from a chart or a remote base
     has_remote_base: bool = False
     names: list[str] = field(default_factory=lambda: [CONTAINER_NAME])  # of the Deployment, the original one first
@@ -58,7 +62,9 @@ class BuiltOperator:
     args: list[Place] = field(default_factory=list)
     args_list: Place | None = None  # the last list that set all arguments
     limits: dict[str, Place] = field(default_factory=dict)
-    values: list[Place] = field(default_factory=list)  # of the chart; later ones win
+    release: Release | None = None  # if it comes from a chart
+    pin: Pin | None = None  # of its image or its remote base
+    release_file: str = ""  # a resource that installs the chart, such as a HelmRelease
     own_files: set[YamlFile] = field(default_factory=set)  # those of the kustomization that was read last
 
     @property
@@ -71,40 +77,56 @@ class BuiltOperator:
         if depth > _DEEPEST:
             raise InputFormatError("the kustomization includes itself", where=file.name)
         root = file.list_documents()[0]
-        was_found = bool(self.deployment or self.values)
+        was_found = bool(self.deployment or self.release)
         for entry in (one for key in ("resources", "bases", "components") for one in root.list_items(key)):
             self._read_resource(entry, depth)
-        if not (self.deployment or self.values or self.has_remote_base or root.get("helmCharts")):
+        if not (self.deployment or self.release or self.has_remote_base or root.get("helmCharts")):
             return
         if was_found and root.get("kind") != "Component":
             return  # a base beside the operator's: its patches do not reach the operator
         self.own_files = {file}
         for chart in root.list_items("helmCharts"):
             if chart.get("name") == CHART:
-                self._read_chart(chart)
-        for patch in self._list_patches(root):
-            self._merge(patch)
-            for operation in patch.list_items():
-                self._apply(operation)
+                self._read_chart(root, chart)
+        self.apply_patches(root)
+        for image in root.list_items("images"):
+            if OPERATOR_IMAGE.fullmatch(str(image.get("name"))) and image.get("newTag"):
+                self.pin = make_image_pin(image.get("newTag"), image.at("newTag"))
         self.names.append(f"{root.get('namePrefix') or ''}{self.names[-1]}{root.get('nameSuffix') or ''}")
         for labels in (root.at("commonLabels"), *(one.at("pairs") for one in root.list_items("labels"))):
             self._add_metadata("labels", labels)
         self._add_metadata("annotations", root.at("commonAnnotations"))
+
+    def use_release(self, release: Release) -> None:
+        """Start from what a chart renders."""
+        self.release, self.names = release, [release.deployment_name]
+        self.container, self.containers = release.chart.name, [release.chart.name]
+
+    def apply_patches(self, root: Place) -> None:
+        """Apply the patches of a kustomization or a post-renderer."""
+        for patch in self._list_patches(root):
+            self._merge(patch)
+            for operation in patch.list_items():
+                self._apply(operation)
 
     def _add_metadata(self, kind: str, pairs: Place) -> None:
         if isinstance(pairs.value, dict):
             self.metadata[kind] |= pairs.value
 
     def _read_resource(self, entry: Place, depth: int) -> None:
-        file = open_file_or_kustomization(_resolve(entry), self.open_file)
+        file = open_file_or_kustomization(resolve_path(entry.file.name, entry.value), self.files)
         if file is None:
-            self.has_remote_base |= "kuberay" in str(entry.value).lower()
+            if "kuberay" in str(entry.value).lower():
+                revision = _REVISION.search(str(entry.value))
+                self.has_remote_base, self.pin = True, make_pin(revision[1], entry) if revision else self.pin
         elif is_kustomization(file):
             self.read(file, depth + 1)
         else:
             for one in list_objects(file):
                 if container := find_container(one):
                     self._start(one, container)
+                elif list_releases(self.files, one):
+                    self.release_file = file.name
 
     def _start(self, deployment: Place, container: Place) -> None:
         if self.deployment is not None:
@@ -116,19 +138,24 @@ class BuiltOperator:
         self.metadata = {kind: {} for kind in self.metadata}
         self._merge(deployment)
 
-    def _read_chart(self, chart: Place) -> None:
-        self.values = [self._open(chart.at("valuesFile"))[0]] if chart.get("valuesFile") else []
-        inline, mode = chart.at("valuesInline"), chart.get("valuesMerge")
-        if mode == "merge" and not self.values:
-            raise SettingsError("with valuesMerge: merge the chart's defaults win", where=str(chart), hint="remove it")
-        if inline.value or not self.values:
-            self.values = {"merge": [inline, *self.values], "replace": [inline]}.get(mode, [*self.values, inline])
-        self.values += [self._open(one)[0] for one in chart.list_items("additionalValuesFiles")]
-        self.names = [str(get_last(self.values, "fullnameOverride") or CHART)]
+    def _read_chart(self, root: Place, entry: Place) -> None:
+        values = [self._open(entry.at("valuesFile"))[0]] if entry.get("valuesFile") else []
+        inline, mode = entry.at("valuesInline"), entry.get("valuesMerge")
+        if mode == "merge" and not values:
+            raise SettingsError("with valuesMerge: merge the chart's defaults win", where=str(entry), hint="remove it")
+        if inline.value or not values:
+            values = {"merge": [inline, *values], "replace": [inline]}.get(mode, [*values, inline])
+        values += [self._open(item)[0] for item in entry.list_items("additionalValuesFiles")]
+        chart = ChartSource(make_pin(entry.get("version"), entry.at("version")))
+        if not (entry.get("repo") and chart.pin):  # otherwise kustomize pulls that version into a folder of its own
+            home = resolve_path(root.file.name, root.get("helmGlobals", "chartHome") or "charts")
+            chart = read_chart_folder(self.files, posixpath.join(home, CHART)) or chart
+        layers, name = tuple(map(YamlLayer, values)), str(entry.get("releaseName") or "release-name")
+        self.use_release(Release(str(entry), chart, layers, layers[-1].add, name))
 
     def _open(self, entry: Place) -> list[Place]:
         """Return the documents of a file that belongs to the kustomization."""
-        file = self.open_file(_resolve(entry))
+        file = self.files.open_yaml(resolve_path(entry.file.name, entry.value))
         if file is None:
             raise InputNotFoundError(f"{entry.value} is not a file in the checkout", where=str(entry))
         self.own_files.add(file)
@@ -137,9 +164,10 @@ class BuiltOperator:
     def _list_patches(self, root: Place) -> Iterator[Place]:
         """Yield the patches that apply to the operator."""
         for entry in root.list_items("patchesStrategicMerge"):
-            yield from filter(self._is_named, [entry.at(None)] if "\n" in str(entry.value) else self._open(entry))
-        for entry in (*root.list_items("patches"), *root.list_items("patchesJson6902")):
-            patches = self._open(entry.at("path")) if entry.get("path") else [entry.at("patch", None)]
+            is_path = isinstance(entry.value, str) and "\n" not in entry.value
+            yield from filter(self._is_named, self._open(entry) if is_path else [_enter(entry)])
+        for entry in (item for key in ("patches", "patchesJson6902", "jsonPatches") for item in root.list_items(key)):
+            patches = self._open(entry.at("path")) if entry.get("path") else [_enter(entry.at("patch"))]
             if not entry.get("target"):
                 yield from filter(self._is_named, patches)
             elif self._is_target(entry.at("target")):
@@ -169,6 +197,8 @@ class BuiltOperator:
             container = containers[names.index(self.container)]
             self.command = list_command_flags(container) if container.get("command") else self.command
             self._set([], container)
+            if container.get("image"):
+                self.pin = make_image_pin(container.get("image"), container.at("image"))
 
     def _apply(self, operation: Place) -> None:
         """Apply one operation of a JSON patch."""
@@ -206,5 +236,6 @@ def _is_selected(selector: object, pairs: dict[str, str]) -> bool:
     return True
 
 
-def _resolve(entry: Place) -> str:
-    return posixpath.join(posixpath.dirname(entry.file.name), str(entry.value))
+def _enter(patch: Place) -> Place:
+    """Return a patch that is written as text, or as YAML in its place."""
+    return patch.at(None) if isinstance(patch.value, str) else patch

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.errors import SettingsError
+from advisor.file_patch.request import PatchRequest, check_operator, make_image_pin
 from advisor.file_patch.slots import LIMITS, RESTART, Slot, find_flag_slot, make_field_slot, read_words
 from advisor.file_patch.yaml_file import Place, YamlFile
 from advisor.inject.operator import is_started_indirectly
@@ -60,10 +61,15 @@ def find_configuration_slot(configuration: Place, setting: str) -> Slot:
     return make_field_slot(configuration.at(CONFIGURATION_FIELDS[setting]), RESTART)
 
 
-def find_deployment_slot(deployment: Place, objects: Sequence[Place], setting: str) -> Slot:
+def find_deployment_slot(deployment: Place, objects: Sequence[Place], setting: str, request: PatchRequest) -> Slot:
     """Return a setting's slot in the operator's Deployment, or in its ConfigMap among the objects."""
     container = find_container(deployment)
     assert container is not None
+    note = check_operator(make_image_pin(container.get("image"), container.at("image")), setting, request)
+    return _find_container_slot(deployment, container, objects, setting).with_notes(note)
+
+
+def _find_container_slot(deployment: Place, container: Place, objects: Sequence[Place], setting: str) -> Slot:
     if setting in LIMITS:
         slot = make_field_slot(container.at("resources", "limits", LIMITS[setting]))
         if setting == "cpu_cores" and _SIDECAR_FLAG in str(deployment.get(*CONTAINERS)):

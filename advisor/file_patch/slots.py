@@ -1,7 +1,7 @@
 """Slots: the places in a file that decide a setting."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from advisor.file_patch.yaml_file import Place
@@ -16,10 +16,14 @@ RESTART: Final = "The operator reads its configuration file only when it starts:
 class Slot:
     """Where a setting is written; ``present`` is None if the files do not set it."""
 
-    place: Place
+    place: Place | str
     present: str | None
     write: Callable[[str], None]
-    note: str = ""  # what a reviewer of the change has to check
+    note: str = ""  # what a reviewer of the change has to check; one line for each thing
+
+    def with_notes(self, *notes: str) -> "Slot":
+        """Return the slot with further notes; empty ones are left out."""
+        return replace(self, note="\n".join(filter(None, (self.note, *notes))))
 
 
 def make_field_slot(place: Place, note: str = "") -> Slot:

@@ -23,11 +23,14 @@ def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]
         yield "\n".join(_describe(report, one) for one in edits)
     else:
         yield escape_markdown(make_next_step(report).text)
-    yield from (f"Note: {note}" for note in dict.fromkeys(one.note for one in edits if one.note))
+    notes = dict.fromkeys(note for edit in edits for note in edit.note.splitlines())
+    yield from (f"Note: {escape_markdown(note)}" for note in notes)
     if report.advice.actions:
         yield f"The report advises: {escape_markdown('; '.join(report.advice.actions))}."
     if not made:
         return
+    if report.advice.upgrade is not None:
+        yield f"This change alone is not enough: also {escape_markdown(report.advice.upgrade.summary)}."
     if report.predictions:
         yield f"Expected effect of the advice ({wording.prediction_origin(report.predictions)}):"
         yield markdown_table(wording.PREDICTION_HEADS, map(wording.prediction_cells, report.predictions))

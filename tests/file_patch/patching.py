@@ -1,10 +1,13 @@
 """Helpers that apply advice with given values to file texts."""
 
 import difflib
+import posixpath
 from typing import Any
 
+import pytest
 import yaml
 
+from advisor.errors import AdvisorError
 from advisor.file_patch.checkout import Checkout
 from advisor.knowledge.command_line import flag_values
 from advisor.model.advice import KNOBS, Advice, Direction, KnobAdvice, keep_setting
@@ -38,3 +41,27 @@ def split_settings(text: str) -> tuple[dict[str, str], object, list[Any]]:
     flags = container["args"] = flag_values(tuple(container.get("args") or ()))
     cpu = container.setdefault("resources", {}).setdefault("limits", {}).pop("cpu", None)
     return {name: flags.pop(name) for name in FLAGS if name in flags}, cpu, objects
+
+
+def open_files(files: dict[str, str], path: str) -> Checkout:
+    def list_folder(folder):
+        return [posixpath.basename(name) for name in files if (posixpath.dirname(name) or ".") == folder]
+
+    return Checkout(path, files.get, list_folder)
+
+
+def patch_files(files: dict[str, str], running: str | None = None, args: tuple[str, ...] = (), **values: float):
+    """Patch the first file; return the changed texts and all notes. A second run must change nothing."""
+    path, advice = next(iter(files)), advise(**values or {"concurrency": 4})
+    checkout = open_files(files, path)
+    notes = "\n".join(edit.note for edit in checkout.apply(advice, running, args)).strip()
+    again = open_files(files | checkout.changed_texts, path)
+    again.apply(advice, running, args)
+    assert again.changed_texts == {}
+    return checkout.changed_texts, notes
+
+
+def refuse_files(files: dict[str, str], running: str | None = None, **values: float) -> AdvisorError:
+    with pytest.raises(AdvisorError) as raised:
+        patch_files(files, running, **values)
+    return raised.value
