@@ -48,7 +48,11 @@ def make_change_baseline(before: Report, report: int, time: float, settings: Set
 def measure_change(before: Report, after: Report, seen: float, rules: ChangeRules) -> Comparison | None:
     """Compare the report before a change with a later one; None if its episode began too early."""
     begin, kind = _measured_from(after)
-    if begin < seen + rules.settle_seconds or kind is EpisodeKind.STARTUP:
+    settled = seen + rules.settle_seconds
+    # Where the report shows the rollout, whatever follows its start-up has the new settings.
+    rollout_ends = [part.episode.window.end for part in after.episodes if part.episode.is_rollout]
+    follows_rollout = bool(rollout_ends) and rollout_ends[-1] <= begin and after.source.window.end >= settled
+    if (begin < settled and not follows_rollout) or kind is EpisodeKind.STARTUP:
         return None
     return compare_reports(before, after, rules.comparison)
 

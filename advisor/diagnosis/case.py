@@ -7,11 +7,13 @@ from advisor.diagnosis.thresholds import Thresholds
 from advisor.laws import Ranges, derive_ranges
 from advisor.model.finding import Severity
 from advisor.model.signal import Quality
-from advisor.model.signals import ControllerSignals, Episode, KeyLoad
+from advisor.model.signals import ControllerSignals, Episode, EpisodeKind, KeyLoad
 from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0
 """A reconcile this long while none is known to end is stuck: no client waits that long for an answer."""
+_ROLLOUT_SECONDS = 120.0
+"""How long the initial list after a rollout may take before its waits count as harm."""
 _FEW_OBJECTS = 10.0
 """Fewer objects than this are no load for any setting."""
 
@@ -73,6 +75,13 @@ class Case:
         """All other controllers: only their keys wait for a busy worker."""
         names = {controller.controller for controller in self.unserved}
         return tuple(controller for controller in self.signals.controllers if controller.controller not in names)
+
+    @property
+    def is_usual_rollout(self) -> bool:
+        """Whether this is the short start-up after a change of settings, in which waits are to be expected."""
+        episode = self.episode
+        is_short = episode.kind is EpisodeKind.STARTUP and episode.window.seconds <= _ROLLOUT_SECONDS
+        return episode.is_rollout and is_short and not self.signals.process.restarts.at_least(1.0)
 
     @cached_property
     def longest_waiting(self) -> ControllerSignals | None:
@@ -158,6 +167,8 @@ class Case:
 
     def harm_of(self, controller: ControllerSignals) -> Severity:
         """Severity of one controller's queue wait; a lasting backlog of unknown wait is a warning."""
+        if self.is_usual_rollout:
+            return Severity.INFO
         limits, lasts = self.thresholds, self.signals.window.seconds >= self.thresholds.wait_target_seconds
         if controller in self.unserved or self.waited_for_start(controller):
             return Severity.INFO

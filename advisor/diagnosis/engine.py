@@ -96,7 +96,7 @@ def diagnose(case: Case) -> Diagnosis:
         if supported and refusals[0].code is FindingCode.INSUFFICIENT_DATA and case.scrapes is None:
             refusals[0] = insufficient_data.undecided(case, supported, left)  # facts need no controller
         return Diagnosis(case, (*refusals, *context), left, supported)
-    if problem:
+    if problem or (case.is_usual_rollout and FindingCode.RESYNC_LOAD in found):
         found.pop(FindingCode.HEALTHY, None)
     elif not any(get_role(finding) is Role.ALL_CLEAR for finding in found.values()):
         left = _list_candidates(case)

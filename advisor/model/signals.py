@@ -26,12 +26,13 @@ class EpisodeKind(enum.StrEnum):
     QUIET = "quiet"
 
 
-class Episode(msgspec.Struct, frozen=True):
+class Episode(msgspec.Struct, frozen=True, omit_defaults=True):
     """A period with one kind of load, and why it begins and ends there."""
 
     kind: EpisodeKind
     window: Window
     reason: str
+    is_rollout: bool = False  # whether the operator started in it with changed settings
 
 
 class PriorityDepth(msgspec.Struct, frozen=True):

@@ -2,6 +2,7 @@
 
 Start-up: from a process start until the initial list has drained. Load: keys wait or workers are busy. Quiet: the rest.
 Short pauses do not end a load, and a load shorter than ``shortest_seconds`` is part of the quiet around it.
+An operator that is always busy has no quiet, so a time of long waits is a load of its own within a longer one.
 """
 
 from bisect import bisect_left, bisect_right
@@ -13,8 +14,10 @@ import msgspec
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.signals.controllers import ControllerSeries
+from advisor.signals.curves import increases
 
 _INITIAL_LIST = "-100"
+_MIN_CALM_SCRAPES = 4
 
 
 class CutRules(msgspec.Struct, frozen=True, kw_only=True):
@@ -32,6 +35,12 @@ class CutRules(msgspec.Struct, frozen=True, kw_only=True):
     """Longest time from a process start until its initial list begins to drain."""
     startup_keys: float = 10.0
     """Depth at which the initial list is an episode of its own."""
+    long_wait_seconds: float = 5.0
+    """Mean queue wait between two scrapes at which a part of a load is set apart from the rest."""
+    short_wait_seconds: float = 1.0
+    """Queue wait below which that part ends."""
+    calm_seconds: float = 60.0
+    """Shortest time of short waits that is set apart from long ones; at least four scrape intervals."""
 
 
 def cut_episodes(
@@ -95,7 +104,10 @@ def _loads_and_quiet(
             continue
         if load.start > at:
             yield Episode(EpisodeKind.QUIET, Window(at, load.start), "no key waited and hardly a worker was busy")
-        yield Episode(EpisodeKind.LOAD, load, "keys waited or workers were busy")
+        calm_seconds = max(rules.calm_seconds, _MIN_CALM_SCRAPES * interval_seconds)
+        cuts = _cut_at_long_waits(controllers, _within(times, load.start, load.end), calm_seconds, rules)
+        for start, end in pairwise((load.start, *cuts, load.end)):
+            yield Episode(EpisodeKind.LOAD, Window(start, end), "keys waited or workers were busy")
         at = load.end
     if at < times[-1]:
         yield Episode(EpisodeKind.QUIET, Window(at, times[-1]), "no key waited and hardly a worker was busy")
@@ -113,6 +125,30 @@ def _active_intervals(
         working = busy[at] >= rules.busy_workers * (end - start)
         if working or waiting[at + 1] > 0 or max(unfinished[at : at + 2]) >= rules.unfinished_seconds:
             yield Window(start, end)
+
+
+def _cut_at_long_waits(
+    controllers: Sequence[ControllerSeries], times: Sequence[float], calm_seconds: float, rules: CutRules
+) -> list[float]:
+    """Return the times within a load at which long waits begin after a calm, or give way to one."""
+    if times[-1] - times[0] <= calm_seconds:
+        return []
+    waiting, long_waits = set[int](), list[float]()
+    for controller in controllers:
+        waits, gets = increases(controller.wait, times), increases(controller.gets, times)
+        for at, backlog in enumerate(controller.backlog.get_each(times)[1:]):
+            count, seconds = gets[at] or 0.0, times[at + 1] - times[at]
+            wait_seconds = (waits[at] or 0.0) / count if count else 0.0
+            # A wait is counted when it ends; until then only the backlog shows it (Little's law).
+            is_backlogged = backlog and backlog * seconds >= rules.short_wait_seconds * count
+            if is_backlogged or wait_seconds >= rules.short_wait_seconds:
+                waiting.add(at)
+            if wait_seconds >= rules.long_wait_seconds:
+                long_waits.append(times[at + 1])
+    parts = _merge((Window(times[at], times[at + 1]) for at in sorted(waiting)), calm_seconds)
+    parts = [part for part in parts if any(time in part for time in long_waits)]
+    begins = [part.start for part in parts if part.start - times[0] >= calm_seconds]
+    return sorted((*begins, *(part.end for part in parts if times[-1] - part.end >= calm_seconds)))
 
 
 def _sums(values: Sequence[float], others: Sequence[float | None]) -> list[float]:

@@ -5,7 +5,7 @@ for another instance.
 """
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
@@ -94,9 +94,13 @@ class Instances:
         """Return the Unix times of process starts in order."""
         return sorted({start for one in self._by_name.values() for start in one.starts})
 
-    def restarts(self, window: Window) -> int:
-        """Return the number of process restarts in the window."""
-        return sum(1 for one in self._by_name.values() for time in one.restarts if time in window)
+    def restarts(self, window: Window, rollouts: Container[float] = ()) -> int:
+        """Return the number of process restarts in the window, without those that start at a rollout's time."""
+        return sum(
+            time in window and start not in rollouts
+            for instance in self._by_name.values()
+            for time, start in zip(instance.restarts, instance.starts[1:], strict=False)
+        )
 
     def leader(self, window: Window) -> float | None:
         """Return the share of the time with a scraped leader; None if unknown."""

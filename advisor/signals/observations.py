@@ -1,6 +1,9 @@
 """Observations of one operator, from which the signals of any window are calculated."""
 
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
+from copy import copy
+from itertools import pairwise
 
 import msgspec
 
@@ -33,7 +36,7 @@ from advisor.signals.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.process import ProcessSeries
 from advisor.signals.series_names import CORE_SERIES
-from advisor.signals.settings import get_flag_concurrency, resolve_settings
+from advisor.signals.settings import get_flag_concurrency, get_known_values, resolve_settings
 from advisor.signals.stated_figures import fill_gaps
 from advisor.signals.time_budget import inferred_write_seconds, time_budget
 
@@ -79,6 +82,10 @@ class Observations:
         self.usual_pause_seconds = self._instances.usual_pause()
         self.ended = setup.end
         self._exposed = self._compatible_releases()
+        self.starts = self._instances.starts()
+        """Unix times of process starts, in order."""
+        self.rollouts = self._find_rollouts()
+        """Those of them that came with changed settings."""
 
     def whole(self) -> Window | None:
         """Return the window from the first to the last scrape; None with fewer than two."""
@@ -88,7 +95,36 @@ class Observations:
 
     def episodes(self, rules: CutRules) -> tuple[Episode, ...]:
         """Return the episodes of the whole observation."""
-        return cut_episodes(self.controllers, self.scrapes, self._instances.starts(), rules)
+        episodes = cut_episodes(self.controllers, self.scrapes, self.starts, rules)
+        rollouts = [max(start, self.scrapes[0]) for start in self.rollouts]
+        return tuple(
+            msgspec.structs.replace(
+                episode, is_rollout=any(episode.window.start <= time < episode.window.end for time in rollouts)
+            )
+            for episode in episodes
+        )
+
+    def since_rollout(self, start: float) -> "Observations":
+        """Return the observations since a process start that is known to have changed the settings."""
+        recent = copy(self)
+        recent.scrapes = self.scrapes[bisect_left(self.scrapes, start) :]
+        recent.starts = [time for time in self.starts if time >= start]
+        recent.rollouts = [start]
+        return recent
+
+    def _find_rollouts(self) -> list[float]:
+        """Return the process starts before and after which the metrics show different settings."""
+        whole = self.whole()
+        starts = [] if whole is None else [start for start in self.starts if whole.start < start < whole.end]
+        if whole is None or not starts:
+            return []
+        lives = (Window(*bounds) for bounds in pairwise((whole.start, *starts, whole.end)))
+        values = (get_known_values(self.settings(life)) for life in lives)
+        return [
+            start
+            for start, (before, after) in zip(starts, pairwise(values), strict=True)
+            if any(after.get(name, value) != value for name, value in before.items())
+        ]
 
     def timeline(self) -> Timeline | None:
         """Return the figures over time; None with fewer than two scrapes."""
@@ -135,7 +171,7 @@ class Observations:
         totals = self._digest.totals(window)
         controllers = tuple(one.signals(window, self._log_share(one, totals, window)) for one in self.controllers)
         client = self._client.signals(window, limiter_off=settings.limiter_off)
-        process = self._process.signals(window, settings.cpu_limit_cores, settings.memory_limit_bytes)
+        process = self._process.signals(window, settings.cpu_limit_cores, settings.memory_limit_bytes, self.rollouts)
         inferred = inferred_write_seconds(controllers, client, process, window, callers)
         measured = OperatorSignals(
             window=window,
@@ -234,6 +270,7 @@ def make_timeline(
     """Return figures over time: means of counters, and the largest samples of gauges, so that no peak is lost."""
     # The sample times of the controllers are without those of standby replicas.
     times = merge_times(gauge.times for one in controllers for gauge in (one.depth, one.workers))
+    times = times[bisect_left(times, scrapes[0]) :]
     intervals = Intervals.cut(times if len(times) > 1 else scrapes)
     series: list[TimelineSeries] = []
     for one in controllers:

@@ -1,6 +1,6 @@
 """Signals of the operator's process and container: CPU, throttling, memory, restarts, leadership."""
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from advisor.model.settings import Setting
 from advisor.model.signal import Signal, Unit, Window
@@ -64,8 +64,10 @@ class ProcessSeries:
         before = [last for gauge in self._limits[resource] if (last := gauge.get(window.end)) is not None]
         return min(inside or before, default=None)
 
-    def signals(self, window: Window, cpu_limit: Setting, memory_limit: Setting) -> ProcessSignals:
-        """Return all process signals of one window."""
+    def signals(
+        self, window: Window, cpu_limit: Setting, memory_limit: Setting, rollouts: Container[float] = ()
+    ) -> ProcessSignals:
+        """Return all process signals of one window; starts at the times of ``rollouts`` are no restarts."""
         make = SignalFactory(window, self._origin)
         cpu, seconds = increase(self._cpu, window), increase(self._throttled_seconds, window)
         periods, throttled = increase(self._periods, window), increase(self._throttled, window)
@@ -84,7 +86,7 @@ class ProcessSeries:
                 cpu_throttled_ratio=(ratio, f"delta {_THROTTLED} / delta {_PERIODS}"),
                 cpu_throttled_seconds=(seconds, f"delta {_THROTTLED_SECONDS}"),
                 memory_bytes=(max(memory, default=None), f"max {self._memory_name}"),
-                restarts=(float(self._instances.restarts(window)), "changes of process_start_time_seconds"),
+                restarts=(float(self._instances.restarts(window, rollouts)), "changes of process_start_time_seconds"),
                 leader=(self._instances.leader(window), "mean leader_election_master_status over instances"),
                 uptime_seconds=(
                     window.end - started[-1] if started else None,

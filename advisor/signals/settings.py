@@ -156,6 +156,18 @@ def apply_arguments(stated: Settings, setup: Setup, profile: Profile) -> Setting
     )
 
 
+def get_known_values(settings: Settings) -> dict[str, float]:
+    """Return the known settings by the names that advice has for them."""
+    named = {
+        "concurrency": settings.concurrency,
+        "qps": settings.qps,
+        "burst": settings.burst,
+        "cpu_cores": settings.cpu_limit_cores,
+        "memory_bytes": settings.memory_limit_bytes,
+    }
+    return {name: setting.value for name, setting in named.items() if setting.value is not None}
+
+
 def _limit(value: float | None) -> Setting:
     if value is None:
         return Setting(None, SettingSource.UNKNOWN, "no kube_pod_container_resource_limits")

@@ -1,5 +1,5 @@
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from typing import Final
 
 import pytest
@@ -50,6 +50,21 @@ class TestLoadAndQuiet:
     def test_busy_workers_make_a_load_episode(self) -> None:
         work = controller(times=[0, 10, 20, 30, 40, 50], work=[0, 0.1, 0.7, 1.3, 1.7, 1.8], workers=[1] * 6)
         assert cuts(*work) == [(QUIET, 0, 10), (LOAD, 10, 30), (QUIET, 30, 50)]
+
+    @pytest.mark.parametrize(
+        ("waits", "expected"),
+        [
+            ({8: 2.0, 9: 8.0, 10: 3.0}, [0, 80, 110, 200]),
+            ({8: 2.0, 9: 4.0, 10: 3.0}, [0, 200]),
+            ({2: 8.0, 7: 8.0}, [0, 80, 200]),
+            ({16: 8.0}, [0, 160, 200]),
+        ],
+    )
+    def test_long_waits_are_set_apart_from_the_calm_of_a_busy_operator(self, waits, expected):
+        times = list(range(0, 201, 10))
+        waited = list(accumulate((10 * waits.get(at, 0.01) for at in range(20)), initial=0.0))
+        busy = controller(times=times, work=[time / 2 for time in times], workers=[1] * 21, wait=waited, gets=times)
+        assert cuts(*busy) == [(LOAD, start, end) for start, end in pairwise(expected)]
 
     def test_long_reconcile_makes_a_load_episode(self) -> None:
         lasting = controller(times=[0, 20, 40, 60, 80], unfinished=[0, 0, 5, 0, 0], workers=[1] * 5)

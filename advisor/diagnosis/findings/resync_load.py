@@ -1,5 +1,7 @@
 """Load without changes: the initial list after a start, and periodic resyncs."""
 
+import msgspec
+
 from advisor.diagnosis.candidates import (
     EVEN,
     LIKELY,
@@ -23,7 +25,8 @@ _PAGE = Page(
     meaning=(
         "After a start or a change of leader every object enters the queue immediately (at priority -100 from KubeRay "
         "1.7), and the queue's depth equals the number of objects. It drains by itself. Objects that change meanwhile "
-        "go first on the priority queue and last on the classic one."
+        "go first on the priority queue and last on the classic one. A start with changed settings is a rollout, and "
+        "no warning unless its initial list takes more than two minutes."
     ),
     condition=(
         "A start-up episode in which many keys wait at priority -100; restarts together with a queue that contains "
@@ -57,7 +60,17 @@ _MAX_DRAINING_UTILISATION = 0.9
 
 
 def _examine(case: Case) -> Finding | None:
-    return _at_start(case) or _after_restart(case) or _with_each_period(case) or _late_period(case)
+    started = _at_start(case) or _after_restart(case)
+    if started is None:
+        return _with_each_period(case) or _late_period(case)
+    if not case.episode.is_rollout or case.signals.process.restarts.at_least(1.0):
+        return started
+    return msgspec.structs.replace(
+        started,
+        title="New settings were rolled out",
+        summary="The operator started with changed settings and reconciles every object once, as after every start.",
+        next_steps=(),
+    )
 
 
 def _after_restart(case: Case) -> Finding | None:
@@ -70,7 +83,7 @@ def _after_restart(case: Case) -> Finding | None:
         if objects
         and controller.depth_peak.at_least(max(limits.initial_list_keys, limits.initial_list_ratio * objects))
     ]
-    if not deep or not case.signals.process.restarts.at_least(1.0):
+    if not deep or not (case.episode.is_rollout or case.signals.process.restarts.at_least(1.0)):
         return None
     controller = max(deep, key=lambda controller: controller.depth_peak.or_else(0.0))
     return finding(

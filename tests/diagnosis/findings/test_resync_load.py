@@ -1,6 +1,10 @@
+from dataclasses import replace
+
+import msgspec
 import pytest
 
 from advisor.diagnosis.case import Case
+from advisor.diagnosis.engine import diagnose
 from advisor.model.finding import Confidence, FindingCode, Severity
 from advisor.model.signals import EpisodeKind
 from tests.diagnosis.builders import (
@@ -158,3 +162,18 @@ def test_only_objects_of_the_controllers_kind_count() -> None:
     assert examine(CODE, case(deep, restarted, objects(pod=1000.0))) is not None
     assert examine(CODE, case(deep, restarted, objects(pod=20000.0))) is None
     assert examine(CODE, case(deep, restarted)) is None
+
+
+def rolled_out(restarts):
+    started = case(starting(), process(restarts=restarts), kind=EpisodeKind.STARTUP)
+    return replace(started, episode=msgspec.structs.replace(started.episode, is_rollout=True))
+
+
+def test_start_with_changed_settings_is_no_warning():
+    made = must_find(CODE, rolled_out(restarts=0.0))
+    assert (made.severity, made.next_steps) == (Severity.INFO, ())
+    assert {finding.severity for finding in diagnose(rolled_out(restarts=0.0)).findings} == {Severity.INFO}
+
+
+def test_restart_after_a_rollout_stays_a_problem():
+    assert must_find(CODE, rolled_out(restarts=1.0)).severity is not Severity.INFO
