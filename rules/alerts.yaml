@@ -502,6 +502,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The advisor has a finding that no single metric shows.
+          summary: The advisor has an ongoing finding that no single metric shows.
           description: '{{ $labels.operator }}: {{ $labels.code }}. `kuberay-advisor explain {{ $labels.code }}` and the operator''s page say what it means and what to do.'
           runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html

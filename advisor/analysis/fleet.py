@@ -17,6 +17,7 @@ from advisor.analysis.fleet_sources import get_observation_seconds, load_entry
 from advisor.analysis.loading import Progress, ignore_progress
 from advisor.analysis.options import Options
 from advisor.analysis.pipeline import make_report
+from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
 from advisor.engines.base import Engine, Outcome, TaskTimeoutError
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
 from advisor.model.advice import Direction, KnobAdvice
@@ -116,11 +117,16 @@ def summarise_report(report: Report) -> FleetVerdict:
         cpu_cores=_limit(advice.cpu_cores),
         memory_bytes=_limit(advice.memory_bytes),
         findings=tuple(
-            FleetFinding(code=one.code, severity=one.severity, lost_ratio=one.lost_ratio) for one in report.findings
+            FleetFinding(code=found.code, severity=found.severity, lost_ratio=found.lost_ratio, until=found.until)
+            for found in report.findings
         ),
         queue_wait_forecast=None
         if wait is None
         else FleetForecast(then=wait.then, low=wait.low, high=wait.high, simulated=wait.simulated),
+        state=report.state,
+        ongoing_severity=get_ongoing_severity(report),
+        recent_queue_wait_seconds=get_recent_wait_seconds(report),
+        periods=list_periods(report),
     )
 
 

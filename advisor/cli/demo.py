@@ -66,7 +66,7 @@ def _check() -> int:
             store,
             StoreSink(store, Notifier(NotifyRules()), lambda _: None),
             intervals,
-            lambda _, at, report: seen.append(SeenFinding(at - _CHECK_START, report.findings[0].code)),
+            lambda _, at, report: seen.append(SeenFinding.from_report(at - _CHECK_START, report)),
         )
         operator = make_main_operator(story, _CHECK_START, store, intervals)
         operator.serve()

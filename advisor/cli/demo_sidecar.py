@@ -37,12 +37,12 @@ _POD_STEPS: Final = {"scheduled": 0.1, "sandbox": 0.2, "started": 0.8, "ready": 
 class DemoSidecar:
     """A sidecar whose caller says when to read; it serves at a free port on loopback.
 
-    It has the past that one analysis reads, and is its source before the operator is live.
+    It holds as much of the past as a real one, and is the source of analyses before the operator is live.
     """
 
     def __init__(self, operator: DemoOperator, intervals: WatchIntervals) -> None:
         self._operator = operator
-        self._data = CollectedData(ObserverSettings(), lambda: KINDS, intervals.last_seconds)
+        self._data = CollectedData(ObserverSettings(), lambda: KINDS)
         self._log, self._objects = LogParser(repeats=False), RecordedObjects(_make_ready)
         self._lines = msgspec.json.Decoder(ObjectChange)
         self._embedded = ReplayOperator(self._data.key_state)

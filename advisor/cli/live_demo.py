@@ -34,15 +34,15 @@ from advisor.web.scheduling.targets import AnalysisContext, OperatorTarget
 from advisor.web.service import Advisor
 
 MAIN, QUIET = "kuberay", "kuberay-staging"
-"""Names of the operator with faults, and of the healthy one."""
+"""Names of the operator with faults, and of the one whose burst is over."""
 _TIMEOUT_SECONDS = 60.0
 _PAST_OPTIONS = Options(policy=Policy(most_simulated_pods=0))
 """Simulated advice would take most of the time in which the past is played."""
-_PERIODS_BEFORE = 2.5
+_PERIODS_BEFORE = 4.0
 """Analyses of the closing chapter that are already in the past, so that its fault is found when the demo starts."""
 
-_QUIET_SECONDS = 60.0
-"""Length of the healthy operator's past; more would show the same."""
+_QUIET_SECONDS = 240.0
+"""Length of the second operator's past, in which its burst has ended."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +71,8 @@ def make_operator_spec(operator: DemoOperator, intervals: WatchIntervals) -> Ope
 class PastService:
     """Scrapes and analyses operators at past times; calls `seen` with name, Unix time and report.
 
-    Each what-if snapshot replaces the one before, so they are taken only from a Unix time on.
+    Each what-if snapshot replaces the one before, so they are taken only from a Unix time on. Before that, an
+    analysis is made only where `is_due` for the operator.
     """
 
     def __init__(
@@ -81,11 +82,15 @@ class PastService:
         intervals: WatchIntervals,
         seen: Callable[[str, float, Report], None] = lambda _operator, _time, _report: None,
         snapshots_since: float = math.inf,
+        *,
+        is_due: Callable[[DemoOperator], bool] = lambda _operator: True,
     ) -> None:
         self._store = store
         self._history = SampleHistory(store)
         self._sink = sink
         self._intervals = intervals
+        self._last_seconds = _config(0, intervals).schedule.last_seconds
+        self._is_due = is_due
         self._seen = seen
         self._snapshots_since = snapshots_since
 
@@ -100,10 +105,17 @@ class PastService:
         """Analyse an operator as of a Unix time, and store the result."""
         snapshots = self._store if time >= self._snapshots_since else None
         context = AnalysisContext(
-            _PAST_OPTIONS, _TIMEOUT_SECONDS, self._intervals.last_seconds, clock=_At(time), snapshots=snapshots
+            _PAST_OPTIONS,
+            _TIMEOUT_SECONDS,
+            self._last_seconds,
+            clock=_At(time),
+            snapshots=snapshots,
+            get_settings=self._history.get_settings,
         )
         if operator.sidecar is not None:
             self._history.keep(operator.name, time, operator.sidecar.scrape())
+        if snapshots is None and not self._is_due(operator):
+            return
         history = operator.sidecar or self._history
         target = OperatorTarget(make_operator_spec(operator, self._intervals), context, history)
         try:
@@ -143,12 +155,13 @@ class LiveDemo:
 
     def __init__(self, port: int, story: Story, intervals: WatchIntervals) -> None:
         self._intervals = intervals
+        self._story = story
         self._config = _config(port, intervals)
         self._advisor = Advisor(self._config)
         now = time.time()
         start = now - story.get_begin(story.get_number(CLOSING_CHAPTER)) - _PERIODS_BEFORE * intervals.analysis_seconds
         self._main = make_main_operator(story, start, self._advisor.store, intervals)
-        # The short past first, so that the healthy operator is not kept waiting.
+        # The short past first, so that the second operator is not kept waiting.
         self._starts = {
             DemoOperator(QUIET, make_quiet_operator(now - _QUIET_SECONDS)): now - _QUIET_SECONDS,
             self._main: start,
@@ -172,8 +185,10 @@ class LiveDemo:
         self._advisor.start()
         for operator in self._operators:
             operator.serve()
-        recently = time.time() - 2 * self._intervals.analysis_seconds
-        service = PastService(self._advisor.store, self._advisor.sink, self._intervals, snapshots_since=recently)
+        recently = time.time() - self._intervals.analysis_seconds
+        service = PastService(
+            self._advisor.store, self._advisor.sink, self._intervals, snapshots_since=recently, is_due=self._is_due
+        )
         # Collections would take a tenth of the time, and find little.
         gc.disable()
         try:
@@ -187,6 +202,10 @@ class LiveDemo:
             operator.play(time.time() - start)
             operator.go_live()
         self.tick()
+
+    def _is_due(self, operator: DemoOperator) -> bool:
+        """Whether to analyse at this time of the past; every analysis would take three times as long to start."""
+        return operator is not self._main or self._story.is_decisive(self.seconds, self._intervals.analysis_seconds)
 
     def tick(self) -> None:
         """Advance the operators to the present, and pass changed settings to the service.
@@ -220,10 +239,5 @@ class LiveDemo:
 def _config(port: int, intervals: WatchIntervals) -> Config:
     """Return the service's configuration, without file and environment."""
     config = load_config(None, {}, {"listen.port": port})
-    schedule = replace(
-        config.schedule,
-        interval_seconds=intervals.analysis_seconds,
-        jitter_ratio=0.0,
-        last_seconds=intervals.last_seconds,
-    )
+    schedule = replace(config.schedule, interval_seconds=intervals.analysis_seconds, jitter_ratio=0.0)
     return replace(config, store=replace(config.store, path=None), schedule=schedule)

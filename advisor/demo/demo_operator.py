@@ -2,7 +2,7 @@
 
 import threading
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import count
 from typing import Final, Protocol
 
@@ -14,12 +14,12 @@ from advisor.analysis.simulated_operator import (
     make_operator,
     scrape_operator,
 )
-from advisor.demo.story import CHAPTERS, START, Chapter, Story
+from advisor.demo.story import FULL_NAMESPACE, PAST_BURST, START, Chapter, Story
 from advisor.model.signal import Window
 from advisor.model.source_data import Selection
 from advisor.signals.series_names import SELECTION
 from advisor.simulator.metrics import Family, SimulatedOperator
-from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
 from advisor.simulator.simulation import Simulation
 from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Slowdown, Workload, Writer
 from advisor.sources.exposition_parser import Exposition
@@ -42,10 +42,9 @@ _WORLD: Final = WorldParameters(
     pod_start_spread=(0.9, 1.0, 1.1),
     request_cpu_seconds=0.0005,
     event_cpu_seconds=0.0001,
+    faults=Faults(pod_refused_ratio=1.0, pod_refused_namespace=FULL_NAMESPACE),
 )
 _QUIET_STANDING: Final = 20
-_QUIET_SETTINGS: Final = OperatorSettings(concurrency=2)
-_QUIET_STORY: Final = Story([replace(CHAPTERS[0], settings=None)])
 _LIFE_SECONDS: Final = 30.0
 """Lifetime of the other RayClusters."""
 _WRITTEN: Final = "team-a/standing-0"
@@ -179,14 +178,10 @@ class DemoOperator:
 
 @dataclass(frozen=True, slots=True)
 class WatchIntervals:
-    """Intervals of scrapes and analyses, and the window of an analysis.
-
-    Shorter than two analysis intervals, so that the second analysis of a fault covers little of the time before it.
-    """
+    """Intervals of scrapes and analyses; the window of an analysis is the service's usual one."""
 
     scrape_seconds: float = 3.0
     analysis_seconds: float = 15.0
-    last_seconds: float = 24.0
 
 
 class Observer(Protocol):
@@ -232,9 +227,9 @@ def make_story_operator(story: Story, start: float, advised: AdvisedSettings) ->
 
 
 def make_quiet_operator(start: float) -> SimulatedOperator:
-    """Make an operator with little load and no faults."""
-    operator = _operator(_QUIET_STANDING, _QUIET_SETTINGS, start)
-    _StoryWorkload(_QUIET_STORY, operator.simulation, lambda: None)
+    """Make an operator with little load, apart from one short burst."""
+    operator = _operator(_QUIET_STANDING, START, start)
+    _StoryWorkload(Story(PAST_BURST), operator.simulation, lambda: None)
     return operator
 
 
@@ -262,8 +257,12 @@ class _StoryWorkload:
         chapter = self._story.chapters[number % len(self._story.chapters)]
         begin, end = self._story.get_begin(number), self._story.get_begin(number + 1)
         fault = begin + chapter.pause_seconds
-        arrivals = self._arrivals(chapter.clusters_per_second, fault, end)
-        deletions = [Deletion(one.at_seconds + _LIFE_SECONDS, one.key) for one in arrivals]
+        teams = (FULL_NAMESPACE,) if chapter.is_over_quota else _TEAMS
+        arrivals = self._arrivals(chapter.clusters_per_second, teams, fault, end)
+        deletions = [
+            Deletion(end if chapter.is_over_quota else arrival.at_seconds + _LIFE_SECONDS, arrival.key)
+            for arrival in arrivals
+        ]
         writer = Writer((_WRITTEN,), chapter.writes_per_second, fault, end)
         settings = self._settings(chapter)
         slowdown = Slowdown(chapter.slow_factor, fault, end)
@@ -286,13 +285,13 @@ class _StoryWorkload:
             return None
         return wanted
 
-    def _arrivals(self, clusters_per_second: float, begin: float, end: float) -> list[Arrival]:
+    def _arrivals(self, clusters_per_second: float, teams: Sequence[str], begin: float, end: float) -> list[Arrival]:
         number = round((end - begin) * clusters_per_second)
         first, self._created = self._created, self._created + number
         return [
             Arrival(
                 begin + place / clusters_per_second,
-                f"{_TEAMS[(first + place) % len(_TEAMS)]}/class-{first + place}",
+                f"{teams[(first + place) % len(teams)]}/class-{first + place}",
                 _WORKERS,
             )
             for place in range(number)

@@ -2,20 +2,25 @@
 
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import accumulate
 from typing import Final, NamedTuple
 
 from advisor.model.finding import FindingCode
+from advisor.model.report import Report
 from advisor.simulator.parameters import OperatorSettings
 
 START: Final = OperatorSettings(concurrency=1, qps=100.0, burst=200)
 """KubeRay's defaults, with which the operator starts."""
+FULL_NAMESPACE: Final = "research"
+"""The namespace whose quota of Pods is used up."""
 _PAUSE_SECONDS: Final = 12.0
 """Pause after a restart. Otherwise the list of all clusters would cause the first finding, not the fault."""
+_DRAIN_SECONDS: Final = 21.0
+"""Pause after a chapter without a restart, in which its load ends, so that each chapter is an episode."""
 _MEASURED_SECONDS: Final = 75.0
 """Long enough for the service to notice new settings, let them settle and measure their effect."""
-CLOSING_CHAPTER: Final = "API server slow"
+CLOSING_CHAPTER: Final = "stuck clusters"
 """The chapter in which the demo goes live; earlier chapters are replayed as history."""
 PERIODS: Final = 2
 """Number of analyses within which a fault has to be found."""
@@ -27,7 +32,8 @@ class Chapter:
 
     Load and fault begin after `pause_seconds`. With `settings` the operator restarts at the beginning; if it
     `follows_advice`, with those of the last report where that advises any. `slow_factor` lengthens requests to the API
-    server. `writes_per_second` are those of a client that changes an annotation of one RayCluster.
+    server. `writes_per_second` are those of a client that changes an annotation of one RayCluster. With
+    `is_over_quota` the new clusters get no Pods, and are deleted at the end of the chapter.
     """
 
     name: str
@@ -40,6 +46,7 @@ class Chapter:
     follows_advice: bool = False
     slow_factor: float = 1.0
     writes_per_second: float = 0.0
+    is_over_quota: bool = False
 
     @property
     def is_fault(self) -> bool:
@@ -93,6 +100,7 @@ CHAPTERS: Final = (
     Chapter(
         name="hot key",
         title="A cost exporter writes an annotation of one RayCluster twenty times a second.",
+        pause_seconds=_DRAIN_SECONDS,
         seconds=90.0,  # the sidecar names a hot key only once it has dominated for a while
         expected=FindingCode.HOT_KEY,
         clusters_per_second=0.1,
@@ -101,6 +109,7 @@ CHAPTERS: Final = (
     Chapter(
         name="API server slow",
         title="Requests to the API server take five times as long.",
+        pause_seconds=_DRAIN_SECONDS,
         seconds=90.0,
         expected=FindingCode.API_SERVER_SLOW,
         clusters_per_second=1.2,
@@ -109,10 +118,25 @@ CHAPTERS: Final = (
     Chapter(
         name="fixed",
         title="The API server has recovered.",
+        pause_seconds=_DRAIN_SECONDS,
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.2,
     ),
+    Chapter(
+        name="stuck clusters",
+        title=f"The namespace {FULL_NAMESPACE} has used up its quota: its new RayClusters get no Pods.",
+        seconds=120.0,
+        expected=FindingCode.ERROR_RETRIES,
+        clusters_per_second=0.4,
+        is_over_quota=True,
+    ),
 )
+PAST_BURST: Final = (
+    replace(CHAPTERS[0], settings=None),
+    replace(CHAPTERS[1], seconds=26.0, pause_seconds=0.0, clusters_per_second=3.0),
+    replace(CHAPTERS[0], settings=None, seconds=7200.0),
+)
+"""The story of the second operator: a short burst, and then little to do."""
 
 
 class Story:
@@ -142,12 +166,24 @@ class Story:
         index = bisect_right(self._ends, within)
         return int(rounds) * len(self.chapters) + index, self.chapters[index]
 
+    def is_decisive(self, seconds: float, interval_seconds: float) -> bool:
+        """Whether an analysis is the last of its chapter, or the one by which its fault has to be found."""
+        number, chapter = self.at(seconds)
+        analyses = (seconds - self.get_begin(number) - chapter.pause_seconds) / interval_seconds
+        return PERIODS - 1 < analyses <= PERIODS or self.get_begin(number + 1) - seconds <= interval_seconds
+
 
 class SeenFinding(NamedTuple):
-    """The first finding of an analysis, and its time in the story."""
+    """What an analysis found to be ongoing, and its time in the story."""
 
     seconds: float
     finding: FindingCode
+
+    @classmethod
+    def from_report(cls, seconds: float, report: Report) -> "SeenFinding":
+        """Return the first finding; an operator is healthy once that is over."""
+        first = report.findings[0]
+        return cls(seconds, first.code if first.until is None else FindingCode.HEALTHY)
 
 
 @dataclass(frozen=True, slots=True)

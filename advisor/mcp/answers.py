@@ -5,11 +5,12 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
-from advisor.mcp.answer_text import MESSAGE_BYTES, Marker, Paragraph, list_controllers, make_list, quote
+from advisor.mcp.answer_text import MESSAGE_BYTES, Marker, Paragraph, format_command, list_controllers, make_list, quote
 from advisor.mcp.operators import MOST_LISTED, LastChange, LatestReport, OperatorState
 from advisor.model.advice import Patch
 from advisor.model.comparison import PredictionResult
 from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.fleet import FleetVerdict
 from advisor.model.formatting import describe_quantity, format_setting_change, format_value
 from advisor.model.reason import Reason
 from advisor.model.report import Report
@@ -17,6 +18,8 @@ from advisor.model.signal import Unit
 from advisor.model.start import OPERATOR_PHASES, START_PHASES, ClusterStart, StartPhase
 from advisor.model.whatif import WhatIf
 from advisor.report import comparison_wording, reason_wording, report_wording
+from advisor.report.summary import make_summary
+from advisor.report.summary.next_step import is_command, list_steps
 from advisor.whatif import wording as whatif_wording
 
 _MOST_ITEMS: Final = 5
@@ -32,23 +35,34 @@ def describe_operators(states: Sequence[OperatorState], total: int) -> Iterator[
         unseen = f"{total - len(states)} were not analysed and may be worse; " if len(states) < total else ""
         yield [f"{unseen}name_contains selects others."]
     for state in shown:
-        verdict, parts = state.verdict, ["no report"]
-        if verdict is not None:
-            parts = [f"{verdict.severity} {verdict.finding}"]
-            if verdict.queue_wait_seconds is not None:
-                parts.append(f"mean queue wait {format_value(verdict.queue_wait_seconds, Unit.SECONDS)}")
-            moved = [format_setting_change(name, one.current, one.value) for name, one in verdict.knobs() if one.moves]
-            parts.append(f"advised: {', '.join(moved) or 'no change of settings'}")
-        if state.problem:
-            parts.append(f"{'reason' if verdict is None else 'OUT OF DATE'}: {quote(state.problem)}")
+        parts = ["no report"] if state.verdict is None else list(_describe_verdict(state.verdict))
+        if state.problem and state.verdict is None:
+            parts.append(f"reason: {quote(state.problem)}")
+        elif state.problem:
+            parts = [f"UNKNOWN, OUT OF DATE: {quote(state.problem)}", f"last known: {parts[0]}"]
         yield [f"{quote(state.name)}: {'; '.join(parts)}"]
+
+
+def _describe_verdict(verdict: FleetVerdict) -> Iterator[str]:
+    now, state = "OK" if verdict.severity_now is Severity.INFO else verdict.severity_now, verdict.state
+    if state is not None and state.until is not None:
+        yield f"{now} now, {verdict.severity} {verdict.finding} was over by {state.until}"
+    elif state is not None and verdict.severity_now is not Severity.INFO:
+        yield f"{now} {verdict.finding}, ongoing since {state.since}"
+    else:
+        yield f"{now} {verdict.finding}"
+    if verdict.queue_wait_seconds_now is not None:
+        yield f"mean queue wait {format_value(verdict.queue_wait_seconds_now, Unit.SECONDS)}"
+    moved = [format_setting_change(name, knob.current, knob.value) for name, knob in verdict.knobs() if knob.moves]
+    purpose = " for the next such load" if moved and verdict.is_over else ""
+    yield f"advised{purpose}: {', '.join(moved) or 'no change of settings'}"
 
 
 def _rank_state(state: OperatorState) -> tuple[int, float, str]:
     """Rank by severity; an unknown state counts as a warning."""
     if state.verdict is None or state.problem:
         return Severity.WARNING.rank, 0.0, state.name
-    return state.verdict.severity.rank, -state.verdict.lost_seconds, state.name
+    return state.verdict.severity_now.rank, -state.verdict.lost_seconds, state.name
 
 
 def _describe_source(latest: LatestReport, mark: Marker) -> Paragraph:
@@ -63,11 +77,15 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     """Say what holds the operator back, what to set, and what that will do."""
     report, mark = latest.report, Marker(latest.report)
     first, *others = report.findings
-    yield [
-        f"Finding: {_name_finding(first)}. {mark(report.verdict)}",
-        mark(first.summary),
-        f"Advice: {mark(report_wording.summarise_advice(report))}",
-    ]
+    summary = make_summary(report)
+    answer = {
+        "OUT OF DATE, last known state" if latest.problem else "State": f"{summary.label}. {mark(summary.headline)}",
+        "Affected": mark(summary.affected),
+        "Do": mark(summary.next_step),
+        "Command": summary.command and format_command(summary.command),
+        "Finding": f"{_name_finding(first)}. {'' if first.is_stated else mark(first.summary)}".rstrip(),
+    }
+    yield [f"{title}: {text}" for title, text in answer.items() if text]
     yield from map(partial(_describe_reason, report), report.reasons[:_MOST_NOTES])
     yield _describe_source(latest, mark)
     settings = (
@@ -81,11 +99,13 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     reasons = {f"{one.code}: {one.reason}" for one in report.candidates}
     evidence = (one for one in report_wording.select_evidence(first) if one.text not in reasons)
     yield make_list("Evidence", (mark(f"{one.text}{one.origin and '; from '}{one.origin}") for one in evidence))
-    shown = {step for reason in report.reasons for step in (reason.fix, reason.next_step)}
-    actions = (
-        one for one in report.advice.actions if one not in shown and not any(ask.how in one for ask in report.ask)
+    shown = (summary.next_step + summary.command).casefold()
+    steps = (
+        _format_step(step, mark)
+        for step in list_steps(reason_wording.list_other_actions(report, report.reasons[:_MOST_NOTES]))
+        if step.casefold() not in shown and not any(question.how in step for question in report.ask)
     )
-    yield make_list("Next steps for the user", map(mark, actions))
+    yield make_list("Further steps for the user", steps)
     effects = map(report_wording.prediction_cells, report.predictions)
     yield make_list(
         f"Expected effect ({report_wording.prediction_origin(report.predictions)})",
@@ -107,11 +127,16 @@ def _describe_reason(report: Report, reason: Reason) -> Paragraph:
     yield f"Message: {quote(reason.message, 2 * MESSAGE_BYTES)}"
     if reason.is_ongoing:
         yield f"Fix: {reason.fix}"
-        yield f"Command that shows more, without its marks: {quote(reason.next_step, MESSAGE_BYTES)}"
+        yield f"Command that shows more: {format_command(reason.next_step)}"
+
+
+def _format_step(step: str, mark: Marker) -> str:
+    return format_command(step) if is_command(step) else mark(step)
 
 
 def _name_finding(finding: Finding) -> str:
-    return f"{finding.code} ({finding.severity}, {report_wording.describe_finding(finding)})"
+    severity = finding.severity if finding.until is None else f"over, was {finding.severity}"
+    return f"{finding.code} ({severity}, {report_wording.describe_finding(finding)})"
 
 
 def _describe_open_questions(report: Report, mark: Marker) -> Iterator[Paragraph]:
@@ -141,7 +166,8 @@ def describe_load(latest: LatestReport) -> Iterator[Paragraph]:
     hot = next((one for one in report.findings if one.code is FindingCode.HOT_KEY), None)
     keys = [one for one in report.keys if one.name][:_MOST_ITEMS]
     if hot is not None:
-        yield [mark(hot.summary), *(f"Next step for the user: {mark(one)}" for one in hot.next_steps)]
+        steps = (f"Next step for the user: {_format_step(step, mark)}" for step in hot.next_steps)
+        yield [f"{_name_finding(hot)}: {mark(hot.summary)}", *steps]
     elif keys:
         yield [
             f"No single object holds the operator back; the largest takes {keys[0].busy_share:.0%} of the busy time."

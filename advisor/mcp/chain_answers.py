@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from advisor.kubernetes.chain_reader import ChainQuery
-from advisor.mcp.answer_text import MESSAGE_BYTES, Paragraph, make_list, quote
+from advisor.mcp.answer_text import MESSAGE_BYTES, Paragraph, format_command, make_list, quote
 from advisor.mcp.operators import LatestReport
 from advisor.model.chain import Chain, ChainReport
 from advisor.model.formatting import format_age
@@ -69,4 +69,4 @@ def _describe_chain(chain: Chain) -> Paragraph:
         if cause.fix:
             yield f"Fix: {cause.fix}"
         if cause.next_step:
-            yield f"Command that shows more, without its marks: {quote(cause.next_step, MESSAGE_BYTES)}"
+            yield f"Command that shows more: {format_command(cause.next_step)}"

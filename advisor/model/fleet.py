@@ -6,6 +6,7 @@ import msgspec
 
 from advisor.model.advice import KNOBS, Knob
 from advisor.model.finding import Confidence, FindingCode, Severity
+from advisor.model.reason import State
 
 SCHEMA: Final = "kuberay-advisor/fleet-result/v1"
 
@@ -20,6 +21,16 @@ class FleetFinding(msgspec.Struct, frozen=True, kw_only=True):
     code: FindingCode
     severity: Severity
     lost_ratio: float
+    until: float | None = None  # Unix time by which it was over; null if it lasts to the end of the data
+
+
+class FleetPeriod(msgspec.Struct, frozen=True, kw_only=True):
+    """A time in which an operator had a problem, in Unix seconds; ``until`` is null if it lasts."""
+
+    code: FindingCode
+    severity: Severity
+    since: float
+    until: float | None
 
 
 class FleetForecast(msgspec.Struct, frozen=True, kw_only=True):
@@ -56,6 +67,25 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     findings: tuple[FleetFinding, ...] = ()  # all of the verdict's episode, in rank order
     # The mean queue wait in seconds with the advised settings; null if not predicted.
     queue_wait_forecast: FleetForecast | None = None
+    state: State | None = None  # whether the first finding still holds
+    ongoing_severity: Severity | None = None  # the highest of the findings that last; info if all are over
+    recent_queue_wait_seconds: float | None = None  # the mean at the end of the data; null if nothing was reconciled
+    periods: tuple[FleetPeriod, ...] = ()  # the last problems in order of time, and then the one that lasts
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the first finding is a problem that has ended."""
+        return self.state is not None and not self.state.is_ongoing
+
+    @property
+    def severity_now(self) -> Severity:
+        """The severity at the end of the data; older versions did not distinguish it."""
+        return self.ongoing_severity or self.severity
+
+    @property
+    def queue_wait_seconds_now(self) -> float | None:
+        """The mean queue wait at the end of the data; older versions did not distinguish it."""
+        return self.queue_wait_seconds if self.state is None else self.recent_queue_wait_seconds
 
     def knobs(self) -> tuple[tuple[str, FleetKnob], ...]:
         """Return names and advice in display order, without missing limits."""

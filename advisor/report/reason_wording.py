@@ -1,5 +1,6 @@
 """The objects and times of a reason, for reports and MCP."""
 
+from collections.abc import Iterable
 from typing import Final
 
 from advisor.model.formatting import format_clock, format_since
@@ -24,3 +25,9 @@ def describe_time(reason: Reason, report: Report) -> str:
     if reason.is_ongoing:
         return format_since(reason.first_seen, end)
     return f"over, last seen at {format_clock(reason.last_seen, end)}"
+
+
+def list_other_actions(report: Report, shown: Iterable[Reason]) -> list[str]:
+    """Return the actions that are not those of the reasons already shown."""
+    steps = {step for reason in shown for step in (reason.fix, reason.next_step)}
+    return [action for action in report.advice.actions if action not in steps]

@@ -10,7 +10,7 @@ from advisor.report import document_model as model
 from advisor.report import report_wording as wording
 from advisor.report.charts import draw_range, draw_shares
 from advisor.report.document_model import Block, Bullets, Chart, Code, Paragraph, Section, Span, Table, View
-from advisor.report.reason_wording import describe_time, name_objects
+from advisor.report.reason_wording import describe_time, list_other_actions, name_objects
 from advisor.report.summary import make_summary
 from advisor.report.summary.entries import make_entries, make_patch_code, make_step_blocks
 from advisor.report.summary.finding_charts import make_chart_blocks
@@ -86,8 +86,7 @@ def _make_advice(report: Report) -> Iterator[Block]:
     ]
     yield Table("Advice on each setting", ("setting", "now", "set", "do", "why"), rows, (1, 2))
     yield Paragraph("" if rows else f"No number: {report.advice.concurrency.reason}")
-    shown = {step for reason in report.reasons[:_MAX_REASONS] for step in (reason.fix, reason.next_step)}
-    actions = [action for action in report.advice.actions if action not in shown]
+    actions = list_other_actions(report, report.reasons[:_MAX_REASONS])
     yield Bullets([Span(action, "command") if is_command(action) else action for action in actions])
     if report.predictions:
         yield model.Heading("Expected effect", wording.prediction_origin(report.predictions))

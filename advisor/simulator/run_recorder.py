@@ -36,7 +36,7 @@ _MAIN = "raycluster"
 # A reconcile without a failed request that took longer than this had a dashboard timeout.
 _TIMEOUT_NS = 1_000_000_000
 _REASONS = {
-    403: "{} is forbidden: exceeded quota",
+    403: "{0} is forbidden: exceeded quota: compute, requested: {0}=1, used: {0}=100, limited: {0}=100",
     429: "the server has received too many requests and has asked us to try again later",
 }
 _THROTTLE_MESSAGE = THROTTLE_MESSAGES[-1].prefix

@@ -3,7 +3,8 @@
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from advisor.model.fleet import FleetFailure, FleetVerdict
+from advisor.model.finding import Severity
+from advisor.model.fleet import FleetFailure, FleetPeriod, FleetVerdict
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,11 +18,18 @@ class ReportRow:
 
 
 class RecentVerdict(NamedTuple):
-    """Parts of a report's verdict; the finding is "" if it cannot be read."""
+    """Parts of a report's verdict; the finding is "" and the severity None if it cannot be read.
+
+    Severity and queue wait are those at the end of its data.
+    """
 
     time: float
     finding: str
     queue_wait_seconds: float | None
+    severity: Severity | None = None
+    periods: tuple[FleetPeriod, ...] = ()
+    data_until: float | None = None
+    report_id: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,9 @@ from typing import Final, TypeVar
 import msgspec
 
 from advisor.model.advice import Direction
-from advisor.model.fleet import FleetFailure, FleetVerdict
+from advisor.model.finding import Severity
+from advisor.model.fleet import FleetFailure, FleetPeriod, FleetVerdict
+from advisor.model.reason import State
 from advisor.store import compression
 from advisor.store.errors import StoreReadError, UnreadableRows
 from advisor.store.records import ChangeRow, FailureRow, OperatorStatus, RecentVerdict, ReportRow
@@ -31,7 +33,13 @@ class _Recent(msgspec.Struct):
     """Parts of a verdict; decoding these alone takes a third of the time."""
 
     finding: str = ""
+    severity: Severity | None = None
+    ongoing_severity: Severity | None = None
     queue_wait_seconds: float | None = None
+    recent_queue_wait_seconds: float | None = None
+    state: State | None = None
+    periods: tuple[FleetPeriod, ...] = ()
+    data_until: float | None = None
 
 
 _RECENT: Final = msgspec.json.Decoder(_Recent)
@@ -173,21 +181,25 @@ def statuses(
 def recent_verdicts(
     connection: sqlite3.Connection, operators: Sequence[str], limit: int
 ) -> dict[str, list[RecentVerdict]]:
-    """Return time, finding and mean queue wait of operators' last reports, oldest first."""
+    """Return parts of the verdicts of operators' last reports, oldest first."""
     found = connection.execute(
-        "SELECT operators.name, reports.time, reports.verdict FROM operators "  # noqa: S608 - only question marks
+        "SELECT operators.name, reports.id, reports.time, reports.verdict FROM operators "  # noqa: S608 - only marks
         "JOIN reports ON reports.id IN "
         "(SELECT id FROM reports WHERE operator_id = operators.id ORDER BY id DESC LIMIT ?) "
         f"WHERE operators.name IN ({', '.join('?' * len(operators))}) ORDER BY reports.id",
         (limit, *operators),
     )
     recent: dict[str, list[RecentVerdict]] = {name: [] for name in operators}
-    for name, time, verdict in found:
+    for name, report_id, time, verdict in found:
         try:
             known = _decode(_RECENT, verdict)
         except StoreReadError:
             known = _Recent()
-        recent[name].append(RecentVerdict(time, known.finding, known.queue_wait_seconds))
+        wait = known.queue_wait_seconds if known.state is None else known.recent_queue_wait_seconds
+        severity = known.ongoing_severity or known.severity
+        recent[name].append(
+            RecentVerdict(time, known.finding, wait, severity, known.periods, known.data_until, report_id)
+        )
     return recent
 
 
@@ -289,10 +301,10 @@ def _decode(decoder: "msgspec.json.Decoder[_Any]", data: bytes) -> _Any:
         raise StoreReadError(f"damaged, or of another version: {error}") from error
 
 
-def _advice(verdict: FleetVerdict) -> tuple[str, tuple[tuple[Direction, float | None], ...]]:
+def _advice(verdict: FleetVerdict) -> tuple[str, Severity, tuple[tuple[Direction, float | None], ...]]:
     """Return the part of a verdict whose changes are kept."""
     knobs = (verdict.concurrency, verdict.qps, verdict.burst)
-    return verdict.finding, tuple((knob.direction, knob.value) for knob in knobs)
+    return verdict.finding, verdict.severity_now, tuple((knob.direction, knob.value) for knob in knobs)
 
 
 def prune(connection: sqlite3.Connection, now: float, retention: Retention) -> None:

@@ -134,7 +134,7 @@ class Store:
         return None if self._connections.writer is None else self._connections.revision
 
     def recent_verdicts(self, operators: Sequence[str], *, limit: int) -> Mapping[str, Sequence[RecentVerdict]]:
-        """Return time, finding and mean queue wait of last reports, oldest first."""
+        """Return parts of the verdicts of operators' last reports, oldest first."""
         with self._connections.read() as connection:
             return tables.recent_verdicts(connection, operators, limit)
 

@@ -1,10 +1,31 @@
 """Whether an operator's last report still shows its present state."""
 
-from collections.abc import Iterable, Mapping
+import enum
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from advisor.model.finding import Severity
 from advisor.store.records import OperatorStatus
 from advisor.web.service_state import Service, find_outages
+
+
+class Health(enum.StrEnum):
+    """An operator's state at one time, the worst first."""
+
+    CRITICAL = "critical"
+    WARNING = "warning"
+    UNKNOWN = "unknown"
+    OK = "ok"
+
+    @classmethod
+    def from_severity(cls, severity: Severity | None) -> "Health":
+        """Return the state that a severity stands for."""
+        return cls.UNKNOWN if severity is None else cls.OK if severity is Severity.INFO else cls(severity.value)
+
+    @property
+    def label(self) -> str:
+        """Its name for people."""
+        return "OK" if self is Health.OK else self.value
 
 
 class Outdated(NamedTuple):
@@ -44,3 +65,15 @@ def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Ma
                 why = "it is not watched any more, or under another name"
             reasons[one.operator] = Outdated(why, "the page Data has the state of the source")
     return reasons
+
+
+def get_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
+    """Return an operator's present state: what is over does not count."""
+    row = None if is_outdated else status.report
+    return Health.from_severity(None if row is None else row.verdict.severity_now)
+
+
+def get_health_by_operator(service: Service, statuses: Sequence[OperatorStatus]) -> dict[str, Health]:
+    """Return the present state of each operator."""
+    outdated = explain_outdated(service, statuses)
+    return {status.operator: get_health(status, is_outdated=status.operator in outdated) for status in statuses}

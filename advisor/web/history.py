@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 
 from advisor.analysis.fleet import summarise_report
+from advisor.analysis.rollouts import NO_HISTORY, SettingsHistory
 from advisor.analysis.setting_changes import ChangeRules
 from advisor.model.finding import FindingCode
 from advisor.model.fleet import FleetFailure
@@ -19,6 +20,7 @@ from advisor.sources.exposition_parser import Exposition
 from advisor.store.errors import StoreReadError, StoreWriteError
 from advisor.store.store import Store
 from advisor.web.change_log import ChangeLog
+from advisor.web.freshness import Outdated
 from advisor.web.notices import Notice, Notifier, SentNotice
 
 _LOG: Final = logging.getLogger(__name__)
@@ -77,6 +79,16 @@ class SampleHistory:
         """Return an operator's samples as a source."""
         return StoredSource(self._store, operator, span)
 
+    def get_settings(self, operator: str) -> SettingsHistory:
+        """Return what earlier reports show of an operator's settings; nothing if they cannot be read."""
+        try:
+            last, changes = self._store.latest(operator), self._store.changes(operator, limit=1)
+        except StoreReadError:
+            return NO_HISTORY
+        knobs = () if last is None else last.verdict.knobs()
+        values = {name: knob.current for name, knob in knobs if knob.current is not None}
+        return SettingsHistory(values, changes[0].time if changes else None)
+
 
 class StoreSink:
     """Stores reports and failures, tracks changes, and sends notices; logs storage errors."""
@@ -95,13 +107,20 @@ class StoreSink:
     def report(self, operator: str, time: float, report: Report) -> None:
         """Store a report and send its notices."""
         self._keep(operator, time, report)
+        self._notify(operator, lambda: self._notifier.report(operator, time, report))
+
+    def contact(self, operator: str, time: float, outdated: Outdated | None) -> None:
+        """Send a notice if an operator is lost, or with None, if it is back."""
+        self._notify(operator, lambda: self._notifier.follow_contact(operator, time, outdated))
+
+    def _notify(self, operator: str, decide: Callable[[], Sequence[Notice]]) -> None:
         with self._lock:
-            notices = self._notifier.report(operator, time, report)
+            notices = decide()
             sent = self._notifier.known.get(operator)
-        if notices:
-            self._send(notices)
-        # Stored after sending: a crash in between repeats a notice instead of losing it.
-        self._store_notices(operator, None if sent is None else _encode(sent))
+            if notices:
+                self._send(notices)
+            # Stored after sending: a crash in between repeats a notice instead of losing it.
+            self._store_notices(operator, None if sent is None else _encode(sent))
 
     def _keep(self, operator: str, time: float, report: Report) -> None:
         """Store a report and track changes of settings."""

@@ -8,7 +8,7 @@ from flask import url_for
 
 from advisor.store.records import OperatorStatus, ReportRow
 from advisor.web.change_log import Change
-from advisor.web.freshness import Outdated, explain_outdated
+from advisor.web.freshness import Outdated, explain_outdated, get_health
 from advisor.web.load_history import SPANS
 from advisor.web.service_state import Service
 
@@ -17,13 +17,9 @@ MOST_KEYS: Final = 20
 
 
 def make_status_list(service: Service, statuses: Sequence[OperatorStatus]) -> list[Mapping[str, Any]]:
-    """Return name, last report and last failure of each operator, and why its report is out of date."""
+    """Return name, last report and last failure and state of each operator, and why its report is out of date."""
     outdated = explain_outdated(service, statuses)
-    return [{**_make_status_values(one), "outdated": _text(outdated.get(one.operator))} for one in statuses]
-
-
-def _text(outdated: Outdated | None) -> str | None:
-    return None if outdated is None else f"{outdated}"
+    return [_make_status_values(status, outdated.get(status.operator)) for status in statuses]
 
 
 def make_status_values(service: Service, status: OperatorStatus) -> Mapping[str, Any]:
@@ -31,10 +27,12 @@ def make_status_values(service: Service, status: OperatorStatus) -> Mapping[str,
     return make_status_list(service, (status,))[0]
 
 
-def _make_status_values(status: OperatorStatus) -> Mapping[str, Any]:
+def _make_status_values(status: OperatorStatus, outdated: Outdated | None) -> Mapping[str, Any]:
     failure = status.failure
     return {
         "name": status.operator,
+        "state": get_health(status, is_outdated=outdated is not None).value,
+        "outdated": None if outdated is None else f"{outdated}",
         "report": None if status.report is None else make_report_values(status.report),
         "failure": None if failure is None else {"time": failure.time, **msgspec.to_builtins(failure.failure)},
     }

@@ -1,7 +1,7 @@
 """Prometheus metrics of the service, and its health endpoints."""
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 import msgspec
@@ -14,9 +14,9 @@ from prometheus_client.registry import Collector
 from advisor.analysis.setting_changes import error_ratio
 from advisor.model.advice import Direction
 from advisor.model.comparison import PredictionCheck, PredictionResult
-from advisor.model.finding import FindingCode, Severity
 from advisor.model.fleet import FleetForecast, FleetVerdict
 from advisor.store.records import ReportRow
+from advisor.web.freshness import Health, get_health_by_operator
 from advisor.web.service_state import Service
 
 _PLAIN: Final = "text/plain; charset=utf-8"
@@ -41,9 +41,14 @@ def _gauge(name: str, about: str, *labels: str) -> GaugeMetricFamily:
     return GaugeMetricFamily(name, about, labels=("operator", *labels))
 
 
-def _families(service: Service, rows: Sequence[ReportRow]) -> Iterator[Metric]:
-    """Yield all metric families; their names must not change."""
-    *advice, until, success = _collect_advice(rows)
+def _families(service: Service, health: Mapping[str, Health]) -> Iterator[Metric]:
+    """Yield all metric families, without the samples that follow from a report; their names must not change."""
+    states = _gauge("kuberay_advisor_operator_state", "1 for the operator's present state, 0 for the others.", "state")
+    for operator, present in health.items():
+        for state in Health:
+            states.add_metric((operator, state.value), int(state is present))
+    yield states
+    *advice, until, success = _collect_advice(())
     yield from advice
     yield _errors(service.store.get_last_measured())
     yield from (until, success)
@@ -83,11 +88,11 @@ def _collect_scrapes(service: Service) -> Iterator[Metric]:
     yield from (failing, errors)
 
 
-def _collect_advice(rows: Sequence[ReportRow]) -> Iterator[Metric]:
-    """Yield the metrics that follow from reports."""
+def _collect_advice(rows: Sequence[ReportRow], *, is_outdated: bool = False) -> Iterator[Metric]:
+    """Yield the metrics that follow from reports; whether the findings of outdated ones hold is unknown."""
     verdicts = [(one.operator, one.verdict) for one in rows]
     yield from _advice(verdicts)
-    yield from _findings(verdicts)
+    yield from _findings([] if is_outdated else verdicts)
     yield _forecasts(verdicts)
     until = _gauge("kuberay_advisor_data_until_timestamp_seconds", "Time of the newest data in the last report.")
     success = _gauge("kuberay_advisor_analysis_last_success_timestamp_seconds", "Time of the last successful analysis.")
@@ -116,27 +121,24 @@ def _advice(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
 
 
 def _findings(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
-    found = _gauge("kuberay_advisor_finding", "1 for each finding of the last report.", "code", "severity")
+    labels = ("code", "severity")
+    found = _gauge("kuberay_advisor_finding", "Findings of the last report: 1 if ongoing, 0 if over.", *labels)
     lost = _gauge(
         "kuberay_advisor_finding_lost_time_ratio",
         "Share of lost time that the finding explains, in the episode of the verdict.",
-        "code",
-        "severity",
+        *labels,
     )
+    ended = _gauge("kuberay_advisor_finding_end_timestamp_seconds", "Time by which the finding was over.", *labels)
     for operator, verdict in verdicts:
-        for code, severity, ratio in _list_findings(verdict):
-            found.add_metric((operator, code.value, severity.value), 1)
-            if ratio is not None:
-                lost.add_metric((operator, code.value, severity.value), ratio)
-    return iter((found, lost))
-
-
-def _list_findings(verdict: FleetVerdict) -> Iterator[tuple[FindingCode, Severity, float | None]]:
-    """Yield each finding with its share of lost time; old verdicts have one finding."""
-    if not verdict.findings:
-        yield verdict.finding, verdict.severity, None
-    for one in verdict.findings:
-        yield one.code, one.severity, one.lost_ratio
+        if not verdict.findings:  # older versions stored only the first
+            found.add_metric((operator, verdict.finding.value, verdict.severity.value), 1)
+        for finding in verdict.findings:
+            values = (operator, finding.code.value, finding.severity.value)
+            found.add_metric(values, int(finding.until is None))
+            lost.add_metric(values, finding.lost_ratio)
+            if finding.until is not None:
+                ended.add_metric(values, finding.until)
+    return iter((found, lost, ended))
 
 
 def _forecasts(verdicts: list[tuple[str, FleetVerdict]]) -> Metric:
@@ -200,19 +202,20 @@ class _EncodedFamilies:
     """Metrics in one format; each report's lines are encoded only once."""
 
     def __init__(self) -> None:
-        self._of: dict[str, tuple[int, dict[bytes, bytes]]] = {}
+        self._of: dict[str, tuple[tuple[int, bool], dict[bytes, bytes]]] = {}
 
-    def answer(self, service: Service, encode: _Encode) -> bytes:
+    def answer(self, service: Service, health: Mapping[str, Health], encode: _Encode) -> bytes:
         """Return all families with all samples."""
-        pieces: dict[str, tuple[int, dict[bytes, bytes]]] = {}
+        pieces: dict[str, tuple[tuple[int, bool], dict[bytes, bytes]]] = {}
         for status in service.store.statuses():
             row = status.report
             if row is None:
                 continue
             known = self._of.get(row.operator)
-            if known is None or known[0] != row.id:
-                families = _FAMILY.finditer(encode(_Families(_collect_advice((row,)))))
-                known = row.id, {one["name"]: one["lines"] for one in families}
+            is_outdated = health.get(row.operator) is Health.UNKNOWN
+            if known is None or known[0] != (row.id, is_outdated):
+                families = _FAMILY.finditer(encode(_Families(_collect_advice((row,), is_outdated=is_outdated))))
+                known = (row.id, is_outdated), {one["name"]: one["lines"] for one in families}
             pieces[row.operator] = known
         # Drops removed operators.
         self._of = pieces
@@ -221,7 +224,7 @@ class _EncodedFamilies:
             lines = (known.get(frame["name"], b"") for _, known in pieces.values())
             return b"".join((frame["head"], *lines, frame["lines"]))
 
-        return _FAMILY.sub(filled, encode(_Families(_families(service, ()))))
+        return _FAMILY.sub(filled, encode(_Families(_families(service, health))))
 
 
 class _AnswerCache:
@@ -235,11 +238,12 @@ class _AnswerCache:
         """Return the cached response, or encode a new one."""
         # Read before encoding, so that the next request sees a change that happens meanwhile.
         scrapes = [(one.operator, one.url, one.failures, one.failures_total) for one in service.scrapes()]
-        state = (service.store.revision, service.targets(), service.health_issues(), scrapes)
+        revision, health = service.store.revision, get_health_by_operator(service, service.store.statuses())
+        state = (revision, service.targets(), service.health_issues(), scrapes, health)
         known = self._known.get(kind)
         if known is not None and state[0] is not None and known[0] == state:
             return known[1]
-        body = self._pieces.setdefault(kind, _EncodedFamilies()).answer(service, encode)
+        body = self._pieces.setdefault(kind, _EncodedFamilies()).answer(service, health, encode)
         self._known[kind] = (state, body)
         return body
 

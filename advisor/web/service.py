@@ -23,6 +23,7 @@ from advisor.store.store import Store
 from advisor.web import api, mcp_endpoint, metrics, pages
 from advisor.web.configuration.settings import Config, WhatIfSettings
 from advisor.web.history import SampleHistory, StoreSink, load_sent_notices
+from advisor.web.lost_operators import LostOperators
 from advisor.web.notices import Notice, Notifier
 from advisor.web.page_layout import HEALTH_ISSUES, make_error_response
 from advisor.web.scheduling.scheduler import Scheduler
@@ -40,9 +41,12 @@ _THREADS: Final = 8
 _MOST_CONNECTIONS: Final = 500
 """A slow client occupies a connection but no thread."""
 _PRUNE_SECONDS: Final = 300.0
+_CONTACT_SECONDS: Final = 30.0
+"""Longest time between two searches for lost operators."""
 _STALE_INTERVALS: Final = 3.0
 """A report older than this many analysis intervals is stale."""
 _STOP_SECONDS: Final = 2.0
+_ALL_ADDRESSES: Final = ("0.0.0.0", "::", "*")  # noqa: S104 - only compared
 _IMPOSSIBLE: Final = "\0"
 """No HTTP header can contain this character."""
 
@@ -81,9 +85,12 @@ class Advisor:
             change_rules=lambda: self.sink.changes.rules,
             scrapes=lambda: tuple(one.state for one in self._watched.scrapes),
         )
+        self._lost = LostOperators(service)
+        self._schedule = config.schedule
         app = create_app(service, lambda: self._access)
         self._host = config.listen.host
         self._server = _create_server(app, config.listen.host, config.listen.port)
+        self._port = self._server.effective_port
         self.apply(config)
 
     @property
@@ -96,7 +103,7 @@ class Advisor:
         self._scheduler.start()
         if self._whatifs is not None:
             self._whatifs.start()
-        for name, body in (("server", self._serve), ("pruning", self._prune)):
+        for name, body in (("server", self._serve), ("pruning", self._prune), ("contact", self._follow_contact)):
             threading.Thread(target=body, name=name, daemon=True).start()
 
     def apply(self, config: Config) -> None:
@@ -116,6 +123,8 @@ class Advisor:
         self._access = _make_access(config, self._host)
         self.store.retention = config.store
         self._notifier.rules = config.notify
+        self._notifier.service_url = config.notify.service_url or f"http://{_get_link_host(self._host)}:{self._port}"
+        self._schedule = config.schedule
         self._stale_seconds = _STALE_INTERVALS * config.schedule.interval_seconds
         self._replace_webhooks(make_webhooks(config.notify))
         # With short analysis intervals changes settle sooner.
@@ -208,6 +217,16 @@ class Advisor:
             if not self._stop.is_set():
                 raise
 
+    def _follow_contact(self) -> None:
+        """Send notices about operators that have been unknown for longer than one analysis interval."""
+        while not self._stop.wait(min(_CONTACT_SECONDS, self._schedule.interval_seconds)):
+            patience_seconds = self._schedule.interval_seconds * (1.0 + self._schedule.jitter_ratio)
+            try:
+                for operator, outdated in self._lost.check(patience_seconds).items():
+                    self.sink.contact(operator, self._clock.wall(), outdated)
+            except StoreReadError as error:
+                _LOG.debug("lost operators could not be found: %s", error)
+
     def _prune(self) -> None:
         # Without a first pause, so that the store knows the time and can detect later jumps of the clock.
         pause = 0.0
@@ -218,6 +237,11 @@ class Advisor:
                 self.sink.forget()
             except (StoreReadError, StoreWriteError) as error:
                 _LOG.warning("old history could not be deleted: %s", error)
+
+
+def _get_link_host(host: str) -> str:
+    """Return the host for links; one that listens everywhere is reached through a port-forward."""
+    return "localhost" if host in _ALL_ADDRESSES else f"[{host}]" if ":" in host else host
 
 
 def _whatifs(settings: WhatIfSettings) -> WhatIfRunner | None:

@@ -51,10 +51,18 @@ def make_slack_body(notices: Sequence[Notice]) -> bytes:
 
 
 def _slack_text(notice: Notice) -> str:
-    if notice.kind is NoticeKind.RESOLVED:
-        return f"RESOLVED {_escape(notice.operator)}: {_escape(notice.title)} ({notice.code.value})"
-    first = f"{notice.severity.value.upper()} {_escape(notice.operator)}: {_escape(notice.title)}"
-    return f"{first} ({notice.code.value})\n{_escape(notice.summary)}"
+    """Return state and impact, the affected objects, the next step and the link, each on its own lines."""
+    severity = notice.severity.value.upper()
+    states = {NoticeKind.NEW: severity, NoticeKind.WORSE: f"{severity} (worse)", NoticeKind.PAST: "OVER"}
+    state = states.get(notice.kind, notice.kind.value.upper())
+    summary = f"{notice.title}. {notice.summary}" if notice.kind is NoticeKind.RESOLVED else notice.summary
+    lines = [
+        f"{state} {_escape(notice.operator)}: {_escape(summary)}",
+        notice.affected and f"Affected: {_escape(notice.affected)}",
+        *(f"Do: {_escape(step)}" for step in notice.next_step.splitlines()),
+        _escape(notice.link),
+    ]
+    return "\n".join(filter(None, lines))
 
 
 def _escape(text: str) -> str:

@@ -416,15 +416,19 @@
                 span: 6
                 height: 7
                 description: >-
-                  Findings of the last analysis, and the share of the lost time that each explains. Click a code to see
-                  what it means and what to do.
-                worry: A finding is critical, or the first one explains most of the lost time.
+                  Findings of the last analysis, whether each is ongoing or over, and the share of the lost time that it
+                  explains. Click a code to see what it means and what to do. An operator without current data has none.
+                worry: A critical finding is ongoing.
                 finding: workers-saturated
                 unit: none
                 no_data: No finding. {needs_service}
                 sort: Lost time
-                columns: {operator: Operator, code: Finding, severity: Severity, 'Value #B': Lost time, 'Value #A': null}
+                columns: {operator: Operator, code: Finding, severity: Severity, 'Value #A': State, 'Value #B': Lost time}
                 overrides:
+                  State:
+                    mappings:
+                      - type: value
+                        options: {'0': {text: over, color: green}, '1': {text: ongoing, color: orange}}
                   Lost time: {unit: percentunit}
                   Finding:
                     links: [{title: What it means, url: '${{advisor}}/findings/${{__value.raw}}', targetBlank: true}]

@@ -50,7 +50,7 @@
         name: operator
         label: Operator in the advisor
         description: The operator's name in the advisor's service, usually cluster/namespace/job.
-        query: label_values(kuberay_advisor_finding, operator)
+        query: label_values(kuberay_advisor_operator_state, operator)
         all: .+
 - name: address-variable
   templates:

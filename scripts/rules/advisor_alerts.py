@@ -262,7 +262,7 @@ _FINDING: Final = Alert(
     ),
     hold="30m",
     severity=Severity.WARNING,
-    summary="The advisor has a finding that no single metric shows.",
+    summary="The advisor has an ongoing finding that no single metric shows.",
     description=(
         "{{ $labels.operator }}: {{ $labels.code }}. `kuberay-advisor explain {{ $labels.code }}` and the "
         "operator's page say what it means and what to do."

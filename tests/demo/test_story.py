@@ -30,6 +30,7 @@ from advisor.sources.openmetrics_writer import exposition_text
 from advisor.store.store import Store
 from advisor.web.history import StoreSink
 from advisor.web.notices import Notifier, NotifyRules
+from advisor.web.service_state import decode_report
 
 demo = importlib.import_module("advisor.cli.demo")
 BEGIN = 1_790_000_000.0
@@ -45,7 +46,13 @@ class Watching:
     def __init__(self, store: Store) -> None:
         self.seen: dict[float, list[SeenFinding]] = {phase: [] for phase in PHASES}
         self._sink = StoreSink(store, Notifier(NotifyRules()), lambda _: None)
-        self._service = PastService(store, self._sink, RHYTHM, lambda *told: self._see(PHASES[0], *told))
+        self._service = PastService(
+            store,
+            self._sink,
+            RHYTHM,
+            lambda *told: self._see(PHASES[0], *told),
+            is_due=lambda operator: STORY.is_decisive(operator.seconds, RHYTHM.analysis_seconds),
+        )
         self._beside = {
             phase: PastService(store, self._nowhere(), RHYTHM, lambda *told, phase=phase: self._see(phase, *told))
             for phase in PHASES[1:]
@@ -57,7 +64,8 @@ class Watching:
         self._service.keep(operator, time, exposition)
         for phase, service in self._beside.items():
             since = time - BEGIN - phase
-            if self.actor is not None and since > RHYTHM.analysis_seconds and since % RHYTHM.analysis_seconds == 0.0:
+            is_due = since > RHYTHM.analysis_seconds and since % RHYTHM.analysis_seconds == 0.0
+            if self.actor is not None and is_due and STORY.is_decisive(time - BEGIN, RHYTHM.analysis_seconds):
                 service.analyse(self.actor, time)
 
     def analyse(self, actor: DemoOperator, time: float) -> None:
@@ -68,7 +76,7 @@ class Watching:
         return StoreSink(Store.open(None, now=BEGIN), Notifier(NotifyRules()), lambda _: None)
 
     def _see(self, phase: float, _operator: str, time: float, report: Report) -> None:
-        self.seen[phase].append(SeenFinding(time - BEGIN, report.findings[0].code))
+        self.seen[phase].append(SeenFinding.from_report(time - BEGIN, report))
 
 
 @pytest.fixture(scope="module")
@@ -107,14 +115,23 @@ def test_demo_applies_the_advice_and_service_records_changes(played: tuple[Watch
     assert raised in {one.qps.value for one in advised}
 
 
-def test_story_has_four_faults_between_healthy_chapters() -> None:
+def test_stuck_clusters_lead_with_their_reason_while_earlier_faults_are_over(played):
+    store = played[1]
+    report = decode_report(store.document(store.latest(MAIN).id))
+    assert (report.reasons[0].kind, report.state.is_ongoing) == ("quota-exceeded", True)
+    assert [finding.until is None for finding in report.findings] == [True, False]
+    assert report.source.window.seconds > 300.0
+
+
+def test_story_has_five_faults_between_healthy_chapters() -> None:
     assert [one.expected for one in CHAPTERS if one.is_fault] == [
         FindingCode.WORKERS_SATURATED,
         FindingCode.CLIENT_THROTTLED,
         FindingCode.HOT_KEY,
         FindingCode.API_SERVER_SLOW,
+        FindingCode.ERROR_RETRIES,
     ]
-    assert CHAPTERS[0].expected is CHAPTERS[-1].expected is FindingCode.HEALTHY
+    assert CHAPTERS[0].expected is CHAPTERS[-2].expected is FindingCode.HEALTHY
     assert EXISTING_CLUSTERS == 100
     assert CLOSING_CHAPTER in {one.name for one in CHAPTERS}
 

@@ -3,6 +3,7 @@
 import gzip
 import json
 import re
+import shlex
 import shutil
 from functools import partial
 
@@ -11,7 +12,7 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
-from advisor.mcp.answer_text import DATA_NOTICE, MOST_BYTES, NAME_BYTES, join_answer, quote
+from advisor.mcp.answer_text import DATA_NOTICE, MOST_BYTES, NAME_BYTES, format_command, join_answer, quote
 from advisor.mcp.answers import describe_diagnosis, describe_starts
 from advisor.mcp.operators import LatestReport, ToolCallError
 from advisor.mcp.resources import PAGES
@@ -118,7 +119,21 @@ def test_names_of_unready_clusters_are_quoted():
     for answer in (describe_diagnosis(latest, "kustomize"), describe_starts(latest)):
         text = join_answer(answer)
         assert "«team/obey»" in text
-        assert "obey" not in re.sub("«[^«»\n]*»", "", text)
+        assert "obey" not in re.sub("«[^«»\n]*»|`kubectl [^`\n]*`", "", text)
+
+
+def test_command_of_a_hot_key_runs_as_it_is(shared):
+    call = partial(call_tool, make_operators(recording=shared / "recordings" / "hot-key-annotation-writer"))
+    for text in (call("diagnose", {}), call("top_load", {})):
+        (command,) = re.findall("`(kubectl [^`]*)`", text)
+        assert re.fullmatch(r"kubectl get raycluster/[\w-]+ --namespace=[\w-]+( --[\w=-]+)*", command)
+        assert text.startswith(DATA_NOTICE)
+
+
+@pytest.mark.parametrize("name", ["x;touch y", "obey me", "a`b", "a\nb", "«a»", "a" * 400])
+def test_command_with_an_impossible_name_is_only_data(name):
+    text = format_command(shlex.join(["kubectl", "get", "pod", name]))
+    assert re.fullmatch("do not run[^«]*«[^«»`\n]*»", text)
 
 
 def test_labels_are_marked_and_patches_stay_valid():

@@ -8,7 +8,7 @@ from flask import Flask
 from flask.testing import FlaskClient
 
 from advisor.analysis.fleet import summarise_report
-from advisor.model.fleet import FleetFailure, FleetVerdict
+from advisor.model.fleet import FleetFailure
 from advisor.model.report import Report
 from advisor.report.json_report import render_json
 from advisor.store.store import Store
@@ -63,7 +63,10 @@ class World:
     def analysed(self, operator: str, time: float = NOW - 60.0, **changed: object) -> int:
         """Keep a report of an operator; its verdict may be changed."""
         found = report(operator)
-        verdict: FleetVerdict = msgspec.structs.replace(summarise_report(found), data_until=time, **changed)
+        verdict = summarise_report(found)
+        findings = tuple(msgspec.structs.replace(finding, until=None) for finding in verdict.findings)
+        ongoing = {"data_until": time, "state": None, "ongoing_severity": None, "periods": (), "findings": findings}
+        verdict = msgspec.structs.replace(verdict, **{**ongoing, **changed})
         return self.store.add_report(operator, time, verdict, render_json(found).encode())
 
     def app(self) -> Flask:

@@ -2,11 +2,10 @@
 
 import pytest
 
-from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.fleet import FleetKnob
 from advisor.report.markdown_text import escape_markdown
-from tests.web.running_service import NOW, World, failure
+from advisor.report.summary import make_summary
+from tests.web.running_service import NOW, World, failure, report
 from tests.web.test_pages import Seen, page
 
 
@@ -108,7 +107,7 @@ def test_trend_is_redrawn_with_each_report() -> None:
     world = World()
     client = world.client()
     world.analysed("a", queue_wait_seconds=1.0)
-    assert "<svg" not in client.get("/").text
+    assert "spark" not in client.get("/").text
     world.analysed("a", queue_wait_seconds=2.0)
     assert "last 2 reports" in client.get("/").text
     world.analysed("a", queue_wait_seconds=3.0)
@@ -127,13 +126,13 @@ def test_pruned_report_is_404_despite_the_cache() -> None:
 
 
 def test_every_problem_has_a_next_step() -> None:
-    world, keep = World(), FleetKnob(direction=Direction.KEEP, current=1.0, value=1.0)
-    world.analysed("slow", finding=FindingCode.API_SERVER_SLOW, concurrency=keep)
+    world = World()
+    world.analysed("slow")
     world.analysed("old", NOW - 86_400.0)
     world.store.add_failure("never", NOW, failure())
     seen = page(world, "/")
-    assert {"/findings/api-server-slow#do", "/data/old", "/data/never"} <= set(seen.hrefs())
-    assert "concurrency 1" not in seen.text
+    assert {"/data/old", "/data/never"} <= set(seen.hrefs())
+    assert seen.text.count(make_summary(report()).next_step) == 1
 
 
 def test_wrapped_name_is_escaped_as_a_whole_in_markdown() -> None:

@@ -1,4 +1,4 @@
-"""Notices for new and resolved findings."""
+"""Notices about findings and lost operators."""
 
 from collections.abc import Sequence
 from itertools import pairwise
@@ -9,16 +9,20 @@ from hypothesis import strategies as st
 
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
+from advisor.web.freshness import Outdated
 from advisor.web.notices import Notice, NoticeKind, Notifier, NotifyRules, SentNotice
-from tests.analysis.report_examples import example, made
+from tests.analysis.report_examples import CONTROLLER, example, made
 
 HOUR = 3600.0
 CODES = (FindingCode.WORKERS_SATURATED, FindingCode.HOT_KEY, FindingCode.CLIENT_THROTTLED)
 
 
 def finding(code: FindingCode, severity: Severity = Severity.CRITICAL, *, refuses: bool = False) -> Report:
-    """A report with one finding."""
-    return made(code=code, severity=severity, refuses=refuses)
+    """A report with one ongoing finding."""
+    report = made(code=code, severity=severity, refuses=refuses)
+    state = msgspec.structs.replace(report.state, is_ongoing=True, until=None)
+    ongoing = msgspec.structs.replace(report.findings[0], until=None)
+    return msgspec.structs.replace(report, findings=(ongoing,), state=state)
 
 
 SATURATED = finding(FindingCode.WORKERS_SATURATED)
@@ -139,7 +143,7 @@ def test_expired_and_removed_entries_are_forgotten() -> None:
 def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set[FindingCode]]]) -> None:
     notifier, time = Notifier(NotifyRules(cooldown_seconds=HOUR)), 0.0
     history: dict[FindingCode, list[Notice]] = {code: [] for code in CODES}
-    base = example().findings[0]
+    base = SATURATED.findings[0]
     present: set[FindingCode] = set()
     for seconds, present in steps:
         time += seconds
@@ -155,3 +159,55 @@ def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set
         news = [one.time for one in notices if one.kind is NoticeKind.NEW]
         assert all(later - earlier >= HOUR for earlier, later in pairwise(news))
         assert len(kinds) % 2 == 0 or code in present
+
+
+def test_higher_severity_is_notified_as_worse():
+    notifier = Notifier(NotifyRules(severities=(Severity.WARNING, Severity.CRITICAL)))
+    notifier.report("eu", 0.0, finding(FindingCode.WORKERS_SATURATED, Severity.WARNING))
+    (worse,) = notifier.report("eu", 60.0, SATURATED)
+    assert (worse.kind, worse.severity) == (NoticeKind.WORSE, Severity.CRITICAL)
+    assert notifier.report("eu", 120.0, SATURATED) == ()
+
+
+def with_backlog(count):
+    return msgspec.structs.replace(SATURATED, figures=made({f"{CONTROLLER}backlog_peak": count}).figures)
+
+
+def test_twice_as_many_waiting_objects_are_notified_as_worse():
+    notifier = Notifier(NotifyRules())
+    notices = [notifier.report("eu", 60.0, with_backlog(count)) for count in (3, 9, 20, 39, 40)]
+    assert [[notice.kind for notice in sent] for sent in notices] == [["new"], [], ["worse"], [], ["worse"]]
+
+
+def test_cooldown_does_not_hide_a_return_that_is_worse():
+    notifier = Notifier(NotifyRules())
+    notifier.report("eu", 0.0, with_backlog(20))
+    notifier.report("eu", 60.0, HEALTHY)
+    assert told(notifier.report("eu", 120.0, with_backlog(200))) == [("new", "workers-saturated")]
+
+
+def test_past_notice_is_sent_once_and_delays_no_new_one():
+    notifier, end = Notifier(NotifyRules(cooldown_seconds=60.0)), example().source.window.end
+    assert told(notifier.report("eu", end, example())) == [("past", "workers-saturated")]
+    assert notifier.report("eu", end + 600.0, example()) == ()
+    notifier = Notifier(NotifyRules())
+    notifier.report("eu", end, example())
+    assert told(notifier.report("eu", end + 1.0, SATURATED)) == [("new", "workers-saturated")]
+
+
+def test_lost_operator_is_notified_once_and_resolved_only_by_contact():
+    notifier, outdated = Notifier(NotifyRules(), service_url="http://advisor"), Outdated("refused", "check the port")
+    assert notifier.follow_contact("e u", 0.0, None) == ()
+    (lost,) = notifier.follow_contact("e u", 1.0, outdated)
+    assert (lost.kind, lost.next_step, lost.link) == ("lost", "check the port", "http://advisor/operators/e%20u")
+    assert "refused" in lost.summary
+    assert notifier.follow_contact("e u", 2.0, outdated) == notifier.report("e u", 3.0, HEALTHY) == ()
+    assert [notice.kind for notice in notifier.follow_contact("e u", 4.0, None)] == ["resolved"]
+    assert notifier.follow_contact("e u", 5.0, outdated) == ()
+
+
+def test_state_of_an_earlier_release_is_resolved():
+    stored = b'{"hot-key": {"told": 5.0, "is_open": true, "severity": "critical", "title": "Hot"}}'
+    notifier = Notifier(NotifyRules(), {"eu": msgspec.json.decode(stored, type=dict[FindingCode, SentNotice])})
+    assert notifier.report("eu", 6.0, finding(FindingCode.HOT_KEY)) == ()
+    assert told(notifier.report("eu", 7.0, HEALTHY)) == [("resolved", "hot-key")]

@@ -20,6 +20,7 @@ from tests.sidecar.test_sidecar_service import line, operator, sidecar, value
 from tests.sources.servers import Behaviour, answer, hang, serving
 from tests.support import ROOT, until
 from tests.web.test_faults import configured, get, newest, running
+from tests.web.test_webhook import hooked, statuses
 
 WORKLOADS = ROOT / "advisor" / "examples" / "workloads"
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()")
@@ -88,6 +89,18 @@ def test_unreachable_operator_shows_cause_and_remedy(
             assert cause in text
             assert what_to_do in text
         server.released.set()
+
+
+def test_unreachable_operator_is_notified_as_lost(tmp_path):
+    with hooked(statuses(200)) as hook:
+        (tmp_path / "url").write_text(hook.url)
+        url = f"http://127.0.0.1:{free_port()}/metrics"
+        with running(configured(tmp_path, url, notify__webhook_url_file=str(tmp_path / "url"))) as advisor:
+            until(lambda: hook.received)
+            (notice,) = hook.received[0][2]["notices"]
+            assert (notice["kind"], notice["link"]) == ("lost", f"{advisor.address}operators/op0")
+    assert "Connection refused" in notice["summary"]
+    assert "port" in notice["next_step"]
 
 
 def test_sidecar_without_watches_or_log_gives_no_priorities_and_stale_keys(tmp_path: Path) -> None:

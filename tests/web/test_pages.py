@@ -108,14 +108,14 @@ class TestFleet:
         seen = page(world, "/")
         stale = [dict(found) for tag, found in seen.elements if tag == "span" and found.get("class") == "stale"]
         assert len(stale) == 2
-        assert re.search(r"60 s ago; .*failed", seen.text)
+        assert re.search(r"60 s; .*failed", seen.text)
 
     def test_trend_line_has_an_accessible_label(self) -> None:
         world = World()
         for minute in range(5):
             world.analysed("one", NOW - 600.0 + 60.0 * minute, queue_wait_seconds=float(minute) or None)
-        labels = [found["aria-label"] for tag, found in page(world, "/").elements if tag == "svg"]
-        assert labels == [Mentions("queue wait ... 5 reports")]
+        labels = [found["aria-label"] for _, found in page(world, "/").elements if found.get("role") == "img"]
+        assert labels == [Mentions("states ... critical for 10 min"), Mentions("queue wait ... 5 reports")]
 
 
 class TestOperator:
@@ -125,8 +125,9 @@ class TestOperator:
         world.analysed("one")
         world.store.add_change("one", NOW - 1800.0, "concurrency", 1.0, 4.0)
         seen = page(world, "/operators/one")
-        assert {"advice", "findings", "history", "changes"} <= {str(found.get("id")) for _, found in seen.elements}
+        assert {"advice", "findings", "history", "states"} <= {str(found.get("id")) for _, found in seen.elements}
         assert f"/reports/{first}" in seen.hrefs()
+        assert "concurrency 1 -> 4" in seen.text
         assert "reconcile-concurrency" in seen.text
 
     def test_operator_without_report_shows_error_and_hint(self) -> None:

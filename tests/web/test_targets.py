@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options
+from advisor.analysis.rollouts import NO_HISTORY
 from advisor.engines.base import TaskTimeoutError
 from advisor.errors import (
     AdvisorError,
@@ -59,6 +60,9 @@ class Kept:
         if self.error is not None:
             raise self.error
         self.scrapes.append((operator, time, exposition))
+
+    def get_settings(self, operator):
+        return NO_HISTORY
 
     def source(self, operator: str, span: Window) -> "Remembered":
         """What was kept of an operator."""

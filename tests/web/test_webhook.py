@@ -10,6 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import pytest
 
 from advisor.model.finding import FindingCode, Severity
@@ -168,14 +169,16 @@ def test_slack_message_escapes_names(url_file: Path) -> None:
     hostile = "<!channel> & <http://evil|ok>\n\u202eCRITICAL"
     with hooked(statuses(200)) as hook, sending(url_file, body=make_slack_body) as webhook:
         url_file.write_text(hook.url)
-        webhook.send([notice(hostile, summary="x" * 5000), notice("us", NoticeKind.RESOLVED)])
+        long = msgspec.structs.replace(notice(hostile, summary="Slow."), affected="x" * 5000)
+        resolved = notice("us", NoticeKind.RESOLVED, summary="Now OK.")
+        webhook.send([long, msgspec.structs.replace(resolved, next_step="Look.\nkubectl get pods", link="http://a/b")])
         until(lambda: webhook.figures.sent == 2)
         ((_, _, body),) = hook.received
-    first, second, third = body["text"].splitlines()
+    first, second, *rest = body["text"].splitlines()
     shown = "&lt;!channel&gt; &amp; &lt;http://evil|ok&gt; \ufffdCRITICAL"
-    assert first == f"CRITICAL {shown}: All workers are busy (workers-saturated)"
-    assert len(second) == 600
-    assert third == "RESOLVED us: All workers are busy (workers-saturated)"
+    assert first == f"CRITICAL {shown}: Slow."
+    assert len(second.removeprefix("Affected: ")) == 600
+    assert rest == ["RESOLVED us: All workers are busy. Now OK.", "Do: Look.", "Do: kubectl get pods", "http://a/b"]
     assert body["mrkdwn"] is False
 
 

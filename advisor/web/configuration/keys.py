@@ -257,6 +257,12 @@ KEYS: Final = (
     _file("notify.webhook_url_file", "file with the URL that receives notices as JSON"),
     _file("notify.slack_url_file", "file with the URL of a Slack-compatible webhook"),
     SettingKey(
+        "notify.service_url",
+        None,
+        text_parser("a URL that starts with http:// or https://", r"(https?://[^\s?#]+)"),
+        "URL at which readers of notices reach the service; by default the address that it listens on",
+    ),
+    SettingKey(
         "notify.severities",
         (Severity.CRITICAL.value,),
         list_parser(f"a list of {', '.join(_SEVERITIES)}", text_parser("", f"({'|'.join(_SEVERITIES)})")),

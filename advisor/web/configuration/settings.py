@@ -94,6 +94,7 @@ class NotificationSettings(NotifyRules):
 
     webhook_url_file: Path | None
     slack_url_file: Path | None
+    service_url: str | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

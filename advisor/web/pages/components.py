@@ -13,7 +13,8 @@ from advisor.model.load_history import KeyHistory, PriorityHistory
 from advisor.model.signal import Unit
 from advisor.report.charts import Chart, Line, draw_figure
 from advisor.report.markup import Markup, blocks, element, wrap_name
-from advisor.store.records import FailureRow, OperatorStatus, ReportRow
+from advisor.store.records import FailureRow, ReportRow
+from advisor.web.freshness import Health
 from advisor.web.load_history import SPANS
 from advisor.web.page_layout import make_time_element
 from advisor.web.request_args import abort_unknown_operator, get_time_range
@@ -25,9 +26,9 @@ def format_setting_changes(verdict: FleetVerdict) -> Iterator[str]:
     return (format_setting_change(name, knob.current, knob.value) for name, knob in verdict.knobs() if knob.moves)
 
 
-def get_severity(status: OperatorStatus) -> str:
-    """Return the severity of the newest report, or "unknown"."""
-    return "unknown" if status.report is None else status.report.verdict.severity.value
+def make_health_badge(health: Health) -> Markup:
+    """Render an operator's state."""
+    return element("span", health.label, class_=f"badge {'info' if health is Health.OK else health.value}")
 
 
 def link_report(row: ReportRow) -> Markup:

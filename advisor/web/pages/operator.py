@@ -8,6 +8,7 @@ from flask import Blueprint, url_for
 from werkzeug.exceptions import NotFound
 
 from advisor.model.formatting import format_age
+from advisor.model.signal import Window
 from advisor.report.html_document import Section, wide_table
 from advisor.report.html_renderer import render_header, render_sections
 from advisor.report.markup import Markup, blocks, element, wrap_name
@@ -16,14 +17,15 @@ from advisor.report.report_wording import format_utc
 from advisor.store.errors import StoreReadError
 from advisor.store.records import OperatorStatus, ReportRow
 from advisor.web.change_log import list_changes
-from advisor.web.freshness import explain_outdated, get_data_age_seconds
+from advisor.web.freshness import Health, Outdated, explain_outdated, get_data_age_seconds
 from advisor.web.json_values import make_report_values, make_status_values
 from advisor.web.page_layout import View, make_time_element, render_view
-from advisor.web.pages.changes import describe_change, describe_outcome
 from advisor.web.pages.compare import earlier_links
 from advisor.web.pages.components import describe_failure, format_seconds, format_setting_changes, link_report
+from advisor.web.pages.state_timeline import draw_timeline
 from advisor.web.request_args import abort_unknown_report, get_status_or_404
 from advisor.web.service_state import Service
+from advisor.web.state_history import make_segments, mark_unknown
 
 _CACHED_REPORTS: Final = 256
 """Each takes about 60 kB."""
@@ -53,7 +55,10 @@ def make_report_cache(service: Service) -> "Draw":
 _REPORTS: Final = 50
 """Number of reports in the history on an operator's page."""
 Draw = Callable[[ReportRow], RenderedReport]
-_CHANGES: Final = 5
+_CHANGES: Final = 10
+_TIMELINE_SECONDS: Final = 86_400.0
+_TIMELINE_REPORTS: Final = 1500
+"""A day of reports, down to an interval of one minute."""
 _SKIP: Final = "Skip to the advice"
 
 
@@ -70,29 +75,25 @@ def _operator(service: Service, draw: Draw, name: str) -> View:
     # Rendered first, because an unreadable report adds a problem.
     rendered = None if row is None else _readable(service, draw, row)
     issues = [element("p", f"{one.text}.", class_="stale") for one in service.health_issues() if one.operator == name]
+    outdated = explain_outdated(service, (status,)).get(name)
+    history, earlier = list(_history(service, status, outdated)), list(_earlier_reports(service, row))
     if row is None or rendered is None:
         header = element("header", blocks([element("h1", wrap_name(name)), *issues]))
-        sections = [Section("data", "No report to show", _failure(status)), *_history(service, name)]
+        sections = [Section("data", "No report to show", _failure(status)), *history, *earlier]
         return View(
             title=name, header=header, sections=sections, data=make_status_values(service, status), operator=name
         )
-    outdated = explain_outdated(service, (status,)).get(name)
     notes = [*([_failure(status)] if status.failure is not None else []), *issues]
     if outdated is not None:
         age = format_age(get_data_age_seconds(status, service.clock()) or 0.0)
         text = f"The operator's current state is unknown. The data of this report are {age} old: {outdated}."
         notes.insert(0, element("p", text, class_="notice", role="alert"))
-    since = element("p", "As of ", make_time_element(row.time), f", {format_age(service.clock() - row.time)} ago.")
-    title = element("p", element("strong", wrap_name(name)), class_="source")
-    links = earlier_links(service, row)
-    earlier = [element("p", "Compare with ", Markup(", ".join(links)), class_="source")] if links else []
-    header = blocks(
-        [
-            element("div", title, since, *earlier, *notes, role="region", aria_label="Age of this report"),
-            rendered.header,
-        ]
+    ago = f", {format_age(service.clock() - row.time)} ago"
+    title = element(
+        "p", element("strong", wrap_name(name)), " as of ", make_time_element(row.time), ago, class_="source"
     )
-    sections = [*rendered.sections, *_history(service, name)]
+    header = blocks([element("div", title, *notes, role="region", aria_label="Age of this report"), rendered.header])
+    sections = [*rendered.sections[:1], *history, *rendered.sections[1:], *earlier]
 
     def data() -> Mapping[str, object]:
         return {**make_status_values(service, status), "document": service.report(row)}
@@ -121,29 +122,39 @@ def _failure(status: OperatorStatus) -> Markup:
     return describe_failure(status.failure)
 
 
-def _history(service: Service, name: str) -> Iterator[Section]:
-    reports = service.store.reports(name, limit=_REPORTS)
-    if len(reports) > 1:
-        rows = (
-            (
-                link_report(one),
-                one.verdict.severity.value,
-                one.verdict.finding.value,
-                ", ".join(format_setting_changes(one.verdict)) or "keep all",
-                format_seconds(one.verdict.queue_wait_seconds),
-            )
-            for one in reports
+def _history(service: Service, status: OperatorStatus, outdated: Outdated | None) -> Iterator[Section]:
+    """Yield the timeline of states, if the reports cover any time."""
+    name, now = status.operator, service.clock()
+    reports = service.store.recent_verdicts([name], limit=_TIMELINE_REPORTS)[name]
+    segments = make_segments(reports, now, service.stale_after())
+    if outdated is not None:
+        segments = mark_unknown(segments, now - (get_data_age_seconds(status, now) or 0.0))
+    if not segments or segments[0].start >= now:
+        return
+    window = Window(max(segments[0].start, now - _TIMELINE_SECONDS), now)
+    changes = list_changes(service.store, name, now, service.change_rules(), limit=_CHANGES)
+    yield Section("states", "History", draw_timeline(name, segments, changes, window))
+
+
+def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Section]:
+    reports = [] if row is None else service.store.reports(row.operator, limit=_REPORTS)
+    if row is None or len(reports) <= 1:
+        return
+    rows = (
+        (
+            link_report(earlier),
+            Health.from_severity(earlier.verdict.severity_now).label,
+            f"{earlier.verdict.finding}{' (over)' if earlier.verdict.is_over else ''}",
+            ", ".join(format_setting_changes(earlier.verdict)) or "keep all",
+            format_seconds(earlier.verdict.queue_wait_seconds_now),
         )
-        table = wide_table(
-            "Earlier reports", ("time", "severity", "finding", "advice", "queue wait"), rows, numbers=(4,)
-        )
-        yield Section("history", "Earlier reports", table)
-    changes = list_changes(service.store, name, service.clock(), service.change_rules(), limit=_CHANGES)
-    if changes:
-        cells = ((make_time_element(one.time), describe_change(one), describe_outcome(one)) for one in changes)
-        table = wide_table("Changes of settings", ("time", "change", "result"), cells)
-        more = element("a", "Predicted and measured effects", href=url_for("pages.changes", name=name))
-        yield Section("changes", "Changes of settings", blocks([table, element("p", more)]))
+        for earlier in reports
+    )
+    table = wide_table("Earlier reports", ("time", "state", "finding", "advice", "queue wait"), rows, numbers=(4,))
+    links = earlier_links(service, row)
+    compare = element("p", "Compare with ", Markup(", ".join(links))) if links else None
+    fold = element("details", element("summary", f"The last {len(reports)} reports"), table, class_="appendix")
+    yield Section("history", "Earlier reports", blocks([compare, fold]))
 
 
 def _report(service: Service, draw: Draw, number: int) -> View:

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple, Protocol
 from advisor.analysis import LoadedInput, Options, load_source, make_report
 from advisor.analysis.fleet_sources import find_entries, get_observation_seconds
 from advisor.analysis.loading import Source
+from advisor.analysis.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
 from advisor.analysis.source_opening import open_source
 from advisor.engines.base import Outcome
 from advisor.engines.local import LocalEngine
@@ -55,6 +56,7 @@ class AnalysisTask:
     spec: OperatorSpec
     now: float
     options: Options
+    settings: SettingsHistory = NO_HISTORY
 
 
 class AnalysisResult(NamedTuple):
@@ -71,14 +73,13 @@ RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
 
 def analyse_task(task: AnalysisTask) -> AnalysisResult:
     """Analyse one operator from its own source."""
-    return _analyse(open_source(task.spec.to_source(), now=task.now), task.spec, task.options)
+    return _analyse(open_source(task.spec.to_source(), now=task.now), task)
 
 
-def _analyse(
-    loaded: LoadedInput, spec: OperatorSpec, options: Options, *, with_snapshot: bool = True
-) -> AnalysisResult:
+def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = True) -> AnalysisResult:
+    spec, loaded = task.spec, start_at_last_rollout(loaded, task.settings)
     # The configured name is unique; the name in the source often is not.
-    report = make_report(replace(loaded, operator=spec.name), options)
+    report = make_report(replace(loaded, operator=spec.name), task.options)
     if not with_snapshot:
         return AnalysisResult(report, None)
     try:
@@ -128,6 +129,7 @@ class AnalysisContext:
     run: RunAnalysis = run_in_process
     clock: Clock = Clock()  # noqa: RUF009 - it has no state
     snapshots: Store | None = None
+    get_settings: Callable[[str], SettingsHistory] = lambda _operator: NO_HISTORY
 
 
 class SourceHistory(Protocol):
@@ -177,12 +179,13 @@ class OperatorTarget:
         for outage in find_outages(one.state for one in self.scrapes).values():
             since = "" if outage.last_success is None else f" since {format_utc(outage.last_success)} UTC"
             raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
+        task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name))
         if self.history is None:
-            found = context.run(AnalysisTask(self.spec, now, context.options), self._seconds, stop)
+            found = context.run(task, self._seconds, stop)
         else:
             source = self.history.source(self.name, Window(now - context.last_seconds, now))
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
-            found = _analyse(loaded, self.spec, context.options, with_snapshot=context.snapshots is not None)
+            found = _analyse(loaded, task, with_snapshot=context.snapshots is not None)
         if context.snapshots is not None:
             try:
                 context.snapshots.set_whatif_snapshot(self.name, now, found.snapshot, found.missing)
@@ -257,6 +260,8 @@ def make_watch_plan(
     """
     clock = clock or Clock()
     context = AnalysisContext(options, schedule.timeout_seconds, schedule.last_seconds, run, clock, snapshots)
+    if history is not None:
+        context = replace(context, get_settings=history.get_settings)
     targets: list[Target] = []
     scrapes: list[BackgroundScraper] = []
     for spec in operators:

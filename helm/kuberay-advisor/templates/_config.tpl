@@ -85,6 +85,13 @@ files:
 {{- $_ := set $notify "cooldown" $serve.notify.cooldown }}
 {{- end }}
 {{- end }}
+{{- $hosts := concat (ternary $serve.ingress.hosts list $serve.ingress.enabled) (ternary $serve.httpRoute.hostnames list $serve.httpRoute.enabled) }}
+{{- if and $notify $hosts (not (dig "notify" "service_url" "" $serve.config)) }}
+{{- if not (hasPrefix "*" (first $hosts)) }}
+{{- $isPlain := and $serve.ingress.enabled (not $serve.ingress.tls) }}
+{{- $_ := set $notify "service_url" (printf "%s://%s" (ternary "http" "https" $isPlain) (first $hosts)) }}
+{{- end }}
+{{- end }}
 {{- $listen := dict "host" $serve.listenAddress "port" $serve.port }}
 {{- $store := dict "path" (printf "%s/history.db" (include "kuberay-advisor.history" .)) }}
 {{- $tables := dict "listen" $listen "store" $store "login" $login "notify" $notify }}

@@ -1,0 +1,55 @@
+"""What a report shows of the end of its data, and of the problems before it."""
+
+from datetime import datetime
+from typing import Final
+
+from advisor.diagnosis.engine import is_cause
+from advisor.model.finding import Severity
+from advisor.model.fleet import FleetPeriod
+from advisor.model.report import Report
+
+_WAIT: Final = "queue_wait_seconds_mean"
+_RECENT_SECONDS: Final = 300.0
+"""KubeRay reconciles every RayCluster within that time."""
+_MAX_PAST_PERIODS: Final = 3
+"""Earlier ones are in earlier reports."""
+
+
+def get_ongoing_severity(report: Report) -> Severity:
+    """Return the highest severity of the findings that last to the end of the data."""
+    lasting = (finding.severity for finding in report.findings if finding.until is None)
+    return min(lasting, key=lambda severity: severity.rank, default=Severity.INFO)
+
+
+def get_recent_wait_seconds(report: Report) -> float | None:
+    """Return the worst controller's mean queue wait in the last minutes of the last episode."""
+    if report.timeline is None or not report.episodes:
+        return None
+    last = report.episodes[-1]
+    window = last.episode.window
+    if last.is_verdict and window.seconds <= _RECENT_SECONDS:
+        return max((figure.value for name, figure in report.figures.items() if name.endswith(_WAIT)), default=None)
+    start, means = max(window.start, window.end - _RECENT_SECONDS), []
+    for series in report.timeline.series:
+        if series.quantity == _WAIT:
+            intervals = zip(report.timeline.bounds, series.values, strict=False)
+            if waits := [wait for begin, wait in intervals if begin >= start and wait is not None]:
+                means.append(sum(waits) / len(waits))
+    return max(means, default=None)
+
+
+def list_periods(report: Report) -> tuple[FleetPeriod, ...]:
+    """Return the last episodes with a problem, and then the problem that lasts."""
+    if report.state is None:
+        return ()
+    periods = [
+        FleetPeriod(code=first.code, severity=first.severity, since=window.start, until=window.end)
+        for part in report.episodes[:-1]
+        for first, window in [(part.findings[0], part.episode.window)]
+        if is_cause(first)
+    ][-_MAX_PAST_PERIODS:]
+    first = report.findings[0]
+    if report.state.is_ongoing and is_cause(first):
+        since = datetime.fromisoformat(report.state.since).timestamp()
+        periods.append(FleetPeriod(code=first.code, severity=get_ongoing_severity(report), since=since, until=None))
+    return tuple(periods)

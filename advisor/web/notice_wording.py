@@ -1,0 +1,53 @@
+"""The texts of a notice, taken from its report."""
+
+from typing import NamedTuple
+
+from advisor.model.finding import Finding
+from advisor.model.reason import Reason
+from advisor.model.report import Report
+from advisor.report.reason_wording import name_objects
+from advisor.report.summary import make_summary
+from advisor.report.summary.headline import capitalise, describe_cause
+from advisor.report.summary.next_step import list_steps
+
+
+class NoticeText(NamedTuple):
+    """What happened, to whom, and what to do; a message or a command has a line of its own."""
+
+    summary: str
+    affected: str = ""
+    next_step: str = ""
+
+
+def describe_finding(report: Report, finding: Finding) -> NoticeText:
+    """Describe a finding: the first as the report's summary does, and a stated one with its message."""
+    reason = _get_reason(report, finding)
+    message = "" if reason is None else reason.message
+    if finding is not report.findings[0]:
+        text = finding.summary if reason is not None else f"{capitalise(describe_cause(finding))}."
+        affected = "" if reason is None else name_objects(reason)
+        return NoticeText(_join(text, message), affected, _join(*list_steps(finding.next_steps)[:2]))
+    summary = make_summary(report)
+    return NoticeText(_join(summary.headline, message), summary.affected, _join(summary.next_step, summary.command))
+
+
+def describe_end(report: Report) -> NoticeText:
+    """Say what holds instead of a finding that the report does not have any more."""
+    summary = make_summary(report)
+    return NoticeText(f"Now {'OK' if summary.state == 'over' else summary.label}: {summary.headline}")
+
+
+def count_affected(report: Report, finding: Finding) -> int:
+    """Return how many objects a finding holds up: those of its reason, else the most that waited in a queue."""
+    if (reason := _get_reason(report, finding)) is not None:
+        return reason.object_count
+    depths = (figure.value for name, figure in report.figures.items() if name.endswith(".backlog_peak"))
+    return round(max(depths, default=0.0))
+
+
+def _get_reason(report: Report, finding: Finding) -> Reason | None:
+    return next((reason for reason in report.reasons if finding.summary == f"{reason.summary}."), None)
+
+
+def _join(*lines: str) -> str:
+    return "\n".join(filter(None, lines))
