@@ -1,0 +1,164 @@
+"""The lines of the default report, and the charts of its first finding."""
+
+import pytest
+from msgspec.structs import replace
+
+from advisor.model.advice import Contribution, Direction, KnobAdvice, Patch, Risk
+from advisor.model.finding import FindingCode
+from advisor.model.reason import Reason, ReasonKind
+from advisor.model.source_data import ReadNote
+from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
+from advisor.report.renderers import render
+from advisor.report.summary import make_summary
+from advisor.report.timeline_charts import make_finding_charts
+from tests.analysis.report_examples import example
+from tests.report.forms import plain_report
+from tests.report.readability import MAX_LINES, list_faults
+from tests.report.test_summary import make_ongoing
+
+REASON = Reason(
+    kind=ReasonKind.QUOTA_EXCEEDED,
+    message="exceeded quota: cpu",
+    objects=("RayCluster a/one", "RayCluster b/two"),
+    object_count=120,
+    count=500,
+    first_seen="2026-11-29T19:32:00Z",
+    last_seen="2026-11-29T19:32:01Z",
+    next_step="kubectl describe resourcequota cpu --namespace a",
+    fix="Raise the quota.",
+    summary="120 RayClusters are held up: a quota refuses them",
+    is_ongoing=True,
+)
+
+
+def make_outage(*reasons, is_stated=True, code=FindingCode.ERROR_RETRIES):
+    """The example's burst, followed by a failure that lasts."""
+    report = example()
+    failure = replace(report.findings[0], code=code, until=None, is_stated=is_stated, evidence=(), next_steps=())
+    state = replace(report.state, is_ongoing=True, since=REASON.first_seen, until=None)
+    return replace(report, findings=(failure, *report.findings), reasons=reasons, state=state)
+
+
+def read_entries(report):
+    """Return the text behind each label."""
+    entries, label = {}, ""
+    for line in plain_report(report, width=2000).splitlines():
+        label = line.partition("  ")[0] or label
+        entries[label] = f"{entries.get(label, '')} {line.removeprefix(label).strip()}".strip()
+    return entries
+
+
+def test_outage_leads_and_the_earlier_burst_keeps_its_own_advice():
+    entries = read_entries(make_outage(REASON))
+    assert entries["CRITICAL"].startswith("Since 19:32:00 UTC")
+    assert "at least 2 namespaces" in entries["Affected"]
+    assert REASON.message in entries["Cause"]
+    assert entries["Do"].endswith(REASON.next_step)
+    assert "--reconcile-concurrency" in entries["Earlier"]
+    assert "--reconcile-concurrency" not in entries["Do"]
+    assert "Patch" not in entries
+
+
+def test_error_of_no_known_kind_is_quoted_with_its_command():
+    entries = read_entries(make_outage(replace(REASON, kind=ReasonKind.OTHER), is_stated=False))
+    assert (entries["Error"], "Also" in entries) == (REASON.message, False)
+    assert entries["Do"].endswith(REASON.next_step)
+
+
+def test_long_messages_and_many_notes_leave_the_next_step_within_the_limit():
+    reasons = [replace(REASON, message=f"{number} " + "word\n" * 800) for number in range(20)]
+    report = make_outage(*reasons, replace(REASON, is_ongoing=False))
+    notes = (ReadNote(where="file", message="skipped " * 40),) * 9
+    text = render(replace(report, source=replace(report.source, notes=notes)), "text")
+    assert len(text.splitlines()) <= MAX_LINES
+    assert REASON.next_step in text
+    assert '"Also"' in text.splitlines()[-1]
+
+
+def test_address_in_a_message_is_not_broken():
+    address = "https://example.org/" + "long-path/" * 20
+    assert address in render(make_outage(replace(REASON, message=f"see {address} now")), "text")
+
+
+def test_line_break_in_a_name_forges_no_line_and_splits_no_command():
+    reason = replace(REASON, objects=("RayCluster a/x\nOK",), next_step="kubectl get 'x\ntouch y'")
+    lines = [line.strip() for line in render(make_outage(reason), "text").splitlines()]
+    assert not [line for line in lines if line.startswith(("OK", "touch"))]
+
+
+def test_unready_clusters_are_named_by_what_they_wait_for():
+    group = UnreadyGroup(phase=StartPhase.SCHEDULING, count=2, names=("a/one",), seconds=90.0)
+    unready = UnreadyClusters(total=30, groups=(*[group] * 5, replace(group, is_suspended=True)))
+    report = replace(make_outage(is_stated=False, code=FindingCode.BOTTLENECK_ELSEWHERE), unready=unready)
+    summary = make_summary(report)
+    assert "10 of 30 RayClusters" in summary.headline
+    assert (summary.affected.count("a/one"), "2 more wait" in summary.affected) == (4, True)
+    assert "Objects that are held up" in render(report, "html")
+    assert list_faults(report) == []
+
+
+@pytest.mark.parametrize(("share", "is_named"), [(0.5, False), (0.9, True)])
+def test_namespace_with_most_of_the_load_is_in_the_headline(share, is_named):
+    first, *others = example().namespaces
+    report = replace(example(), namespaces=(replace(first, busy_share=share), *others))
+    assert (first.namespace in make_summary(report).headline) == is_named
+
+
+def test_figures_of_an_earlier_time_carry_that_time():
+    report = make_ongoing(example())
+    entries = read_entries(replace(report, state=replace(report.state, since=REASON.first_seen)))
+    assert "9.1 s" not in entries["CRITICAL"]
+    assert entries["Evidence"].startswith("At 19:31:31 UTC")
+
+
+def test_change_has_its_contributions_limit_risk_and_one_patch():
+    advice = replace(
+        example().advice,
+        contributions=(Contribution(setting="qps", with_seconds=2.0, without_seconds=17.0),),
+        next_limit="then the API server limits",
+        risk=Risk(summary="writes may slow down", watch="their time", rollback={"concurrency": 1.0}),
+        patches=(
+            Patch(kind="helm-values", title="values", text="a: 1\n"),
+            Patch(kind="deployment-args", title="file", text="[]\n", command="kubectl patch x", is_preferred=True),
+        ),
+    )
+    entries = read_entries(replace(example(), advice=advice))
+    assert "--qps" in entries["Each"]
+    assert "17 s" in entries["Each"]
+    assert "API server" in entries["Limit"]
+    assert "--reconcile-concurrency 1" in entries["Risk"]
+    assert entries["Patch"] == "kubectl patch x"
+
+
+@pytest.mark.parametrize("direction", [Direction.RAISE, Direction.KEEP, Direction.NO_NUMBER])
+def test_setting_without_a_value_has_its_reason(direction):
+    advice, knob = example().advice, KnobAdvice(direction=direction, current=None, value=None, reason="the reason")
+    kept = {name: replace(other, direction=Direction.KEEP) for name, other in advice.knobs()}
+    step = make_summary(replace(example(), advice=replace(advice, **kept | {"concurrency": knob}))).next_step
+    assert "--reconcile-concurrency" in step
+    assert "the reason" in step
+
+
+def test_report_of_an_earlier_version_keeps_its_verdict():
+    report = replace(example(), state=None, verdict="As it was stored.")
+    assert (make_summary(report).headline, make_summary(report).state) == ("As it was stored.", "undated")
+    assert "As it was stored." in render(report, "html")
+
+
+def test_errors_are_charted_beside_their_usual_rate():
+    chart = make_finding_charts(make_outage(REASON))[0]
+    observed, usual = chart.lines
+    assert observed.values == example().timeline.find("errors_per_second", "raycluster").values
+    assert set(usual.values) == {0.0}
+    (marked,) = (period.episode.window for period in chart.episodes if period.is_verdict)
+    assert marked.end == example().source.window.end
+
+
+def test_hot_object_is_charted_beside_the_usual_one():
+    report = example()
+    findings = (replace(report.findings[0], code=FindingCode.HOT_KEY),)
+    periods = tuple(replace(period, findings=findings) if period.is_verdict else period for period in report.episodes)
+    page = render(replace(report, findings=findings, episodes=periods), "html")
+    chart = page.partition("Reconciles by object")[2].partition("</table>")[0]
+    assert report.keys[0].name in chart
+    assert "usual" in chart
