@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from advisor.model.advice import Contribution, Direction, KnobAdvice, Patch, Risk
+from advisor.model.advice import Contribution, Direction, KnobAdvice, Patch, Risk, Upgrade
 from advisor.model.finding import FindingCode
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.source_data import ReadNote
@@ -128,6 +128,14 @@ def test_change_has_its_contributions_limit_risk_and_one_patch():
     assert "API server" in entries["Limit"]
     assert "--reconcile-concurrency 1" in entries["Risk"]
     assert entries["Patch"] == "kubectl patch x"
+
+
+def test_upgrade_is_the_next_step_and_says_what_it_needs():
+    upgrade = Upgrade(release="1.5", reason="QPS is fixed", qps=100.0, burst=200.0)
+    advice = replace(example().advice, upgrade=upgrade, actions=("look again", "apply the CRDs"))
+    entries = read_entries(replace(example(), advice=advice))
+    assert "upgrade to KubeRay 1.5" in entries["Do"]
+    assert "CRDs" in entries["Note"]
 
 
 @pytest.mark.parametrize("direction", [Direction.RAISE, Direction.KEEP, Direction.NO_NUMBER])

@@ -153,6 +153,8 @@ def _make_change(report: Report) -> Iterator[Block]:
         title = Paragraph(patch.title, is_note=True)
         blocks += [Code(patch.command, "sh")] if patch.command else [title, make_patch_code(patch)]
     yield Entry("Patch", blocks, rank=_IMPORTANT)
+    if advice.upgrade is not None:  # its last action is what the upgrade needs
+        yield Entry("Note", [Paragraph(steps.make_sentence(action)) for action in advice.actions[-1:]], rank=_IMPORTANT)
     first = report.findings[0]
     further = [step for step in steps.list_steps(first.next_steps) if not (first.is_stated or steps.is_command(step))]
     yield Entry("Then", [Paragraph(steps.make_sentence(step)) for step in further[:1]], rank=_USEFUL)
