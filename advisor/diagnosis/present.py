@@ -96,7 +96,10 @@ def _judge_without_times(verdict: Diagnosis, reasons: Sequence[Reason]) -> Prese
     has_cause = any(is_cause(finding) for finding in verdict.findings) or verdict.case.shows_delay
     ongoing = [reason for reason in reasons if reason.is_ongoing and not (has_cause and PAGES[reason.kind].is_vague)]
     if ongoing:
-        return _add_reasons(verdict, verdict, verdict.findings, ongoing)
+        # Both follow from the same lines, and one loss does not show that the operator keeps losing the lease.
+        is_lost = any(reason.kind is ReasonKind.LEASE_LOST for reason in ongoing)
+        findings = [found for found in verdict.findings if not (is_lost and found.code is FindingCode.NOT_LEADER)]
+        return _add_reasons(verdict, verdict, findings, ongoing)
     if has_cause or not reasons:
         return Present(verdict.findings, None, verdict)
     state = State(is_ongoing=False, since=reasons[0].first_seen, until=reasons[0].last_seen)

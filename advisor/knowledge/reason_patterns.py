@@ -82,7 +82,7 @@ _HARMLESS = {
         r"RayCluster spec warning|^event (?:MTLSCertificateExpiringSoon|ForceDeletedStuckCluster)"
         r"|^log Warning: Reconciler returned both|^log unknown field "
     ),
-    "Ray ran the job's own program, which failed": r"^status AppFailed",
+    "the job was submitted, and failed within Ray": r"^status AppFailed",
     "the head Pod's status says more": (
         r"^HeadPodReady ContainersNot\w+: containers with [\w ]+: \[[^\]]*\](?:; [\w-]+: )?$"
         r"|^HeadPodReady (?:ContainerCreating|PodInitializing|HeadPodNotFound|Unknown)"
@@ -117,6 +117,7 @@ _INVALID = (
     r"|should have at least one container|RayClusterSpec (?:or ClusterSelector must be set|are undefined)"
     r"|is not allowed to be suspended|mode doesn't support the suspend|cannot be handled as a \w+: "
     r"|strict decoding error|failed to list .*(?:cannot unmarshal|quantities must match)"
+    r"|Please specify (?:a|the) port named 'serve'"
 )
 _SERVER_FAILS = (
     r"the server is currently unable to handle the request|etcdserver: (?:request timed out|leader changed)"
@@ -196,6 +197,7 @@ PATTERNS: Final[tuple[ReasonPattern, ...]] = (
         r"CrashLoopBackOff|^container (?:Init:)?(?:Error|ExitCode:|Signal:)|^container .*Running after \d+ restarts"
         r"|PostStartHookError|FailedPostStartHook",
     ),
+    ReasonPattern(Kind.PROBE_FAILS, r"probe (?:failed|errored).*(?:command not found|executable file not found)", 60.0),
     ReasonPattern(Kind.PROBE_FAILS, r"^event Unhealthy|Readiness probe (?:failed|errored)", 60.0, is_symptom=True),
     ReasonPattern(Kind.PROBE_FAILS, r"^status Running: \d+ of \d+ containers ready", 120.0, is_symptom=True),
     ReasonPattern(

@@ -17,7 +17,7 @@ from advisor.model.reason import Reason, ReasonKind
 from advisor.pastes.log_errors import LogErrors
 from advisor.pastes.objects import Snapshot
 from advisor.signals.holds import Hold, ObjectId
-from advisor.signals.reason_groups import rank_reason
+from advisor.signals.reason_groups import UNNAMED, rank_reason
 from advisor.signals.reasons import ReasonTracker
 
 SYMPTOMS: Final = (
@@ -116,7 +116,7 @@ def _is_explained(reason: Reason, reasons: Sequence[Reason]) -> bool:
         for other in reasons
         if other.is_ongoing and other.kind is not reason.kind and not PAGES[other.kind].is_vague
     ]
-    if reason.kind is ReasonKind.OPERATOR_CRASHES:
+    if reason.kind is ReasonKind.OPERATOR_CRASHES or (reason.kind is ReasonKind.OTHER and reason.objects == (UNNAMED,)):
         return any(cause.is_operator for cause in causes)
     return reason.kind is ReasonKind.CLUSTER_NOT_READY and bool(causes)
 

@@ -41,7 +41,7 @@ def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], 
     snapshot = Snapshot(now)
     if not printed or printed < latest - _AGE_ERROR_SECONDS:
         snapshot.dates = set(filter(None, _list_dates(views, events)))
-    merged = _merge([_shift_view(view, now) for view in views], [_shift_event(event, now) for event in events])
+    merged = _merge([_shift_view(view, now) for view in views], [_shift_event(event, now) for event in events], now)
     relations = Relations(merged)
     for pasted in relations.list_linked():
         change = pasted.change
@@ -100,7 +100,7 @@ def _shift_event(event: PastedEvent, now: float) -> PastedEvent:
     return replace(event, last=event.last or now)
 
 
-def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent]) -> dict[ObjectId, PastedObject]:
+def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent], now: float) -> dict[ObjectId, PastedObject]:
     """Return one view of each object, with its Events as statements."""
     subjects = [*(view.subject for view in views), *(event.subject for event in events)]
     identities = _identify(subjects, {view.subject for view in views if _has_own_trouble(view.change)})
@@ -115,7 +115,7 @@ def _merge(views: Sequence[PastedObject], events: Sequence[PastedEvent]) -> dict
     for subject, own in by_subject.items():
         change = ObjectChange(t=0.0, event="EXISTING", **subject._asdict())
         pasted = merged.get(subject) or PastedObject(change=change, is_listed=own[0].is_listed, has_status=False)
-        statements = (*list_event_statements(own, pasted), *pasted.change.statements)
+        statements = (*list_event_statements(own, pasted, now), *pasted.change.statements)
         merged[subject] = replace(pasted, change=msgspec.structs.replace(pasted.change, statements=statements))
     return merged
 

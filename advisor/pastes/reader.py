@@ -151,7 +151,11 @@ def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator
         harmless = {explain_harmless(found): found for change in snapshot.changes for found in change.statements}
         yield from (f"no reason, {meaning}: {_quote(found.text)}" for meaning, found in harmless.items() if meaning)
         unready = (change for change in snapshot.changes if change.name and not change.ready)
-        if young := [change.name for change in unready if any(map(match_statement, change.statements))]:
+        if young := [
+            change.name
+            for change in unready
+            if any(map(match_statement, change.statements)) or change.state == "Initializing"
+        ]:
             yield f"not ready, but for no longer than in a healthy start: {format_names(young, _MAX_NAMED)}"
     troubled = [f"{change.kind} {change.name}" for change in snapshot.unrelated if change.statements]
     if troubled:

@@ -7,6 +7,7 @@ from typing import Final
 
 from advisor.pastes import names
 from advisor.pastes.kubectl.blocks import KubectlOutput, is_output_start
+from advisor.pastes.kubectl.events import split_rows
 from advisor.pastes.log_lines import is_log_start, is_stack_line, is_unfinished, normalise
 from advisor.pastes.text import Command, clean_line, is_fence, join_wrapped, parse_command
 
@@ -40,7 +41,8 @@ class Splitter:
         for line in lines:
             is_whole = line.startswith(_WHOLE_ENTRY) and line.endswith(b"}")
             if not (is_whole or _RUNTIME_PREFIX.match(line)):
-                yield from self._add(clean_line(line))
+                for part in split_rows(clean_line(line)):
+                    yield from self._add(part)
                 continue
             if self._pieces:
                 yield self._end_entry()
@@ -68,6 +70,7 @@ class Splitter:
         elif not _IN_OUTPUT.match(line) and not is_output_start(line) and (command := parse_command(line)):
             yield from self._end_block()
             self._command = command
+            self._output.note_topic(line)
         elif len(self._block) < _MAX_BLOCK_LINES:
             self._block.append(line if line.startswith(("{", "[")) else line[:_MAX_LINE_CHARACTERS].rstrip())
         else:

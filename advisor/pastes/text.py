@@ -66,6 +66,8 @@ def clean_line(line: bytes) -> str:
     """Return a line without quoting, colours and typographic characters."""
     text = _DECORATION.sub("", line.decode("utf-8", "replace")).translate(_TYPOGRAPHY)
     text = _ENTITY.sub(lambda entity: html.unescape(entity[0]).translate(_TYPOGRAPHY), text)
+    if text.lstrip().startswith("| ") and text.rstrip().endswith(" |"):  # a table in Markdown
+        text = text.strip("| ").replace(" | ", "  ")
     text = _LINK.sub(r"\1", text)
     return text if is_fence(text) else _CODE_MARKS.sub("", text)
 

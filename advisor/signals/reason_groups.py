@@ -11,6 +11,8 @@ from advisor.model.formatting import format_instant
 from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason, ReasonKind, StatementSource
 from advisor.signals.holds import Hold, ObjectId
 
+UNNAMED: Final = "an object"
+"""What a pasted message is about if nothing shows even its kind."""
 _MAX_REASONS: Final = 20
 _MAX_OBJECTS: Final = 20
 _VARYING: Final = re.compile(r"[\w.-]*\d[\w.-]*")
@@ -102,7 +104,7 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
 
 def _format_object(found: ObjectId) -> str:
     if not found.name:
-        return {OPERATOR_KIND: "the operator", "": "an object"}.get(found.kind, f"a {found.kind}")
+        return {OPERATOR_KIND: "the operator", "": UNNAMED}.get(found.kind, f"a {found.kind}")
     path = f"{found.namespace}/{found.name}" if found.namespace else found.name
     return f"{'Pod' if found.kind == OPERATOR_KIND else found.kind or 'object'} {path}"
 

@@ -39,6 +39,11 @@ def test_reason_leads_and_no_setting_is_moved(analyse):
     assert report["reasons"][0]["next_step"] == "kubectl describe service hook --namespace policy"
 
 
+def test_lost_lease_is_one_finding(analyse):
+    report = analyse(EXAMPLES["klog beside seconds since 1970"].text)
+    assert [finding["code"] for finding in report["findings"]] == ["operator-fails"]
+
+
 def test_killed_operator_gets_more_than_its_pasted_limit(analyse):
     memory = analyse(EXAMPLES["operator out of memory"].text)["advice"]["memory_bytes"]
     assert memory["current"] == 1 << 30 < memory["value"]

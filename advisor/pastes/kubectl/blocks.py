@@ -14,6 +14,12 @@ from advisor.signals.holds import ObjectId
 
 _UNKNOWN: Final = ObjectId("", "", "")
 _MANIFEST_START: Final = re.compile(r"(?:apiVersion|kind|status|metadata):|Name:\s")
+_ABOUT_OPERATOR: Final = re.compile(
+    r"=kuberay-operator|"
+    r"\boperator(?:'s)? (?:pod|container|keeps|restarts|crashes|(?:is|was|gets) (?:killed|OOM|restart))",
+    re.IGNORECASE,
+)
+_ABOUT_RAY: Final = re.compile(r"\b(?:head|worker|submitter)s?\b|ray\.io/|created-by=", re.IGNORECASE)
 _TEXT_FIELDS: Final = ("textPayload", "log", "line")
 """Where exports of logs have a line that is no JSON."""
 _MAX_MESSAGE_LINES: Final = 40
@@ -38,6 +44,14 @@ class KubectlOutput:
         self.events: list[PastedEvent] = []
         self.other_lines: list[tuple[str, ObjectId]] = []
         self._subject = _UNKNOWN  # what the lines so far are about
+        self._is_about_operator = False
+
+    def note_topic(self, line: str) -> None:
+        """Note whether a sentence or a command speaks of the operator's Pod or of Ray's, for a part without a name."""
+        if _ABOUT_RAY.search(line):
+            self._is_about_operator = False
+        elif _ABOUT_OPERATOR.search(line):
+            self._is_about_operator = True
 
     def read_block(self, lines: Sequence[str], command: Command) -> Iterator[str | dict[str, Any]]:
         """Read a block; yield the entries of a log that were printed as documents."""
@@ -92,7 +106,9 @@ class KubectlOutput:
                 self._subject = self._subject._replace(name="")
             manifest = describe.read_description(lines[start:end], self._subject.kind)
             if not self._add_tree(manifest):
-                self._subject = self._subject._replace(name=manifest["metadata"].get("name", self._subject.name))
+                kind, named = str(manifest.get("kind", self._subject.kind)), manifest["metadata"]
+                _, namespace, name = self._subject
+                self._subject = ObjectId(kind, str(named.get("namespace", namespace)), str(named.get("name", name)))
                 self.other_lines += [(line, self._subject) for line in (*lines[start:end], "")]
 
     def _read_documents(self, lines: Sequence[str]) -> Iterator[str | dict[str, Any]]:
@@ -102,12 +118,17 @@ class KubectlOutput:
             yield from entries
             if entries or self._add_tree(document.tree):
                 used.update(document.lines)
+        for index, line in enumerate(lines):
+            self.note_topic("" if index in used else line)
         self.other_lines += [("" if index in used else line, self._subject) for index, line in enumerate((*lines, ""))]
 
     def _add_tree(self, tree: Any) -> bool:
         found = list(read_tree(tree, self._subject))
         objects = [part for part in found if isinstance(part, PastedObject)]
-        self.objects += objects
+        self.objects += [
+            replace(view, is_operator=True) if self._is_about_operator and not view.subject.name else view
+            for view in objects
+        ]
         self.events += [part for part in found if isinstance(part, PastedEvent)]
         if objects:
             self._subject = objects[0].subject

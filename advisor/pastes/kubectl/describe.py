@@ -19,6 +19,12 @@ _POD_FIELDS: Final = frozenset(
     {"Node", "Controlled By", "Last State", "Restart Count", "Exit Code", "QoS Class", "Container ID", "Host Port"}
 )
 _RESOURCE_FIELDS: Final = frozenset({"API Version", "Job Deployment Status", "Service Status", "Last Transition Time"})
+_KIND_BY_FIELD: Final = {
+    "Completion Mode": "Job",
+    "StrategyType": "Deployment",
+    "StorageClass": "PersistentVolumeClaim",
+}
+"""Kinds of which only the Events are read."""
 _HEAD_FIELDS: Final = frozenset({"Namespace", "API Version", "Kind", "Node"})
 _START: Final = re.compile(
     r"\s*(?:Name:\s+[a-z0-9]\S*|Status:(?:\s+[A-Z].*)?|(?:Init )?Containers:|(?:Last )?State:\s+\w+|Conditions:"
@@ -64,12 +70,15 @@ def read_description(lines: Sequence[str], kind: str) -> dict[str, Any]:
     """Return the manifest of a description without its Events; ``kind`` is "" if it is not known."""
     fields = list(_list_fields(lines))
     names = {found.name for found in fields}
+    kind = next((other for name, other in _KIND_BY_FIELD.items() if name in names), kind)
     has_run = any(found.name == "State" and found.value[:1].isupper() for found in fields)
     has_run |= any(
         _POD_CONDITION.fullmatch(line) for found in fields if found.name == "Conditions" for line in found.more
     )
     is_pod = not names & _RESOURCE_FIELDS and (kind == "Pod" or bool(names & _POD_FIELDS) or has_run)
     manifest = _read_pod(fields) if is_pod and kind in ("", "Pod") else _read_resource(fields)
+    if kind in _KIND_BY_FIELD.values():
+        manifest["kind"] = kind
     metadata = manifest.setdefault("metadata", {})
     for found in fields[:12] if fields[0].name == "Name" and names & _HEAD_FIELDS else ():
         if found.name in ("Name", "Namespace"):

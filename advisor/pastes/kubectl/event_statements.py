@@ -26,7 +26,7 @@ _PROBE_SECONDS: Final = 60.0
 """Ray's readiness probe fails for less than that while it starts."""
 
 
-def list_event_statements(events: Sequence[PastedEvent], pasted: PastedObject) -> Iterator[Statement]:
+def list_event_statements(events: Sequence[PastedEvent], pasted: PastedObject, now: float) -> Iterator[Statement]:
     """Yield the statements of an object's Events, the latest first."""
     if pasted.change.kind == "Pod" and pasted.change.ready:
         return
@@ -38,7 +38,7 @@ def list_event_statements(events: Sequence[PastedEvent], pasted: PastedObject) -
         if match is None:
             yield statement
         # Before 1.1, KubeRay reported the errors of a RayService as normal Events.
-        elif (event.is_warning or match.is_known) and not _is_over(event, match.kind, successes, pasted):
+        elif (event.is_warning or match.is_known) and not _is_over(event, match.kind, successes, pasted, now):
             yield statement
 
 
@@ -62,7 +62,9 @@ def _make_statement(event: PastedEvent, started: PastedEvent | None) -> Statemen
     return Statement(source=source, reason=event.reason, message=message, since=since, at=event.last, count=event.count)
 
 
-def _is_over(event: PastedEvent, kind: Kind, successes: dict[str, PastedEvent], pasted: PastedObject) -> bool:
+def _is_over(
+    event: PastedEvent, kind: Kind, successes: dict[str, PastedEvent], pasted: PastedObject, now: float
+) -> bool:
     later = {reason for reason, success in successes.items() if _get_time(success) > _get_time(event)}
     not_earlier = {reason for reason, success in successes.items() if _get_time(success) >= _get_time(event)}
     if kind in _ENDED_BY:
@@ -73,7 +75,7 @@ def _is_over(event: PastedEvent, kind: Kind, successes: dict[str, PastedEvent], 
         return has_passed or is_admitted or is_bound or bool(_ENDED_BY[kind] & not_earlier)
     if kind in (Kind.IMAGE_PULL_FAILED, Kind.CONTAINER_CONFIG):
         return "Started" in later
-    if kind is Kind.PROBE_FAILS and not pasted.has_status:
+    if kind is Kind.PROBE_FAILS and not pasted.has_status and now - _get_time(event) > _PROBE_SECONDS:
         first = event.first or (successes["Started"].last if "Started" in successes else None)
         return first is not None and _get_time(event) - first < _PROBE_SECONDS
     return event.reason.replace("FailedToCreate", "Created").replace("FailedCreate", "SuccessfulCreate") in later

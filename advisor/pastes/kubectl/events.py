@@ -26,13 +26,14 @@ _WIDE: Final = re.compile(
 _HEADER: Final = re.compile(
     r"\s*(?:Events:.*|Type\s+Reason\s+Age\b.*|-{3,}\s+-{3,}[\s-]*|(?:NAMESPACE\s+)?LAST SEEN\s.*)", re.DOTALL
 )
+_NEXT_ROW: Final = re.compile(rf" (?=(?:Normal|Warning) +\w+ +{AGE} )")
 _KIND_BY_SOURCE: Final = (
     (re.compile(r"raycluster"), "RayCluster"),
     (re.compile(r"rayjob"), "RayJob"),
     (re.compile(r"rayservice"), "RayService"),
     (re.compile(r"kueue"), "Workload"),
     (re.compile(r"^job-controller"), "Job"),
-    (re.compile(r"kubelet|scheduler|autoscaler|karpenter|volcano|yunikorn|attachdetach|multus"), "Pod"),
+    (re.compile(r"kubelet|scheduler|autoscaler|karpenter|volcano|yunikorn|attachdetach|multus|node-controller"), "Pod"),
 )
 _NAMED_POD: Final = re.compile(
     rf"Successfully assigned (?P<namespace>{NAME})/(?P<name>{NAME})|in pod (?P<pod>{NAME})_(?P<pod_namespace>{NAME})\("
@@ -46,6 +47,11 @@ _NAMED_OWNER: Final = re.compile(
 def is_header(line: str) -> bool:
     """Whether a line stands above the rows of Events."""
     return _HEADER.fullmatch(line) is not None
+
+
+def split_rows(line: str) -> list[str]:
+    """Return the rows of a table that has lost its line ends, as it does outside of a Markdown fence."""
+    return _NEXT_ROW.split(line) if _HEADER.fullmatch(line) else [line]
 
 
 def read_row(line: str, subject: ObjectId) -> PastedEvent | None:

@@ -156,7 +156,7 @@ def _get_pod_statement(row: re.Match[str], *, is_ready: bool) -> Statement | Non
             reason=status,
             message=counted if restarts else "",
             since=None if is_exit else since,
-            count=restarts,
+            count=0 if status.startswith("Init:") else restarts,  # `kubectl logs` would choose another container
         )
     return _state(status, since=since if status == "SchedulingGated" else None)
 

@@ -205,7 +205,8 @@ def _make_past(report: Report, changes: str) -> Iterator[Block]:
         yield Entry("Earlier" if is_earlier else "Also", blocks, rank=_IMPORTANT)
     if changes and not periods:
         yield Entry("Also", [Paragraph(f"For the operator itself, {changes}.")], rank=_IMPORTANT)
-    past = [reason for reason in report.reasons if not reason.is_ongoing]
+    leading = headline.get_leading_reason(report)  # of a paste, it may be over
+    past = [reason for reason in report.reasons if not reason.is_ongoing and reason is not leading]
     for reason in past[:1]:
         quoted = _quote_reason(reason, describe_time(reason, report))
         yield Entry("Earlier", [*quoted, *_list_lines([], len(past) - 1, "reasons that are over")], rank=_USEFUL)
