@@ -236,6 +236,8 @@ def _controller(one: ControllerSignals, span: Span, rates: float | None, *, is_b
     if is_busier or rates is None or not one.busy_workers_mean.known:
         # One sample of the gauge stands for the mean only while keys wait, or if no key was ever taken.
         active = one.active_workers_peak if is_busier or one.depth_mean.at_least(1.0) or count == 0.0 else None
+        if active is not None and not is_busier:
+            rates = None  # with workers of one moment, a mean rate would give a wrong time of a reconcile
     wait = None if is_busier else one.queue_wait_seconds_mean
     errors = one.error_ratio_net if one.error_ratio_net.known else one.error_ratio
     work = one.work_seconds_mean if one.work_seconds_mean.known else one.reconcile_seconds_mean

@@ -72,7 +72,7 @@ _QUESTIONS: Final = {
     "objects": _OBJECTS,
     "resync_seconds": ("how often an object is reconciled without a change", "the operator's sync or poll interval"),
     "pending_seconds": (
-        "for how long Pods have been pending, and why",
+        "how long Pods have been pending",
         "kubectl get pods, then kubectl describe pod POD",
     ),
     "scaling": (
@@ -93,7 +93,7 @@ _QUESTIONS: Final = {
     "cpu_cores": ("how much CPU the operator uses", "rate(process_cpu_seconds_total[5m]), or kubectl top pod"),
     "memory_bytes": ("how much memory the operator uses", "container_memory_working_set_bytes, or kubectl top pod"),
     "oom_kills": (
-        "why the operator's last container ended, if one did",
+        "why the operator's last container ended",
         "kubectl logs --previous POD; kubectl describe pod POD shows OOMKilled",
     ),
     "lease_errors_per_hour": (

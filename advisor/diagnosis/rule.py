@@ -79,6 +79,8 @@ class Rule:
 
     fixed_by: Resource | None = None
     """The setting whose value can fix it."""
+    has_own_setting: bool = False
+    """Whether a setting helps that the advice does not cover, and that its next step names."""
     is_bottleneck: bool = False
     """Whether the load needs more of ``fixed_by``."""
     yields_to_bottleneck: bool = False

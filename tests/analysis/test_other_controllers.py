@@ -155,6 +155,7 @@ def test_series_of_argo_workflows_are_read(analyse, depth):
     assert report.profile.name == "argo-workflows"
     assert report.figures["controllers.workflow_queue.queue_wait_seconds_mean"].value == pytest.approx(30.0)
     assert report.figures["controllers.workflow_queue.busy_workers_mean"].value == 32.0
+    assert "controllers.workflow_queue.work_seconds_mean" not in report.figures
     assert report.figures["client.conflict_ratio"].value == pytest.approx(0.01)
 
 

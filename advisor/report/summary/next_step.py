@@ -132,7 +132,7 @@ def _explain_unchanged(report: Report) -> str:
     """Say why no setting is advised for a cause."""
     resource = rule_for(report.findings[0].code).fixed_by
     if resource is None:
-        return "No operator setting helps."
+        return "" if rule_for(report.findings[0].code).has_own_setting else "No operator setting helps."
     name = _SETTINGS[resource]
     knob: KnobAdvice = getattr(report.advice, name)
     verb = "Do not change" if knob.direction is Direction.KEEP else "No value can be given for"
