@@ -194,7 +194,7 @@ spec:
             severity: warning
           annotations:
             summary: All workers are busy and keys wait.
-            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker, and no other bottleneck was found. Raise --reconcile-concurrency, at most fourfold in one step.'
+            description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker, and no other bottleneck was found. Raise --reconcile-concurrency, with the QPS and CPU that it needs.'
             runbook_url: https://docs.ray.io/en/latest/cluster/kubernetes/user-guides/observability.html
         - alert: KubeRayBacklogGrowing
           expr: |-

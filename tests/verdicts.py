@@ -8,6 +8,13 @@ from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.finding import Severity
 from advisor.model.report import Report
 
+SHORT_SETTINGS = {
+    "workers-saturated": "concurrency",
+    "external-call-slow": "concurrency",
+    "client-throttled": "qps",
+    "cpu-limited": "cpu_cores",
+}
+
 
 @dataclass(frozen=True, slots=True)
 class Answer:
@@ -35,6 +42,13 @@ class Answer:
             wanted = self.advice.get(name, "any")
             if self.primary == "over-provisioned" and report.source.window.seconds < Thresholds().lowering_seconds:
                 wanted = "keep"  # the lab's runs are too short to show a peak
+            if (wanted, knob.direction.value) == ("keep", "raise") and self._is_joint_step(report):
+                continue
             if wanted not in ("any", knob.direction.value):
                 found.append(f"advises {name} {knob.direction.value}, not {wanted}")
         return found
+
+    def _is_joint_step(self, report: Report) -> bool:
+        """Whether the setting that is short rises; the keys were written for steps of that one alone."""
+        short = SHORT_SETTINGS.get(self.primary)
+        return short is not None and self.advice.get(short, "raise") == "raise" and getattr(report.advice, short).moves

@@ -89,7 +89,8 @@ def _estimate_tail(observed: Observation, whole: Window, trace: DemandTrace) -> 
     last = trace.last_ready_seconds
     if last is None:
         return None
-    ended = observed.ended if observed.ended is not None else whole.end
+    is_last = observed.ended is not None and observed.scrapes is not None and whole.end >= observed.scrapes[-1]
+    ended = observed.ended if observed.ended is not None and is_last else whole.end
     return max(0.0, ended - (trace.start + last) - observed.usual_pause_seconds / 2.0)
 
 
@@ -133,7 +134,8 @@ def backtest(
     calibration = calibrate(calibrated_on, random.Random)
     for target in targets:
         progress(f"predicting {target.name}")
-        yield from make_rows(target, forecast(make_forecast_task(target, calibration, draws), random.Random))
+        task = make_forecast_task(target.as_measured(), calibration, draws)
+        yield from make_rows(target, forecast(task, random.Random))
 
 
 def make_rows(target: OperatingPoint, made: Forecast) -> Iterator[BacktestRow]:

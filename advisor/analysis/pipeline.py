@@ -1,25 +1,29 @@
 """Makes a report of an observation, the same way for every source."""
 
-from collections.abc import Iterator
+import dataclasses
+from collections.abc import Iterator, Sequence
+from heapq import nlargest
+from random import Random
+from typing import TYPE_CHECKING
 
 import msgspec
 
 from advisor.analysis.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.engine import Diagnosis
 from advisor.diagnosis.present import diagnose_observation
-from advisor.model.advice import Advice, Prediction
 from advisor.model.policy import Policy
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
 from advisor.model.signal import Quality, Signal, Window
-from advisor.model.signals import UNSTATED, ControllerSignals, Episode, PriorityDepth, VerbSignals
-from advisor.recommend.advise import make_advice, predict, with_patches
+from advisor.model.signals import UNSTATED, ControllerSignals, Episode, EpisodeKind, PriorityDepth, VerbSignals
 from advisor.recommend.concurrency import offered_workers
 from advisor.recommend.limits import bucket_demand_per_second
-from advisor.recommend.upgrade import advise_upgrade, assume_upgrade
+from advisor.recommend.plan import Operator, plan_changes, settle_findings
 from advisor.report.summary.headline import make_headline
 from advisor.signals.operator_signals import OperatorSignals
+
+if TYPE_CHECKING:
+    from advisor.simulator.operating_point import OperatingPoint
 
 _OF_CLUSTERS = frozenset(
     f"demand.{name}"
@@ -39,6 +43,9 @@ _OF_CLUSTERS = frozenset(
 _TAIL_SECONDS = 1200.0
 """A finding that the figures have not shown for that long is over: a failed reconcile is retried within 1000 s."""
 _TAIL_SCRAPES = 10
+_MAX_POINTS = 3
+_MARGIN_SECONDS = 600.0
+"""Time for new nodes and their image pulls."""
 
 
 def collect_figures(signals: OperatorSignals, policy: Policy) -> tuple[dict[str, Figure], tuple[MissingFigure, ...]]:
@@ -167,10 +174,10 @@ def analyse(source: Source, options: Options, progress: Progress = ignore_progre
 def make_report(loaded: LoadedInput, options: Options) -> Report:
     """Make the report in three steps: signals of each episode, diagnosis, advice."""
     cases, tail = _make_cases(loaded.observed, loaded.info.window, options)
+    operator = Operator(loaded.args, loaded.placement, _make_points(loaded, cases), Random)
     diagnoses, verdict, present = diagnose_observation(cases, tail, loaded.reasons, loaded.all_clear)
-    advice, basis = make_advice(diagnoses, verdict, options.policy, loaded.args, loaded.placement, present)
-    advice, predictions = _simulate_advice(loaded, basis, assume_upgrade(advice, basis), options)
-    advice, predictions = advise_upgrade(advice, predictions, basis, options.policy)
+    advice, predictions = plan_changes(diagnoses, verdict, present, operator, options.policy)
+    present = dataclasses.replace(present, findings=settle_findings(present.findings, advice))
     signals, profile = verdict.case.signals, loaded.observed.choice.profile
     figures, absent = collect_figures(signals, options.policy)
     if verdict.case.scrapes is None:  # nobody counted the reconciles of the nominal hour
@@ -228,21 +235,25 @@ def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple
     return cases, make_case(Episode(last.kind, Window(start, last.window.end), last.reason))
 
 
-def _simulate_advice(
-    loaded: LoadedInput, basis: Diagnosis, advice: Advice, options: Options
-) -> tuple[Advice, tuple[Prediction, ...]]:
-    """Predict the effect of the advice: simulated if there is a load to run, else in closed form."""
-    if loaded.observed.scrapes is not None and advice.changes_settings:
-        # Facts have no load to run, and reports on them are faster without these imports.
-        from random import Random
+def _make_points(loaded: LoadedInput, cases: Sequence[Case]) -> dict[Window, "OperatingPoint"]:
+    """Return the operating points of the loads that lost most time, by the window of their episode.
 
-        from advisor.analysis.operating_points import get_point_in_window
-        from advisor.recommend.simulated_predictions import simulate_advice
+    Each has some of the quiet time around it, in which its last objects get ready.
+    """
+    busy = [case for case in cases if case.backlogged or case.busy_workers >= case.thresholds.idle_workers]
+    if not loaded.info.object_changes or not busy:
+        return {}
+    # Imported here: facts and metrics alone have no load to run, and their reports are faster without.
+    from advisor.analysis.operating_points import get_point_in_window
 
-        # The whole load, as in a what-if run; the episode alone where that is too much, or settings changed before.
-        for window in dict.fromkeys((loaded.info.window, basis.case.episode.window)):
-            point = get_point_in_window(loaded.operator, loaded, window)
-            seen = None if point is None else simulate_advice(point, advice, options.policy, Random)
-            if seen is not None:
-                return with_patches(seen.advice, basis, loaded.args, loaded.placement), seen.predictions
-    return advice, predict(basis, advice)
+    quiet = [case.episode.window for case in cases if case.episode.kind is EpisodeKind.QUIET]
+    before, after = {window.end: window.start for window in quiet}, {window.start: window.end for window in quiet}
+    points = {}
+    for case in nlargest(_MAX_POINTS, busy, key=lambda case: case.lost_seconds):
+        start, end = (window := case.episode.window).start, window.end
+        around = Window(
+            max(start - _MARGIN_SECONDS, before.get(start, start)), min(end + _MARGIN_SECONDS, after.get(end, end))
+        )
+        if (point := get_point_in_window(loaded.operator, loaded, around)) is not None:
+            points[window] = point
+    return points

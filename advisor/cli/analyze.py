@@ -16,6 +16,7 @@ from advisor.cli.input_options import StderrReporter, input_options, require_inp
 from advisor.cli.option_types import option_group, output_option
 from advisor.cli.output import delayed_progress, show_document
 from advisor.model.finding import Severity
+from advisor.model.policy import Policy
 from advisor.model.report import Report
 from advisor.report.renderers import FORMS, render
 from advisor.report.report_document import make_report_document
@@ -82,6 +83,9 @@ output_options = option_group(
     help="Change a threshold, a bound of the advice or a cut rule, e.g. thresholds.wait_target_seconds=10.",
 )
 @click.option(
+    "--cautious", is_flag=True, help="Advise a small step for one bottleneck, instead of all settings together."
+)
+@click.option(
     "--fail-on",
     type=click.Choice([Severity.WARNING.value, Severity.CRITICAL.value]),
     help="Exit with code 1 if the verdict has a finding of this severity or above.",
@@ -101,6 +105,7 @@ def analyze(
     output: ReportOutput,
     explain_queries: bool,
     assignments: tuple[str, ...],
+    cautious: bool,
     fail_on: str | None,
     patched: Path | None,
 ) -> int:
@@ -115,7 +120,7 @@ def analyze(
 
         click.echo(prometheus_request.explain_queries(given.live), nl=False)
         return 0
-    options = override(Options(), assignments)
+    options = override(Options(policy=Policy(cautious=cautious)), assignments)
     if patched is not None:
         _check_patched(patched, output, is_fleet=fleet is not None)
     if fleet is not None:

@@ -45,6 +45,12 @@ def cpu_bound(case: Case) -> bool | None:
     return throttled.known or None
 
 
+def cpu_share(case: Case) -> float:
+    """Return the largest share of busy worker time that CPU and its quota explain; all of it if unknown."""
+    high = case.signals.budget.cpu.high
+    return high if high is not None and case.signals.process.cpu_throttled_seconds.known else 1.0
+
+
 def limiter_bound(case: Case) -> bool | None:
     """Whether the client's own rate limiter takes the time, measured or by the request rate."""
     signals, limits = case.signals, case.thresholds
@@ -237,6 +243,25 @@ def one_at_a_time(case: Case) -> bool:
         if controller.backlog_peak.at_least(1.0)
     ]
     return bool(workers) and max(workers) <= 1.0 and not server_sheds_load(case)
+
+
+def is_congested(case: Case) -> bool | None:
+    """Whether requests queue at the API server: by its own series, or as their time grows with those in flight."""
+    client, server, usual_seconds = case.signals.client, case.signals.api_server, case.thresholds.usual_write_seconds
+    if server is not None and server.fairness_wait_seconds_mean.at_least(usual_seconds):
+        return True
+    queueing_seconds = client.queueing_seconds_mean.value
+    # A stopped process reads its answers late, and a throttled client has many in flight only while its burst lasts.
+    if queueing_seconds is None or cpu_bound(case) or limiter_bound(case):
+        return None
+    return queueing_seconds >= max(usual_seconds, case.thresholds.queueing_share * (write_seconds(case) or 0.0))
+
+
+def is_latency(case: Case) -> bool:
+    """Whether slow answers are shown not to be due to the operator's own load."""
+    if server_sheds_load(case) or (congested := is_congested(case)):
+        return False
+    return congested is False or one_at_a_time(case)
 
 
 def more_workers_are_slower(case: Case) -> bool:

@@ -83,12 +83,16 @@ class Rule:
     """Whether a setting helps that the advice does not cover, and that its next step names."""
     is_bottleneck: bool = False
     """Whether the load needs more of ``fixed_by``."""
+    is_latency: Callable[[Case], bool] = lambda _case: False
+    """Whether it is a wait that does not grow with more workers, so that they overlap it."""
+    is_about_capacity: bool = False
+    """Whether it names what limits a busy operator, which is only information once other settings would gain little."""
     yields_to_bottleneck: bool = False
     """Whether a bottleneck in another episode decides the advice instead."""
     keep_workers: str = ""
     """Why concurrency stays; by default the finding's summary."""
     forbids_more_workers: bool = False
-    """Whether concurrency stays even if another finding comes first: more workers would share what is short."""
+    """Whether concurrency stays even if another finding comes first, unless what is short rises with it."""
     lower_workers: Callable[[Case, float | None, Policy], KnobAdvice] | None = None
     """Returns the advice on concurrency from its current value, where fewer workers may be the fix."""
 

@@ -29,6 +29,9 @@ class Thresholds(msgspec.Struct, frozen=True, kw_only=True):
     Kubernetes' own objective bounds the 0.99 quantile, not the mean, at 1 s."""
     usual_write_seconds: float = 0.03
     """Mean time of a write that an API server of usual speed takes; what is above it counts as lost."""
+    queueing_share: float = 0.5
+    """Share of a write's time that only appears with many requests in flight, at which the API server is congested:
+    twice the workers would then gain less than a third."""
     api_share: float = 0.5
     """Share of busy worker time in API calls at which a slow API server explains the wait."""
     too_many_requests_ratio: float = 0.05

@@ -76,7 +76,7 @@ class Risk(msgspec.Struct, frozen=True, kw_only=True):
     """What may get worse with the advice, the figure that shows it, and the values to go back to by setting."""
 
     summary: str
-    watch: str
+    watch: str  # figures that must not rise, as part of a sentence
     rollback: dict[str, float]
 
 

@@ -4,14 +4,31 @@ import msgspec
 
 
 class Policy(msgspec.Struct, frozen=True, kw_only=True):
-    """Targets of the advice and limits of one step."""
+    """Targets and bounds of the advice."""
 
+    cautious: bool = False
+    """Whether to advise a small step for one bottleneck at a time, instead of choosing all settings together."""
+    good_wait_seconds: float = 0.25
+    """Mean queue wait that settings are sized for: a quarter of what is worth a warning, so that the load can grow."""
+    close_ratio: float = 0.1
+    """Fraction by which smaller settings may be slower than the best ones: equal runs differ by almost as much."""
+    noticed_gain_ratio: float = 0.2
+    """Fraction of what users wait for that new settings have to save, or else the wait target."""
+    noticed_gain_seconds: float = 1.0
+    """Time that new settings have to save at least: a change costs a restart of the operator."""
+    max_workers: float = 32.0
+    """Most workers to advise for a burst, unless the largest step gives more. With 30 ms for a write they can send
+    1,000 requests a second."""
+    max_qps: float = 300.0
+    """Highest QPS to advise, unless the largest step gives more: three times the default of KubeRay."""
+    max_cpu_cores: float = 2.0
+    """Highest CPU limit to advise, unless the largest step gives more."""
     wait_target_seconds: float = 5.0
     """Longest wait in the queue to aim at."""
     target_utilisation: float = 0.7
     """Busy share of the workers to plan for: beyond it waiting grows steeply (M/M/c)."""
     largest_step: float = 4.0
-    """Largest factor of one step: a single measurement does not show how contention grows with the workers."""
+    """Largest factor of a cautious step: a single measurement does not show how contention grows with the workers."""
     smallest_gain_ratio: float = 0.05
     """Fraction of the wait target by which one more worker has to shorten the longest wait to be worth it."""
     qps_headroom: float = 1.3
@@ -29,6 +46,8 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """Fraction of a CPU limit to plan for."""
     memory_used_ratio: float = 0.9
     """Used share of the memory limit at which more memory is advised."""
+    memory_growth: float = 1.25
+    """Factor by which memory may grow with more workers: each busy one holds copies of its objects."""
     memory_factor: float = 1.5
     """By how much to raise a memory limit that is nearly used up."""
     fewest_workers: float = 4.0

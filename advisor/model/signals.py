@@ -129,6 +129,8 @@ class ClientSignals(msgspec.Struct, frozen=True, kw_only=True):
     verbs: tuple[VerbSignals, ...]
     limiter_wait_seconds_p99: Signal = _unstated(Unit.SECONDS)
     request_seconds_p99: Signal = _unstated(Unit.SECONDS)
+    # Additional time of a request while many are in flight; known only if the data has times with few and with many.
+    queueing_seconds_mean: Signal = _unstated(Unit.SECONDS)
 
 
 class ProcessSignals(msgspec.Struct, frozen=True, kw_only=True):
@@ -192,6 +194,10 @@ class ApiServerSignals(msgspec.Struct, frozen=True, kw_only=True):
 
     write_seconds_mean: Signal
     rejected_per_second: Signal
+    # Wait in the queues of priority and fairness, at the level of service accounts.
+    fairness_wait_seconds_mean: Signal = _unstated(Unit.SECONDS)
+    slowest_webhook: str = ""  # the admission webhook that took most time in all
+    webhook_seconds_mean: Signal = _unstated(Unit.SECONDS)  # mean time of one call of it
 
 
 class LogSignals(msgspec.Struct, frozen=True, kw_only=True):

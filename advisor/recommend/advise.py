@@ -1,6 +1,6 @@
 """Advice for each setting, CPU and memory, with actions, patches and calculated effects.
 
-Workers: waits shrink in proportion to the workers if a reconcile takes the same time. The upper end of the interval is
+Waits shrink as the tightest limit allows (`capacity`), if the API server keeps up. The upper end of the interval is
 no gain, since a single measurement does not show contention. Limiter: the mean wait of c workers that share one bucket
 and need s seconds for a request is max(0, c / QPS - s), since together they send QPS requests a second.
 """
@@ -16,13 +16,14 @@ from advisor.diagnosis.present import Present
 from advisor.diagnosis.rule import Resource
 from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction, keep_setting
-from advisor.model.finding import FindingCode, Severity
+from advisor.model.finding import FindingCode
 from advisor.model.placement import UNKNOWN_PLACEMENT, Placement
 from advisor.model.policy import Policy
 from advisor.model.reason import Reason, ReasonKind
 from advisor.model.signal import Signal
 from advisor.model.signals import EpisodeKind
-from advisor.recommend.concurrency import concurrency_advice
+from advisor.recommend.capacity import Load, Sizing
+from advisor.recommend.concurrency import concurrency_advice, lacks_capacity
 from advisor.recommend.limits import burst_advice, qps_advice
 from advisor.recommend.patch_choice import mark_preferred
 from advisor.recommend.patches import profile_patches, render_patches
@@ -61,7 +62,7 @@ def _raise_to(current: float, wanted: float, reason: str) -> KnobAdvice:
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
 
 
-def memory_advice(verdict: Diagnosis, policy: Policy) -> KnobAdvice:
+def memory_advice(verdict: Diagnosis, policy: Policy, *, has_more_workers: bool = False) -> KnobAdvice:
     """Return advice on the memory limit in bytes."""
     process = verdict.case.whole.process
     current = process.memory_limit_bytes.value
@@ -74,6 +75,10 @@ def memory_advice(verdict: Diagnosis, policy: Policy) -> KnobAdvice:
     reason = f"{used / current:.0%} of the limit is in use"
     if used >= policy.memory_used_ratio * current:
         return _more_memory(current, used, policy, reason)
+    if has_more_workers and used * policy.memory_growth >= policy.memory_used_ratio * current:
+        return _more_memory(
+            current, used * policy.memory_growth, policy, f"{reason}, and more reconcile workers need more"
+        )
     return keep_setting(current, reason)
 
 
@@ -134,9 +139,7 @@ def _get_decisive_diagnosis(diagnoses: Sequence[Diagnosis], verdict: Diagnosis) 
     asking = [
         diagnosis
         for diagnosis in diagnoses
-        if rule_for(diagnosis.primary.code).is_bottleneck
-        and diagnosis.primary.severity is not Severity.INFO
-        and diagnosis.case.episode.kind is EpisodeKind.LOAD
+        if lacks_capacity(diagnosis) and diagnosis.case.episode.kind is EpisodeKind.LOAD
     ]
     return max(asking, key=lambda diagnosis: diagnosis.case.lost_seconds, default=verdict)
 
@@ -183,7 +186,7 @@ def with_patches(
     return msgspec.structs.replace(advice, patches=mark_preferred(patches, advice, placement.installer))
 
 
-_WORKERS_METHOD = "work-conserving queue, same time per reconcile; the far end of the interval is no gain"
+_WORKERS_METHOD = "the tightest of concurrency, QPS and CPU, if the API server keeps up; the far end is no gain"
 _LIMITER_METHOD = "closed loop: mean wait = max(0, workers / QPS - time per request); the far end is no gain"
 
 
@@ -193,25 +196,38 @@ def predict(verdict: Diagnosis, advice: Advice) -> tuple[Prediction, ...]:
 
 
 def _from_workers(verdict: Diagnosis, advice: Advice) -> Iterator[Prediction]:
-    knob = advice.concurrency
-    if knob.direction is not Direction.RAISE or not knob.value or not knob.current:
+    worst, signals = verdict.case.longest_waiting, verdict.case.signals
+    before, after = Sizing.before(advice), Sizing.after(advice)
+    if worst is None or before.concurrency == math.inf or after == before:
         return
-    ratio, signals = knob.current / knob.value, verdict.case.signals
-    worst = verdict.case.longest_waiting
-    if worst is not None:
-        yield from _scale("queue_wait_seconds_mean", worst.queue_wait_seconds_mean, ratio)
-        yield from _scale("oldest_wait_seconds", worst.oldest_wait_seconds_peak, ratio)
-    yield from _scale("api_requests_per_second", signals.client.requests_per_second, 1.0 / ratio)
-    yield from _scale("cpu_cores", signals.process.cpu_cores, 1.0 / ratio)
+    load = Load(verdict.case, worst, before)
+    speedup = load.get_speedup(after)
+    if speedup <= 1.0 or after.concurrency < before.concurrency:
+        return
+    yield from _scale("queue_wait_seconds_mean", worst.queue_wait_seconds_mean, 1.0 / speedup, worst.controller)
+    yield from _scale("oldest_wait_seconds", worst.oldest_wait_seconds_peak, 1.0 / speedup, worst.controller)
+    ready, created = signals.demand.ready_seconds_mean, signals.demand.clusters_created.value
+    if ready.value and created and worst.controller == "raycluster":
+        queued_share = min(1.0, worst.waiting_key_seconds.or_else(0.0) / created / ready.value)
+        yield from _scale("ready_seconds_mean", ready, 1.0 - queued_share * (1.0 - 1.0 / speedup))
+    rate_factor = min(speedup, load.max_rate_factor)
+    yield from _scale("api_requests_per_second", signals.client.requests_per_second, rate_factor)
+    yield from _scale("cpu_cores", signals.process.cpu_cores, rate_factor)
 
 
-def _scale(quantity: str, now: Signal, factor: float) -> Iterator[Prediction]:
+def _scale(quantity: str, now: Signal, factor: float, controller: str = "") -> Iterator[Prediction]:
     if now.value:
         then = now.value * factor
         low, high = sorted((now.value, then))
-        unit = now.unit.value
         yield Prediction(
-            quantity=quantity, unit=unit, now=now.value, then=then, low=low, high=high, method=_WORKERS_METHOD
+            quantity=quantity,
+            unit=now.unit.value,
+            now=now.value,
+            then=then,
+            low=low,
+            high=high,
+            method=_WORKERS_METHOD,
+            controller=controller,
         )
 
 

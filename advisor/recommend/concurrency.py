@@ -7,7 +7,15 @@ to the workers as long as a reconcile takes the same time.
 
 import math
 
-from advisor.diagnosis.causes import calls_never_end, flag_reaches, levelled_off, stuck_workers
+from advisor.diagnosis.causes import (
+    calls_never_end,
+    flag_reaches,
+    is_congested,
+    levelled_off,
+    one_key_decides,
+    retries_dominate,
+    stuck_workers,
+)
 from advisor.diagnosis.engine import Diagnosis, rule_for
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
@@ -65,11 +73,25 @@ def concurrency_advice(verdict: Diagnosis, policy: Policy) -> KnobAdvice:
     return _raise(verdict, current, policy)
 
 
+def lacks_capacity(verdict: Diagnosis) -> bool:
+    """Whether the first finding is one that higher settings fix."""
+    rule = rule_for(verdict.primary.code)
+    is_problem = verdict.primary.severity is not Severity.INFO and not verdict.refuses
+    return is_problem and (rule.is_bottleneck or rule.is_latency(verdict.case))
+
+
 def _find_reason_to_keep(verdict: Diagnosis) -> str | None:
-    """Return why more workers would not help; None if they would."""
-    primary, rule = verdict.primary, rule_for(verdict.primary.code)
-    if not (rule.is_bottleneck and rule.fixed_by == "concurrency") or primary.severity is Severity.INFO:
-        return rule.keep_workers or primary.summary
+    """Return why more workers alone would not help; None if they would."""
+    rule = rule_for(verdict.primary.code)
+    if not lacks_capacity(verdict) or rule.fixed_by not in ("concurrency", None):
+        return rule.keep_workers or verdict.primary.summary
+    rules = (rule_for(finding.code) for finding in verdict.findings if finding.severity is not Severity.INFO)
+    short = (rule.keep_workers for rule in rules if rule.is_bottleneck and rule.forbids_more_workers)
+    return find_obstacle(verdict) or next(short, None)
+
+
+def find_obstacle(verdict: Diagnosis) -> str | None:
+    """Return why more workers would not help even with more QPS and CPU; None if they would."""
     stuck = max((stuck_workers(controller) for controller in verdict.case.signals.controllers), default=0.0)
     if stuck >= 1.0:
         return f"reconciles that never end block {stuck:.0f} of the reconcile workers; more would be blocked as well"
@@ -86,8 +108,18 @@ def _find_reason_to_keep(verdict: Diagnosis) -> str | None:
     if level is not None:
         return f"by the measured points {level.controller} gets no more done with more reconcile workers"
     for finding in verdict.findings:
-        if (rule := rule_for(finding.code)).forbids_more_workers and finding.severity is not Severity.INFO:
+        rule = rule_for(finding.code)
+        is_overcome = rule.is_bottleneck or rule.is_latency(verdict.case)
+        if rule.forbids_more_workers and not is_overcome and finding.severity is not Severity.INFO:
             return rule.keep_workers or finding.summary
+    if is_congested(verdict.case):
+        return "requests already queue at the API server; more reconcile workers would queue there as well"
+    # Workers are reported as short only without these two, but QPS and CPU also with them.
+    if rule_for(verdict.primary.code).fixed_by in ("limiter", "cpu"):
+        if retries_dominate(verdict.case):
+            return "much of the work is retries; more reconcile workers would only fail faster"
+        if one_key_decides(verdict.case):
+            return "one object takes the time, and it is never reconciled twice at the same time"
     return None
 
 

@@ -62,6 +62,11 @@ def qps_advice(verdict: Diagnosis, concurrency: KnobAdvice, policy: Policy) -> K
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
 
 
+def can_raise_qps(verdict: Diagnosis, policy: Policy) -> bool:
+    """Whether the release has the flag, and the API server does not refuse requests already."""
+    return _can_be_set(verdict.case.signals) and not requests_refused(verdict.case, policy.refused_ratio)
+
+
 def _keep_after_refusals(verdict: Diagnosis, current: float | None, policy: Policy) -> KnobAdvice | None:
     """Keep the setting if the API server already refuses requests; else None."""
     if not _limiter_binds(verdict) or not requests_refused(verdict.case, policy.refused_ratio):

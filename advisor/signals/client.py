@@ -10,10 +10,12 @@ from collections.abc import Callable
 from itertools import pairwise
 
 from advisor.model.signal import Quality, Signal, Unit, Window
-from advisor.model.signals import ApiServerSignals, ClientSignals, VerbSignals
+from advisor.model.signals import UNSTATED, ApiServerSignals, ClientSignals, VerbSignals
 from advisor.model.source_data import Series, SeriesStore
+from advisor.signals.congestion import measure_queueing_seconds
 from advisor.signals.curves import Curve, increase
 from advisor.signals.instances import Histogram, Instances
+from advisor.signals.series_names import SERVICE_ACCOUNT_LEVEL
 from advisor.signals.signal_factory import SignalFactory
 
 REQUEST_DURATION = "rest_client_request_duration_seconds"
@@ -88,6 +90,13 @@ class ClientSeries:
                 for code in sorted({labels.get("code", "") for labels, _ in self._requests})
             },
             **self._durations(make, limiter_off=limiter_off),
+            queueing_seconds_mean=make.make(
+                measure_queueing_seconds(self._duration_sum, self._limiter_sum, self._duration_count, window),
+                Unit.SECONDS,
+                f"mean {REQUEST_DURATION} of PUT with many requests in flight, less that with few",
+                quality=Quality.ESTIMATED,
+                reason=UNSTATED,
+            ),
             inferred_write_seconds_mean=make.make(None, Unit.SECONDS, "", reason="inferred from the controllers' time"),
             verbs=tuple(self._verb(verb, make, limiter_off=limiter_off) for verb in self._duration_sum),
         )
@@ -227,7 +236,19 @@ class ClientSeries:
 
 _SERVER_DURATION = "apiserver_request_duration_seconds"
 _SERVER_REQUESTS = "apiserver_request_total"
+_FAIRNESS_WAIT = "apiserver_flowcontrol_request_wait_duration_seconds"
+_WEBHOOK = "apiserver_admission_webhook_admission_duration_seconds"
 _SERVER_WRITES = ("POST", "PUT", "PATCH", "APPLY")
+_SumsAndCounts = tuple[list[Curve], list[Curve]]
+
+
+def _group_means(store: SeriesStore, name: str, label: str) -> dict[str, _SumsAndCounts]:
+    """Return the curves of a histogram's sums and counts by the value of a label."""
+    groups: dict[str, _SumsAndCounts] = {}
+    for index, part in enumerate(("sum", "count")):
+        for series in store.get(f"{name}_{part}"):
+            groups.setdefault(series.labels.get(label, ""), ([], []))[index].append(Curve(series))
+    return groups
 
 
 class ApiServerSeries:
@@ -240,13 +261,24 @@ class ApiServerSeries:
             for part in ("sum", "count")
         )
         self._rejected = [Curve(one) for one in store.get(_SERVER_REQUESTS) if one.labels.get("code") == "429"]
+        self._waits = _group_means(store, _FAIRNESS_WAIT, "priority_level").get(SERVICE_ACCOUNT_LEVEL, ([], []))
+        self._webhooks = _group_means(store, _WEBHOOK, "name")
 
     def signals(self, window: Window) -> ApiServerSignals | None:
         """Return the signals of one window; None without any series."""
         if not self._counts:
             return None
         make = SignalFactory(window, self._origin)
+        totals = {name: increase(sums, window) or 0.0 for name, (sums, _) in self._webhooks.items()}
+        slowest = max(totals, key=totals.__getitem__) if any(totals.values()) else ""
+
+        def mean(curves: _SumsAndCounts, name: str) -> Signal:
+            return make.mean(increase(curves[0], window), increase(curves[1], window), f"mean {name}", reason=UNSTATED)
+
         return ApiServerSignals(
+            fairness_wait_seconds_mean=mean(self._waits, _FAIRNESS_WAIT),
+            slowest_webhook=slowest,
+            webhook_seconds_mean=mean(self._webhooks.get(slowest, ([], [])), _WEBHOOK),
             write_seconds_mean=make.mean(
                 increase(self._sums, window), increase(self._counts, window), f"mean {_SERVER_DURATION} of writes"
             ),

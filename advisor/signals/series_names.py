@@ -38,6 +38,9 @@ _WRITES: Final = (
     ("verb", ("APPLY", "PATCH", "POST", "PUT")),
     ("resource", ("pods", "rayclusters", "rayjobs", "rayservices", "services")),
 )
+SERVICE_ACCOUNT_LEVEL: Final = "workload-low"
+"""Default priority level of service accounts outside kube-system (kubernetes/apiserver,
+pkg/apis/flowcontrol/bootstrap/default.go)."""
 
 FAMILIES: Final = (
     SeriesFamily("controller_runtime_reconcile_total", Scope.CONTROLLER),
@@ -77,6 +80,20 @@ FAMILIES: Final = (
     SeriesFamily("apiserver_request_duration_seconds", Scope.API_SERVER, _MEAN, ("verb", "instance"), _WRITES),
     SeriesFamily(
         "apiserver_request_total", Scope.API_SERVER, sum_by=("code", "instance"), matchers=(("code", ("429",)),)
+    ),
+    SeriesFamily(
+        "apiserver_flowcontrol_request_wait_duration_seconds",
+        Scope.API_SERVER,
+        _MEAN,
+        ("priority_level", "instance"),
+        (("priority_level", (SERVICE_ACCOUNT_LEVEL,)),),
+    ),
+    SeriesFamily(
+        "apiserver_admission_webhook_admission_duration_seconds",
+        Scope.API_SERVER,
+        _MEAN,
+        ("name", "instance"),
+        (("operation", ("CREATE", "UPDATE")),),
     ),
 )
 SERIES: Final[Mapping[str, SeriesFamily]] = {

@@ -86,8 +86,14 @@ def _make_contention(pods: PodTimes, end_seconds: float, queue_seconds: float) -
     if quiet_bound <= 0.0:
         return None
     running = median(ready - bound for created, bound, ready in pods.started if created > end_seconds)
-    starters = FEWEST_STARTERS if running < _KWOK_START_WRITES * median(bindings) else None
-    return BurstContention(end_seconds, queue_seconds, quiet_bound, running, starters)
+    return BurstContention(end_seconds, queue_seconds, quiet_bound, running, infer_starters(median(bindings), running))
+
+
+def infer_starters(bound_seconds: float | None, running_seconds: float | None) -> int | None:
+    """Return how many Pods can start at the same time, from their times; None if no limit shows."""
+    if bound_seconds is None or running_seconds is None:
+        return None
+    return FEWEST_STARTERS if running_seconds < _KWOK_START_WRITES * bound_seconds else None
 
 
 def _list_bindings(pods: PodTimes) -> list[tuple[float, float]]:

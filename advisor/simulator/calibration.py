@@ -8,21 +8,23 @@ Parameters without data get a default and wide bounds.
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from statistics import median
 
 from advisor.simulator.api_client import Random
-from advisor.simulator.burst_contention import FEWEST_STARTERS, BurstContention
+from advisor.simulator.burst_contention import FEWEST_STARTERS, BurstContention, infer_starters
+from advisor.simulator.numerics import exponential, shape, solve
 from advisor.simulator.operating_point import OperatingPoint
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
+from advisor.simulator.process_fit import fit_dashboard, scale_cpu, spread_cpu, with_dashboard
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation, simulate
 
-# Distribution of a time of which only the mean is known: most of it fixed, the rest exponential.
-_FIXED_SHARE = 0.7
-_SHAPE_QUANTILES = 16
-_STEPS = 7
 RandomSource = Callable[[int], Random]
 # Least and greatest share of a write's time that is work of the API server, used without data on contention.
 _WORK_SHARE = (0.01, 0.3)
+# Assumed work as a share of a quick binding and of a write, whichever is less: as on the servers whose capacity was
+# measured. Larger ones are faster.
+_LIKELY_WORK_SHARES = (0.95, 0.18)
 # Factor by which times of the same system differ between runs (docs/validation/fidelity.md#noise-of-equal-runs).
 _RUN_TO_RUN = 1.08
 # Default without conflicts: about one in five changes then reaches the cache after the reconcile that follows
@@ -37,6 +39,8 @@ _ASIDE = frozenset({"Event", "Lease"})
 _LAG_QUANTILES = 32
 # Up to this share of limiter wait, the interval between Pods gives the time of a request.
 _UNLIMITED_SHARE = 0.1
+# Factor between the time of a Pod and that of all POST requests from which Pods get a time of their own.
+_SLOWER_POD = 1.25
 _MANY_STARTERS = 1000
 _STARTERS = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, _MANY_STARTERS)
 _ROUNDS = 2
@@ -51,34 +55,6 @@ UNKNOWN_REQUEST_SECONDS = (
     "QPS and Burst, then record again"
 )
 """Why a calibration with `only_settings` predicts nothing else."""
-
-
-def exponential(count: int) -> tuple[float, ...]:
-    """Return quantiles of an exponential distribution with mean 1."""
-    quantiles = [-math.log(1.0 - (index + 0.5) / count) for index in range(count)]
-    return tuple(one * count / sum(quantiles) for one in quantiles)
-
-
-def shape(quantiles: tuple[float, ...]) -> tuple[float, ...]:
-    """Scale quantiles to mean 1; without any, return a plausible distribution."""
-    if not quantiles or sum(quantiles) <= 0.0:
-        quantiles = tuple(_FIXED_SHARE + (1.0 - _FIXED_SHARE) * one for one in exponential(_SHAPE_QUANTILES))
-    mean = sum(quantiles) / len(quantiles)
-    return tuple(one / mean for one in quantiles)
-
-
-def solve(figure: Callable[[float], float], wanted: float, low: float, high: float) -> float:
-    """Find the argument at which an increasing function has a value, by bisection between two bounds.
-
-    Outside its range the result is the nearer bound.
-    """
-    for _ in range(_STEPS):
-        middle = (low + high) / 2
-        if figure(middle) < wanted:
-            low = middle
-        else:
-            high = middle
-    return (low + high) / 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,8 +93,8 @@ def describe_assumed_capacity(world: WorldParameters) -> str:
     """Return a warning for forecasts that depend on a capacity that was not measured."""
     writes = float(f"{1.0 / world.server_work_seconds:.2g}")
     return (
-        f"the forecast assumes that the API server can handle {writes:,.0f} writes a second; if it is slower, expect "
-        "the high end of each interval"
+        f"the forecast assumes that the API server can handle {writes:,.0f} writes a second; a faster one gives the "
+        "low end of each interval, a slower one the high end"
     )
 
 
@@ -133,7 +109,7 @@ def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibra
     """
     if not points:
         raise ValueError("a calibration needs at least one operating point")
-    fit = _Fit(points, random)
+    fit = _Fit([point.as_measured() for point in points], random)
     fit.run()
     return fit.calibration()
 
@@ -152,12 +128,22 @@ class _Fit:
         self.sees_contention = self.high.settings.concurrency >= _MORE_WORKERS * self.low.settings.concurrency
         self.write_seconds = self.low.measured.write_seconds or _DEFAULT_WRITE_SECONDS
         self.work_bounds = self._work_bounds()
-        self.burst = None if self.sees_contention else self.low.measured.burst
+        self.queueing = None if self.sees_contention else self.low.measured.queueing_seconds
+        self.burst = None if self.sees_contention or self.queueing else self.low.measured.burst
+        self.write_seconds -= self.queueing or 0.0
         if self.burst and self.low.measured.is_limiter_hidden:
             self.write_seconds -= self.burst.queue_seconds
         self.is_limited = (self.low.measured.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
-        self.work_seconds = math.sqrt(self.work_bounds[0] * self.work_bounds[1])
-        self.world = self._first_world()
+        quick_seconds = min(self.low.measured.quick_bound_seconds or math.inf, self.work_bounds[1])
+        self.work_seconds = min(_LIKELY_WORK_SHARES[0] * quick_seconds, _LIKELY_WORK_SHARES[1] * self.write_seconds)
+        if self.low.measured.is_limiter_hidden:
+            # Its time of a request is that of a burst, with the queue in it.
+            self.work_seconds = math.sqrt(self.work_bounds[0] * self.work_bounds[1])
+        self.starters = infer_starters(self.low.measured.pod_bound_seconds, self.low.measured.pod_running_seconds)
+        self.has_quota = self.low.settings.cpu_limit_cores is not None and bool(self.low.measured.cpu_seconds)
+        self.world = spread_cpu(self._first_world()) if self.has_quota else self._first_world()
+        if polling := self.low.measured.polling:
+            self.world = with_dashboard(self.world, polling.reconcile_seconds_mean)
 
     def _work_bounds(self) -> tuple[float, float]:
         """Return the least and greatest work of a write, without data on contention.
@@ -185,7 +171,7 @@ class _Fit:
             if self.sees_contention:
                 self._fit_contention()
                 self._fit_watch_share()
-            elif not self.low.measured.is_limiter_hidden and self._line_is_too_long():
+            elif self.queueing or (not self.low.measured.is_limiter_hidden and self._line_is_too_long()):
                 self._fit_server_work(self.low)
         self._fit_watch_lag()
         self._fit_low_point()
@@ -204,7 +190,7 @@ class _Fit:
             pod_work_seconds=self.work_seconds,
             pod_start_seconds=self._pod_start(self.work_seconds, lag),
             pod_start_spread=shape(low.running_quantiles),
-            pod_starters=_MANY_STARTERS,
+            pod_starters=self.starters or _MANY_STARTERS,
             watch_lag_seconds=lag,
             # Most changes arrive immediately and a few late: a reconcile that follows its own status write usually
             # finds it in the cache, but not always.
@@ -218,20 +204,34 @@ class _Fit:
 
     def _delays(self, work_seconds: float) -> dict[str, float]:
         """Return the delays outside the server's queue by verb, which give the measured times at the low point."""
-        by_verb = dict(self.low.measured.api_seconds_by_verb)
-        verbs = {verb: by_verb.get(verb, self.write_seconds) for verb in ("POST", "PUT", "PATCH", "DELETE")}
-        return {verb: max(0.0, seconds - work_seconds) for verb, seconds in verbs.items()}
+        measured = self.low.measured
+        by_verb = dict(measured.api_seconds_by_verb)
+        pod_seconds = median(measured.interval_quantiles or (0.0,))
+        if not self.is_limited and pod_seconds > _SLOWER_POD * by_verb.get("POST", math.inf):
+            # The mean of POST hides that Pods take longer to admit than Services and Events.
+            by_verb |= {"POST Pod": pod_seconds, "POST": min(by_verb.values())}
+        queueing = self.queueing or 0.0
+        seconds = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), self.write_seconds) | {
+            verb: max(value - queueing, min(value, self.write_seconds))
+            for verb, value in by_verb.items()
+            if verb != "GET"
+        }
+        return {verb: max(0.0, value - work_seconds) for verb, value in seconds.items()}
 
     def _pod_start(self, work_seconds: float, lag_seconds: float) -> float:
         running = self.low.measured.pod_running_seconds
         if self.burst and self.burst.pod_starters:
             running = self.burst.quiet_running_seconds
+        elif running is not None and self.queueing and self.starters:
+            return 0.0  # such Pods only wait for the API server
         return 0.0 if running is None else max(0.0, running - work_seconds - lag_seconds)
 
     def _fit_low_point(self) -> None:
         """Fit the delay of a request and the CPU time of a reconcile; each depends on one figure alone."""
         point, measured = self.low, self.low.measured
-        if measured.is_limiter_hidden:
+        if self.has_quota or measured.polling:
+            self._fit_process()
+        if measured.is_limiter_hidden or self.queueing:
             return
         if not measured.api_seconds_by_verb:
             self._fit_delay_by_busy_time()
@@ -246,9 +246,7 @@ class _Fit:
         main = result.controller("raycluster")
         if main is None or measured.busy_worker_seconds is None or not sum(main.reconciles.values()):
             return
-        if point.settings.cpu_limit_cores is not None and measured.cpu_seconds:
-            # Under a quota all CPU time of the process counts, since busy workers wait for it too.
-            self.world = replace(self.world, reconcile_seconds=measured.cpu_seconds / sum(main.reconciles.values()))
+        if self.has_quota:
             return
         missing = measured.busy_worker_seconds - result.busy_worker_seconds("raycluster")
         seconds = self.world.reconcile_seconds + missing / sum(main.reconciles.values())
@@ -256,6 +254,14 @@ class _Fit:
             # Workers that wait for the limiter are equally busy whatever a reconcile takes.
             seconds = min(seconds, measured.cpu_seconds / sum(main.reconciles.values()))
         self.world = replace(self.world, reconcile_seconds=max(_LEAST_RECONCILE_SECONDS, seconds))
+
+    def _fit_process(self) -> None:
+        """Fit CPU times under a quota by the CPU time of the process, and the dashboards by their callers' time."""
+        measured, result = self.low.measured, self._simulate(self.low, self.world)
+        if self.has_quota and measured.cpu_seconds and result.cpu_seconds:
+            self.world = scale_cpu(self.world, measured.cpu_seconds / result.cpu_seconds)
+        if measured.polling:
+            self.world = fit_dashboard(self.world, result, measured.polling)
 
     def _fit_delay_by_busy_time(self) -> None:
         """Fit the delay of a request by the workers' busy time, where no series has the time of requests."""
@@ -400,10 +406,8 @@ class _Fit:
         if is_hidden:
             floor = "default" if is_unknown else f"Pods created before the client's burst was used up ({low.name})"
             busy = "default"
-        # The bounds of the work are limits; its interval is their middle 80 % on a log scale.
         least, most = self.work_bounds
-        margin = (most / least) ** 0.1
-        likely_work = (min(work, least * margin), max(work, most / margin))
+        likely_work = (min(work, math.sqrt(least * most)), max(work, most))
         parameters = [
             # The first seconds show fewer requests than a whole run.
             near("request_seconds", world.request_seconds["POST"], _RUN_TO_RUN ** (2 if is_hidden else 1), floor),
@@ -417,14 +421,16 @@ class _Fit:
             parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**2, contention)
             parameters[3] = near("pod_starters", starters, _RUN_TO_RUN, f"start of Pods ({high.name})")
             parameters[4] = replace(parameters[4], origin=f"conflicts ({high.name})")
+        elif self.queueing:
+            parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**3, f"busy and quiet times ({low.name})")
         elif self.burst:
             fitted = near("server_work_seconds", work, _RUN_TO_RUN**3, f"the first seconds of the load ({low.name})")
             # A wait of a write or two also arises where etcd commits in batches, far below the server's capacity.
             is_saturated = self.burst.queue_seconds > _SATURATED_WRITES * self.burst.quiet_bound_seconds
-            parameters[1] = fitted if is_saturated else replace(fitted, low=min(fitted.low, self.work_seconds))
-            if self.burst.pod_starters:
-                parameters[3] = near("pod_starters", starters, _RUN_TO_RUN**4, f"nodes of kwok ({low.name})")
-        shown = "little" if self.burst else "nothing"
+            parameters[1] = fitted if is_saturated else replace(fitted, low=min(fitted.low, likely_work[0]))
+        if not self.sees_contention and starters < _MANY_STARTERS:
+            parameters[3] = near("pod_starters", starters, _RUN_TO_RUN**4, f"nodes of kwok ({low.name})")
+        shown = "little" if self.burst or self.queueing else "nothing"
         contention_note = (
             f"all points have {_workers(low)}, which shows {shown} of how the API server slows down under more: "
             f"{describe_assumed_capacity(world)}"
@@ -437,7 +443,7 @@ class _Fit:
                 f"not calibrated on {', '.join(one.name for one in self.left_out)}: the client limiter held requests "
                 "up there, and no series shows for how long"
             )
-        is_assumed = not (self.sees_contention or self.burst)
+        is_assumed = not (self.sees_contention or self.burst or self.queueing)
         return Calibration(
             world=world,
             parameters=tuple(parameters),

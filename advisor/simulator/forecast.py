@@ -14,6 +14,7 @@ from advisor.simulator.api_client import Random
 from advisor.simulator.calibration import Calibration, Parameter, RandomSource
 from advisor.simulator.operating_point import OperatingPoint
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.process_fit import scale_cpu
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Workload
@@ -28,11 +29,13 @@ _RESIDUAL = {
     "limiter_wait_seconds_mean": 1.02,
 }
 QUANTITIES = tuple(_RESIDUAL)
+# With enough workers, polled objects wait only while they are new, which the simulator has only roughly.
+_POLLED_RESIDUAL = _RESIDUAL | {"queue_wait_seconds_mean": 1.8}
 # Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
 _TRUSTED_FACTOR = 4.0
-# Factors between a value and the high end of its interval that the noise of equal runs does not reach. Where Pods start
+# Factors between a value and an end of its interval that the noise of equal runs does not reach. Where Pods start
 # slowly, a saturated API server shows only in the queue wait.
 _WIDE_FACTORS = {"ready_seconds_mean": 1.3, "queue_wait_seconds_mean": 2.0}
 _NOISE_SECONDS = 0.2
@@ -69,6 +72,7 @@ class ForecastTask:
     calibration: Calibration
     draws: int = 12  # runs for the interval; 0 for no interval
     seed: int = 1
+    controller: str = "raycluster"  # the controller whose queue wait is forecast
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,24 +132,28 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
         return Forecast(settings=settings, estimates=(), result=central, is_beyond=True, is_unknown=True)
     samples: dict[str, list[float]] = {quantity: [] for quantity in QUANTITIES}
     source = random(task.seed)
-    columns = [_draw_normals(task.draws, source) for _ in range(1 + len(calibration.parameters))]
-    for draw, (noise, *normals) in enumerate(zip(*columns, strict=True), 1):
-        result = cache.run(task, draw, _draw_world(calibration, normals), random)
-        for quantity, value in _quantities(result):
-            samples[quantity].append(value * math.exp(noise * math.log(_RESIDUAL[quantity]) / _Z80))
-    estimates = tuple(_estimate(quantity, value, samples[quantity]) for quantity, value in _quantities(central))
+    residual = _RESIDUAL if task.controller == "raycluster" else _POLLED_RESIDUAL
+    columns = [_draw_normals(task.draws, source) for _ in range(2 + len(calibration.parameters))]
+    for draw, (noise, *normals, pace) in enumerate(zip(*columns, strict=True), 1):
+        # Users create their objects anywhere between all in parallel and strictly one after another.
+        share = 2.0 * NormalDist().cdf(pace) * task.workload.arrival_wait_share
+        drawn = replace(task, workload=replace(task.workload, arrival_wait_share=share))
+        result = cache.run(drawn, draw, _draw_world(calibration, normals), random)
+        for quantity, value in _quantities(result, task.controller):
+            samples[quantity].append(value * math.exp(noise * math.log(residual[quantity]) / _Z80))
+    estimates = tuple(_estimate(name, value, samples[name]) for name, value in _quantities(central, task.controller))
     most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
     assumes = calibration.is_capacity_assumed and any(
-        one.high > max(_NOISE_SECONDS, _WIDE_FACTORS[one.quantity] * one.value)
+        one.high > _NOISE_SECONDS and (one.high > factor * one.value or one.value > factor * one.low)
         for one in estimates
-        if one.quantity in _WIDE_FACTORS
+        if (factor := _WIDE_FACTORS.get(one.quantity))
     )
     return Forecast(settings, estimates, central, is_beyond=is_beyond, assumes_capacity=assumes)
 
 
-def _quantities(result: RunResult) -> list[tuple[str, float]]:
-    main = result.controller("raycluster")
+def _quantities(result: RunResult, controller: str) -> list[tuple[str, float]]:
+    main = result.controller(controller)
     found = {
         "makespan_seconds": result.makespan_seconds,
         "ready_seconds_mean": result.ready_seconds_mean,
@@ -171,14 +179,20 @@ def _quantile(ordered: list[float], share: float) -> float:
 
 def _draw_world(calibration: Calibration, normals: Sequence[float]) -> WorldParameters:
     """Place each parameter within its bounds by a standard normal number."""
+    parameters = zip(calibration.parameters, normals, strict=True)
+    return make_world(calibration, {parameter.name: _draw(parameter, normal) for parameter, normal in parameters})
+
+
+def make_world(calibration: Calibration, values: Mapping[str, float]) -> WorldParameters:
+    """Return the calibrated world with other values for some parameters."""
     world = calibration.world
-    drawn = {one.name: _draw(one, normal) for one, normal in zip(calibration.parameters, normals, strict=True)}
+    drawn = {parameter.name: values.get(parameter.name, parameter.value) for parameter in calibration.parameters}
     middle = calibration.parameter("request_seconds").value
     factor = drawn["request_seconds"] / middle if middle > 0.0 else 1.0
     # The time of a request without load is measured, so more work in the server's queue means less delay outside it.
     shift = drawn["server_work_seconds"] - world.server_work_seconds
     return replace(
-        world,
+        scale_cpu(world, drawn["reconcile_seconds"] / world.reconcile_seconds if world.reconcile_seconds else 1.0),
         request_seconds={verb: max(0.0, seconds * factor - shift) for verb, seconds in world.request_seconds.items()},
         server_work_seconds=drawn["server_work_seconds"],
         pod_work_seconds=drawn["server_work_seconds"],

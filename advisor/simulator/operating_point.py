@@ -1,6 +1,7 @@
 """Operating points: settings, load and measured figures, from which the simulator is calibrated."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from statistics import median
 
 from advisor.model.demand_trace import DemandTrace
 from advisor.signals.operator_signals import OperatorSignals
@@ -12,6 +13,24 @@ from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling, Wor
 _MAIN = "raycluster"
 # controller-runtime 0.23 made the priority queue the default, and event series came with the same release.
 _EVENT_SERIES_QUEUE = QueueKind.PRIORITY
+_POLLING = ("rayjob", "rayservice")
+# Fitted to a client that creates RayClusters one by one (docs/validation/fidelity.md).
+_ARRIVAL_WAIT_SHARE = 0.55
+# A lease is written faster than a status, so a smaller difference between quiet and busy times shows no queue.
+_MIN_QUEUEING_SECONDS = 0.03
+# Fewer workers cause no queue at the API server that bindings show.
+_MIN_QUEUEING_WORKERS = 4
+_MAX_QUEUEING_SHARE = 0.85
+_OFTEN_DELAYED_RATIO = 0.25
+
+
+@dataclass(frozen=True, slots=True)
+class PollingFigures:
+    """Measured figures of the busiest controller that polls Ray dashboards."""
+
+    controller: str
+    reconcile_seconds_mean: float
+    queue_wait_seconds_mean: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +57,9 @@ class MeasuredFigures:
     interval_quantiles: tuple[float, ...] = ()  # quantiles of the time between two Pods of one cluster
     running_quantiles: tuple[float, ...] = ()  # quantiles of the time from bound to ready
     burst: BurstContention | None = None  # only where the first seconds show a queue at the API server
+    queueing_seconds: float | None = None  # part of `write_seconds` that the load itself causes, where that shows
+    polling: PollingFigures | None = None
+    quick_bound_seconds: float | None = None  # lower quartile of the times from a Pod's creation to bound
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +71,10 @@ class OperatingPoint:
     workload: Workload
     measured: MeasuredFigures
     look_on_seconds: float = 0.0  # mean time that a measurement continues after the last ready cluster
+
+    def as_measured(self) -> "OperatingPoint":
+        """Return the point for runs with its own settings: its arrivals already contain their delays."""
+        return replace(self, workload=replace(self.workload, arrival_wait_share=0.0))
 
 
 def make_operating_point(
@@ -114,8 +140,9 @@ def make_workload(trace: DemandTrace) -> Workload:
         deletions=tuple(
             Deletion(one.deleted_seconds, one.key) for one in trace.clusters if one.deleted_seconds is not None
         ),
-        duration_seconds=None if last is not None else trace.seconds,
+        duration_seconds=None if last is not None and not by_job else trace.seconds,
         tail_seconds=max(0.0, trace.seconds - last) if last is not None else 0.0,
+        arrival_wait_share=_ARRIVAL_WAIT_SHARE,
     )
 
 
@@ -149,6 +176,7 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
     elif not write_seconds:
         write_seconds = trace.pods.interval_seconds
     conflicts = client.conflicts_per_second.value
+    bindings = sorted(bound - created for created, bound, _ in trace.pods.started)
     return MeasuredFigures(
         makespan_seconds=trace.last_ready_seconds,
         ready_seconds_mean=sum(ready) / len(ready) if ready else None,
@@ -167,7 +195,40 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
         interval_quantiles=() if is_limiter_hidden else trace.pods.interval_quantiles,
         running_quantiles=trace.pods.running_quantiles,
         burst=burst,
+        quick_bound_seconds=bindings[len(bindings) // 4] if bindings else None,
+        queueing_seconds=None if is_limiter_hidden else _measure_queueing(signals, bindings, write_seconds),
+        polling=_measure_polling(signals) if trace.jobs or trace.services else None,
         queue_wait_seconds_mean=None if main is None else main.queue_wait_seconds_mean.value,
         busy_worker_seconds=None if main is None else main.busy_worker_seconds.value,
         reconciles=None if main is None else main.reconciles.value,
     )
+
+
+def _measure_queueing(signals: OperatorSignals, bindings: list[float], write_seconds: float | None) -> float | None:
+    """Return the time of a write in the API server's queue; None if no queue shows.
+
+    The scheduler's bindings show it too, of which the quickest found no queue. They count without series of request
+    times, and where a CPU quota or the limiter distorts those. Bindings that take longer than a write wait for nodes.
+    """
+    if not write_seconds:
+        return None
+    seconds = signals.client.queueing_seconds_mean.value
+    binding_seconds = median(bindings) - min(bindings) if bindings else 0.0
+    is_parallel = (signals.settings.concurrency.value or 1) >= _MIN_QUEUEING_WORKERS
+    delayed = (signals.process.cpu_throttled_ratio, signals.client.limited_share)
+    if seconds is None and is_parallel and binding_seconds < write_seconds:
+        seconds = binding_seconds
+    elif seconds is not None and any(share.at_least(_OFTEN_DELAYED_RATIO) for share in delayed):
+        seconds = min(seconds, binding_seconds)
+    if seconds is None or seconds < _MIN_QUEUEING_SECONDS:
+        return None
+    return min(seconds, _MAX_QUEUEING_SHARE * write_seconds)
+
+
+def _measure_polling(signals: OperatorSignals) -> PollingFigures | None:
+    controllers = [controller for controller in signals.controllers if controller.controller in _POLLING]
+    busiest = max(controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0), default=None)
+    if busiest is None or not busiest.work_seconds_mean.value:
+        return None
+    wait_seconds = busiest.queue_wait_seconds_mean.or_else(0.0)
+    return PollingFigures(busiest.controller, busiest.work_seconds_mean.value, wait_seconds)

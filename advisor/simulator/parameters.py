@@ -84,6 +84,8 @@ class WorldParameters:
     read_seconds: float | None = None
     request_cpu_seconds: float = 0.0
     event_cpu_seconds: float = 0.0  # CPU time of each watch event; it occupies no worker
+    # Share of its CPU time that a job needs after a wait for the quota: work that piled up saves threads' wake-ups.
+    throttled_cpu_share: float = 1.0
     dashboard_seconds: float = 0.0
     dashboard_timeout_seconds: float = 2.0  # timeout of a call to a dashboard; KubeRay's direct connections have 2 s
     certificate_seconds: float = 1.0  # time from the request for a certificate until cert-manager writes its Secret

@@ -112,7 +112,7 @@ class Simulation:
         self.world = world
         self.engine = engine = EventLoop()
         self.line = ServerQueue()
-        self.cpu = CpuQuota(settings.cpu_limit_cores)
+        self.cpu = CpuQuota(settings.cpu_limit_cores, world.throttled_cpu_share)
         self.client = client = Client(engine, self.line, self.cpu, world, random)
         watch = Watch(engine, self.line, self.cpu, world, random)
         events = EventRecorder(client, as_series=settings.events_as_series)

@@ -132,8 +132,9 @@ class CpuQuota:
     idle cores.
     """
 
-    def __init__(self, cores: float | None) -> None:
+    def __init__(self, cores: float | None, throttled_share: float = 1.0) -> None:
         self._cores = cores
+        self._throttled_share = throttled_share
         self._share_ns = 0 if cores is None else max(1, round(cores * CFS_PERIOD_NS))
         # The period that serves the next job, and what is used of its share.
         self._period = 0
@@ -158,10 +159,13 @@ class CpuQuota:
 
     def finish_ns(self, now_ns: int, work_ns: int) -> int:
         """Use CPU time and return the time at which the job is done."""
-        self.used_ns += work_ns
         if not self._share_ns:
+            self.used_ns += work_ns
             return now_ns + work_ns
         period = now_ns // CFS_PERIOD_NS
+        if period < self._period:
+            work_ns = int(work_ns * self._throttled_share)
+        self.used_ns += work_ns
         if period > self._period:
             self._period = period
             self._used_ns = 0

@@ -21,7 +21,7 @@ from advisor.model.formatting import format_value
 from advisor.model.signal import Window
 from advisor.model.signals import ControllerSignals, Episode, EpisodeKind
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.simulator.calibration import solve
+from advisor.simulator.numerics import solve
 from advisor.simulator.operating_point import MeasuredFigures, OperatingPoint, get_settings
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult

@@ -69,7 +69,7 @@ _QUEUE: Final = (
         summary="All workers are busy and keys wait.",
         description=(
             f"{_OF}: at least {{{{ $value | humanize }}}} keys wait for a worker, and no other bottleneck was found."
-            " Raise --reconcile-concurrency, at most fourfold in one step."
+            " Raise --reconcile-concurrency, with the QPS and CPU that it needs."
         ),
         labels=_CONTROLLER,
         findings=(FindingCode.WORKERS_SATURATED,),

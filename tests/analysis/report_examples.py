@@ -7,6 +7,7 @@ import msgspec
 
 from advisor.analysis import Options, analyse
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.policy import Policy
 from advisor.model.report import EpisodeReport, Figure, Report
 from advisor.model.settings import Setting, SettingSource
 from advisor.model.signal import Window
@@ -47,8 +48,8 @@ DEMAND = ("demand.clusters_created", "demand.pods_created", "demand.ready_second
 
 @cache
 def example() -> Report:
-    """The report on the shipped example."""
-    return analyse(RecordingSource(EXAMPLE), Options())
+    """The report on the shipped example, with the cautious step to four workers."""
+    return analyse(RecordingSource(EXAMPLE), Options(policy=Policy(cautious=True)))
 
 
 @cache

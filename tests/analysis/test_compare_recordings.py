@@ -47,7 +47,7 @@ def test_ten_workers_are_better_than_one_with_costs() -> None:
 @cache
 def recorded(shared: Path, name: str, *, simulated: bool = False) -> Report:
     """The report on a recording of the real operator; simulating the effect of its advice takes most of the time."""
-    options = Options() if simulated else override(Options(), ("policy.most_simulated_pods=0",))
+    options = override(Options(), ("policy.cautious=true" if simulated else "policy.most_simulated_pods=0",))
     return analyse(RecordingSource(shared / "recordings" / name), options)
 
 

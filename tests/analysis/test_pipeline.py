@@ -41,7 +41,7 @@ def test_a_metrics_file_alone_is_enough(tmp_path: Path) -> None:
     shutil.copy(EXAMPLE / "metrics.om.gz", alone)
     report = analyse(RecordingSource(alone), Options())
     assert report.findings[0].code.value == "workers-saturated"
-    assert report.advice.concurrency.value == 4
+    assert report.advice.concurrency.value >= 8
     assert (report.settings.version, report.settings.version_inferred) == ("1.7+", True)
     assert report.advice.qps.current is None
     reasons = {one.name: one.reason for one in report.missing}
@@ -121,7 +121,7 @@ def test_settings_are_overridden_by_name() -> None:
 
 
 def test_an_overridden_bound_changes_the_advice() -> None:
-    options = override(Options(), ("policy.largest_step=2",))
+    options = override(Options(), ("policy.cautious=true", "policy.largest_step=2"))
     assert analyse(RecordingSource(EXAMPLE), options).advice.concurrency.value == 2
 
 

@@ -99,7 +99,7 @@ def test_the_answer_key_is_never_read(shared: Path, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "finding", "directions"),
     [
-        ("throttled-one-worker", "client-throttled", ("keep", "raise", "raise")),
+        ("throttled-one-worker", "client-throttled", ("raise", "raise", "raise")),
         ("standby-replica", "not-leader", ("no-number", "no-number", "no-number")),
         ("hot-key-big-scale-up", "hot-key", ("keep", "keep", "keep")),
     ],

@@ -60,10 +60,20 @@ def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:
     assert made.assumes_capacity
 
 
+def test_saturating_run_shows_what_fewer_workers_do() -> None:
+    """Four workers doubled the request time, which the quiet times of their recording show."""
+    rows = list(backtest([read(REAL / "sizing-100x3-c4-q100")], [read(REAL / "sizing-100x3")], draws=0))
+    assert [one.relative_error for one in rows[:2]] == pytest.approx([0.0] * 2, abs=0.15)
+
+
 @pytest.mark.parametrize(
     ("name", "workers", "is_guess"),
     [("sizing-100x3-c4-q100", 1, True), ("sizing-100x3-c4-q100", 4, False), ("classic-200x3-run1", 1, False)],
 )
-def test_fewer_workers_than_a_saturating_run_are_a_guess(name: str, workers: int, *, is_guess: bool) -> None:
-    """Four workers doubled the request time, which their recording does not show; throttled ones did not."""
-    assert forecast_workers(name, workers).is_beyond is is_guess
+def test_fewer_workers_are_a_guess_without_quiet_times(name: str, workers: int, *, is_guess: bool) -> None:
+    point = read(REAL / name)
+    point = replace(point, measured=replace(point.measured, queueing_seconds=None))
+    task = ForecastTask(
+        point.workload, replace(point.settings, concurrency=workers), calibrate([point], random.Random), 0
+    )
+    assert forecast(task, random.Random).is_beyond is is_guess

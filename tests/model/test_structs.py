@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import advisor.model
-from advisor.model.advice import Advice, Direction, Knob, KnobAdvice, Patch, Prediction
+from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.comparison import (
     BacktestRow,
@@ -99,6 +99,8 @@ ADVICE: Final = Advice(
     memory_bytes=KNOB,
     actions=("wait",),
     patches=(Patch(kind="helm-values", title="values", text="a: 1\n"),),
+    contributions=(Contribution(setting="qps", with_seconds=1.0, without_seconds=3.0),),
+    risk=Risk(summary="may get worse", watch="the wait", rollback={"qps": 1.0}),
 )
 PREDICTION: Final = Prediction(quantity="wait", unit="seconds", now=4.0, then=1.0, low=0.5, high=2.0, method="m")
 KEY: Final = KeyLoad(

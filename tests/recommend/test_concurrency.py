@@ -219,7 +219,7 @@ def test_unknown_busy_time_gives_no_number() -> None:
     ("code", "reason"),
     [
         (FindingCode.CLIENT_THROTTLED, "client limiter"),
-        (FindingCode.API_SERVER_SLOW, "API server is slow"),
+        (FindingCode.API_SERVER_SLOW, "API server takes the time"),
         (FindingCode.HOT_KEY, "one object"),
         (FindingCode.ERROR_RETRIES, "only fail faster"),
         (FindingCode.WRITE_CONFLICTS, "conflicts are not caused"),
@@ -238,8 +238,8 @@ def test_unknown_busy_time_gives_no_number() -> None:
     ],
 )
 def test_other_findings_keep_concurrency_with_their_reason(code: FindingCode, reason: str) -> None:
-    made = concurrency_advice(diagnosis_of(a_finding(code), of=case(saturated())), POLICY)
-    assert (made.direction, made.current, made.value) == (Direction.KEEP, 1.0, 1.0)
+    made = concurrency_advice(diagnosis_of(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
+    assert (made.direction, made.current, made.value) == (Direction.KEEP, 2.0, 2.0)
     assert reason in made.reason
 
 
@@ -251,7 +251,7 @@ def test_info_finding_keeps_concurrency() -> None:
 @pytest.mark.parametrize("code", [FindingCode.CPU_LIMITED, FindingCode.API_SERVER_SLOW, FindingCode.CLIENT_THROTTLED])
 def test_warning_of_another_bottleneck_forbids_a_raise(code: FindingCode) -> None:
     first = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
-    one = case(saturated("rayjob"))
+    one = case(saturated("rayjob", workers=2.0))
     held = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.WARNING), of=one), POLICY)
     assert held.direction is Direction.KEEP
     free = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.INFO), of=one), POLICY)

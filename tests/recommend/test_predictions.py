@@ -16,6 +16,7 @@ from tests.diagnosis.builders import (
 )
 
 KEPT = KnobAdvice(direction=Direction.KEEP, current=1.0, value=1.0, reason="")
+UNKNOWN = KnobAdvice(direction=Direction.KEEP, current=None, value=None, reason="")
 SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 
 
@@ -24,9 +25,9 @@ def raised(current: float | None, value: float | None) -> KnobAdvice:
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason="")
 
 
-def predicted(*parts: object, concurrency: KnobAdvice = KEPT, qps: KnobAdvice = KEPT) -> dict[str, Prediction]:
+def predicted(*parts: object, concurrency: KnobAdvice = KEPT, qps: KnobAdvice = UNKNOWN) -> dict[str, Prediction]:
     """Predictions by quantity; each interval holds what is and what is expected."""
-    advice = Advice(concurrency=concurrency, qps=qps, burst=KEPT, cpu_cores=KEPT, memory_bytes=KEPT)
+    advice = Advice(concurrency=concurrency, qps=qps, burst=UNKNOWN, cpu_cores=UNKNOWN, memory_bytes=UNKNOWN)
     made = predict(diagnosis_of(SATURATED, of=case(*parts)), advice)
     for one in made:
         assert one.low <= one.then <= one.high

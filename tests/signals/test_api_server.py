@@ -50,3 +50,31 @@ def test_429_responses_give_the_rejection_rate() -> None:
 
 def test_no_api_server_series_give_no_signals() -> None:
     assert ApiServerSeries(SeriesStore()).signals(WINDOW) is None
+
+
+def histogram(name, total, count, **labels):
+    return [
+        Series(f"{name}_{part}", labels, array("d", (0.0, 100.0)), array("d", (0.0, value)))
+        for part, value in (("sum", total), ("count", count))
+    ]
+
+
+def test_webhook_with_most_time_is_named():
+    def webhook(label, total, count):
+        name = "apiserver_admission_webhook_admission_duration_seconds"
+        return [Series(part.name, {"name": label}, part.times, part.values) for part in histogram(name, total, count)]
+
+    store = SeriesStore([*durations("POST", 30.0, 100.0), *webhook("rare", 2.0, 1.0), *webhook("policy", 25.0, 100.0)])
+    signals = ApiServerSeries(store).signals(WINDOW)
+    assert (signals.slowest_webhook, signals.webhook_seconds_mean.value) == ("policy", 0.25)
+
+
+def test_fairness_wait_is_that_of_service_accounts():
+    name = "apiserver_flowcontrol_request_wait_duration_seconds"
+    waits = [
+        *histogram(name, 9.0, 1.0, priority_level="system"),
+        *histogram(name, 8.0, 100.0, priority_level="workload-low"),
+    ]
+    signals = ApiServerSeries(SeriesStore([*durations("POST", 1.0, 10.0), *waits])).signals(WINDOW)
+    assert signals.fairness_wait_seconds_mean.value == pytest.approx(0.08)
+    assert (signals.slowest_webhook, signals.webhook_seconds_mean.value) == ("", None)

@@ -13,20 +13,28 @@ from advisor.diagnosis.candidates import (
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_signal
+from advisor.model.signal import Signal
 from advisor.model.signals import ApiServerSignals
 
 _PAGE = Page(
     code=FindingCode.API_SERVER_SLOW,
     title="The API server is slow or sheds load",
-    decisions=(Decision("Slow writes, or 429 responses", "check the API server"),),
+    decisions=(
+        Decision("Writes get slower with more in flight, or 429 responses", "check the API server"),
+        Decision("Writes are slow however few are in flight", "check admission webhooks", concurrency="raise"),
+    ),
     meaning=(
         "Reconciles take long because each write takes long at the API server, or because the server refuses part of "
-        "the requests with 429 and the client waits as long as Retry-After demands. The operator is not the cause."
+        "the requests with 429 and the client waits as long as Retry-After demands. Latency, as of an admission "
+        "webhook or a distant server, is the same however many requests are in flight. Congestion grows with them."
     ),
     condition=(
         "Request duration minus limiter wait, per write, is far above a healthy server's and takes most of the busy "
         "worker time; or a significant share of the responses is 429. Without request durations the time per write is "
-        "inferred from the busy time of controllers that call nothing but the API server."
+        "inferred from the busy time of controllers that call nothing but the API server. It is congestion if PUT "
+        "requests take much longer in scrape intervals with many requests in flight than in those with few, or if the "
+        "server's priority and fairness queues hold requests of service accounts."
     ),
     refuted_by=(
         "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
@@ -34,10 +42,9 @@ _PAGE = Page(
     ),
     what_to_do=(
         "Look at the API server and etcd: latency by verb and resource, priority and fairness, admission webhooks, "
-        "disk. If latency rises only with this operator's load, its concurrency is already beyond the server's "
-        "capacity."
+        "disk. More workers overlap latency. With congestion the operator already has all that the server can give."
     ),
-    what_not_to_do="Do not raise concurrency or QPS: more parallel requests make a slow server slower.",
+    what_not_to_do="Do not raise concurrency or QPS against congestion or 429: the requests would only queue longer.",
     rests_on=(
         "A request's duration starts before the limiter's wait and ends after the last retry (kubernetes/client-go, "
         "`rest/request.go`), so that wait is subtracted. A 429 with Retry-After makes the client sleep inside "
@@ -46,6 +53,7 @@ _PAGE = Page(
     thresholds=(
         "slow_write_seconds",
         "usual_write_seconds",
+        "queueing_share",
         "api_share",
         "too_many_requests_ratio",
         "fewest_errors",
@@ -57,9 +65,10 @@ _MANY_CONTROLLERS = 3
 
 
 def _severity(case: Case) -> Severity:
-    if causes.one_at_a_time(case):
+    if causes.one_at_a_time(case) and causes.is_latency(case):
         return Severity.INFO  # a single worker waits for latency, and a second one would help
-    if case.harm is not Severity.INFO:
+    is_explained = causes.is_congested(case) is not None and not causes.server_sheds_load(case)
+    if case.harm is not Severity.INFO or (is_explained and case.waiting_is_known):
         return case.harm
     mostly_busy = any(
         controller.utilisation.at_least(case.thresholds.target_utilisation) for controller in case.signals.controllers
@@ -80,7 +89,6 @@ def _examine(case: Case) -> Finding | None:
     if not causes.api_slow(case):
         return None
     signals = case.signals
-    shedding = causes.server_sheds_load(case)
     if case.idle and _severity(case) is Severity.INFO and not signals.client.write_api_seconds_mean.known:
         return None  # nothing is delayed, and the time of a write is only inferred
     lost = causes.excess_share(case) * (case.backlog_key_seconds + case.busy_seconds)
@@ -89,17 +97,14 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=_severity(case),
         confidence=_confidence(case),
-        summary=(
-            "The API server refuses part of the requests (429) and reconciles sleep until it lets them through."
-            if shedding
-            else "Reconciles wait for the API server's answers, and each write takes unusually long."
-        ),
+        summary=_summarise(case),
         shown=(
             evidence("time of a write at the API server, mean", signals.client.write_api_seconds_mean),
             evidence("API server's share of reconcile time", signals.budget.api_server),
             evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
             evidence("answers 429", signals.client.too_many_requests_ratio),
             evidence("requests in flight, mean", signals.client.in_flight),
+            *_list_known(("more time of a request with many in flight", signals.client.queueing_seconds_mean)),
             *_server_evidence(signals.api_server),
         ),
         checks=(
@@ -112,12 +117,39 @@ def _examine(case: Case) -> Finding | None:
                 evidence("CPU periods throttled", signals.process.cpu_throttled_ratio),
             ),
         ),
-        next_steps=(
+        next_steps=(f"ask the owner of the admission webhook {webhook} to make it faster, or to exclude Ray's objects",)
+        if (webhook := _find_slow_webhook(case))
+        else (
             "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds",
             "look for admission webhooks on the kinds that the operator writes",
         ),
         lost_seconds=lost,
     )
+
+
+def _find_slow_webhook(case: Case) -> str | None:
+    """Return the name of the admission webhook that alone makes a write slow, where the server's series show one."""
+    server = case.signals.api_server
+    is_slow = server is not None and server.webhook_seconds_mean.at_least(case.thresholds.slow_write_seconds)
+    return server.slowest_webhook if server is not None and is_slow else None
+
+
+def _summarise(case: Case) -> str:
+    if causes.server_sheds_load(case):
+        return "The API server refuses part of the requests (429) and reconciles sleep until it lets them through."
+    summary = "Reconciles wait for the API server's answers, and each write takes unusually long."
+    if causes.is_congested(case):
+        summary += " Requests queue at the server."
+    elif causes.is_congested(case) is False:
+        summary += " Most of that time does not grow with the requests in flight."
+    if (server := case.signals.api_server) is not None and _find_slow_webhook(case):
+        seconds = format_signal(server.webhook_seconds_mean)
+        summary += f" The admission webhook {server.slowest_webhook} takes {seconds} for a call."
+    return summary
+
+
+def _list_known(*figures: tuple[str, Signal]) -> tuple[Evidence, ...]:
+    return tuple(evidence(text, signal) for text, signal in figures if signal.known)
 
 
 def _server_evidence(server: ApiServerSignals | None) -> tuple[Evidence, ...]:
@@ -127,6 +159,10 @@ def _server_evidence(server: ApiServerSignals | None) -> tuple[Evidence, ...]:
     return (
         evidence("time of a write by the API server's own series, mean", server.write_seconds_mean),
         evidence("answers 429 by the API server's own series", server.rejected_per_second),
+        *_list_known(
+            ("wait in its priority and fairness queues, mean", server.fairness_wait_seconds_mean),
+            (f"time of the admission webhook {server.slowest_webhook}, mean", server.webhook_seconds_mean),
+        ),
     )
 
 
@@ -157,6 +193,8 @@ RULE = Rule(
     suspect=_suspect,
     causal_order=50,
     forbids_more_workers=True,
-    keep_workers="the API server is slow; more parallel requests would make it slower",
+    is_latency=causes.is_latency,
+    is_about_capacity=True,
+    keep_workers="the API server takes the time, and nothing shows that it could answer more requests in parallel",
     as_new_limit="the API server is now the limit",
 )

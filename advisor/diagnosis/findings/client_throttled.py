@@ -37,11 +37,11 @@ _PAGE = Page(
         "exceed 1 / QPS."
     ),
     what_to_do=(
-        "Raise `--qps` and `--burst` first; KubeRay before 1.5 lacks both, so upgrade it. Workers come after that, "
-        "once the wait is gone and keys still wait."
+        "Raise `--qps` and `--burst`, and with them the workers if keys would still wait. KubeRay before 1.5 lacks "
+        "both flags, so upgrade it."
     ),
     what_not_to_do=(
-        "Do not raise concurrency: workers that share a full bucket wait longer each and finish no more. Do not "
+        "Do not raise concurrency alone: workers that share a full bucket wait longer each and finish no more. Do not "
         "compare the total request rate with QPS: the limit is per kind."
     ),
     rests_on=(
@@ -64,8 +64,8 @@ _PAGE = Page(
 
 
 _MEASURED = (
-    "Reconciles wait for the client's own rate limiter, not for the API server: more reconcile workers would "
-    "only wait longer each."
+    "Reconciles wait for the client's own rate limiter, not for the API server: more reconcile workers alone "
+    "would only wait longer each."
 )
 _BATCH = "The batch needs more requests than QPS lets through in reasonable time."
 _CEILING = (
@@ -141,7 +141,7 @@ def _examine(case: Case) -> Finding | None:
                 refuted=False if measured else None,
             ),
         ),
-        next_steps=(f"{_name_remedy(case)}; look at concurrency again when the limiter wait is gone",),
+        next_steps=(f"{_name_remedy(case)}, then check that the limiter wait is gone",),
         subject=signals.log.throttled_kind,
         lost_seconds=share * (case.backlog_key_seconds + case.busy_seconds),
     )

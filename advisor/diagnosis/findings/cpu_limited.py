@@ -25,9 +25,9 @@ _PAGE = Page(
     ),
     condition="CPU used is close to the limit and CFS throttled the container in many periods.",
     refuted_by="CPU well below the limit, or few throttled periods.",
-    what_to_do="Raise or remove the CPU limit first; measure again before anything else is changed.",
+    what_to_do="Raise or remove the CPU limit, with room for the workers that the load needs.",
     what_not_to_do=(
-        "Do not raise concurrency: more workers share the same CPU. Do not blame the API server's latency yet."
+        "Do not raise concurrency alone: more workers share the same CPU. Do not blame the API server's latency yet."
     ),
     rests_on=(
         "The kernel stops a group that has used its quota until the next period (torvalds/linux, "
@@ -50,9 +50,7 @@ def _examine(case: Case) -> Finding | None:
         _PAGE,
         severity=Severity.INFO if case.idle else warning_at_least(case.harm),
         confidence=Confidence.HIGH if process.cpu_throttled_ratio.known else Confidence.MEDIUM,
-        summary=(
-            "The operator uses its whole CPU limit and is stopped by the kernel, which stretches everything it does."
-        ),
+        summary="The operator reaches its CPU limit and is stopped by the kernel, which stretches everything it does.",
         shown=(
             evidence("CPU used", process.cpu_cores),
             evidence("CPU limit", process.cpu_limit_cores),
@@ -69,7 +67,7 @@ def _examine(case: Case) -> Finding | None:
             ),
         ),
         next_steps=("raise the CPU limit as advised, then measure again",),
-        lost_seconds=case.backlog_key_seconds + case.busy_seconds,
+        lost_seconds=causes.cpu_share(case) * (case.backlog_key_seconds + case.busy_seconds),
     )
 
 

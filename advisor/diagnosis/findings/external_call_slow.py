@@ -131,5 +131,6 @@ RULE = Rule(
     causal_order=130,
     fixed_by="concurrency",
     is_bottleneck=True,
+    is_about_capacity=True,
     as_new_limit="slow external calls are now the limit",
 )

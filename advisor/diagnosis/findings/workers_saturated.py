@@ -31,11 +31,11 @@ _PAGE = Page(
     ),
     refuted_by=(
         "The workers' time goes into something that more workers would only share: the client limiter, a CPU quota, "
-        "a slow API server, one hot key, or retries of failures and of conflicts with another writer."
+        "a congested API server, one hot key, or retries of failures and of conflicts with another writer."
     ),
     what_to_do=(
-        "Raise `--reconcile-concurrency`, at most fourfold in one step, and compare queue wait, error ratio and time "
-        "to ready before and after. One flag serves all controllers."
+        "Raise `--reconcile-concurrency` with the QPS and CPU that it needs, and compare queue wait, error ratio and "
+        "time to ready before and after. One flag serves all controllers."
     ),
     what_not_to_do="Do not add replicas: only the leader reconciles.",
     rests_on=(
@@ -44,6 +44,7 @@ _PAGE = Page(
     ),
     thresholds=("wait_warning_seconds", "wait_target_seconds", "error_ratio", "fewest_errors", "hot_key_share"),
 )
+_MOSTLY_CPU = 0.5
 
 
 def _checks(case: Case) -> tuple[Check, ...]:
@@ -55,11 +56,11 @@ def _checks(case: Case) -> tuple[Check, ...]:
             refuted=causes.limiter_bound(case),
         ),
         check(
-            "Does a CPU quota stop the process?",
+            "Does a CPU quota take most of the time?",
             evidence("CPU periods throttled", signals.process.cpu_throttled_ratio)
             if signals.process.cpu_throttled_ratio.known
             else evidence("CPU used", signals.process.cpu_cores),
-            refuted=causes.cpu_bound(case),
+            refuted=causes.cpu_bound(case) and causes.cpu_share(case) >= _MOSTLY_CPU,
         ),
         check("Is the API server slow?", _write_time(signals.client), refuted=_slow_api_refutes(case)),
         check(
@@ -85,10 +86,10 @@ def _limiter_answer(case: Case) -> str | Evidence:
 
 
 def _slow_api_refutes(case: Case) -> bool | None:
-    """Whether a slow API server refutes the finding; with single workers it is latency, not contention."""
+    """Whether a slow API server refutes the finding; latency does not, since more workers overlap it."""
     if causes.write_seconds(case) is None:
         return None
-    return causes.api_slow(case) and not causes.one_at_a_time(case)
+    return causes.api_slow(case) and not causes.is_latency(case)
 
 
 def _write_time(client: ClientSignals) -> Evidence:
@@ -121,16 +122,14 @@ def _examine(case: Case) -> Finding | None:
     if any(result.refuted for result in checks) or causes.cause_hidden(case) or causes.more_workers_are_slower(case):
         return None
     excess = 0.0 if causes.one_at_a_time(case) else causes.excess_share(case)
-    elsewhere = excess + case.signals.budget.external.or_else(0.0)
+    stopped = causes.cpu_share(case) if causes.cpu_bound(case) else 0.0
+    elsewhere = excess + stopped + case.signals.budget.external.or_else(0.0)
     lost = case.backlog_key_seconds * max(0.0, 1.0 - elsewhere)
     return finding(
         case,
         _PAGE,
         severity=case.harm_of(worst),
-        summary=(
-            f"All reconcile workers of {worst.controller} are busy while objects wait. A reconcile takes no "
-            f"unusual time, so their number is the limit."
-        ),
+        summary=f"All reconcile workers of {worst.controller} are busy while objects wait: their number is the limit.",
         shown=(
             evidence("reconcile workers busy", worst.utilisation),
             evidence("time of one reconcile, mean", worst.work_seconds_mean),
@@ -191,5 +190,6 @@ RULE = Rule(
     causal_order=140,
     fixed_by="concurrency",
     is_bottleneck=True,
+    is_about_capacity=True,
     as_new_limit="the number of reconcile workers is now the limit",
 )

@@ -71,7 +71,7 @@ def _examine(case: Case) -> Finding | None:
     return finding(
         case,
         _PAGE,
-        severity=Severity.WARNING if foreign or not case.backlogged else Severity.INFO,
+        severity=Severity.WARNING if foreign or not (case.backlogged or causes.is_congested(case)) else Severity.INFO,
         confidence=Confidence.HIGH if foreign else Confidence.MEDIUM,
         summary=(
             "A material part of the operator's updates is refused because another client writes to the same objects, "

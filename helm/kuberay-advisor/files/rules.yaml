@@ -198,7 +198,7 @@ groups:
           severity: warning
         annotations:
           summary: All workers are busy and keys wait.
-          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker, and no other bottleneck was found. Raise --reconcile-concurrency, at most fourfold in one step.'
+          description: '{{ $labels.controller }} of {{ $labels.job }} in {{ $labels.namespace }}: at least {{ $value | humanize }} keys wait for a worker, and no other bottleneck was found. Raise --reconcile-concurrency, with the QPS and CPU that it needs.'
           runbook_url: '@RUNBOOKS@/findings/workers-saturated.md'
       - alert: KubeRayBacklogGrowing
         expr: |-

@@ -1,0 +1,81 @@
+"""Advice on real runs that start at the defaults of KubeRay's chart, and on the runs that follow it."""
+
+from functools import cache
+
+import pytest
+
+from advisor.analysis import Options, analyse
+from advisor.model.advice import Direction
+from advisor.model.finding import FindingCode, Severity
+from advisor.model.policy import Policy
+from advisor.sources.recording import RecordingSource
+from tests.analysis.test_classic_forecasts import REAL, read
+
+
+@cache
+def report_on(name, **policy):
+    return analyse(RecordingSource(REAL / f"defaults-{name}"), Options(policy=Policy(**policy)))
+
+
+def get_goal(report):
+    return next(prediction for prediction in report.predictions if prediction.quantity == report.advice.goal)
+
+
+@pytest.mark.parametrize("simulated_pods", [10_000.0, 0.0], ids=["simulator", "laws"])
+@pytest.mark.parametrize(
+    ("load", "bounds"),
+    [
+        ("80x3", {"concurrency": (6, 32), "cpu_cores": (0.3, 2)}),
+        ("12x30-qps10", {"concurrency": (3, 12), "qps": (40, 300), "cpu_cores": (0.3, 2)}),
+        ("admission", {"concurrency": (10, 32), "cpu_cores": (0.3, 2)}),
+        ("services", {"concurrency": (6, 16)}),
+    ],
+)
+def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulated_pods):
+    report = report_on(load, most_simulated_pods=simulated_pods)
+    values = {name: getattr(report.advice, name).value for name in bounds}
+    assert all(low <= values[name] <= high for name, (low, high) in bounds.items()), values
+    assert get_goal(report).simulated is bool(simulated_pods)
+    assert report.advice.next_limit
+
+
+def test_interval_holds_the_measured_time_until_ready():
+    goal = get_goal(report_on("80x3", most_simulated_pods=10_000.0))
+    for name in ("c6-q100-cpu500m", "c20-q300-cpu1000m"):
+        assert goal.low <= read(REAL / f"defaults-80x3-{name}").measured.ready_seconds_mean <= goal.high
+
+
+def test_polled_objects_get_a_forecast_of_their_queue_wait():
+    goal = get_goal(report_on("services", most_simulated_pods=10_000.0))
+    assert (goal.quantity, goal.controller) == ("queue_wait_seconds_mean", "rayservice")
+    assert goal.high < goal.now / 4
+
+
+def test_cpu_limit_that_throttles_at_times_is_not_the_main_cause():
+    report = report_on("80x3", most_simulated_pods=10_000.0)
+    assert [finding.code for finding in report.findings] == [FindingCode.WORKERS_SATURATED, FindingCode.CPU_LIMITED]
+    assert [part.setting for part in report.advice.contributions][:2] == ["concurrency", "cpu_cores"]
+
+
+def test_cautious_step_changes_one_bottleneck():
+    advice = report_on("12x30-qps10", cautious=True).advice
+    assert [name for name, knob in advice.knobs() if knob.moves] == ["qps", "burst"]
+
+
+@pytest.mark.parametrize("path", sorted(REAL.glob("defaults-*-c[26]*-cpu[15]*00m")), ids=lambda path: path.name)
+def test_sufficient_settings_are_ok_and_not_lowered(path):
+    report = report_on(path.name.removeprefix("defaults-"))
+    assert all(knob.direction is not Direction.LOWER for _, knob in report.advice.knobs())
+    if path.name == "defaults-admission-c6-q100-cpu500m":  # twenty workers were twice as fast
+        assert report.advice.concurrency.moves
+    else:
+        assert not report.advice.changes_settings
+        # Without their log, the errors that RayServices use for control flow count as failures.
+        assert {found.code for found in report.findings if found.severity is not Severity.INFO} <= (
+            {FindingCode.ERROR_RETRIES} if "services" in path.name else set()
+        )
+
+
+def test_search_stops_where_the_measured_capacity_leaves_little_gain():
+    report = report_on("12x30-qps10-c4-q90-cpu400m")
+    assert (report.advice.is_settled, report.findings[0].severity) == (True, Severity.INFO)
