@@ -98,7 +98,8 @@ class TestRefresh:
             rows = page.locator("#history tbody tr")
             expect(rows).to_have_count(2)
             opened_one = page.locator("#findings details").first
-            opened_one.locator("summary").click()
+            opened_one.locator("summary").first.click()
+            page.locator("#history summary").click()
             link = page.locator("#history a").first
             link.focus()
             page.evaluate("window.scrollTo(0, 300)")
@@ -203,6 +204,8 @@ class TestRefresh:
 def charts(browser: Browser) -> Iterator[Page]:
     """An operator with charts."""
     with reading(browser, analysed(), "/operators/one", timezone_id="Asia/Kolkata") as page:
+        page.locator("#timeline summary").click()
+        page.wait_for_function("() => document.querySelector('#timeline details .u-over').clientWidth > 200")
         yield page
 
 
