@@ -81,6 +81,9 @@ class PasteReader:
         others = output.other_lines[other_lines:]
         has_objects = len(output.objects) + len(output.events) > parts
         if not (errors.entries or has_objects or excerpt.facts != Facts() or any(list_loose_messages(others, 0.0))):
+            if any(line.startswith("No resources found") for line, _ in others):
+                hint = "if Pods are missing, give `kubectl describe rayjobs,rayservices,rayclusters`"
+                raise InputFormatError("only says that kubectl found nothing", where=str(path), hint=hint)
             raise InputFormatError(
                 "is in no form that can be analysed" if any(map(bytes.strip, head)) else "has no text",
                 where=str(path),
@@ -157,7 +160,7 @@ def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator
             if any(map(match_statement, change.statements)) or change.state == "Initializing"
         ]:
             yield f"not ready, but for no longer than in a healthy start: {format_names(young, _MAX_NAMED)}"
-    troubled = [f"{change.kind} {change.name}" for change in snapshot.unrelated if change.statements]
+    troubled = [change.name for change in snapshot.unrelated if change.kind == "Pod" and change.statements]
     if troubled:
         named = format_names(troubled, _MAX_NAMED)
-        yield f"not judged, since the names are not Ray's: {named}; describe one to have it judged"
+        yield f"Pods that are not judged, since their names are not Ray's: {named}; describe one to have it judged"

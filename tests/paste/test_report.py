@@ -5,6 +5,7 @@ import json
 import pytest
 
 from advisor.cli import main
+from advisor.errors import InputFormatError
 from advisor.pastes import reader, splitter
 from tests.paste.pasting import EXAMPLES, list_kinds, read
 
@@ -117,6 +118,17 @@ def test_newest_first_log_has_the_same_reason(kept_lines, monkeypatch):
 )
 def test_what_is_no_reason_is_a_note(name, named):
     assert any(named in note.message for note in read(EXAMPLES[name].text).notes)
+
+
+def test_empty_listing_asks_for_the_ray_objects():
+    with pytest.raises(InputFormatError, match="describe rayjobs"):
+        read("No resources found in ml namespace.")
+
+
+def test_namespace_in_one_message_holds_for_the_other_rows():
+    events = "9m  Normal  Scheduled  pod/train-head-k2x9q  Successfully assigned ml/train-head-k2x9q to node-1"
+    (reason,) = read(f"{EXAMPLES['rows without a header'].text}{events}").reasons
+    assert reason.next_step == "kubectl describe pod train-head-k2x9q --namespace ml"
 
 
 def test_eviction_is_over_once_the_pod_is_replaced():

@@ -38,6 +38,7 @@ _KIND_BY_SOURCE: Final = (
 _NAMED_POD: Final = re.compile(
     rf"Successfully assigned (?P<namespace>{NAME})/(?P<name>{NAME})|in pod (?P<pod>{NAME})_(?P<pod_namespace>{NAME})\("
 )
+_NAMESPACE: Final = re.compile(r"(?:assigned|Pod|[cC]luster|service|Job) ([a-z0-9-]+)/|in pod \S+_([a-z0-9-]+)\(")
 _NAMED_OWNER: Final = re.compile(
     rf"(?:for the cluster|(?:spec|metadata|status) is invalid|Kubernetes Job) (?P<namespace>{NAME})/(?P<name>{NAME})"
     rf"|(?:head Pod|cleanup Job) (?P<pod_namespace>{NAME})/(?P<pod>{NAME})-(?:head|redis-cleanup)"
@@ -68,6 +69,8 @@ def read_row(line: str, subject: ObjectId) -> PastedEvent | None:
     elif named := _OBJECT.match(rest):
         subject = ObjectId(parse_kind(named["kind"]), row["namespace"] or subject.namespace, named["name"])
         rest, is_listed = rest[named.end() :], True
+        if not subject.namespace and (own := _NAMESPACE.search(rest)):
+            subject = subject._replace(namespace=own[1] or own[2])
         if wide := _WIDE.fullmatch(rest):
             rest, seen = wide["message"], {**seen, **wide.groupdict()}
     elif row["last"] is None and row["gap"] == " " and not re.fullmatch(r"(?:[A-Z][a-z]+){2,}", row["reason"]):
