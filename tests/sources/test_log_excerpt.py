@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from advisor._legacy.loading import read_log_excerpt
 from advisor.errors import InputFormatError
 from advisor.model.facts import ClientFacts, Facts
 from advisor.pastes.reader import PasteReader
@@ -70,3 +71,12 @@ def test_klog_lines_among_dated_ones_give_no_span_since_1970(tmp_path: Path) -> 
     lost = '2026-12-24T12:00:02.000Z\tERROR\tsetup\tproblem running manager\t{"error": "leader election lost"}'
     facts = read(tmp_path, f"{KLOG.format(minute=0, wait='2s')}\n{lost}").facts
     assert (facts.client.throttle_lines_per_hour, facts.process.lease_errors_per_hour) == (1.0, 1.0)
+
+
+def test_reader_of_earlier_releases_still_demands_a_figure(tmp_path: Path) -> None:
+    path = tmp_path / "operator.log"
+    path.write_text(KLOG.format(minute=0, wait="2s"))
+    assert read_log_excerpt(path).facts.client.limiter_wait_seconds_max == 2.0
+    path.write_text('{"level":"info","ts":"2026-01-01T00:00:00Z","msg":"hello"}')
+    with pytest.raises(InputFormatError):
+        read_log_excerpt(path)
