@@ -103,7 +103,7 @@ def _yield_of_workers(
     factor = divide(workers.after, workers.before) or 0.0
     if factor > 1.0 and throughput.ratio < rules.least_worker_yield * factor:
         gained = "no more" if throughput.ratio <= 1.0 + throughput.tolerance else f"{throughput.ratio:.2g} times the"
-        yield f"{factor:.3g} times the workers gave {gained} throughput: most of the added workers had little effect"
+        yield f"{factor:.3g} times the reconcile workers gave {gained} throughput: most added ones had little effect"
 
 
 def _still_comparable(quantities: Sequence[Quantity]) -> Iterator[str]:
@@ -204,7 +204,7 @@ def _obstacles(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -
     yield from _apart(pair)
     queues = (pair.before.queue, pair.after.queue)
     if all(queues) and queues[0] != queues[1]:
-        text = f"the queues are of different generations ({queues[0]}, {queues[1]}): keys come in another order"
+        text = f"the queues are of different generations ({queues[0]}, {queues[1]}): objects come in another order"
         yield _Obstacle(text, frozenset({Scaling.WAIT}))
     if not load.known:
         yield _Obstacle("the load is not known on both sides", _BY_LOAD)
@@ -229,7 +229,7 @@ def _load_differs(pair: ReportPair, load: LoadComparison, rules: ComparisonRules
     factor = rules.reconciles_factor if differing[0].name == "reconciles" else rules.load_factor
     quiet = [name for name, view in (("before", pair.before), ("after", pair.after)) if view.kind is EpisodeKind.QUIET]
     text = f"the loads differ by more than a factor {factor:g}: {', '.join(map(describe_load, differing))}"
-    return f"{text} (the verdict {quiet[0]} is about a quiet episode)" if len(quiet) == 1 else text
+    return f"{text} (the verdict {quiet[0]} is about a quiet period)" if len(quiet) == 1 else text
 
 
 def _decide(quantities: Sequence[Quantity], pair: ReportPair) -> tuple[Outcome, tuple[str, ...]]:
@@ -285,7 +285,7 @@ def _wait_votes(quantities: Sequence[Quantity]) -> Iterator[tuple[Trend, str]]:
         if mean.trend is not Trend.UNKNOWN:
             yield mean.trend, describe_quantity(mean)
     elif wait.trend is not Trend.SAME and both.trend not in (wait.trend, Trend.UNKNOWN):
-        moved = "keys wait inside workers instead" if wait.trend is Trend.BETTER else "keys left workers sooner instead"
+        moved = "reconciles take longer instead" if wait.trend is Trend.BETTER else "reconciles ended sooner instead"
         yield Trend.SAME, f"{describe_quantity(wait)}, but {moved}: {describe_quantity(both)}"
     else:
         yield wait.trend, describe_quantity(wait)

@@ -80,7 +80,7 @@ def _waits(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> It
     )
     yield _Measure(
         f"operator_seconds_per_{name}",
-        f"time in queue and workers per {per}",
+        f"time in queue and reconcile per {per}",
         (waiting, busy),
         tolerance,
         least,
@@ -88,8 +88,8 @@ def _waits(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> It
         scaling=Scaling.WAIT,
     )
     for name, title, field in (
-        ("queue_wait_seconds_mean", "queue wait, mean per key handed out", "queue_wait_seconds_mean"),
-        ("oldest_wait_seconds", "oldest waiting key", "oldest_wait_seconds_peak"),
+        ("queue_wait_seconds_mean", "queue wait, mean per reconcile", "queue_wait_seconds_mean"),
+        ("oldest_wait_seconds", "longest wait in the queue", "oldest_wait_seconds_peak"),
     ):
         yield _Measure(name, title, (f"{prefix}.{field}",), rules.tolerance_per_pass, least, scaling=Scaling.WAIT)
 

@@ -113,7 +113,7 @@ _FORMATTERS: dict[str, Callable[[float], str]] = {
     Unit.KEY_SECONDS: lambda value: f"{_number(value)} s in all",
     Unit.PER_SECOND: lambda value: f"{_number(value)}/s",
     Unit.RATIO: _percent,
-    Unit.CORES: lambda value: f"{_number(value)} cores",
+    Unit.CORES: lambda value: f"{_number(value)} core{'' if value == 1.0 else 's'}",
     Unit.BYTES: _bytes,
 }
 

@@ -53,7 +53,9 @@ def cpu_advice(verdict: Diagnosis, concurrency: KnobAdvice, policy: Policy) -> K
     if concurrency.direction is Direction.RAISE and concurrency.value and concurrency.current:
         wanted = used * concurrency.value / concurrency.current / policy.cpu_headroom
         if wanted > current:
-            return _raise_to(current, wanted, f"{concurrency.value:.0f} workers need more CPU than the limit allows")
+            return _raise_to(
+                current, wanted, f"{concurrency.value:.0f} reconcile workers need more CPU than the limit allows"
+            )
     return keep_setting(current, "CPU is not the limit")
 
 

@@ -87,6 +87,6 @@ def _find_upgrade_for_workers(basis: Diagnosis, policy: Policy) -> Upgrade | Non
         return None
     return Upgrade(
         release=target.series,
-        reason=f"{name} always has one worker in {signals.settings.version}",
+        reason=f"{name} always has one reconcile worker in {signals.settings.version}",
         concurrency=max(workers.value, waiting.configured_concurrency.or_else(0.0)),
     )

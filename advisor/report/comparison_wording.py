@@ -42,7 +42,7 @@ def side_lines(comparison: Comparison) -> Iterator[tuple[str, str]]:
 
 def _side(side: Side) -> str:
     version = f" {side.version}" if side.version else ""
-    episode = f"{side.episode.value} episode of {format_value(side.episode_seconds, Unit.SECONDS)}"
+    episode = f"{side.episode.value} period of {format_value(side.episode_seconds, Unit.SECONDS)}"
     return f"{side.operator} operator{version}, {episode}, {side.severity.value} {side.primary.value}"
 
 

@@ -79,13 +79,13 @@ def test_info_finding_is_not_a_bottleneck() -> None:
 def test_added_workers_with_little_gain_are_noted(factor: float, note: str | None) -> None:
     after = scaled(sustained_pods_per_second=factor)
     notes = verdict(made(known={"concurrency": 1.0}), made(after, known={"concurrency": 8.0})).notes
-    assert [one for one in notes if "times the workers" in one] == ([] if note is None else [Mentions(note)])
+    assert [one for one in notes if "times the reconcile workers" in one] == ([] if note is None else [Mentions(note)])
 
 
 def test_paced_load_gets_no_note_on_worker_gain() -> None:
     """Its throughput is the demand, whatever the number of workers."""
     notes = verdict(made(PACED, known={"concurrency": 1.0}), made(PACED, known={"concurrency": 8.0})).notes
-    assert not any("times the workers" in one for one in notes)
+    assert not any("times the reconcile workers" in one for one in notes)
 
 
 def predicting() -> Report:

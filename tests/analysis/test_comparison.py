@@ -89,8 +89,8 @@ def test_millisecond_waits_are_no_clear_change() -> None:
 @pytest.mark.parametrize(
     ("before", "after", "words"),
     [
-        ((1.0, 1.0), (0.5, 41.0), "inside workers"),
-        ((0.5, 41.0), (1.0, 1.0), "left workers sooner"),
+        ((1.0, 1.0), (0.5, 41.0), "take longer"),
+        ((0.5, 41.0), (1.0, 1.0), "ended sooner"),
     ],
 )
 def test_wait_moved_between_queue_and_workers_is_no_change(
@@ -177,7 +177,7 @@ def test_loads_that_differ_too_much_are_not_comparable(change: dict[str, float |
 
 def test_a_quiet_episode_is_named_where_loads_differ() -> None:
     result = verdict(made(), made({"demand.clusters_created": 0.0, "demand.pods_created": 0.0}, kind=EpisodeKind.QUIET))
-    assert result.reasons[0] == Mentions("after ... quiet episode")
+    assert result.reasons[0] == Mentions("after ... quiet period")
 
 
 def test_few_objects_fall_back_to_reconciles_as_load() -> None:

@@ -125,7 +125,7 @@ def test_a_terminal_gets_colour(worked: Comparison) -> None:
 def test_markdown_escapes_input_text(worked: Comparison) -> None:
     before = msgspec.structs.replace(worked.before, version="1.7|<b>\n# no")
     text = comparison_markdown(msgspec.structs.replace(worked, before=before))
-    assert "operator 1.7\\|\\<b> # no, load episode" in text
+    assert "operator 1.7\\|\\<b> # no, load period" in text
 
 
 def test_json_matches_schema_and_round_trips(worked: Comparison, refused: Comparison) -> None:

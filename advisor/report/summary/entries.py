@@ -137,12 +137,12 @@ def _describe_period(report: Report, period: EpisodeReport) -> str:
 def _make_change(report: Report) -> Iterator[Block]:
     """Yield gain, risk and patch of the advised settings."""
     advice = report.advice
-    parts = ", ".join(
-        f"{steps.name_setting(report, part.setting)} {format_value(part.without_seconds, Unit.SECONDS)}"
+    parts = "; of ".join(
+        f"{steps.name_setting(report, part.setting)}: {format_value(part.without_seconds, Unit.SECONDS)}"
         for part in advice.contributions
     )
     yield Entry("Expect", [Paragraph(_describe_gain(report))])
-    yield Entry("Each", [Paragraph(parts and f"With all changes but one; without {parts}.")], rank=_EXTRA)
+    yield Entry("Each", [Paragraph(parts and f"Without the change of {parts}.")], rank=_EXTRA)
     yield Entry("Limit", [Paragraph(advice.next_limit and steps.make_sentence(advice.next_limit))], rank=_EXTRA)
     if risk := advice.risk:
         back = steps.describe_values(report, risk.rollback)

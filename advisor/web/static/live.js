@@ -94,7 +94,8 @@
 
   const texts = (found) => found.map((part) => part.outerHTML);
 
-  const nameOf = (details) => details.querySelector("summary")?.textContent;
+  // Without digits, since a count in the title changes with the content.
+  const nameOf = (details) => details.querySelector("summary")?.textContent.replace(/\d/g, "");
 
   const isBusy = (part) => {
     const { activeElement } = document;
