@@ -28,6 +28,7 @@ from tests.lab.suite import Run, judge
 RELEASES: Final = ("1.2.2", "1.4.2", "1.5.1")
 SCENARIOS: Final = ("short-healthy", "short-saturated", "short-throttled", "short-refused")
 _DOCUMENT: Final = Path(__file__).resolve().parents[2] / "docs" / "validation" / "lab.md"
+_REFUSAL: Final = "injected fault"
 _READY: Final = "ready_seconds_mean"
 
 Record = Callable[[Scenario, Path], object]
@@ -55,11 +56,13 @@ class Trial:
         return forecast is not None and after is not None and forecast.low <= after.measured[_READY] <= forecast.high
 
     def list_faults(self) -> Iterator[str]:
-        """Yield what is wrong about the verdict, the reasons from the log, and the advice."""
+        """Yield what is wrong about the verdict, the reading of the log, and the advice."""
         yield from self.run.faults
         report = self.run.report
-        if any(rule.status for rule in self.scenario.faults.rules) and not report.reasons:
-            yield "names no reason for the refused requests"
+        if any(rule.status for rule in self.scenario.faults.rules) and _REFUSAL not in repr(report.findings):
+            yield "does not quote the refusal from the log"
+        if not report.keys:
+            yield "finds no object in the log"
         if any(knob.moves for knob in (report.advice.qps, report.advice.burst)) and not _has_qps(
             self.scenario.operator
         ):
