@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 
 from advisor.diagnosis import causes
 from advisor.diagnosis.case import Case
+from advisor.knowledge.versions import find_qps_upgrade
 from advisor.model.advice import Advice, Contribution, Direction, Prediction, Risk
 from advisor.model.formatting import format_value
 from advisor.recommend.capacity import SETTINGS, Load, Sizing
@@ -37,7 +38,10 @@ def describe_next_limit(load: Load, chosen: Sizing, highest: Sizing, server_writ
         return f"The API server limits next, if it handles about {writes:,.0f} writes a second of all clients."
     speedups = load.list_speedups(chosen)
     if speedups["qps"] < _NEARLY_REACHED * speedups["concurrency"] and highest.qps == load.current.qps:
-        return f"QPS limits next: it stays at {chosen.qps:g}."
+        settings = load.case.signals.settings
+        target = find_qps_upgrade(settings.version) if settings.is_kuberay else None
+        until = "" if target is None else f" until you upgrade to KubeRay {target.series} or later"
+        return f"QPS limits next: it stays at {chosen.qps:g}{until}."
     if load.controller in load.case.external_controllers and causes.external_bound(load.case):
         return "The time of calls to other services limits next: each one occupies a reconcile worker."
     if chosen.concurrency >= load.keys:

@@ -5,6 +5,7 @@ import json
 import pytest
 import yaml
 
+from advisor import Options, RecordingSource, analyse
 from tests.support import run
 
 BUSY = {
@@ -65,3 +66,10 @@ def test_controller_that_the_flag_does_not_reach_gets_the_upgrade(analyze):
 )
 def test_setting_that_exists_needs_no_upgrade(analyze, version, controller, limiter_wait_seconds):
     assert analyze(version, controller, limiter_wait_seconds)["advice"].get("upgrade") is None
+
+
+def test_gain_of_the_upgrade_is_simulated_with_more_workers(data):
+    report = analyse(RecordingSource(data / "older-releases" / "fixed-qps-1.2.2"), Options())
+    (ready,) = (prediction for prediction in report.predictions if prediction.quantity == "ready_seconds_mean")
+    assert (report.advice.upgrade.release, report.advice.concurrency.moves, ready.simulated) == ("1.5", True, True)
+    assert ready.then < ready.now / 2

@@ -150,7 +150,7 @@ def _examine(case: Case) -> Finding | None:
 def _name_remedy(case: Case) -> str:
     settings = case.signals.settings
     target = find_qps_upgrade(settings.version) if settings.is_kuberay else None
-    return "raise QPS and Burst as advised" if target is None else f"upgrade to KubeRay {target.series} or later"
+    return f"{'raise QPS and Burst' if target is None else 'upgrade KubeRay'} as advised"
 
 
 def _shown(value: float | None) -> str:
