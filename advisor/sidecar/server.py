@@ -22,8 +22,9 @@ import msgspec
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
+from advisor.errors import OutputError
 from advisor.model.source_data import LogRecord, ObjectChange, Series, Setup
-from advisor.sidecar.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
+from advisor.sources.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
 from advisor.sources.openmetrics_writer import OPENMETRICS_TYPE, series_lines
 from advisor.sources.sidecar import JSON_LINES, JSON_OBJECT, LOG, METRICS, OBJECTS, RECORDING, SETUP
 
@@ -79,23 +80,24 @@ class Server:
         self._collecting = threading.Lock()
         self._recordings = threading.BoundedSemaphore(_MOST_RECORDINGS)
         held = data.held
-        self._server = BoundedServer(
-            host,
-            port,
-            {
-                "/": self._index,
-                "/metrics": self._metrics,
-                "/healthz": _state(data.is_alive, data.problem),
-                "/readyz": _state(data.is_ready, data.problem),
-                "/v1/check": _state(lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())),
-                RECORDING + METRICS: self._make_recording_answer(
-                    lambda: _text(series_lines(held.series())), OPENMETRICS_TYPE
-                ),
-                RECORDING + LOG: self._make_recording_answer(lambda: _json_lines(held.log()), JSON_LINES),
-                RECORDING + OBJECTS: self._make_recording_answer(lambda: _json_lines(held.changes()), JSON_LINES),
-                RECORDING + SETUP: lambda request: request.send(_setup(held), JSON_OBJECT),
-            },
-        )
+        answers: dict[str, Answer] = {
+            "/": self._index,
+            "/metrics": self._metrics,
+            "/healthz": _state(data.is_alive, data.problem),
+            "/readyz": _state(data.is_ready, data.problem),
+            "/v1/check": _state(lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())),
+            RECORDING + METRICS: self._make_recording_answer(
+                lambda: _text(series_lines(held.series())), OPENMETRICS_TYPE
+            ),
+            RECORDING + LOG: self._make_recording_answer(lambda: _json_lines(held.log()), JSON_LINES),
+            RECORDING + OBJECTS: self._make_recording_answer(lambda: _json_lines(held.changes()), JSON_LINES),
+            RECORDING + SETUP: lambda request: request.send(_setup(held), JSON_OBJECT),
+        }
+        try:
+            self._server = BoundedServer(host, port, answers)
+        except OSError as error:
+            hint = "choose another address with --listen ADDRESS"
+            raise OutputError(f"cannot listen: {error.strerror}", where=f"{host}:{port}", hint=hint) from error
 
     @property
     def port(self) -> int:

@@ -9,19 +9,18 @@
 ========================  ==============================================================
 
 ``/log`` and ``/objects`` take ``follow=true`` and ``tailLines=N``.
-
-It is not waitress, whose threads are fixed in number: a few followers would hold them all.
 """
 
+import sys
 import threading
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import islice
-from typing import ClassVar, Protocol
+from typing import Protocol
 from urllib.parse import parse_qs, urlsplit
 
+from advisor.sources.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
 from advisor.sources.openmetrics_writer import (
     OPENMETRICS_TYPE,
     TEXT_TYPE,
@@ -64,9 +63,7 @@ class Feed:
             return list(islice(self._lines, max(0, position - first), None)), self._total
 
 
-_PLAIN = "text/plain; charset=utf-8"
 _JSON_LINES = "application/x-ndjson"
-_CLIENT_TIMEOUT_SECONDS = 30.0
 _FOLLOW_WAIT_SECONDS = 0.5
 _LINES_AT_ONCE = 1000
 
@@ -89,89 +86,28 @@ class OperatorView(Protocol):
         """Return the container's current series; none without a container."""
 
 
-class _Handler(BaseHTTPRequestHandler):
-    """Handles one request."""
-
-    server: "OperatorServer"  # type: ignore[mutable-override]
-    timeout: ClassVar[float | None] = _CLIENT_TIMEOUT_SECONDS
-
-    def version_string(self) -> str:
-        """Return the value of the header Server."""
-        return "kuberay-advisor"
-
-    def do_GET(self) -> None:
-        """Respond by path."""
-        url = urlsplit(self.path)
-        shown = self.server.shown
-        try:
-            match url.path:
-                case "/metrics":
-                    self._metrics(shown.metrics())
-                case "/metrics/cadvisor":
-                    self._metrics(shown.container_metrics())
-                case "/log":
-                    self._lines(shown.log, _PLAIN, url.query)
-                case "/objects":
-                    self._lines(shown.objects, _JSON_LINES, url.query)
-                case "/healthz" | "/readyz":
-                    self._send(b"ok", _PLAIN)
-                case _:
-                    self.send_error(HTTPStatus.NOT_FOUND)
-        except (ConnectionError, TimeoutError):
-            # The client has closed the connection.
-            self.close_connection = True
-
-    def _metrics(self, families: Sequence[FamilyLike]) -> None:
-        if not families:
-            self.send_error(HTTPStatus.SERVICE_UNAVAILABLE)
-            return
-        openmetrics = wants_openmetrics(self.headers.get("Accept", ""))
-        text = exposition_text(families, openmetrics=openmetrics)
-        self._send(text.encode(), OPENMETRICS_TYPE if openmetrics else TEXT_TYPE)
-
-    def _send(self, body: bytes, kind: str) -> None:
-        self.send_response(HTTPStatus.OK)
-        self.send_header("Content-Type", kind)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def _lines(self, feed: Feed, kind: str, query: str) -> None:
-        arguments = parse_qs(query)
-        follow = arguments.get("follow", ["false"])[-1] == "true"
-        tail = arguments.get("tailLines", [""])[-1]
-        if tail and not (tail.isascii() and tail.isdigit() and len(tail) < 10):  # fits any feed
-            self.send_error(HTTPStatus.BAD_REQUEST, "tailLines is no whole number")
-            return
-        # Before the response begins, so that a following client misses no line.
-        position = feed.tail(int(tail) if tail else None)
-        self.send_response(HTTPStatus.OK)
-        self.send_header("Content-Type", kind)
-        self.end_headers()
-        lines, position = feed.read(position)
-        self._write(lines)
-        while follow and not self.server.is_ending.is_set():
-            lines, position = feed.read(position, _FOLLOW_WAIT_SECONDS)
-            self._write(lines)
-
-    def _write(self, lines: list[str]) -> None:
-        for begin in range(0, len(lines), _LINES_AT_ONCE):
-            part = lines[begin : begin + _LINES_AT_ONCE]
-            self.wfile.write("".join(f"{line}\n" for line in part).encode())
-        self.wfile.flush()
-
-    def log_message(self, format: str, *args: object) -> None:
-        """Log no requests."""
+def _send_metrics(request: Request, families: Sequence[FamilyLike]) -> None:
+    if not families:
+        request.send_error(HTTPStatus.SERVICE_UNAVAILABLE)
+        return
+    openmetrics = wants_openmetrics(request.headers.get("Accept", ""))
+    text = exposition_text(families, openmetrics=openmetrics)
+    request.send(text.encode(), OPENMETRICS_TYPE if openmetrics else TEXT_TYPE)
 
 
-class OperatorServer(ThreadingHTTPServer):
+class OperatorServer(BoundedServer):
     """Starts serving when constructed, in daemon threads; port 0 chooses a free one."""
 
-    daemon_threads = True
-    block_on_close = False
-
     def __init__(self, host: str, port: int, shown: OperatorView) -> None:
-        super().__init__((host, port), _Handler)
+        answers: dict[str, Answer] = {
+            "/metrics": lambda request: _send_metrics(request, shown.metrics()),
+            "/metrics/cadvisor": lambda request: _send_metrics(request, shown.container_metrics()),
+            "/log": lambda request: self._send_lines(request, shown.log, PLAIN_TYPE),
+            "/objects": lambda request: self._send_lines(request, shown.objects, _JSON_LINES),
+            **dict.fromkeys(("/healthz", "/readyz"), lambda request: request.send(b"ok", PLAIN_TYPE)),
+        }
+        # Followers keep their connections, so any limit would let them shut out scrapes.
+        super().__init__(host, port, answers, max_connections=sys.maxsize)
         self.shown = shown
         self.is_ending = threading.Event()
         self._thread = threading.Thread(target=self.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True)
@@ -180,8 +116,8 @@ class OperatorServer(ThreadingHTTPServer):
     @property
     def url(self) -> str:
         """Base URL."""
-        host, port = self.server_address[:2]
-        return f"http://{host!s}:{port}"
+        host = str(self.server_address[0])
+        return f"http://[{host}]:{self.port}" if ":" in host else f"http://{host}:{self.port}"
 
     def end(self) -> None:
         """Stop serving."""
@@ -189,3 +125,21 @@ class OperatorServer(ThreadingHTTPServer):
         self.shutdown()
         self._thread.join()
         self.server_close()
+
+    def _send_lines(self, request: Request, feed: Feed, kind: str) -> None:
+        arguments = parse_qs(urlsplit(request.path).query)
+        follow = arguments.get("follow", ["false"])[-1] == "true"
+        tail = arguments.get("tailLines", [""])[-1]
+        if tail and not (tail.isascii() and tail.isdigit() and len(tail) < 10):  # fits any feed
+            request.send(b"tailLines is no whole number\n", PLAIN_TYPE, HTTPStatus.BAD_REQUEST)
+            return
+        # The position is taken before the response begins, so that a following client misses no line.
+        request.stream(self._read_lines(feed, feed.tail(int(tail) if tail else None), follow=follow), kind)
+
+    def _read_lines(self, feed: Feed, position: int, *, follow: bool) -> Iterator[bytes]:
+        while True:
+            lines, position = feed.read(position, _FOLLOW_WAIT_SECONDS if follow else 0.0)
+            for begin in range(0, len(lines), _LINES_AT_ONCE):
+                yield "".join(f"{line}\n" for line in lines[begin : begin + _LINES_AT_ONCE]).encode()
+            if not follow or self.is_ending.is_set():
+                return

@@ -18,12 +18,12 @@ from prometheus_client.registry import Collector
 
 from advisor.errors import OutputError
 from advisor.model.source_data import LogRecord, ObjectChange, Series, Setup, Subject
-from advisor.sidecar.http_server import BoundedServer, Request
 from advisor.sidecar.server import HeldData, ServedData, Server
+from advisor.sources.http_server import BoundedServer, Request
 from tests.messages import Mentions
 from tests.support import until
 
-BOUNDED = "advisor.sidecar.http_server"
+BOUNDED = "advisor.sources.http_server"
 RECORD = LogRecord(time=1.5, subject=Subject.START, controller="raycluster", namespace="a", name="b", exact=True)
 CHANGE = ObjectChange(t=1.5, event="ADDED", kind="Pod", namespace="a", name="b", phase="Pending", ready=False)
 
@@ -415,7 +415,7 @@ class TestAddress:
             pytest.skip("no IPv6 here")
         try:
             server = BoundedServer("::1", 0, {"/a": lambda request: request.send(b"six\n", "text/plain")})
-        except OutputError:
+        except OSError:
             pytest.skip("no IPv6 here")
         with running(server.serve), socket.create_connection(("::1", server.port), timeout=5.0) as connection:
             connection.sendall(b"GET /a HTTP/1.0\r\n\r\n")

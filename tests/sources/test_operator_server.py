@@ -4,7 +4,7 @@ import http.client
 import threading
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
@@ -102,6 +102,14 @@ class TestServer:
             assert answer.readline() == b"after\n"
         assert answer.read() == b""
         connection.close()
+
+    def test_followers_do_not_block_scrapes(self):
+        with serving(Shown()) as server, ExitStack() as followers:
+            for _ in range(20):
+                connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=5.0)
+                connection.request("GET", "/log?follow=true")
+                assert followers.enter_context(connection.getresponse()).status == 200
+            assert ask(server, "/metrics")[0] == 200
 
     def test_disconnected_follower_does_not_harm_the_server(self) -> None:
         shown = Shown()

@@ -1,8 +1,8 @@
 """HTTP server with request limits.
 
-The size, time and number of requests are limited. It accepts GET and HEAD, one request per connection, and ignores
-queries. It is not waitress, which sets no limit to the whole time of a request: a client that sends a byte now and then
-keeps its connection.
+The size, time and number of requests are limited. It accepts GET and HEAD, and one request per connection. It is not
+waitress, which sets no limit to the whole time of a request: a client that sends a byte now and then keeps its
+connection. Its threads are also fixed in number, so a few clients that follow a stream would hold them all.
 """
 
 import errno
@@ -19,9 +19,6 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import ClassVar, Final, cast
 
-from prometheus_client.exposition import gzip_accepted
-
-from advisor.errors import OutputError
 from advisor.sources.http_client import TimedReader
 
 PLAIN_TYPE: Final = "text/plain; charset=utf-8"
@@ -124,6 +121,8 @@ class Request(BaseHTTPRequestHandler):
 
     def send(self, body: bytes | Iterable[bytes], kind: str, status: HTTPStatus = HTTPStatus.OK) -> None:
         """Send a body, compressed if the client accepts it; an error truncates a generated one."""
+        from prometheus_client.exposition import gzip_accepted  # slow to import
+
         is_packed = status == HTTPStatus.OK and gzip_accepted(self.headers.get("Accept-Encoding", ""))
         pieces = _gather((body,) if isinstance(body, bytes) else body)
         if is_packed:
@@ -146,6 +145,15 @@ class Request(BaseHTTPRequestHandler):
             for begin in range(0, len(piece), _CHUNK_BYTES):
                 self.connection.settimeout(_get_remaining_seconds(end))
                 self.wfile.write(piece[begin : begin + _CHUNK_BYTES])
+
+    def stream(self, pieces: Iterable[bytes], kind: str) -> None:
+        """Send each piece immediately; the time limit is for one piece, as the body may have no end."""
+        self.send_response(HTTPStatus.OK)
+        self.send_header("Content-Type", kind)
+        self.end_headers()
+        self.connection.settimeout(_ANSWER_SECONDS)
+        for piece in () if self.command == "HEAD" else pieces:
+            self.wfile.write(piece)
 
     def log_message(self, format: str, *args: object) -> None:
         """Log nothing for each request."""
@@ -179,7 +187,7 @@ class BoundedServer(ThreadingHTTPServer):
     """HTTP server that listens immediately and serves in :meth:`serve`.
 
     Raises:
-        OutputError: the address is in use or not of this machine.
+        OSError: the address is in use or not of this machine.
     """
 
     daemon_threads = True
@@ -187,19 +195,12 @@ class BoundedServer(ThreadingHTTPServer):
     request_queue_size = 64
     timeout: float | None = _POLL_SECONDS
 
-    def __init__(self, host: str, port: int, answers: Mapping[str, Answer]) -> None:
+    def __init__(self, host: str, port: int, answers: Mapping[str, Answer], max_connections: int | None = None) -> None:
         self.address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
         self.answers = answers
         self.failed = 0
-        self._slots = threading.BoundedSemaphore(_MOST_AT_ONCE)
-        try:
-            super().__init__((host, port), Request)
-        except OSError as error:
-            raise OutputError(
-                f"cannot listen: {error.strerror}",
-                where=f"{host}:{port}",
-                hint="choose another address with --listen ADDRESS",
-            ) from error
+        self._slots = threading.BoundedSemaphore(max_connections or _MOST_AT_ONCE)
+        super().__init__((host, port), Request)
 
     @property
     def port(self) -> int:
