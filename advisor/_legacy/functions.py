@@ -1,7 +1,10 @@
-"""Functions whose arguments changed by more than a name."""
+"""Functions that the product no longer calls, or whose arguments changed by more than a name."""
 
 import dataclasses
+import subprocess
 from collections.abc import Sequence
+from contextlib import suppress
+from typing import IO, cast
 
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import GENERIC, KUBERAY, PROFILES
@@ -47,3 +50,17 @@ def in_short(advice: Advice) -> str:
     if all(knob.direction is Direction.NO_NUMBER for _, knob in knobs):
         return "The data is not enough for advice on any setting."
     return "Keep all settings."
+
+
+def get_pipes(process: "subprocess.Popen[bytes]") -> tuple[IO[bytes], IO[bytes]]:
+    """Return the process's standard input and output."""
+    return cast("IO[bytes]", process.stdin), cast("IO[bytes]", process.stdout)
+
+
+def end_process(process: "subprocess.Popen[bytes]") -> None:
+    """Kill the process, wait for its end and close its pipes."""
+    process.kill()
+    process.wait()
+    for pipe in get_pipes(process):
+        with suppress(OSError):
+            pipe.close()

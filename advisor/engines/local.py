@@ -6,7 +6,6 @@ copy threads and locks of this process. They exit when the pipe closes, also whe
 
 import os
 import pickle
-import select
 import sys
 import threading
 import time
@@ -14,10 +13,10 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from queue import SimpleQueue
-from typing import IO, Any, Final
+from typing import Any, Final
 
 from advisor.engines.base import Engine, Outcome, Result, Task, TaskTimeoutError
-from advisor.engines.worker import READY, end_process, get_pipes, start_process
+from advisor.engines.worker import READY, ChildProcess
 from advisor.errors import AdvisorError
 
 WORTH_SECONDS: Final = 0.6
@@ -101,7 +100,7 @@ class _Worker:
         self._lock = threading.Lock()
         self._is_ended = False
         self._is_ready = False
-        self._process = start_process(_WORKER)
+        self._process = ChildProcess(_WORKER)
         self._thread: threading.Thread | None = None
 
     def begin(self, places: Iterator[int], answers: "SimpleQueue[tuple[int, Outcome[Any]]]") -> None:
@@ -113,10 +112,10 @@ class _Worker:
         """Kill the process."""
         with self._lock:
             self._is_ended = True
-            self._process.kill()
+            self._process.end()
         if self._thread is not None:
             self._thread.join()
-        end_process(self._process)
+        self._process.close()
 
     def _feed(self, places: Iterator[int], answers: "SimpleQueue[tuple[int, Outcome[Any]]]") -> None:
         # The next element of a range iterator is taken atomically, so threads can share it.
@@ -127,21 +126,19 @@ class _Worker:
 
     def _outcome(self, place: int) -> Outcome[Any]:
         """Run a task in the process and return its outcome. Replace the process if it died."""
-        to, back = get_pipes(self._process)
+        process = self._process
         seconds = self._work.seconds[place] if self._work.seconds else None
         try:
             if not self._is_ready:
-                to.write(self._work.material)
-                to.flush()
-                self._is_ready = back.read(len(READY)) == READY
-            pickle.dump(place, to)
-            to.flush()
-            if seconds is not None and not _answers_within(back, seconds):
+                process.send(self._work.material)
+                self._is_ready = process.answers.read(len(READY)) == READY
+            process.send(pickle.dumps(place))
+            if seconds is not None and not process.has_answer_within(seconds):
                 self._renew()
                 return Outcome(error=TaskTimeoutError.after(seconds))
-            outcome: Outcome[Any] = pickle.load(back)  # noqa: S301 - written by our own worker
+            outcome: Outcome[Any] = pickle.load(process.answers)  # noqa: S301 - written by our own worker
         except (OSError, EOFError, ValueError, pickle.UnpicklingError):
-            code = self._process.wait()
+            code = process.wait()
             self._renew()
             return Outcome(error=_death(code))
         return outcome
@@ -151,16 +148,9 @@ class _Worker:
         with self._lock:
             if self._is_ended:
                 return
-            end_process(self._process)
-            self._process = start_process(_WORKER)
+            self._process.close()
+            self._process = ChildProcess(_WORKER)
             self._is_ready = False
-
-
-def _answers_within(back: IO[bytes], seconds: float) -> bool:
-    """Return whether an outcome arrives in time."""
-    pipe = select.poll()
-    pipe.register(back, select.POLLIN | select.POLLHUP)
-    return bool(pipe.poll(seconds * 1000.0))
 
 
 def _death(code: int) -> AdvisorError:

@@ -1,15 +1,16 @@
-"""Worker processes: how they start, and the program that they run."""
+"""Worker processes: how they start and end, and the program that runs an engine's tasks."""
 
 import gc
 import json
 import os
 import pickle
+import select
 import subprocess
 import sys
 import threading
 import time
 from contextlib import suppress
-from typing import IO, Final
+from typing import IO, Final, cast
 
 from advisor.engines.base import pack_outcome, run_task
 
@@ -20,11 +21,16 @@ _LOOK_SECONDS = 0.5
 
 def main() -> None:
     """Serve standard input and output until the input ends."""
+    serve(*connect_to_parent())
+
+
+def connect_to_parent() -> tuple[IO[bytes], IO[bytes]]:
+    """Return the pipes from and to the parent, and exit when it does; the first call in every worker."""
     threading.Thread(target=exit_with_parent, args=(os.getppid(),), daemon=True).start()
     answers = sys.stdout.buffer
-    # Printed text must not mix with the outcomes.
+    # Printed text must not mix with the answers.
     sys.stdout = sys.stderr
-    serve(sys.stdin.buffer, answers)
+    return sys.stdin.buffer, answers
 
 
 def exit_with_parent(parent: int) -> None:
@@ -68,19 +74,38 @@ def start_process(module: str) -> "subprocess.Popen[bytes]":
     )
 
 
-def get_pipes(process: "subprocess.Popen[bytes]") -> tuple[IO[bytes], IO[bytes]]:
-    """Return the process's standard input and output."""
-    assert process.stdin is not None
-    assert process.stdout is not None
-    return process.stdin, process.stdout
+class ChildProcess:
+    """The parent's side of a worker process; an OSError if it cannot be started."""
 
+    def __init__(self, module: str) -> None:
+        self._process = start_process(module)
+        self._requests = cast("IO[bytes]", self._process.stdin)
+        self.answers = cast("IO[bytes]", self._process.stdout)
 
-def end_process(process: "subprocess.Popen[bytes]") -> None:
-    """Kill the process, wait for its end and close its pipes."""
-    process.kill()
-    process.wait()
-    requests, results = get_pipes(process)
-    results.close()
-    # What the process has not read is lost.
-    with suppress(OSError):
-        requests.close()
+    def send(self, data: bytes) -> None:
+        """Write to the process's standard input."""
+        self._requests.write(data)
+        self._requests.flush()
+
+    def has_answer_within(self, seconds: float) -> bool:
+        """Return whether the process answers or ends in time."""
+        pipe = select.poll()
+        pipe.register(self.answers, select.POLLIN | select.POLLHUP)
+        return bool(pipe.poll(seconds * 1000.0))
+
+    def wait(self) -> int:
+        """Wait for the end of the process, and return its exit code."""
+        return self._process.wait()
+
+    def end(self) -> None:
+        """Kill the process; any thread may call it."""
+        self._process.kill()
+
+    def close(self) -> None:
+        """Kill the process, wait for its end and close its pipes."""
+        self.end()
+        self.wait()
+        self.answers.close()
+        # What the process has not read is lost.
+        with suppress(OSError):
+            self._requests.close()

@@ -5,10 +5,9 @@ It runs at low priority, so that pages stay responsive, and exits with its paren
 
 import gc
 import os
-import sys
-import threading
 import time
 from collections.abc import Callable, Iterator
+from contextlib import closing, suppress
 from typing import Final
 
 import msgspec
@@ -16,7 +15,7 @@ import msgspec
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.engines.base import BoundedEngine
 from advisor.engines.local import LocalEngine
-from advisor.engines.worker import end_process, exit_with_parent, get_pipes, start_process
+from advisor.engines.worker import ChildProcess, connect_to_parent
 from advisor.errors import AdvisorError
 from advisor.model.whatif import WhatIf
 from advisor.simulator.forecast import GridAxes
@@ -66,21 +65,18 @@ _MESSAGE: Final[msgspec.json.Decoder[WorkerMessage]] = msgspec.json.Decoder(Work
 
 def main() -> None:
     """Run the task from standard input; entry point of the worker process."""
-    threading.Thread(target=exit_with_parent, args=(os.getppid(),), daemon=True).start()
+    requests, answers = connect_to_parent()
     os.nice(_NICE)
     # Most objects of a simulation live until it ends, so collecting more often only visits them again.
     gc.freeze()
     gc.set_threshold(_OBJECTS_PER_COLLECTION)
-    answers = sys.stdout.buffer
-    # Other output must not mix with the messages.
-    sys.stdout = sys.stderr
 
     def report(message: WorkerMessage) -> None:
         answers.write(msgspec.json.encode(message) + b"\n")
         answers.flush()
 
     try:
-        run(_TASK.decode(sys.stdin.buffer.readline()), report)
+        run(_TASK.decode(requests.readline()), report)
     except BrokenPipeError:
         return
 
@@ -107,32 +103,16 @@ def run(task: WhatIfTask, report: Callable[[WorkerMessage], None], clock: Callab
         report(FailureMessage(error=str(error)))
 
 
-class WorkerProcess:
-    """Handle of the worker process of one task.
-
-    Raises:
-        OSError: the process cannot be started.
-    """
+class WorkerProcess(ChildProcess):
+    """The worker process of one task; an OSError if it cannot be started."""
 
     def __init__(self, task: WhatIfTask) -> None:
+        super().__init__(__name__)
         self._task = task
-        self._process = start_process(__name__)
 
     def read_messages(self) -> Iterator[WorkerMessage]:
         """Yield the messages until the process has ended, then clean it up."""
-        to, back = get_pipes(self._process)
-        try:
-            try:
-                to.write(msgspec.json.encode(self._task) + b"\n")
-                to.flush()
-                for line in back:
-                    yield _MESSAGE.decode(line)
-            except (OSError, msgspec.MsgspecError):
-                # A killed process may leave half a message; the complete ones have been yielded.
-                return
-        finally:
-            end_process(self._process)
-
-    def end(self) -> None:
-        """Kill the process."""
-        self._process.kill()
+        # A killed process may leave half a message; the complete ones have been yielded.
+        with closing(self), suppress(OSError, msgspec.MsgspecError):
+            self.send(msgspec.json.encode(self._task) + b"\n")
+            yield from map(_MESSAGE.decode, self.answers)
