@@ -69,6 +69,11 @@ class _Conditions(msgspec.Struct, rename="camel"):
         condition = self.get_condition(name, "True")
         return None if condition is None else to_seconds(condition.last_transition_time)
 
+    def get_state_since(self, created: datetime) -> datetime | None:
+        """Return when the present state began; None if the status has no time."""
+        times = [condition.last_transition_time for condition in self.conditions or ()]
+        return max((created, *filter(None, times))) if any(times) else None
+
     def _list_bad_conditions(self) -> Iterator[Statement]:
         for condition in self.conditions or ():
             if (condition.type, condition.status) in _BAD_CONDITIONS:
@@ -218,6 +223,7 @@ class RayStatus(_Conditions, rename="camel"):
     ray_cluster_name: str = ""
     ray_job_info: _JobInfo | None = None
     ray_cluster_status: _Conditions | None = None
+    last_update_time: datetime | None = None
     state_transition_times: dict[str, datetime | None] | None = None
 
     @property
@@ -229,6 +235,11 @@ class RayStatus(_Conditions, rename="camel"):
     def is_working(self) -> bool:
         """Whether Ray has a RayJob's job, or a RayService serves."""
         return bool(self.job_status) or self.service_status == "Running" or bool(self.get_condition("Ready", "True"))
+
+    def get_state_since(self, created: datetime) -> datetime | None:
+        """Return when the present state began; None if the status has no time."""
+        began = (self.state_transition_times or {}).get(self.state or "")
+        return began or super().get_state_since(created) or self.last_update_time
 
     def make_details(self) -> RayDetails:
         """Return the details that come from the status."""

@@ -7,11 +7,13 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from datetime import datetime
+from functools import partial
 from itertools import chain
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import msgspec
 
+from advisor.kubernetes.statuses import PodStatus, RayStatus
 from advisor.model.source_data import ObjectChange
 from advisor.sources.log_time import SECONDS_BELOW, to_seconds, to_unix_seconds
 from advisor.sources.text_stream import LineReader
@@ -22,25 +24,6 @@ _LARGEST_BYTES: Final = 64 << 20
 _YAML: Final = re.compile(rb"(?:---|apiVersion:|kind:|items:|- apiVersion:)")
 _BLANKS: Final = re.compile(r"\s*")
 _EVENTS: Final = {"ADDED": "ADDED", "MODIFIED": "MODIFIED", "DELETED": "DELETED"}
-
-
-class _Condition(msgspec.Struct, rename="camel"):
-    type: str = ""
-    status: str = ""
-    last_transition_time: datetime | None = None
-
-
-class _Status(msgspec.Struct, rename="camel"):
-    state: str | None = None
-    job_deployment_status: str | None = None
-    service_status: str | None = None
-    desired_worker_replicas: int | None = None
-    ready_worker_replicas: int | None = None
-    observed_generation: int | None = None
-    last_update_time: datetime | None = None
-    state_transition_times: dict[str, datetime] | None = None
-    phase: str | None = None
-    conditions: list[_Condition] | None = None
 
 
 class _Metadata(msgspec.Struct, rename="camel"):
@@ -55,7 +38,7 @@ class _Metadata(msgspec.Struct, rename="camel"):
 class _Object(msgspec.Struct):
     kind: str
     metadata: _Metadata
-    status: _Status | None = None
+    status: dict[str, Any] | None = None
 
 
 class ChangeParser:
@@ -195,42 +178,33 @@ def _change(document: Any, event: str | None) -> ObjectChange | None:
     if event is None:
         return None
     try:
-        one = msgspec.convert(document, _Object, strict=False)
+        found = msgspec.convert(document, _Object, strict=False)
+        status_type = PodStatus if found.kind == "Pod" else RayStatus
+        status = cast("PodStatus | RayStatus", msgspec.convert(found.status or {}, status_type, strict=False))
     except msgspec.ValidationError:
         return None
-    metadata, status = one.metadata, one.status or _Status()
-    labels, is_pod = metadata.labels or {}, one.kind == "Pod"
-    created = metadata.creation_timestamp
-    time = created
-    if event == "DELETED":
-        time = metadata.deletion_timestamp or _last_time(status, created)
-    elif event == "MODIFIED":
-        time = _last_time(status, created)
-    state = status.state or status.job_deployment_status or status.service_status
-    ready = any(each.type == "Ready" and each.status == "True" for each in status.conditions or ())
-    is_new = event == "ADDED"
-    return ObjectChange(
-        t=time.timestamp(),
+    metadata, is_new = found.metadata, event == "ADDED"
+    created, labels = metadata.creation_timestamp, metadata.labels or {}
+    deleted = metadata.deletion_timestamp if event == "DELETED" else None
+    change = partial(
+        ObjectChange,
+        t=(created if is_new else deleted or status.get_state_since(created) or created).timestamp(),
         event=event,
-        kind=one.kind,
+        kind=found.kind,
         namespace=metadata.namespace,
         name=metadata.name,
-        state=None if is_new or is_pod else state,
+        generation=metadata.generation,
+    )
+    if isinstance(status, PodStatus):
+        return change(
+            phase=None if is_new else status.phase,
+            ready=status.is_ready and not is_new,
+            cluster=labels.get("ray.io/cluster"),
+            node_type=labels.get("ray.io/node-type"),
+        )
+    return change(
+        state=None if is_new else status.any_state,
         desired=status.desired_worker_replicas,
         ready_workers=None if is_new else status.ready_worker_replicas,
-        generation=metadata.generation,
         observed=None if is_new else status.observed_generation,
-        phase=status.phase if is_pod and not is_new else None,
-        ready=ready and not is_new if is_pod else None,
-        cluster=labels.get("ray.io/cluster") if is_pod else None,
-        node_type=labels.get("ray.io/node-type") if is_pod else None,
     )
-
-
-def _last_time(status: _Status, created: datetime) -> datetime:
-    """Return when the present state began."""
-    begun = (status.state_transition_times or {}).get(status.state or "")
-    if begun is not None:
-        return begun
-    times = [one.last_transition_time for one in status.conditions or ()]
-    return max((created, *filter(None, times))) if any(times) else status.last_update_time or created
