@@ -11,7 +11,7 @@ from advisor.knowledge.profiles import GENERIC, KUBERAY, PROFILES
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, list_matches, recognise_profile
 from advisor.model.advice import Advice, Direction
 from advisor.model.formatting import format_names, format_setting_change
-from advisor.queueing.outcome import Outcome, make_error_outcome
+from advisor.queueing.outcome import ReconcileOutcome, make_error_outcome
 
 _MAX_NAMES = 4
 
@@ -32,7 +32,7 @@ def recognise(seen: SeenOperator, profiles: Sequence[Profile] = PROFILES) -> Pro
     return ProfileChoice(profile=KUBERAY, why="no controller was seen, and nothing indicates another operator")
 
 
-def outcome_of_error(error: BaseException, *, priority: int | None = None) -> Outcome:
+def outcome_of_error(error: BaseException, *, priority: int | None = None) -> ReconcileOutcome:
     """Return the outcome of a reconcile that raised an exception, with the priority of the retry."""
     return dataclasses.replace(make_error_outcome(error), priority=priority)
 

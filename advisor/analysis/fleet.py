@@ -18,7 +18,7 @@ from advisor.analysis.loading import Progress, ignore_progress
 from advisor.analysis.options import Options
 from advisor.analysis.pipeline import make_report
 from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
-from advisor.engines.base import Engine, Outcome, TaskTimeoutError
+from advisor.engines.base import Engine, TaskOutcome, TaskTimeoutError
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Severity
@@ -268,7 +268,7 @@ def analyse_fleet(
     return FleetRun(book.save(), kept)
 
 
-def _result(outcome: Outcome[FleetVerdict | FleetFailure], folder: Path, name: str) -> FleetVerdict | FleetFailure:
+def _result(outcome: TaskOutcome[FleetVerdict | FleetFailure], folder: Path, name: str) -> FleetVerdict | FleetFailure:
     """Return a task's result, or its failure."""
     if outcome.error is None:
         found = outcome.get()

@@ -12,7 +12,7 @@ from advisor import __version__
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from advisor.inject.injection import Outcome
+    from advisor.inject.injection import InjectionResult
 
 _LARGEST_BYTES = 64 * 1024**2
 """KubeRay's chart with all its CRDs has two megabytes."""
@@ -127,7 +127,7 @@ def read_manifest(file: Path | None) -> tuple[str, str]:
         raise InputFormatError(f"is not UTF-8, line {line}", where=where, hint="convert it first") from error
 
 
-def _at(where: str, call: "Callable[[], Outcome]") -> "Outcome":
+def _at(where: str, call: "Callable[[], InjectionResult]") -> "InjectionResult":
     """Call a function; name the input in its errors."""
     from advisor.errors import InputError
 
@@ -138,7 +138,7 @@ def _at(where: str, call: "Callable[[], Outcome]") -> "Outcome":
         raise
 
 
-def _explain(outcome: "Outcome", *, quiet: bool, remove: bool) -> None:
+def _explain(outcome: "InjectionResult", *, quiet: bool, remove: bool) -> None:
     if not quiet:
         state = (
             "" if outcome.changed else ": nothing to remove" if remove else ": unchanged, it has all of this already"

@@ -49,7 +49,7 @@ class TaskTimeoutError(AdvisorError):
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome(Generic[Result]):
+class TaskOutcome(Generic[Result]):
     """The outcome of a task: a value or an exception."""
 
     value: Result | None = None
@@ -98,7 +98,7 @@ class Engine:
 
     def attempt(
         self, function: Callable[[Task], Result], tasks: Sequence[Task], seconds: Sequence[float]
-    ) -> Generator[tuple[int, Outcome[Result]]]:
+    ) -> Generator[tuple[int, TaskOutcome[Result]]]:
         """Yield index and outcome of each task; errors, timeouts and dead workers are outcomes and end only one."""
         raise NotImplementedError
 
@@ -136,15 +136,15 @@ class _TooLongError(BaseException):
     """Raised in a task at its timeout. Not an `Exception`, so that the task's own handlers do not catch it."""
 
 
-def run_task(function: Callable[[Task], Result], task: Task) -> Outcome[Result]:
+def run_task(function: Callable[[Task], Result], task: Task) -> TaskOutcome[Result]:
     """Run a task and return its outcome."""
     try:
-        return Outcome(value=function(task))
+        return TaskOutcome(value=function(task))
     except Exception as error:  # noqa: BLE001 - the caller gets it with the outcome
-        return Outcome(error=error)
+        return TaskOutcome(error=error)
 
 
-def run_task_within(seconds: float | None, function: Callable[[Task], Result], task: Task) -> Outcome[Result]:
+def run_task_within(seconds: float | None, function: Callable[[Task], Result], task: Task) -> TaskOutcome[Result]:
     """Run a task with a time limit in seconds. It uses signals, so it works only in the main thread."""
     if seconds is None:
         return run_task(function, task)
@@ -152,7 +152,7 @@ def run_task_within(seconds: float | None, function: Callable[[Task], Result], t
         with _alarm(seconds):
             return run_task(function, task)
     except _TooLongError:
-        return Outcome(error=TaskTimeoutError.after(seconds))
+        return TaskOutcome(error=TaskTimeoutError.after(seconds))
 
 
 @contextmanager
@@ -169,7 +169,7 @@ def _alarm(seconds: float) -> Iterator[None]:
         signal.signal(signal.SIGALRM, before)
 
 
-def pack_outcome(outcome: Outcome[object]) -> bytes:
+def pack_outcome(outcome: TaskOutcome[object]) -> bytes:
     """Pickle an outcome. An exception that cannot be pickled is replaced by its text."""
     try:
         data = pickle.dumps(outcome, pickle.HIGHEST_PROTOCOL)
@@ -177,5 +177,5 @@ def pack_outcome(outcome: Outcome[object]) -> bytes:
             pickle.loads(data)  # noqa: S301 - our own data; some exceptions fail only when they are unpickled
     except Exception as error:  # noqa: BLE001 - pickling can raise anything
         text = repr(outcome.error if outcome.error is not None else error)
-        return pickle.dumps(Outcome(error=RuntimeError(text)), pickle.HIGHEST_PROTOCOL)
+        return pickle.dumps(TaskOutcome(error=RuntimeError(text)), pickle.HIGHEST_PROTOCOL)
     return data

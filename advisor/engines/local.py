@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from queue import SimpleQueue
 from typing import Any, Final
 
-from advisor.engines.base import Engine, Outcome, Result, Task, TaskTimeoutError
+from advisor.engines.base import Engine, Result, Task, TaskOutcome, TaskTimeoutError
 from advisor.engines.worker import READY, ChildProcess
 from advisor.errors import AdvisorError
 
@@ -56,7 +56,7 @@ class LocalEngine(Engine):
 
     def attempt(
         self, function: Callable[[Task], Result], tasks: Sequence[Task], seconds: Sequence[float]
-    ) -> Generator[tuple[int, Outcome[Result]]]:
+    ) -> Generator[tuple[int, TaskOutcome[Result]]]:
         """See `Engine.attempt`. All tasks run in workers, since only a process can be stopped within a task."""
         return _run_in_workers(_Work.pack(function, tasks, tuple(seconds)), range(len(tasks)), self._workers)
 
@@ -76,8 +76,8 @@ class _Work:
         return cls(pickle.dumps((function, list(tasks)), pickle.HIGHEST_PROTOCOL), seconds)
 
 
-def _run_in_workers(work: _Work, rest: Sequence[int], workers: int) -> Generator[tuple[int, Outcome[Any]]]:
-    answers: SimpleQueue[tuple[int, Outcome[Any]]] = SimpleQueue()
+def _run_in_workers(work: _Work, rest: Sequence[int], workers: int) -> Generator[tuple[int, TaskOutcome[Any]]]:
+    answers: SimpleQueue[tuple[int, TaskOutcome[Any]]] = SimpleQueue()
     places = iter(rest)
     pool: list[_Worker] = []
     try:
@@ -103,7 +103,7 @@ class _Worker:
         self._process = ChildProcess(_WORKER)
         self._thread: threading.Thread | None = None
 
-    def begin(self, places: Iterator[int], answers: "SimpleQueue[tuple[int, Outcome[Any]]]") -> None:
+    def begin(self, places: Iterator[int], answers: "SimpleQueue[tuple[int, TaskOutcome[Any]]]") -> None:
         """Start to run tasks until none is left."""
         self._thread = threading.Thread(target=self._feed, args=(places, answers), daemon=True)
         self._thread.start()
@@ -117,14 +117,14 @@ class _Worker:
             self._thread.join()
         self._process.close()
 
-    def _feed(self, places: Iterator[int], answers: "SimpleQueue[tuple[int, Outcome[Any]]]") -> None:
+    def _feed(self, places: Iterator[int], answers: "SimpleQueue[tuple[int, TaskOutcome[Any]]]") -> None:
         # The next element of a range iterator is taken atomically, so threads can share it.
         for place in places:
             answers.put((place, self._outcome(place)))
             if self._is_ended:
                 return
 
-    def _outcome(self, place: int) -> Outcome[Any]:
+    def _outcome(self, place: int) -> TaskOutcome[Any]:
         """Run a task in the process and return its outcome. Replace the process if it died."""
         process = self._process
         seconds = self._work.seconds[place] if self._work.seconds else None
@@ -135,12 +135,12 @@ class _Worker:
             process.send(pickle.dumps(place))
             if seconds is not None and not process.has_answer_within(seconds):
                 self._renew()
-                return Outcome(error=TaskTimeoutError.after(seconds))
-            outcome: Outcome[Any] = pickle.load(process.answers)  # noqa: S301 - written by our own worker
+                return TaskOutcome(error=TaskTimeoutError.after(seconds))
+            outcome: TaskOutcome[Any] = pickle.load(process.answers)  # noqa: S301 - written by our own worker
         except (OSError, EOFError, ValueError, pickle.UnpicklingError):
             code = process.wait()
             self._renew()
-            return Outcome(error=_death(code))
+            return TaskOutcome(error=_death(code))
         return outcome
 
     def _renew(self) -> None:

@@ -14,9 +14,9 @@ from typing import Any
 from advisor.engines.base import (
     Engine,
     EngineUnavailableError,
-    Outcome,
     Result,
     Task,
+    TaskOutcome,
     pack_outcome,
     run_task_within,
 )
@@ -49,13 +49,13 @@ class RayEngine(Engine):
 
     def attempt(
         self, function: Callable[[Task], Result], tasks: Sequence[Task], seconds: Sequence[float]
-    ) -> Generator[tuple[int, Outcome[Result]]]:
+    ) -> Generator[tuple[int, TaskOutcome[Result]]]:
         """See `Engine.attempt`. The time limit does not include the wait for a CPU."""
         return self._outcomes(function, tasks, seconds)
 
     def _outcomes(
         self, function: Callable[[Any], object], tasks: Sequence[object], seconds: Sequence[float]
-    ) -> Generator[tuple[int, Outcome[Any]]]:
+    ) -> Generator[tuple[int, TaskOutcome[Any]]]:
         """Yield index and outcome of each task. A Ray that is already running is used and stays."""
         ray = self._ray
         starts = not ray.is_initialized()
@@ -85,11 +85,11 @@ class RayEngine(Engine):
             if starts:
                 ray.shutdown()
 
-    def _outcome(self, done: object) -> Outcome[Any]:
+    def _outcome(self, done: object) -> TaskOutcome[Any]:
         try:
-            outcome: Outcome[Any] = pickle.loads(self._ray.get(done))  # noqa: S301 - written by our own task
+            outcome: TaskOutcome[Any] = pickle.loads(self._ray.get(done))  # noqa: S301 - written by our own task
         except Exception as error:  # noqa: BLE001 - the error of a task that died can be of any type
-            return Outcome(error=error)
+            return TaskOutcome(error=error)
         return outcome
 
 

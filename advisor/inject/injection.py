@@ -53,7 +53,7 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class InjectionResult:
     """The result of an injection or a removal."""
 
     text: str  # the new stream; the input itself if nothing changes
@@ -63,7 +63,7 @@ class Outcome:
     warnings: tuple[str, ...]
 
 
-def inject(text: str, options: Options) -> Outcome:
+def inject(text: str, options: Options) -> InjectionResult:
     """Add the sidecar, replacing one from an earlier injection; errors name what the manifests lack."""
     given = Stream.read(text)
     found = find_operator(list(given.manifests), options)
@@ -80,7 +80,7 @@ def inject(text: str, options: Options) -> Outcome:
     if taken.text != base.text:
         raise InputFormatError(f"the Deployment {found.deployment.title} {_UNSAFE}", hint=_PLAIN)
     changed = not _same(given, result)
-    return Outcome(
+    return InjectionResult(
         text=result.text if changed else text,
         title=found.deployment.title,
         changed=changed,
@@ -89,19 +89,19 @@ def inject(text: str, options: Options) -> Outcome:
     )
 
 
-def remove(text: str, options: Options) -> Outcome:
+def remove(text: str, options: Options) -> InjectionResult:
     """Remove what `inject` added; errors are the same."""
     given = Stream.read(text)
     found = find_operator(list(given.manifests), options)
     record = read_record(found.deployment)
     if record is None:
-        return Outcome(text, found.deployment.title, changed=False, changes=(), warnings=())
+        return InjectionResult(text, found.deployment.title, changed=False, changes=(), warnings=())
     result, missed = _without(given, found, record)
     left = find_operator(list(result.manifests), options).deployment
     if read_record(left) is not None or SIDECAR_NAME in _names(left):
         raise InputFormatError(f"the Deployment {left.title} {_UNSAFE}", hint=_PLAIN)
     warnings = (f"{missed}, which is not in the input and keeps it",) if missed else ()
-    return Outcome(result.text, left.title, changed=True, changes=removed_changes(record), warnings=warnings)
+    return InjectionResult(result.text, left.title, changed=True, changes=removed_changes(record), warnings=warnings)
 
 
 def _refuse_strangers(found: FoundOperator, options: Options) -> None:

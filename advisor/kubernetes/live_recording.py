@@ -20,7 +20,7 @@ from advisor.model.source_data import ReadNote, Selection
 from advisor.sources.exposition_parser import Exposition
 from advisor.sources.interruption import first_signal
 from advisor.sources.recorder import RecordingDetails
-from advisor.sources.scraping import Outcome, Reporter, ScrapePlan
+from advisor.sources.scraping import Reporter, ScrapePlan, ScrapeSummary
 
 _PATIENCE_SECONDS: Final = 3.0
 """How long the first answer waits for Events, the log and two scrapes."""
@@ -40,11 +40,11 @@ class Snapshot:
     """The observation so far, for a `Recorder`; it is complete if no first request is still open."""
 
     details: RecordingDetails
-    outcome: Outcome
+    outcome: ScrapeSummary
     scrapes: tuple[tuple[float, Exposition], ...]
     is_complete: bool
 
-    def run(self, take: _Take) -> Outcome:
+    def run(self, take: _Take) -> ScrapeSummary:
         """Pass on the scrapes."""
         for scrape in self.scrapes:
             take(*scrape)
@@ -140,7 +140,7 @@ class LiveRecording:
             installer=setup.installer,
         )
 
-    def run(self, take: _Take) -> Outcome:
+    def run(self, take: _Take) -> ScrapeSummary:
         """Observe until the planned end or the first signal.
 
         Raises:
@@ -249,7 +249,7 @@ class LiveRecording:
         samples = make_target_samples(self._get_latest_operator(), self._operator.name, is_up=False)
         return Exposition(samples, {}, 0, ended=True)
 
-    def _save(self, schedule: ScrapeSchedule, scrapes: _Scrapes) -> Outcome:
+    def _save(self, schedule: ScrapeSchedule, scrapes: _Scrapes) -> ScrapeSummary:
         """Write the files of `details` as far as they have come."""
         self._objects.release()
         self._objects.copy_to(self._folder / "objects.jsonl")
@@ -262,4 +262,4 @@ class LiveRecording:
         if self._interrupted.is_set():
             passed = f"ended early after {end - schedule.start_time:.0f} s of {self._plan.seconds:g} s"
             notes.insert(0, ReadNote(where="observation", message=passed))
-        return Outcome(schedule.start_time, end, scrapes.succeeded, scrapes.failed, tuple(dict.fromkeys(notes)))
+        return ScrapeSummary(schedule.start_time, end, scrapes.succeeded, scrapes.failed, tuple(dict.fromkeys(notes)))

@@ -11,7 +11,7 @@ import msgspec
 
 from advisor.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer
 from advisor.kubernetes.reader import KubeError, Status
-from advisor.kubernetes.statuses import QUEUE_LABEL, PodStatus, RayStatus, WorkloadStatus, cut_message, to_seconds
+from advisor.kubernetes.statuses import QUEUE_LABEL, PodStatus, RayStatus, WorkloadStatus, cut_message, to_timestamp
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
 from advisor.model.source_data import RayDetails
 from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
@@ -132,8 +132,8 @@ class _KubeEvent(_Other, rename="camel"):
             source=StatementSource.EVENT,
             reason=_intern(self.reason),
             message=_intern(cut_message(self.message)),
-            since=to_seconds(first),
-            at=to_seconds(series.last_observed_time or self.last_timestamp or first),
+            since=to_timestamp(first),
+            at=to_timestamp(series.last_observed_time or self.last_timestamp or first),
             count=series.count or self.count or 1,
         )
 
@@ -254,7 +254,7 @@ class ObjectDecoder:
             self.skipped += 1
             return None
         ray = metadata if isinstance(metadata, _Metadata) else None
-        deleted = to_seconds(metadata.deletion_timestamp)
+        deleted = to_timestamp(metadata.deletion_timestamp)
         writers = () if ray is None else _writers(ray.managed_fields)
         return ObservedObject(
             kind=self._kind.name,
@@ -266,7 +266,7 @@ class ObjectDecoder:
             labels=_labels(metadata.labels, self._kind.kept_labels),
             annotations=_NOTHING if ray is None else _digests(ray.annotations),
             owners=owners,
-            created=to_seconds(metadata.creation_timestamp),
+            created=to_timestamp(metadata.creation_timestamp),
             # The server's field is the end of the grace period.
             deleting_since=None if deleted is None else deleted - metadata.deletion_grace_period_seconds,
             writers=writers,
@@ -323,19 +323,19 @@ def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ..
     metadata = item.metadata
     if metadata.deletion_timestamp is not None:
         finalizers = ", ".join(metadata.finalizers or ()) if isinstance(metadata, _Metadata) else ""
-        since = to_seconds(metadata.deletion_timestamp)
+        since = to_timestamp(metadata.deletion_timestamp)
         yield Statement(source=StatementSource.FINALIZER, reason="Terminating", message=finalizers, since=since)
         return
     match item:
         case _Pod(status=PodStatus() as pod):
             if item.spec is not None and item.spec.scheduling_gates:
                 gates = _intern(", ".join(gate.name for gate in item.spec.scheduling_gates))
-                since = to_seconds(metadata.creation_timestamp)
+                since = to_timestamp(metadata.creation_timestamp)
                 yield Statement(source=StatementSource.GATE, reason="SchedulingGated", message=gates, since=since)
             else:
                 yield from map(_share_message, pod.list_statements())
         case _RayObject(status=RayStatus() as ray):
-            last_write = max((writer.time for writer in writers), default=to_seconds(metadata.creation_timestamp))
+            last_write = max((writer.time for writer in writers), default=to_timestamp(metadata.creation_timestamp))
             yield from ray.list_statements(metadata.labels or {}, last_write)
         case _Workload(status=WorkloadStatus() as workload):
             yield from workload.list_statements()
@@ -382,7 +382,7 @@ def _writers(managed: list[_ManagedFields] | None) -> tuple[Writer, ...]:
     """Return each manager once, with its last write; managers without a time are left out."""
     last: dict[str, float] = {}
     for one in managed or ():
-        time = to_seconds(one.time)
+        time = to_timestamp(one.time)
         if time is not None:
             last[one.manager] = max(time, last.get(one.manager, time))
     return tuple(Writer(_intern(manager), time) for manager, time in last.items())

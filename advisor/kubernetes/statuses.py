@@ -29,7 +29,7 @@ QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
 
 
 @lru_cache(maxsize=1024)
-def to_seconds(time: datetime | None) -> float | None:
+def to_timestamp(time: datetime | None) -> float | None:
     """Return the Unix time, or None; equal times share one object, as most of a Pod's are."""
     return None if time is None else time.timestamp()
 
@@ -53,7 +53,7 @@ class _Condition(msgspec.Struct, rename="camel"):
             about=self.type,
             reason=self.reason,
             message=cut_message(self.message),
-            since=to_seconds(self.last_transition_time),
+            since=to_timestamp(self.last_transition_time),
         )
 
 
@@ -67,7 +67,7 @@ class _Conditions(msgspec.Struct, rename="camel"):
     def get_true_since(self, name: str) -> float | None:
         """Return since when a condition has been true; None if it is not."""
         condition = self.get_condition(name, "True")
-        return None if condition is None else to_seconds(condition.last_transition_time)
+        return None if condition is None else to_timestamp(condition.last_transition_time)
 
     def get_state_since(self, created: datetime) -> datetime | None:
         """Return when the present state began; None if the status has no time."""
@@ -104,7 +104,7 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
         """Return why the container waits and how it last failed; None if neither is stated."""
         state = self.state or _State()
         if state.running and self.name == _WAITS_FOR_HEAD:
-            since = to_seconds(state.running.started_at)
+            since = to_timestamp(state.running.started_at)
             return Statement(source=StatementSource.CONTAINER, about=self.name, reason="Running", since=since)
         waiting = state.waiting if state.waiting and state.waiting.reason not in _USUAL_WAITS else None
         ended = state.terminated or (self.last_state or _State()).terminated
@@ -112,7 +112,7 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
             ended = None
         if waiting is None and ended is None:
             return None
-        at = None if ended is None else to_seconds(ended.finished_at)
+        at = None if ended is None else to_timestamp(ended.finished_at)
         return Statement(
             source=StatementSource.CONTAINER,
             about=self.name,
@@ -147,19 +147,19 @@ class PodStatus(_Conditions, rename="camel"):
         has_all = bool(containers) and None not in containers
         return PodStart(
             created=created,
-            scheduled=to_seconds(reached.get("PodScheduled")),
-            sandbox=to_seconds(reached.get("PodReadyToStartContainers")),
+            scheduled=to_timestamp(reached.get("PodScheduled")),
+            sandbox=to_timestamp(reached.get("PodReadyToStartContainers")),
             init_started=min(filter(None, _list_starts(self.init_container_statuses)), default=None),
-            initialized=to_seconds(reached.get("Initialized")),
+            initialized=to_timestamp(reached.get("Initialized")),
             started=max(filter(None, containers)) if has_all else None,
-            ready=to_seconds(reached.get("Ready")),
+            ready=to_timestamp(reached.get("Ready")),
             is_head=is_head,
         )
 
     def list_statements(self) -> Iterator[Statement]:
         """Yield what holds the Pod up, and how its containers last failed."""
         unready = self.get_condition("Ready", "False")
-        since = None if unready is None else to_seconds(unready.last_transition_time)
+        since = None if unready is None else to_timestamp(unready.last_transition_time)
         if self.reason:
             yield Statement(
                 source=StatementSource.STATUS, reason=self.reason, message=cut_message(self.message), since=since
@@ -175,7 +175,7 @@ def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | No
     for one in statuses or ():
         state = one.state or _State()
         run = state.running or state.terminated
-        yield None if run is None else to_seconds(run.started_at)
+        yield None if run is None else to_timestamp(run.started_at)
 
 
 class _Deployment(msgspec.Struct):
@@ -256,7 +256,7 @@ class RayStatus(_Conditions, rename="camel"):
             is_upgrading=len(serves) > 1,
             work_state=state,
             work_message=cut_message(message),
-            reached_at=by_condition or to_seconds(reached),
+            reached_at=by_condition or to_timestamp(reached),
             cluster_ready_at=(self.ray_cluster_status or _Conditions()).get_true_since("RayClusterProvisioned"),
         )
 
@@ -267,7 +267,7 @@ class RayStatus(_Conditions, rename="camel"):
             # Before KubeRay 1.2 a RayCluster's reason is the error of its last reconcile; before 1.1 the other kinds
             # have a state for each step that can fail.
             reason, message = cut_message(self.reason or self.any_state or ""), cut_message(self.message)
-            at = to_seconds(self.end_time)
+            at = to_timestamp(self.end_time)
             yield Statement(source=source, reason=reason, message=message, since=at or last_write, at=at)
         elif (self.any_state or "").lower() == "suspended" and (queue := labels.get(QUEUE_LABEL)):
             yield Statement(source=source, reason="Suspended", message=f"{QUEUE_LABEL}={queue}", since=last_write)

@@ -12,7 +12,7 @@ from typing import NamedTuple, TypeVar
 
 from advisor.queueing.classic_queue import ClassicQueue
 from advisor.queueing.metrics import DurationHistogram
-from advisor.queueing.outcome import Failure, Outcome, Result
+from advisor.queueing.outcome import Failure, ReconcileOutcome, Result
 from advisor.queueing.priority_queue import PriorityQueue
 from advisor.queueing.types import NANOSECONDS_PER_SECOND, AddOptions, Handoff, RetryLimiter, WorkQueue
 
@@ -234,7 +234,7 @@ class ControllerLoop:
         self.in_work[worker] = work  # type: ignore[index] # likewise
         return work
 
-    def finish(self, now_ns: int, work: Work, outcome: Outcome) -> None:
+    def finish(self, now_ns: int, work: Work, outcome: ReconcileOutcome) -> None:
         """End a reconcile, requeue its key if needed, and wait for the next one.
 
         The key is requeued before it is given back, so it is never lost between the two.
@@ -270,7 +270,7 @@ class ControllerLoop:
         del self.in_work[worker]
         self.queue.done(now_ns, key)
 
-    def _requeue(self, now_ns: int, work: Work, outcome: Outcome) -> None:
+    def _requeue(self, now_ns: int, work: Work, outcome: ReconcileOutcome) -> None:
         """Requeue and count by the outcome, as controller-runtime's ``reconcileHandler``."""
         metrics, queue = self.metrics, self.queue
         _, key, priority, _ = work
@@ -278,7 +278,7 @@ class ControllerLoop:
             metrics.timeouts += 1
         if outcome.priority is not None:
             priority = outcome.priority
-        # In the order of `Outcome.result`.
+        # In the order of `ReconcileOutcome.result`.
         failure = outcome.failure
         if failure is not None:
             metrics.errors += 1

@@ -23,7 +23,7 @@ class Failure(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ReconcileOutcome:
     """The outcome of one reconcile; a failure overrides the other fields.
 
     Attributes:
@@ -48,7 +48,7 @@ class Outcome:
         return Result.REQUEUE if self.requeue else Result.SUCCESS
 
 
-SUCCESS = Outcome()
+SUCCESS = ReconcileOutcome()
 
 
 class ReconcileError(Exception):
@@ -80,11 +80,11 @@ def is_terminal(error: BaseException) -> bool:
     return False
 
 
-def make_error_outcome(error: BaseException) -> Outcome:
+def make_error_outcome(error: BaseException) -> ReconcileOutcome:
     """Return the outcome of a reconcile that raised an exception."""
     if is_terminal(error):
-        return Outcome(failure=Failure.TERMINAL)
-    return Outcome(failure=Failure.RETRIABLE if _is_reported(error) else Failure.PANIC)
+        return ReconcileOutcome(failure=Failure.TERMINAL)
+    return ReconcileOutcome(failure=Failure.RETRIABLE if _is_reported(error) else Failure.PANIC)
 
 
 def _is_reported(error: BaseException) -> bool:

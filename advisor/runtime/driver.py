@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from queue import SimpleQueue
 
 from advisor.queueing.controller_loop import ControllerLoop
-from advisor.queueing.outcome import SUCCESS, Outcome, make_error_outcome
+from advisor.queueing.outcome import SUCCESS, ReconcileOutcome, make_error_outcome
 from advisor.queueing.priority_queue import PriorityQueue
 from advisor.queueing.types import IMMEDIATE, NANOSECONDS_PER_SECOND, AddOptions, Handoff
 from advisor.runtime.metrics import ControllerSnapshot
@@ -124,10 +124,14 @@ class Driver:
             with self._use_queue() as now_ns:
                 self._loop.finish(now_ns, work, outcome)
 
-    def _reconcile(self, key: str) -> Outcome:
+    def _reconcile(self, key: str) -> ReconcileOutcome:
         try:
             seconds = self._reconciler(key)
         except Exception as error:
             _LOGGER.exception("%s: reconcile of %s failed", self.name, key)
             return make_error_outcome(error)
-        return SUCCESS if seconds is None else Outcome(requeue_after_ns=max(1, round(seconds * NANOSECONDS_PER_SECOND)))
+        return (
+            SUCCESS
+            if seconds is None
+            else ReconcileOutcome(requeue_after_ns=max(1, round(seconds * NANOSECONDS_PER_SECOND)))
+        )

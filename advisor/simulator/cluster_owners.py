@@ -6,7 +6,7 @@ from enum import IntEnum
 from functools import partial
 from typing import Any, Generic, NamedTuple, Protocol, Self, TypeVar
 
-from advisor.queueing.outcome import Outcome
+from advisor.queueing.outcome import ReconcileOutcome
 from advisor.simulator.api_client import Client, Dashboard, Request, Status, Watch
 from advisor.simulator.background_requests import EventRecorder
 from advisor.simulator.controller import FAILED, GONE, Reconcile, SimulatedController
@@ -214,7 +214,7 @@ class Owners(Generic[_T]):
             self.wake(owner)
 
 
-_POLL_JOB = Outcome(requeue_after_ns=3 * _SECOND_NS)
+_POLL_JOB = ReconcileOutcome(requeue_after_ns=3 * _SECOND_NS)
 
 
 class Phase(IntEnum):
@@ -346,7 +346,7 @@ class RayJobs(Owners[JobState]):
         )
 
 
-_POLL_SERVICE = Outcome(requeue_after_ns=2 * _SECOND_NS)
+_POLL_SERVICE = ReconcileOutcome(requeue_after_ns=2 * _SECOND_NS)
 
 
 class ServiceState(NamedTuple):

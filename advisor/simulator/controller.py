@@ -7,19 +7,19 @@ from typing import Any
 from advisor.queueing.classic_queue import ClassicQueue
 from advisor.queueing.controller_loop import ControllerLoop, Work
 from advisor.queueing.handlers import LOW_PRIORITY
-from advisor.queueing.outcome import Failure, Outcome
+from advisor.queueing.outcome import Failure, ReconcileOutcome
 from advisor.queueing.priority_queue import PriorityQueue
 from advisor.queueing.types import IMMEDIATE, AddOptions
 from advisor.simulator.api_client import Call, Client, Request, Status
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.virtual_time import CpuQuota, EventLoop
 
-FAILED = Outcome(failure=Failure.RETRIABLE)
-GONE = Outcome()
+FAILED = ReconcileOutcome(failure=Failure.RETRIABLE)
+GONE = ReconcileOutcome()
 _LOW = AddOptions(priority=LOW_PRIORITY)
 
 # Yields requests, or the duration of a call to a dashboard in nanoseconds. Receives the status, returns the outcome.
-Reconcile = Generator[Request | int, int, Outcome]
+Reconcile = Generator[Request | int, int, ReconcileOutcome]
 # Starts the reconcile of a key.
 Program = Callable[[str], Reconcile]
 
@@ -49,7 +49,7 @@ class _Run(Call):
     # Set when the reconcile starts.
     go_on: Callable[[Any], Request | int]
     # With `read_ns`: the first request or the outcome, held until the CPU time has passed.
-    held: Request | int | Outcome
+    held: Request | int | ReconcileOutcome
     done_ns: int
 
     def __init__(self, controller: "SimulatedController", work: Work) -> None:
@@ -160,7 +160,7 @@ class SimulatedController:
             engine.observer.on_request_sent(engine.now_ns, self.name, run.work, (wanted.verb, wanted.kind))
         self.client.send(run)
 
-    def _end(self, run: _Run, outcome: Outcome) -> None:
+    def _end(self, run: _Run, outcome: ReconcileOutcome) -> None:
         engine = self.engine
         if engine.observer is not None:
             engine.observer.on_reconcile_ended(engine.now_ns, self.name, run.work, outcome)
@@ -180,7 +180,7 @@ class SimulatedController:
     def _act(self, run: _Run) -> None:
         self.cpu_ns += self.engine.now_ns - run.work.began_ns
         held = run.held
-        if isinstance(held, Outcome):
+        if isinstance(held, ReconcileOutcome):
             self._end(run, held)
         else:
             self._want(run, held)

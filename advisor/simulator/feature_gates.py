@@ -4,7 +4,7 @@ from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 
 from advisor.knowledge.defaults import MTLS_CHECK_SECONDS, MTLS_NOT_READY_SECONDS
-from advisor.queueing.outcome import Outcome
+from advisor.queueing.outcome import ReconcileOutcome
 from advisor.simulator.api_client import Request, Status
 from advisor.simulator.cluster_owners import OwnersWorld, RayJobs
 from advisor.simulator.controller import FAILED, GONE, Reconcile, SimulatedController
@@ -13,9 +13,9 @@ from advisor.simulator.workload import Arrival, CronJob
 
 _SECOND_NS = 1_000_000_000
 
-_AGAIN = Outcome(requeue=True)
-_NOT_READY = Outcome(requeue_after_ns=round(MTLS_NOT_READY_SECONDS * _SECOND_NS))
-_READY = Outcome(requeue_after_ns=round(MTLS_CHECK_SECONDS * _SECOND_NS))
+_AGAIN = ReconcileOutcome(requeue=True)
+_NOT_READY = ReconcileOutcome(requeue_after_ns=round(MTLS_NOT_READY_SECONDS * _SECOND_NS))
+_READY = ReconcileOutcome(requeue_after_ns=round(MTLS_CHECK_SECONDS * _SECOND_NS))
 _ERROR = "mTLS secrets not ready: certificate ray-head-cert-{} is not ready"
 _SECRETS = 3
 # Of cert-manager for each certificate: its Secret and its status.
@@ -275,7 +275,7 @@ class RayCronJobs(_GatedObjects):
         known = self._by_key[key]
         engine, number = self._engine, known.seen
         if (wait_ns := known.due_ns(number) - engine.now_ns) > 0:
-            return Outcome(requeue_after_ns=wait_ns)
+            return ReconcileOutcome(requeue_after_ns=wait_ns)
         if (yield self._post_job) != Status.OK:
             return FAILED
         if number < known.runs:
@@ -300,7 +300,7 @@ class RayCronJobs(_GatedObjects):
         known.recorded = max(known.recorded, number + 1)
         self._watch.deliver(self._see, (known, number + 1))
         wait_ns = known.due_ns(number + 1) - engine.now_ns
-        return Outcome(requeue_after_ns=wait_ns) if wait_ns > 0 else GONE
+        return ReconcileOutcome(requeue_after_ns=wait_ns) if wait_ns > 0 else GONE
 
     def _see(self, seen: tuple[_Known, int]) -> None:
         known, number = seen

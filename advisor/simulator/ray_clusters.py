@@ -6,7 +6,7 @@ Requests and their order are those of KubeRay's ray-operator/controllers/ray/ray
 from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, NamedTuple
 
-from advisor.queueing.outcome import Outcome
+from advisor.queueing.outcome import ReconcileOutcome
 from advisor.simulator.api_client import Client, Refusal, Request, Status, Watch
 from advisor.simulator.background_requests import EventRecorder
 from advisor.simulator.controller import FAILED, GONE, Reconcile, SimulatedController
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _SECOND_NS = 1_000_000_000
 # A global name is quicker to read than an attribute.
 _OK = Status.OK
-_AFTER_STATUS_WRITE = Outcome(requeue_after_ns=2 * _SECOND_NS)
+_AFTER_STATUS_WRITE = ReconcileOutcome(requeue_after_ns=2 * _SECOND_NS)
 
 
 class ClusterStatus(NamedTuple):
@@ -135,7 +135,7 @@ class RayClusters:
         self._engine = pods.engine
         self._watch = watch
         self._events = events
-        self._resync = Outcome(requeue_after_ns=round(resync_seconds * _SECOND_NS))
+        self._resync = ReconcileOutcome(requeue_after_ns=round(resync_seconds * _SECOND_NS))
         self._post_service = client.request("POST", "Service")
         self._post_pod = self._refused_pod = client.request("POST", "Pod")
         if faults.pod_refused_ratio:

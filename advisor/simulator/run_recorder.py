@@ -21,7 +21,7 @@ from advisor.knowledge.logs import (
 from advisor.knowledge.reconcile_programs import FIXED_WORKERS
 from advisor.queueing.controller_loop import Work
 from advisor.queueing.metrics import DurationHistogram
-from advisor.queueing.outcome import Outcome
+from advisor.queueing.outcome import ReconcileOutcome
 from advisor.simulator.recorded_lines import LogLines, ObjectLines, PodView, Stamps
 
 if TYPE_CHECKING:
@@ -185,7 +185,7 @@ class RunRecorder:
         for message in _FIRST_MESSAGES.get(controller, ()):
             self.log.write(now_ns, controller, owner, message)
 
-    def on_reconcile_ended(self, now_ns: int, controller: str, work: Work, outcome: Outcome) -> None:
+    def on_reconcile_ended(self, now_ns: int, controller: str, work: Work, outcome: ReconcileOutcome) -> None:
         """Handle the end of a reconcile."""
         one = self._running.pop((controller, work.key))
         if outcome.failure is not None:

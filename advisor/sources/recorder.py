@@ -16,7 +16,7 @@ from advisor.sources.object_export import ChangeLines, ChangeParser
 from advisor.sources.openmetrics_writer import GzipLines, SampleSpool, write_series
 from advisor.sources.operator_log import LogParser
 from advisor.sources.pseudonyms import Pseudonyms, anonymise_args, anonymise_version
-from advisor.sources.scraping import Outcome, ScrapePlan
+from advisor.sources.scraping import ScrapePlan, ScrapeSummary
 from advisor.sources.text_stream import LineReader
 
 _METRICS, _LOG, _OBJECTS, _SETUP = "metrics.om.gz", "operator.log.gz", "objects.jsonl.gz", "setup.json"
@@ -46,7 +46,7 @@ class RecordingDetails:
 class ScrapingRun(Protocol):
     """Scrapes for some time; see `Scraping`."""
 
-    def run(self, take: Callable[[float, Exposition], None]) -> Outcome:
+    def run(self, take: Callable[[float, Exposition], None]) -> ScrapeSummary:
         """Scrape until the end, and call ``take`` for each scrape."""
 
 
@@ -73,7 +73,7 @@ class Recorder:
 
     def record(
         self, scraping: ScrapingRun, plan: ScrapePlan, find_details: Callable[[], RecordingDetails] = RecordingDetails
-    ) -> Outcome:
+    ) -> ScrapeSummary:
         """Scrape, and write the recording; ``find_details`` fills what the given details lack, before and after.
 
         If the run raises an InputNotFoundError or a NothingToAnalyseError, the folder is as before.

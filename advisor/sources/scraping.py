@@ -131,8 +131,8 @@ class _Tally:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
-    """Result of a run."""
+class ScrapeSummary:
+    """Time range, counts and notes of a run of scrapes."""
 
     start: float
     end: float
@@ -188,7 +188,7 @@ class Scraping:
         self._begin_wall = 0.0
         self._last = 0.0
 
-    def run(self, take: _Take) -> Outcome:
+    def run(self, take: _Take) -> ScrapeSummary:
         """Scrape until the end, and call ``take`` for each scrape, in this thread.
 
         The first SIGINT or SIGTERM ends the run early and restores the previous handlers. Without any success
@@ -213,7 +213,7 @@ class Scraping:
             notes.insert(0, ReadNote(where="scrape", message=passed))
             text = f"{passed}; {text}"
         self._reporter.say(text)
-        return Outcome(self._stamp(0), self._last, ok, failed, tuple(notes))
+        return ScrapeSummary(self._stamp(0), self._last, ok, failed, tuple(notes))
 
     def _make_failure(self, failed: int) -> InputNotFoundError:
         worst = max(self._tallies, key=lambda tally: tally.failed)

@@ -6,7 +6,7 @@ from typing import Final, TypeVar
 
 from advisor.analysis import Options
 from advisor.analysis.fleet import FleetPlan
-from advisor.engines.base import OnFinished, Outcome, equal_weight, ignore_finished, run_task
+from advisor.engines.base import OnFinished, TaskOutcome, equal_weight, ignore_finished, run_task
 from advisor.sources.fleet_file import FleetEntry
 
 _Task = TypeVar("_Task")
@@ -78,7 +78,7 @@ class Here:
 
     def attempt(
         self, function: Callable[[_Task], _Result], tasks: Sequence[_Task], seconds: Sequence[float]
-    ) -> Generator[tuple[int, Outcome[_Result]]]:
+    ) -> Generator[tuple[int, TaskOutcome[_Result]]]:
         """Each task, the last one first."""
         self.asked = list(tasks)
         self.seconds = list(seconds)

@@ -22,7 +22,7 @@ from advisor.analysis.fleet import (
     describe_failure,
     sort_by_severity,
 )
-from advisor.engines.base import Outcome, get_engine, run_task
+from advisor.engines.base import TaskOutcome, get_engine, run_task
 from advisor.engines.local import LocalEngine
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
 from advisor.model.advice import Direction
@@ -279,9 +279,12 @@ class Breaks(Here):
 
     def attempt(
         self, function: Callable[[_Task], _Result], tasks: Sequence[_Task], seconds: Sequence[float]
-    ) -> Generator[tuple[int, Outcome[_Result]]]:
+    ) -> Generator[tuple[int, TaskOutcome[_Result]]]:
         """Two of the tasks."""
-        yield 0, Outcome(error=AdvisorError("a worker process ended with signal 9", where="engine local", hint="so"))
+        yield (
+            0,
+            TaskOutcome(error=AdvisorError("a worker process ended with signal 9", where="engine local", hint="so")),
+        )
         yield 1, run_task(function, tasks[1])
         raise AdvisorError("the cluster is gone", where="engine ray")
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from advisor.engines import local
-from advisor.engines.base import Outcome, TaskTimeoutError, pack_outcome
+from advisor.engines.base import TaskOutcome, TaskTimeoutError, pack_outcome
 from advisor.engines.local import LocalEngine, cores
 from advisor.engines.worker import READY, serve
 from advisor.errors import AdvisorError
@@ -136,8 +136,8 @@ def test_worker_returns_results_and_errors_until_input_ends() -> None:
     serve(questions, answers)
     answers.seek(0)
     assert answers.read(1) == READY
-    assert pickle.load(answers) == Outcome(value=run_forecast(made[0]))
-    outcome: Outcome[object] = pickle.load(answers)
+    assert pickle.load(answers) == TaskOutcome(value=run_forecast(made[0]))
+    outcome: TaskOutcome[object] = pickle.load(answers)
     with pytest.raises(AttributeError):
         outcome.get()
 
@@ -149,9 +149,9 @@ class OddError(Exception):
         super().__init__(one + two)
 
 
-@pytest.mark.parametrize("outcome", [Outcome(error=OddError("so", "odd")), Outcome(value=lambda: "so odd")])
-def test_unpicklable_outcome_becomes_a_runtime_error(outcome: Outcome[object]) -> None:
-    found: Outcome[object] = pickle.loads(pack_outcome(outcome))
+@pytest.mark.parametrize("outcome", [TaskOutcome(error=OddError("so", "odd")), TaskOutcome(value=lambda: "so odd")])
+def test_unpicklable_outcome_becomes_a_runtime_error(outcome: TaskOutcome[object]) -> None:
+    found: TaskOutcome[object] = pickle.loads(pack_outcome(outcome))
     with pytest.raises(RuntimeError, match=r"soodd|pickle"):
         found.get()
 

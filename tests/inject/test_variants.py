@@ -5,7 +5,7 @@ import pytest
 import yaml
 
 from advisor.errors import AdvisorError, InputFormatError, NothingToAnalyseError, SettingsError
-from advisor.inject.injection import Outcome, inject, remove
+from advisor.inject.injection import InjectionResult, inject, remove
 from advisor.inject.options import Options, parse_cores, parse_mebibytes
 from advisor.sidecar.settings import Settings
 from tests.cli.test_sidecar import asked
@@ -22,7 +22,7 @@ CONFIG_POD: Final = {
 }
 
 
-def injected(options: Options = OPTIONS, **changes: Any) -> tuple[Outcome, dict[str, Any]]:
+def injected(options: Options = OPTIONS, **changes: Any) -> tuple[InjectionResult, dict[str, Any]]:
     """The outcome for such a Deployment, and its Pod."""
     outcome = inject(yaml.safe_dump(deployment(**changes)), options)
     return outcome, yaml.safe_load(outcome.text)["spec"]["template"]["spec"]

@@ -9,16 +9,16 @@ from advisor.queueing.controller_loop import ControllerLoop, Work
 from advisor.queueing.metrics import QueueMetrics
 from advisor.queueing.outcome import (
     Failure,
-    Outcome,
+    ReconcileOutcome,
 )
 from advisor.queueing.priority_queue import PriorityQueue
 from advisor.queueing.types import AddOptions, Handoff
 
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000
-ERROR = Outcome(failure=Failure.RETRIABLE)
-TERMINAL = Outcome(failure=Failure.TERMINAL)
-REQUEUE = Outcome(requeue=True)
+ERROR = ReconcileOutcome(failure=Failure.RETRIABLE)
+TERMINAL = ReconcileOutcome(failure=Failure.TERMINAL)
+REQUEUE = ReconcileOutcome(requeue=True)
 
 Queue = PriorityQueue | ClassicQueue
 
@@ -125,14 +125,14 @@ class Rig:
         (work,) = self.begin_all()
         return work
 
-    def end(self, work: Work, outcome: Outcome, *, took_ns: int = 0) -> list[str | AddOptions]:
+    def end(self, work: Work, outcome: ReconcileOutcome, *, took_ns: int = 0) -> list[str | AddOptions]:
         """End a reconcile; what the loop asked of the queue meanwhile."""
         self.now_ns += took_ns
         self.queue.calls.clear()
         self.loop.finish(self.now_ns, work, outcome)
         return list(self.queue.calls)
 
-    def run(self, outcome: Outcome) -> list[str | AddOptions]:
+    def run(self, outcome: ReconcileOutcome) -> list[str | AddOptions]:
         """Take the only hand-off through a reconcile."""
         return self.end(self.begin(), outcome)
 

@@ -7,7 +7,7 @@ from advisor.queueing.controller_loop import RECONCILE_BOUNDS_NS
 from advisor.queueing.outcome import (
     SUCCESS,
     Failure,
-    Outcome,
+    ReconcileOutcome,
     Result,
 )
 from advisor.queueing.priority_queue import PriorityQueue
@@ -60,36 +60,36 @@ class TestWorkLoop:
         assert urgent.begin().priority == 10
 
     def test_ct_41_result_priority_overrides_on_requeue(self, urgent: Rig) -> None:
-        assert urgent.run(Outcome(requeue=True, priority=99)) == [rate_limited(99), "done", "get"]
+        assert urgent.run(ReconcileOutcome(requeue=True, priority=99)) == [rate_limited(99), "done", "get"]
         urgent.wait()
         assert urgent.begin().priority == 99
 
     @pytest.mark.parametrize("flag", [True, False])
     def test_ct_42_requeue_after_overrides_requeue_flag(self, rig: Rig, flag: bool) -> None:
         rig.add("k")
-        outcome = Outcome(requeue=flag, requeue_after_ns=100 * MILLISECOND)
+        outcome = ReconcileOutcome(requeue=flag, requeue_after_ns=100 * MILLISECOND)
         assert rig.run(outcome) == ["forget", after(100 * MILLISECOND), "done", "get"]
         assert rig.queue.num_requeues("k") == 0
         assert rig.wait() == 100 * MILLISECOND
         assert rig.begin().key == "k"
 
     def test_ct_43_requeue_after_keeps_priority(self, urgent: Rig) -> None:
-        assert urgent.run(Outcome(requeue_after_ns=100 * MILLISECOND))[1] == after(100 * MILLISECOND, 10)
+        assert urgent.run(ReconcileOutcome(requeue_after_ns=100 * MILLISECOND))[1] == after(100 * MILLISECOND, 10)
         assert urgent.wait() == 100 * MILLISECOND
         assert urgent.begin().priority == 10
 
     def test_ct_44_result_priority_overrides_on_requeue_after(self, urgent: Rig) -> None:
-        outcome = Outcome(requeue_after_ns=100 * MILLISECOND, priority=99)
+        outcome = ReconcileOutcome(requeue_after_ns=100 * MILLISECOND, priority=99)
         assert urgent.run(outcome)[1] == after(100 * MILLISECOND, 99)
         urgent.wait()
         assert urgent.begin().priority == 99
 
     def test_ct_45_error_overrides_requeue_after(self, rig: Rig) -> None:
         rig.add("k")
-        outcome = Outcome(failure=Failure.RETRIABLE, requeue_after_ns=SECOND, requeue=True)
+        outcome = ReconcileOutcome(failure=Failure.RETRIABLE, requeue_after_ns=SECOND, requeue=True)
         assert rig.run(outcome) == [rate_limited(), "done", "get"]
         assert rig.wait() == 5 * MILLISECOND
-        assert rig.run(Outcome(requeue_after_ns=SECOND)) == ["forget", after(SECOND), "done", "get"]
+        assert rig.run(ReconcileOutcome(requeue_after_ns=SECOND)) == ["forget", after(SECOND), "done", "get"]
         assert rig.wait() == SECOND
 
     def test_ct_46_error_keeps_priority(self, urgent: Rig) -> None:
@@ -98,7 +98,7 @@ class TestWorkLoop:
         assert urgent.begin().priority == 10
 
     def test_ct_47_result_priority_overrides_on_error(self, urgent: Rig) -> None:
-        assert urgent.run(Outcome(failure=Failure.RETRIABLE, priority=99))[0] == rate_limited(99)
+        assert urgent.run(ReconcileOutcome(failure=Failure.RETRIABLE, priority=99))[0] == rate_limited(99)
         urgent.wait()
         assert urgent.begin().priority == 99
 
@@ -108,10 +108,12 @@ class TestWorkLoop:
             pytest.param(SUCCESS, "success", id="ct_51"),
             pytest.param(ERROR, "error", id="ct_52"),
             pytest.param(REQUEUE, "requeue", id="ct_53"),
-            pytest.param(Outcome(requeue_after_ns=1), "requeue_after", id="ct_54"),
+            pytest.param(ReconcileOutcome(requeue_after_ns=1), "requeue_after", id="ct_54"),
         ],
     )
-    def test_ct_51_to_54_reconcile_counts_under_one_result(self, rig: Rig, outcome: Outcome, result: str) -> None:
+    def test_ct_51_to_54_reconcile_counts_under_one_result(
+        self, rig: Rig, outcome: ReconcileOutcome, result: str
+    ) -> None:
         assert rig.counted == {}
         rig.add("k")
         rig.run(outcome)
@@ -145,7 +147,7 @@ class TestRulesWithoutUpstreamTest:
 
     def test_xt_12_recovered_panic_counts_as_error_and_is_retried(self, rig: Rig) -> None:
         rig.add("k")
-        assert rig.run(Outcome(failure=Failure.PANIC)) == [rate_limited(), "done", "get"]
+        assert rig.run(ReconcileOutcome(failure=Failure.PANIC)) == [rate_limited(), "done", "get"]
         metrics = rig.loop.metrics
         assert (metrics.panics, metrics.errors, metrics.terminal_errors, rig.counted) == (1, 1, 0, {"error": 1})
 
@@ -160,10 +162,10 @@ class TestRulesWithoutUpstreamTest:
         assert (metrics.panics, metrics.errors, rig.counted, metrics.active_workers) == (1, 0, {}, 0)
         assert (rig.loop.in_work, rig.begin_all(), len(rig.queue)) == ({}, [], 1)
 
-    @pytest.mark.parametrize("outcome", [SUCCESS, ERROR, REQUEUE, Outcome(requeue_after_ns=1)])
-    def test_xt_13_late_reconcile_counts_as_timeout_with_any_result(self, rig: Rig, outcome: Outcome) -> None:
+    @pytest.mark.parametrize("outcome", [SUCCESS, ERROR, REQUEUE, ReconcileOutcome(requeue_after_ns=1)])
+    def test_xt_13_late_reconcile_counts_as_timeout_with_any_result(self, rig: Rig, outcome: ReconcileOutcome) -> None:
         rig.add("k")
-        late = Outcome(outcome.failure, outcome.requeue_after_ns, outcome.requeue, timed_out=True)
+        late = ReconcileOutcome(outcome.failure, outcome.requeue_after_ns, outcome.requeue, timed_out=True)
         rig.run(late)
         assert rig.loop.metrics.timeouts == 1
         assert rig.counted == {outcome.result.value: 1}
@@ -172,13 +174,13 @@ class TestRulesWithoutUpstreamTest:
         rig.add("k")
         rig.run(ERROR)
         rig.wait()
-        assert rig.run(Outcome(requeue_after_ns=-1)) == ["forget", "done", "get"]
+        assert rig.run(ReconcileOutcome(requeue_after_ns=-1)) == ["forget", "done", "get"]
         assert rig.counted == {"error": 1, "success": 1}
         assert rig.queue.num_requeues("k") == 0
 
     def test_xt_14_negative_requeue_after_with_flag_is_rate_limited(self, rig: Rig) -> None:
         rig.add("k")
-        assert rig.run(Outcome(requeue_after_ns=-1, requeue=True)) == [rate_limited(), "done", "get"]
+        assert rig.run(ReconcileOutcome(requeue_after_ns=-1, requeue=True)) == [rate_limited(), "done", "get"]
 
     def test_event_during_failing_reconcile_skips_backoff(self, rig: Rig) -> None:
         rig.add("k")
@@ -191,7 +193,14 @@ class TestRulesWithoutUpstreamTest:
 
 
 OUTCOMES = st.sampled_from(
-    [SUCCESS, ERROR, TERMINAL, REQUEUE, Outcome(failure=Failure.PANIC), Outcome(requeue_after_ns=7 * MILLISECOND)]
+    [
+        SUCCESS,
+        ERROR,
+        TERMINAL,
+        REQUEUE,
+        ReconcileOutcome(failure=Failure.PANIC),
+        ReconcileOutcome(requeue_after_ns=7 * MILLISECOND),
+    ]
 )
 
 
@@ -201,7 +210,7 @@ OUTCOMES = st.sampled_from(
     steps=st.lists(st.tuples(st.sampled_from("aeet"), st.integers(0, 4), OUTCOMES), max_size=60),
 )
 def test_random_steps_keep_locks_and_counters_consistent(
-    kind: type[Queue], workers: int, steps: list[tuple[str, int, Outcome]]
+    kind: type[Queue], workers: int, steps: list[tuple[str, int, ReconcileOutcome]]
 ) -> None:
     rig = Rig(Recorder(kind()), workers=workers)
     rig.start()

@@ -1,4 +1,11 @@
-from advisor.queueing.outcome import Failure, Outcome, ReconcileError, TerminalError, is_terminal, make_error_outcome
+from advisor.queueing.outcome import (
+    Failure,
+    ReconcileError,
+    ReconcileOutcome,
+    TerminalError,
+    is_terminal,
+    make_error_outcome,
+)
 from tests.queueing.rigs import ERROR
 
 
@@ -13,14 +20,14 @@ class TestErrors:
 
     def test_group_of_reconcile_errors_is_retriable(self) -> None:
         joined = ExceptionGroup("both", [ReconcileError("x"), ExceptionGroup("inner", [ReconcileError("y")])])
-        assert make_error_outcome(joined) == Outcome(failure=Failure.RETRIABLE)
+        assert make_error_outcome(joined) == ReconcileOutcome(failure=Failure.RETRIABLE)
 
     def test_terminal_error_is_found_in_cause_chain(self) -> None:
         error = ReconcileError("outer")
         error.__cause__ = RuntimeError("middle")
         error.__cause__.__cause__ = TerminalError("inner")
         assert is_terminal(error)
-        assert make_error_outcome(error) == Outcome(failure=Failure.TERMINAL)
+        assert make_error_outcome(error) == ReconcileOutcome(failure=Failure.TERMINAL)
 
     def test_terminal_error_is_found_in_exception_group(self) -> None:
         wrapped = ReconcileError("y")

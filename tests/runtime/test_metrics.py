@@ -12,7 +12,7 @@ from prometheus_client.registry import Collector
 
 from advisor.queueing.classic_queue import ClassicQueue
 from advisor.queueing.controller_loop import ControllerLoop, Work
-from advisor.queueing.outcome import SUCCESS, Failure, Outcome
+from advisor.queueing.outcome import SUCCESS, Failure, ReconcileOutcome
 from advisor.queueing.priority_queue import PriorityQueue
 from advisor.queueing.types import AddOptions
 from advisor.runtime.driver import Driver
@@ -55,11 +55,11 @@ class Controller:
         assert work is not None
         return work
 
-    def end(self, work: Work, outcome: Outcome = SUCCESS) -> None:
+    def end(self, work: Work, outcome: ReconcileOutcome = SUCCESS) -> None:
         """End a reconcile."""
         self.loop.finish(self.now_ns, work, outcome)
 
-    def run(self, *, took_ns: int, outcome: Outcome = SUCCESS) -> None:
+    def run(self, *, took_ns: int, outcome: ReconcileOutcome = SUCCESS) -> None:
         """Take the next hand-off through a reconcile."""
         work = self.begin()
         self.now_ns += took_ns
@@ -75,13 +75,13 @@ def busy() -> Controller:
     made = Controller("advisor-raycluster", PriorityQueue())
     made.add("ns/a", "ns/b", priority=-100)
     made.run(took_ns=30 * MILLISECOND)
-    made.run(took_ns=700 * MILLISECOND, outcome=Outcome(failure=Failure.RETRIABLE))
+    made.run(took_ns=700 * MILLISECOND, outcome=ReconcileOutcome(failure=Failure.RETRIABLE))
     made.add("ns/c")
-    made.run(took_ns=2 * SECOND, outcome=Outcome(requeue_after_ns=300 * SECOND, timed_out=True))
+    made.run(took_ns=2 * SECOND, outcome=ReconcileOutcome(requeue_after_ns=300 * SECOND, timed_out=True))
     # The retry of ns/b was due meanwhile.
-    made.run(took_ns=MILLISECOND, outcome=Outcome(failure=Failure.TERMINAL))
+    made.run(took_ns=MILLISECOND, outcome=ReconcileOutcome(failure=Failure.TERMINAL))
     made.add("ns/d", "ns/e", "ns/f", "ns/g")
-    made.run(took_ns=5 * MILLISECOND, outcome=Outcome(failure=Failure.PANIC))
+    made.run(took_ns=5 * MILLISECOND, outcome=ReconcileOutcome(failure=Failure.PANIC))
     made.begin()
     made.begin()
     made.now_ns += 50 * MILLISECOND

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Any
 
-from advisor.queueing.outcome import SUCCESS, Outcome
+from advisor.queueing.outcome import SUCCESS, ReconcileOutcome
 from advisor.simulator.controller import SimulatedController
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Parts, Steps
@@ -68,7 +68,7 @@ class PlainOperator:
             keys: how many; as many as workers if not given, which keeps all of them busy.
             every_seconds: from the end of a reconcile of a key to the next one.
         """
-        again = Outcome(requeue_after_ns=round(every_seconds * SECOND_NS)) if every_seconds else AGAIN
+        again = ReconcileOutcome(requeue_after_ns=round(every_seconds * SECOND_NS)) if every_seconds else AGAIN
         parts, controller = self._build(again)
         number = keys or self.workers
         for key in range(number):
@@ -81,7 +81,7 @@ class PlainOperator:
         )
         return Steady(reconciles / seconds, calls / seconds, limited / max(calls, 1.0), busy / seconds)
 
-    def _build(self, outcome: Outcome) -> tuple[Parts, SimulatedController]:
+    def _build(self, outcome: ReconcileOutcome) -> tuple[Parts, SimulatedController]:
         settings = OperatorSettings(concurrency=self.workers, qps=self.qps, burst=self.burst)
         parts = Parts(settings, WorldParameters(request_seconds={"PUT": self.call_seconds}, server_work_seconds=0.0))
         request = parts.client.request("PUT", "Object")

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from advisor.queueing.outcome import Outcome
+from advisor.queueing.outcome import ReconcileOutcome
 from advisor.queueing.rate_limiters import ClientBuckets
 from advisor.simulator.api_client import Client, Request
 from advisor.simulator.controller import FAILED, GONE, ControllerResources, Reconcile, SimulatedController
@@ -31,7 +31,7 @@ class Bench:
         self.client = Client(self.engine, ServerQueue(), cpu, world(server_work_seconds=0.001), Random(1))
         self.client.start(ClientBuckets(settings.qps, settings.burst))
         self.request: Request | int = self.client.request("POST", "Pod")
-        self.outcomes: Iterator[Outcome] = iter(())
+        self.outcomes: Iterator[ReconcileOutcome] = iter(())
         self.runs: list[tuple[int, str]] = []
         shop = ControllerResources(self.engine, self.client, cpu, settings, reconcile_ms * MS)
         self.controller = SimulatedController("bench", shop, self.program)
@@ -76,7 +76,7 @@ def test_workers_run_in_parallel_but_not_on_one_key(queue: QueueKind) -> None:
 @QUEUES
 def test_requeue_after_runs_key_at_exact_time(queue: QueueKind) -> None:
     bench = Bench(replace(SETTINGS, queue=queue))
-    bench.outcomes = iter((Outcome(requeue_after_ns=50 * MS),))
+    bench.outcomes = iter((ReconcileOutcome(requeue_after_ns=50 * MS),))
     bench.controller.start()
     bench.wake("a")
     assert bench.run(1000) == [(1, "a"), (12 + 50 + 1, "a")]

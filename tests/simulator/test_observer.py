@@ -14,7 +14,7 @@ from advisor.knowledge.catalogue import find_metric
 from advisor.model.signal import Window
 from advisor.model.source_data import LogRecord, ObjectChange, Subject
 from advisor.queueing.controller_loop import Work
-from advisor.queueing.outcome import Outcome
+from advisor.queueing.outcome import ReconcileOutcome
 from advisor.signals.log_signals import Key, LogDigest
 from advisor.simulator.controller import FAILED
 from advisor.simulator.metrics import CONTROLLERS, Family, SimulatedOperator, container_families, operator_families
@@ -316,7 +316,9 @@ class TestLog:
         operator = started()
         watcher = operator.watcher
         watcher.on_reconcile_started(0, controller, Work(0, "a/b", 0, 0))
-        watcher.on_reconcile_ended(SECOND_NS, controller, Work(0, "a/b", 0, 0), Outcome(requeue_after_ns=SECOND_NS))
+        watcher.on_reconcile_ended(
+            SECOND_NS, controller, Work(0, "a/b", 0, 0), ReconcileOutcome(requeue_after_ns=SECOND_NS)
+        )
         first, last = records(operator)
         assert (first.controller, first.namespace, first.name) == (controller, "a", "b")
         assert (first.reconcile_id, last.time - first.time) == (last.reconcile_id, 1.0)

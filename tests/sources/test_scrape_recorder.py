@@ -19,7 +19,14 @@ from advisor.sources.openmetrics_reader import read_openmetrics
 from advisor.sources.pseudonyms import Pseudonyms
 from advisor.sources.recorder import Recorder, RecordingDetails
 from advisor.sources.recording import RecordingSource
-from advisor.sources.scraping import Outcome, ScrapePlan, ScrapeSource, Scraping, SilentReporter, distinguish_endpoints
+from advisor.sources.scraping import (
+    ScrapePlan,
+    ScrapeSource,
+    ScrapeSummary,
+    Scraping,
+    SilentReporter,
+    distinguish_endpoints,
+)
 from tests.messages import Mentions
 from tests.sources.servers import EXAMPLE, FastClock, Server, answer, sequence, serving, snapshots
 
@@ -42,7 +49,7 @@ def record(
     pseudonyms: Pseudonyms | None = None,
     plan: ScrapePlan = PLAN,
     all_series: bool = False,
-) -> tuple[Recorder, Outcome]:
+) -> tuple[Recorder, ScrapeSummary]:
     """A recording of some servers, without waiting."""
     recorder = Recorder(folder, beside, pseudonyms)
     endpoints = distinguish_endpoints([server.endpoint for server in servers])

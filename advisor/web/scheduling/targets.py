@@ -17,7 +17,7 @@ from advisor.analysis.fleet_sources import find_entries, get_observation_seconds
 from advisor.analysis.loading import Source
 from advisor.analysis.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
 from advisor.analysis.source_opening import open_source
-from advisor.engines.base import Outcome
+from advisor.engines.base import TaskOutcome
 from advisor.engines.local import LocalEngine
 from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
 from advisor.model.report import Report
@@ -94,7 +94,7 @@ def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) ->
     An AdvisorError says why there is no result: the task raised it or was stopped, or its process died or took too
     long.
     """
-    outcomes: SimpleQueue[Outcome[AnalysisResult]] = SimpleQueue()
+    outcomes: SimpleQueue[TaskOutcome[AnalysisResult]] = SimpleQueue()
 
     def attempt() -> None:
         try:
@@ -102,7 +102,7 @@ def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) ->
                 for _, outcome in found:
                     outcomes.put(outcome)
         except Exception as error:  # noqa: BLE001 - raised in the waiting thread
-            outcomes.put(Outcome(error=error))
+            outcomes.put(TaskOutcome(error=error))
 
     # A waiting engine cannot be stopped, so it waits in a daemon thread. An abandoned one ends at its time limit or
     # with the service.

@@ -5,7 +5,7 @@ from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass
 from random import Random
 
-from advisor.queueing.outcome import SUCCESS, Outcome
+from advisor.queueing.outcome import SUCCESS, ReconcileOutcome
 from advisor.queueing.rate_limiters import ClientBuckets
 from advisor.simulator.api_client import Client, Request
 from advisor.simulator.controller import ControllerResources, Program, SimulatedController
@@ -16,9 +16,9 @@ SECOND_NS = 1_000_000_000
 # A right mean is further away once in 16 000; seeds are fixed, so a test that passes goes on passing.
 STANDARD_ERRORS = 4.0
 # The soonest requeue: a closed loop runs the same key over and over.
-AGAIN = Outcome(requeue_after_ns=1)
+AGAIN = ReconcileOutcome(requeue_after_ns=1)
 
-Steps = Generator[Request | int, int, Outcome]
+Steps = Generator[Request | int, int, ReconcileOutcome]
 
 
 @dataclass(frozen=True)
