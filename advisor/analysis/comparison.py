@@ -316,13 +316,14 @@ _MOVES = (Direction.RAISE, Direction.LOWER)
 def check_predictions(pair: ReportPair, obstacle: str, *, is_paced: bool = False) -> tuple[PredictionCheck, ...]:
     """Compare each prediction with the measured value; ``obstacle`` says why that is not possible.
 
-    A prediction holds for the advised settings, and for those between them and the old ones.
+    A calculated prediction also holds between the old and the advised settings, since its interval reaches to no gain.
     """
     advice, settings = pair.before.report.advice, pair.after.report.settings
-    reason = obstacle or "; ".join(list_deviations(advice, settings))
+    predictions = pair.before.report.predictions
+    is_exact = any(prediction.simulated for prediction in predictions)
+    reason = obstacle or "; ".join(list_deviations(advice, settings, is_exact=is_exact))
     # With steady arrivals, the time to drain only reflects the length of the observation.
     obstacles = {"drain_seconds": "the load arrived over time, not as a burst"} if is_paced else {}
-    predictions = pair.before.report.predictions
     return tuple(
         _check(prediction, pair, reason or obstacles.get(prediction.quantity, "")) for prediction in predictions
     )
@@ -348,8 +349,8 @@ def _check(prediction: Prediction, pair: ReportPair, reason: str) -> PredictionC
     )
 
 
-def list_deviations(advice: Advice, settings: Settings) -> Iterator[str]:
-    """Yield each setting that is neither the advised one nor between that and the old one."""
+def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = False) -> Iterator[str]:
+    """Yield each setting that is not the advised one; unless it has to be exact, nor between that and the old one."""
     advice = advice.after_upgrade()
     after = {
         "concurrency": settings.concurrency,
@@ -362,18 +363,18 @@ def list_deviations(advice: Advice, settings: Settings) -> Iterator[str]:
     if advised and all(value is not None and value == knob.current for knob, value in advised):
         yield "nothing of what was advised was set"
     for name, knob in advice.knobs():
-        text = _describe_deviation(knob, after[name])
+        text = _describe_deviation(knob, after[name], is_exact=is_exact)
         if text:
             yield f"{name.removesuffix('_cores').removesuffix('_bytes')} {text}"
 
 
-def _describe_deviation(knob: KnobAdvice, setting: Setting) -> str:
+def _describe_deviation(knob: KnobAdvice, setting: Setting, *, is_exact: bool) -> str:
     if knob.value is None:
         return ""
     moved = knob.direction in _MOVES
     if setting.value is None:
         return f"was to become {knob.value:g} and is not known after" if moved else ""
-    bounds = sorted(_order(value) for value in (knob.value, knob.current) if value is not None)
+    bounds = sorted(_order(value) for value in (knob.value, None if is_exact else knob.current) if value is not None)
     if bounds[0] <= _order(setting.value) <= bounds[-1]:
         return ""
     wanted = f"was to become {knob.value:g}" if moved else f"was to stay {knob.value:g}"

@@ -40,7 +40,9 @@ def find_changes(before: FleetVerdict, after: FleetVerdict) -> Iterator[tuple[st
 
 def make_change_baseline(before: Report, report: int, time: float, settings: Settings) -> ChangeBasis:
     """Return the state before a change, to compare later reports with; `report` is the id of the last one."""
-    reason = "; ".join(list_deviations(before.advice, settings)) if before.predictions else _NOTHING_PREDICTED
+    is_exact = any(prediction.simulated for prediction in before.predictions)
+    deviations = list_deviations(before.advice, settings, is_exact=is_exact)
+    reason = "; ".join(deviations) if before.predictions else _NOTHING_PREDICTED
     lean = msgspec.structs.replace(before, timeline=None, keys=(), namespaces=())
     return ChangeBasis(report=report, time=time, predictions=before.predictions, reason=reason, before=lean)
 

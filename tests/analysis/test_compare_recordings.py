@@ -89,6 +89,12 @@ def test_outcome_agrees_with_measured_makespan(shared: Path, before: str, after:
     assert same or (took[1] < took[0]) == (outcome is Outcome.BETTER)
 
 
+def test_simulated_predictions_are_not_checked_for_a_smaller_step(shared: Path) -> None:
+    before = analyse(RecordingSource(shared / "recordings" / "grid-1.7.0-c1-q100"), Options())
+    checks = verdict(before, recorded(shared, "grid-1.7.0-c4-q100")).predictions
+    assert {check.result for check in checks} == {PredictionResult.NOT_CHECKED}
+
+
 def test_predictions_for_four_workers_hold(shared: Path) -> None:
     before = recorded(shared, "grid-1.7.0-c1-q100", simulated=True)
     result = verdict(before, recorded(shared, "grid-1.7.0-c4-q100"))
