@@ -198,7 +198,10 @@ def predict(verdict: Diagnosis, advice: Advice) -> tuple[Prediction, ...]:
 
 
 def _from_workers(verdict: Diagnosis, advice: Advice) -> Iterator[Prediction]:
-    worst, signals = verdict.case.longest_waiting, verdict.case.signals
+    signals = verdict.case.signals
+    worst = verdict.case.longest_waiting or max(
+        signals.controllers, key=lambda controller: controller.queue_wait_seconds_mean.or_else(0.0), default=None
+    )
     before, after = Sizing.before(advice), Sizing.after(advice)
     if worst is None or before.concurrency == math.inf or after == before:
         return

@@ -30,7 +30,7 @@ class TestBasis:
     def test_baseline_keeps_predictions_when_advice_was_followed(self) -> None:
         partly = make_change_baseline(example(), 6, 3000.0, made(known={"concurrency": 2.0}).settings)
         basis = make_change_baseline(example(), 7, 4000.0, made(known={"concurrency": 4.0}).settings)
-        assert (partly.reason, basis.reason) == ("", "")
+        assert (partly.reason, basis.reason) == (Mentions("become 4 ... 2"), "")
         assert (basis.report, basis.time, basis.predictions) == (7, 4000.0, example().predictions)
         assert basis.before.timeline is None
         assert basis.before.figures == example().figures

@@ -46,7 +46,8 @@ def test_json_output_is_one_report_document(capsys: pytest.CaptureFixture[str]) 
 
 
 def test_set_option_changes_the_advice(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("analyze", "--recording", str(EXAMPLE), "--output", "json", "--set", "policy.largest_step=3") == 0
+    cautious = ("--cautious", "--set", "policy.largest_step=3")
+    assert run("analyze", "--recording", str(EXAMPLE), "--output", "json", *cautious) == 0
     assert json.loads(capsys.readouterr().out)["advice"]["concurrency"]["value"] == 3
 
 

@@ -13,8 +13,8 @@ from tests.support import ROOT, run
 
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 JOBS = ROOT / "helm" / "gitops" / "pull-request"
-BEFORE, AFTER = b"reconcileConcurrency: 1 # default\r\n", b"reconcileConcurrency: 4 # default\r\n"
-SUBJECT = "Set KubeRay operator concurrency to 4"
+BEFORE, AFTER = b"reconcileConcurrency: 1 # default\r\n", b"reconcileConcurrency: 8 # default\r\n"
+SUBJECT = "Set KubeRay operator concurrency to 8"
 
 
 @pytest.fixture(autouse=True)

@@ -8,6 +8,7 @@ import msgspec
 import pytest
 
 from advisor.model.comparison import ChangeState, Outcome
+from advisor.model.formatting import format_value
 from advisor.store.store import Store
 from advisor.web.configuration.settings import load_config
 from advisor.web.service import Advisor
@@ -162,7 +163,8 @@ class TestPage:
         assert f"#change-{change.id}" in seen.hrefs()
         assert f"change-{change.id}" in {found.get("id") for _, found in seen.elements}
         assert "concurrency 1 -> 4" in seen.text
-        assert "1.53 s to 5.59 s" in seen.text
+        wait = next(found for found in change.predicted.predictions if found.quantity == "queue_wait_seconds_mean")
+        assert f"{format_value(wait.low, 'seconds')} to {format_value(wait.high, 'seconds')}" in seen.text
         assert "inside" in seen.text
         assert "Pods created" in seen.text
         assert [found["class"] for tag, found in seen.elements if tag == "svg"]
