@@ -96,6 +96,13 @@ class Load:
         oldest_seconds = self.controller.oldest_wait_seconds_peak.or_else(0.0)
         return max(self.controller.queue_wait_seconds_mean.or_else(0.0), oldest_seconds / 2.0)
 
+    @property
+    def is_overloaded(self) -> bool:
+        """Whether stated figures, which are of a steady state, have a backlog that grows: it is no burst."""
+        controller = self.controller
+        excess = controller.adds_per_second.or_else(0.0) - controller.reconciles_per_second.or_else(math.inf)
+        return self.case.scrapes is None and max(excess, controller.depth_trend_per_second.or_else(0.0)) > 0.0
+
     @cached_property
     def keys(self) -> float:
         """The most workers that can be busy: two never have the same key."""
@@ -187,6 +194,8 @@ def size_for(load: Load, highest: Sizing, policy: Policy) -> Sizing:
     steady = offered / policy.target_utilisation / load.workers
     if not load.wait_seconds:
         wanted = policy.largest_step
+    if load.is_overloaded and offered:
+        wanted = steady  # the wait ends once the workers keep up
     if highest.concurrency > load.current.concurrency:
         # With fewer workers than a steady load keeps busy, its backlog never ends.
         highest = highest.with_value("concurrency", max(highest.concurrency, steady * load.usage["concurrency"]))

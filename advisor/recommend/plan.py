@@ -148,6 +148,7 @@ def _choose_together(
         (load, sizing)
         for load, sizing in sizings
         if is_restarted
+        or load.is_overloaded
         or not load.wait_seconds
         or not is_small_gain(load.wait_seconds, load.wait_seconds / load.get_speedup(sizing), policy)
     ]

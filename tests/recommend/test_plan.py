@@ -130,6 +130,11 @@ def test_steady_load_gets_more_workers_than_a_burst_would():
     assert get_changes(plan(case(steady, few))[0])["concurrency"] >= 50 / 0.7
 
 
+def test_stated_overload_is_sized_for_its_arrivals_however_short_the_wait():
+    growing = saturated(adds_per_second=4.0, queue_wait_seconds_mean=1.2, oldest_wait_seconds_peak=None)
+    assert get_changes(plan(case(growing, loaded_client(), scrapes=None))[0]) == {"concurrency": 2}
+
+
 def test_polls_do_not_get_more_frequent_than_their_timer():
     polls = saturated("rayjob", queue_wait_seconds_mean=3.0, oldest_wait_seconds_peak=3.0)
     advice, predictions, _ = plan(case(polls, loaded_client(), objects(20, "rayjob")))
