@@ -15,6 +15,7 @@ from advisor.mcp.answer_text import join_answer
 from advisor.mcp.chain_answers import describe_reported_chains
 from advisor.mcp.operators import LatestReport
 from advisor.report.json_report import render_json, why_schema
+from advisor.signals.chains.judge import ChainCollector
 from advisor.sources.pseudonyms import Pseudonyms
 from advisor.sources.recording import RecordingSource
 from tests.lab.node.cases import RECORDINGS
@@ -150,6 +151,24 @@ def test_tool_reads_the_configured_cluster_and_quotes_its_text(namespace, why):
 @pytest.fixture(scope="module")
 def report():
     return analyse(RecordingSource(RECORDINGS / "missing-secret"), Options())
+
+
+def test_tool_names_objects_without_cause_or_command(namespace, why):
+    namespace.put(*CASES["interactive"][1:], make("RayService", "x", spec={"managedBy": "kueue.x-k8s.io/multikueue"}))
+    text = why("--kubernetes", "--call", "why", command="mcp")
+    assert "link: submitter; reason: none is stated" in text
+    assert "RayService «team-a/x»: unknown" in text
+    assert "Command" not in text
+
+
+def test_partial_recording_does_not_blame_the_operator_for_what_it_lacks():
+    recorded = Cluster(cluster("ready"), job(cluster=""), service())
+    collector = ChainCollector()
+    for change in recorded.changes:
+        collector.add(msgspec.structs.replace(change, event="MODIFIED", details=msgspec.UNSET))
+    assert [summarise(chain) for chain in collector.list_chains(recorded.track(), recorded.changes[-1].t)] == [
+        "unknown"
+    ] * 2
 
 
 def test_tool_answers_from_a_report_and_says_if_it_is_outdated(report):

@@ -69,6 +69,7 @@ CASES = {
     "selected cluster missing": ("blocked cluster", job(spec=SELECTED)),
     "selected cluster broken": ("blocked head image-pull-failed", job(spec=SELECTED), cluster(), pod(container(PULL))),
     "cluster being deleted": ("blocked cluster finalizer-stays", job(), cluster(**OWNED, **LEAVING)),
+    "deletion begins": ("waiting object finalizer-stays", job(deletionTimestamp=ago(5))),
     "invalid job": ("blocked object invalid-spec", job("ValidationFailed", status={"reason": "ValidationFailed"})),
     "invalid cluster": (
         "blocked object invalid-spec",

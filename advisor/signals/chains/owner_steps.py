@@ -87,7 +87,8 @@ def _list_owned_cluster_steps(snapshot: Snapshot, top: ObjectChange) -> Iterator
         yield Step(LinkKind.CLUSTER, LinkState.BLOCKED, detail, wanted, fix=fix, command=command)
     elif holds:
         yield Step(LinkKind.CLUSTER, LinkState.WAITING, "the RayCluster cannot be created", get_id(top), holds)
-    elif top.state is None and wanted is None:
+    elif top.state is None and wanted is None and (top.details or top.kind == "RayJob"):
+        # A RayService has no state until it serves, so only its details show that it has no status.
         yield make_operator_step(snapshot, f"it has not handled the {top.kind}: its status names no RayCluster", top)
     elif top.details:
         yield make_operator_step(snapshot, "it has not created the RayCluster", top)

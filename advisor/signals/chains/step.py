@@ -48,7 +48,7 @@ def format_kubectl(verb: str, subject: ObjectId, options: str = "") -> str:
 
 def get_last_change(*objects: ObjectChange) -> float | None:
     """Return the last time at which one of some objects is known to have been created, written or made ready."""
-    times = [time for change in objects for time in (change.created_at, get_details(change).written_at)]
+    times = [time for change in objects for time in (change.created_at or change.t, get_details(change).written_at)]
     times += [change.pod_start.ready for change in objects if change.pod_start]
     return max(filter(None, times), default=None)
 
