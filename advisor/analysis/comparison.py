@@ -261,7 +261,10 @@ def _find_objection(trend: Trend, quantities: Mapping[str, Quantity], pair: Repo
         return f"{after} RayClusters are not ready at the end, against {before} before"
     ready = [quantities[name] for name in _READY_TIMES if quantities[name].trend is not Trend.UNKNOWN]
     trends = {quantity.trend for quantity in ready}
-    is_opposed = bool(trends - {trend, Trend.SAME})
+    # A difference in load may explain the times, but users waited as long as was measured.
+    is_opposed = bool(trends - {trend, Trend.SAME}) or (
+        bool(ready) and all((quantity.change or 0.0) * (1.0 if is_better else -1.0) > 0.0 for quantity in ready)
+    )
     # The queues of RayJobs and RayServices delay what comes after a cluster is ready.
     is_only_queue = pair.controller == "raycluster" and quantities["error_ratio"].trend is not trend
     if is_opposed or (trends == {Trend.SAME} and is_only_queue and before == after):

@@ -8,7 +8,14 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
-from advisor.analysis.loading import LoadedInput, Progress, ignore_progress, name_of, stated_profile
+from advisor.analysis.loading import (
+    LoadedInput,
+    Progress,
+    ignore_progress,
+    name_of,
+    note_contradictions,
+    stated_profile,
+)
 from advisor.errors import InputError, InputFormatError, NothingToAnalyseError
 from advisor.knowledge.profiles import GENERIC
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
@@ -138,13 +145,15 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
         by_flags, assumed = _arguments(combined.facts, chosen, setup)
         combined = combine((by_flags, *precise, *stated, *rough, assumed))
     observed = FactsObservation(combined.facts, chosen, Origins(combined.sources, "not in the input"), setup)
+    # Of the facts files alone: a scrape's gauges and its averages since the start need not fit each other.
+    contradictions = [note for _, facts in contents.facts for note in note_contradictions(FactsObservation(facts))]
     info = SourceInfo(
         kind=contents.kind,
         samples=0,
         log_lines=0 if pasted is None else pasted.log_lines,
         object_changes=0,
         window=observed.window,
-        notes=(*notes, *combined.notes, *contents.list_notes()),
+        notes=(*notes, *combined.notes, *contradictions, *contents.list_notes()),
     )
     name = operator.name or observed.choice.program or name_of(observed.choice.profile)
     if pasted is None:

@@ -72,11 +72,11 @@ def make_entries(
 
     chosen = select_operators(operators, narrowed=narrowed, profile=profile)
     if not chosen:
-        found = "only operators of others" if operators else "no operator"
+        found = "other operators, but not KubeRay," if operators else "no operator"
         raise NothingToAnalyseError(
-            f"there is {found} in this store and this time",
+            f"the store has {found} in this time range",
             where="--all",
-            hint="is the operator's /metrics scraped into it? --namespace or --job take those of others",
+            hint="check that it scrapes the operator's /metrics; select other operators with --namespace or --job",
         )
     entries: list[FleetEntry] = []
     taken: set[str] = set()

@@ -186,7 +186,7 @@ def load_facts(facts: Facts, profile: str | None = None, *, chosen: ProfileChoic
     """
     chosen = chosen or select_profile(profile) or stated_profile("the facts say so", facts.operator.profile)
     observed = FactsObservation(facts, chosen)
-    notes = tuple(ReadNote(where=one.name, message=_describe_contradiction(one)) for one in observed.contradictions)
+    notes = note_contradictions(observed)
     info = SourceInfo(kind="facts", samples=0, log_lines=0, object_changes=0, window=observed.window, notes=notes)
     return LoadedInput(facts.operator.name or "unnamed", observed, (), info)
 
@@ -194,6 +194,13 @@ def load_facts(facts: Facts, profile: str | None = None, *, chosen: ProfileChoic
 def add_notes(loaded: LoadedInput, notes: Iterable[ReadNote]) -> LoadedInput:
     """Return a loaded input with more notes."""
     return replace(loaded, info=msgspec.structs.replace(loaded.info, notes=(*loaded.info.notes, *notes)))
+
+
+def note_contradictions(observed: FactsObservation) -> tuple[ReadNote, ...]:
+    """Return a note on each stated figure that contradicts the others."""
+    return tuple(
+        ReadNote(where=found.name, message=_describe_contradiction(found)) for found in observed.contradictions
+    )
 
 
 def _describe_contradiction(found: Contradiction) -> str:

@@ -12,6 +12,7 @@ from advisor.analysis.loading import LoadedInput, Observation, Progress, Source,
 from advisor.analysis.options import Options
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.present import diagnose_observation
+from advisor.model.formatting import format_signal
 from advisor.model.policy import Policy
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
 from advisor.model.signal import Quality, Signal, Window
@@ -56,6 +57,8 @@ def collect_figures(signals: OperatorSignals, policy: Policy) -> tuple[dict[str,
         if signal.value is None:
             if signal.missing != UNSTATED and (signals.profile.is_kuberay or name not in _OF_CLUSTERS):
                 absent.append(MissingFigure(name=name, reason=signal.missing or ""))
+        elif signal.is_rough:
+            absent.append(MissingFigure(name=name, reason=f"its bounds are too far apart: {format_signal(signal)}"))
         else:
             figures[name] = Figure(
                 value=signal.value,

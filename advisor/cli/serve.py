@@ -106,11 +106,11 @@ def _reload(advisor: "Advisor", before: "Config", file: Path | None, flags: dict
         found = reload_config(before, file, os.environ, flags)
         advisor.apply(found.config)
     except AdvisorError as error:
-        log.error("the settings before go on to hold: %s", error)
+        log.error("cannot reload the settings, so the previous ones stay in effect: %s", error)
         return before
     log.info("settings read again; changed: %s", ", ".join(found.changed) or "none")
     if found.after_restart:
-        log.warning("these take effect when the service starts anew: %s", ", ".join(found.after_restart))
+        log.warning("these take effect after a restart of the service: %s", ", ".join(found.after_restart))
     return found.config
 
 

@@ -317,19 +317,24 @@ class Case:
     @property
     def failures(self) -> str:
         """Text of how many reconciles failed, for a check."""
-        if self.scrapes is not None and self.true_errors is not None:
-            return f"{self.true_errors:.0f} of {self.reconciles:.0f} reconciles failed"
+        if self.scrapes is not None and self.errors is not None and self.true_errors is not None:
+            errors, harmless = round(self.errors), round(self.errors) - round(self.true_errors)
+            why = f", {harmless} of them for a conflict or only to run again" if harmless else ""
+            total = round(self.reconciles)
+            return f"{errors} of {total} reconciles failed{why}" if total else "no reconcile ended"
         known = any(controller.error_ratio.known for controller in self.signals.controllers)
         if not known or self.failed_ratio is None:
             return "how many reconciles fail is not known"
-        return f"{self.failed_ratio:.0%} of the reconciles failed"
+        apart = " without a conflict" if self.conflicts and self.reconciles else ""
+        return f"{self.failed_ratio:.0%} of the reconciles failed{apart}"
 
     @property
     def conflicts_text(self) -> str:
         """Text of how many writes were refused with 409, for a check."""
         ratio = self.signals.client.conflict_ratio.value
-        if self.scrapes is not None:
-            return f"{self.conflicts:.0f} conflicts"
+        is_counted = self.signals.log.conflicts.known or self.signals.client.conflicts_per_second.known
+        if self.scrapes is not None and is_counted:
+            return f"{self.conflicts:.0f} conflict{'s' * (round(self.conflicts) != 1)}"
         return "conflicts are not known" if ratio is None else f"{ratio:.0%} of the updates had a conflict"
 
 

@@ -114,7 +114,25 @@ def diagnose(case: Case) -> Diagnosis:
         return _undecided(case, others, left, left)
     if doubt >= _SLIGHT_DOUBT and claim.confidence is Confidence.HIGH:
         claim = msgspec.structs.replace(claim, confidence=Confidence.MEDIUM)
-    return Diagnosis(case, (claim, *others))
+    return Diagnosis(case, drop_settled_checks(_share_out((claim, *others))))
+
+
+def drop_settled_checks(findings: Sequence[Finding]) -> tuple[Finding, ...]:
+    """Return the findings without their checks for a cause that is itself among them."""
+    found = {code for finding in findings for code in (finding.code, rule_for(finding.code).refines) if code}
+    return tuple(
+        msgspec.structs.replace(finding, checks=tuple(check for check in finding.checks if check.cause not in found))
+        for finding in findings
+    )
+
+
+def _share_out(findings: Iterable[Finding]) -> list[Finding]:
+    """Count a wait that several findings explain for the first of them."""
+    shared, left = [], 1.0
+    for finding in findings:
+        shared.append(msgspec.structs.replace(finding, lost_ratio=min(finding.lost_ratio, left)))
+        left -= shared[-1].lost_ratio
+    return shared
 
 
 def get_role(finding: Finding) -> Role:

@@ -6,7 +6,15 @@ from dataclasses import dataclass, replace
 import msgspec
 
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.engine import Diagnosis, diagnose, get_role, is_cause, rule_for, verdict_index
+from advisor.diagnosis.engine import (
+    Diagnosis,
+    diagnose,
+    drop_settled_checks,
+    get_role,
+    is_cause,
+    rule_for,
+    verdict_index,
+)
 from advisor.diagnosis.rule import Role
 from advisor.knowledge.reason_kinds import PAGES
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
@@ -39,7 +47,8 @@ def diagnose_observation(
     verdict, last = diagnoses[verdict_index(diagnoses)], diagnoses[-1]
     if all_clear and not reasons and verdict.primary.code is FindingCode.INSUFFICIENT_DATA and not verdict.candidates:
         return diagnoses, verdict, Present((_make_all_clear(all_clear),), None, verdict, is_all_clear=True)
-    return diagnoses, verdict, judge_present(verdict, last, last if tail is None else diagnose(tail), reasons)
+    present = judge_present(verdict, last, last if tail is None else diagnose(tail), reasons)
+    return diagnoses, verdict, replace(present, findings=drop_settled_checks(present.findings))
 
 
 def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons: Sequence[Reason]) -> Present:

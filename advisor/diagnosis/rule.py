@@ -5,11 +5,13 @@ from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass, replace
 from typing import Literal, NamedTuple, TypeAlias
 
+import msgspec
+
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.case import Case
 from advisor.model.advice import KnobAdvice
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
-from advisor.model.formatting import format_signal
+from advisor.model.formatting import UNKNOWN_SIGNAL, format_signal
 from advisor.model.policy import Policy
 from advisor.model.signal import Quality, Signal
 
@@ -122,21 +124,37 @@ class Rule:
 
 def evidence(text: str, signal: Signal) -> Evidence:
     """Return evidence from one signal: ``text`` followed by the formatted value."""
+    shown = format_signal(signal)
     return Evidence(
-        text=f"{text}: {format_signal(signal)}",
-        value=signal.value,
+        text=f"{text}: {shown}",
+        value=None if shown == UNKNOWN_SIGNAL else signal.value,
         unit=signal.unit.value,
         origin=signal.origin or (signal.missing or ""),
         quality=signal.quality,
     )
 
 
-def check(question: str, answer: str | Evidence, *, refuted: bool | None = False) -> Check:
-    """Return a question whose answer could refute the finding; an unknown figure refutes nothing."""
+def check(
+    question: str, answer: str | Evidence, *, refuted: bool | None = False, cause: FindingCode | None = None
+) -> Check:
+    """Return a question to which "yes" would refute the finding; an unknown figure refutes nothing."""
     if isinstance(answer, str):
-        return Check(question=question, answer=answer, refuted=refuted)
+        return Check(question=question, answer=answer, refuted=refuted, cause=cause)
     known = refuted or answer.value is not None
-    return Check(question=question, answer=answer.text, refuted=refuted if known else None)
+    return Check(question=question, answer=answer.text, refuted=refuted if known else None, cause=cause)
+
+
+def describe_throttling(case: Case) -> Evidence:
+    """Return what a check on the CPU quota rests on; a process that uses little of its limit can be throttled, too."""
+    process = case.signals.process
+    used = evidence("CPU used", process.cpu_cores)
+    if not process.cpu_throttled_ratio.known:
+        return used
+    throttled = evidence("CPU periods throttled", process.cpu_throttled_ratio)
+    if process.cpu_throttled_ratio.below(case.thresholds.cpu_throttled_ratio) or used.value is None:
+        return throttled
+    text = f"{throttled.text}, with {format_signal(process.cpu_cores)} used of {format_signal(process.cpu_limit_cores)}"
+    return msgspec.structs.replace(throttled, text=text)
 
 
 def warning_at_least(severity: Severity) -> Severity:

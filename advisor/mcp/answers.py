@@ -112,7 +112,8 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         (f"{name}: {now} -> {then} (low {low}, high {high})" for name, now, then, low, high in effects),
     )
     yield _describe_patch(report.advice.patches, patch_kind, mark)
-    yield make_list("Also found", (f"{_name_finding(one)}: {mark(one.summary)}" for one in others[:_MOST_ITEMS]))
+    also = (f"{_name_finding(other, report.findings)}: {mark(other.summary)}" for other in others[:_MOST_ITEMS])
+    yield make_list("Also found", also)
     notes = report.source.notes
     yield make_list(
         f"Notes on the input ({len(notes)} in all)",
@@ -134,9 +135,9 @@ def _format_step(step: str, mark: Marker) -> str:
     return format_command(step) if is_command(step) else mark(step)
 
 
-def _name_finding(finding: Finding) -> str:
+def _name_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:
     severity = finding.severity if finding.until is None else f"over, was {finding.severity}"
-    return f"{finding.code} ({severity}, {report_wording.describe_finding(finding)})"
+    return f"{finding.code} ({severity}, {report_wording.describe_finding(finding, findings)})"
 
 
 def _describe_open_questions(report: Report, mark: Marker) -> Iterator[Paragraph]:
@@ -167,7 +168,7 @@ def describe_load(latest: LatestReport) -> Iterator[Paragraph]:
     keys = [one for one in report.keys if one.name][:_MOST_ITEMS]
     if hot is not None:
         steps = (f"Next step for the user: {_format_step(step, mark)}" for step in hot.next_steps)
-        yield [f"{_name_finding(hot)}: {mark(hot.summary)}", *steps]
+        yield [f"{_name_finding(hot, report.findings)}: {mark(hot.summary)}", *steps]
     elif keys:
         yield [
             f"No single object holds the operator back; the largest takes {keys[0].busy_share:.0%} of the busy time."

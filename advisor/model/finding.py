@@ -69,19 +69,23 @@ class Evidence(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class Check(msgspec.Struct, frozen=True, kw_only=True):
-    """A question that could refute a finding; ``refuted`` is None if the data does not answer it."""
+    """A question that could refute a finding; ``refuted`` is None if the data does not answer it.
+
+    ``cause`` is the other finding that it asks about, if any.
+    """
 
     question: str
     answer: str
     refuted: bool | None
+    cause: FindingCode | None = None
 
 
 class Finding(msgspec.Struct, frozen=True, kw_only=True):
     """One finding about one episode.
 
     ``refuses`` means that this episode allows no advice on any setting. ``lost_seconds`` is the waiting time (key,
-    worker or cluster seconds) that the finding explains, and ``lost_ratio`` its share of all lost time in the episode;
-    findings are ranked by it. ``is_stated`` means that it follows from the report's reasons, not from figures.
+    worker or cluster seconds) that the finding explains, and ``lost_ratio`` its share of all lost time in the episode,
+    up to what earlier findings leave. ``is_stated`` means that it follows from the report's reasons, not from figures.
     ``until`` is the Unix time by which it was over, None if it lasts to the end of the data.
     """
 

@@ -7,6 +7,7 @@ from typing import Final
 from advisor.model.signal import Quality, Signal, Unit
 
 _MILLI, _MICRO = 1e-3, 1e-6
+UNKNOWN_SIGNAL = "unknown"
 _LONG_SECONDS, _HOURS_FROM, _DAYS_FROM = 120.0, 2 * 3600.0, 2 * 86400.0
 _MANIFOLD, _BEYOND_COUNTING = 2.0, 1000.0
 _LAST_INSTANT = 253402300799.0  # the end of the year 9999
@@ -22,13 +23,16 @@ def format_value(value: float, unit: Unit | str) -> str:
 def format_signal(signal: Signal) -> str:
     """Format a signal's value with its bounds or quality; ``unknown`` without a value."""
     if signal.value is None:
-        return "unknown"
+        return UNKNOWN_SIGNAL
     text = format_value(signal.value, signal.unit)
     if signal.quality is Quality.LOWER_BOUND:
         return f"at least {text}" if signal.value else "none seen"
-    if signal.low is not None and signal.high is not None and signal.low < signal.high:
-        return f"{text} ({format_value(signal.low, signal.unit)} to {format_value(signal.high, signal.unit)})"
-    return text
+    if signal.low is None or signal.high is None:
+        return text
+    low, high = format_value(signal.low, signal.unit), format_value(signal.high, signal.unit)
+    if signal.is_rough:
+        return UNKNOWN_SIGNAL if (low, high) == ("0%", "100%") else f"between {low} and {high}"
+    return text if low == high else f"{text} ({low} to {high})"
 
 
 def format_names(names: Sequence[str], most: int) -> str:

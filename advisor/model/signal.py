@@ -52,6 +52,10 @@ class Quality(enum.StrEnum):
     LOWER_BOUND = "lower_bound"
 
 
+MAX_SHOWN_SPREAD = 0.5
+"""Largest distance between the bounds of a share whose estimate is shown."""
+
+
 class Window(msgspec.Struct, frozen=True):
     """A time range in Unix seconds, with both ends."""
 
@@ -102,6 +106,11 @@ class Signal(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def known(self) -> bool:
         """Whether there is a value."""
         return self.value is not None
+
+    @property
+    def is_rough(self) -> bool:
+        """Whether it is a share whose bounds are so far apart that its estimate would mislead a reader."""
+        return self.unit is Unit.RATIO and (self.high or 0.0) - (self.low or 0.0) > MAX_SHOWN_SPREAD
 
     def or_else(self, default: float) -> float:
         """Return the value, or ``default`` if it is unknown."""

@@ -107,6 +107,10 @@ class WhatIf(msgspec.Struct, frozen=True, kw_only=True):
         """The cell of the present settings; None if it is not finished."""
         return next((cell for cell in self.cells if cell.is_now), None)
 
+    def get_measured(self, quantity: str) -> MeasuredValue | None:
+        """Return what was measured of a quantity with the present settings; None if it was not."""
+        return next((measured for measured in self.measured if measured.quantity == quantity), None)
+
     @property
     def is_complete(self) -> bool:
         """Whether every cell is finished."""

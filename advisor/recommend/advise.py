@@ -49,6 +49,8 @@ def cpu_advice(verdict: Diagnosis, concurrency: KnobAdvice, policy: Policy) -> K
         throttled = process.cpu_throttled_ratio.or_else(0.5)
         factor = min(policy.largest_step, 1.0 / max(1.0 - throttled, 1.0 / policy.largest_step))
         reason = f"{throttled:.0%} of the CPU periods are throttled"
+        if not process.cpu_throttled_ratio.known:
+            reason = f"{used / current:.0%} of the limit is in use"
         return _raise_to(current, current * max(factor, 2.0), reason)
     if concurrency.direction is Direction.RAISE and concurrency.value and concurrency.current:
         wanted = used * concurrency.value / concurrency.current / policy.cpu_headroom
@@ -107,7 +109,9 @@ def make_advice(
         decisive, advice = verdict, _keep_settings(verdict, present.reason, policy)
         findings = tuple(finding for finding in findings if finding.until is None)
     else:
-        decisive = _get_decisive_diagnosis(diagnoses, verdict)
+        # What a setting can fix now comes before a worse load that is over.
+        is_fixable = rule_for(findings[0].code).fixed_by is not None
+        decisive = _get_decisive_diagnosis(diagnoses, present.basis if present is not None and is_fixable else verdict)
         advice = _advise(decisive, policy)
     actions = tuple(dict.fromkeys(step for finding in findings for step in finding.next_steps))[:_MAX_ACTIONS]
     return with_patches(msgspec.structs.replace(advice, actions=actions), decisive, args, placement), decisive

@@ -21,6 +21,7 @@ from advisor.knowledge.profile import Profile
 from advisor.knowledge.profiles import KUBERAY
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Severity
+from advisor.model.formatting import format_signal
 from advisor.model.policy import Policy
 from advisor.model.signals import ControllerSignals
 
@@ -148,22 +149,30 @@ def _raise(verdict: Diagnosis, current: float, policy: Policy) -> KnobAdvice:
     worth = _get_worthwhile_workers(neediest, current, policy)
     value = float(min(wanted, bound, worth))
     if value <= current:
-        reason = f"{controller} needs {wanted:.0f} reconcile workers for a wait of {policy.wait_target_seconds:g} s"
+        reason = f"{controller} has enough reconcile workers for its load"
         if worth < wanted:
             reason = f"{controller} waits so briefly that one more reconcile worker would hardly help"
         others = [controller.controller for _, controller in needs if not flag_reaches(signals, controller.controller)]
         if others:
             reason += f"; the flag does not reach {', '.join(others)} in this release"
         return keep_setting(current, reason)
-    reason = (
-        f"{controller} needs {wanted} reconcile workers for a wait of {policy.wait_target_seconds:g} s at "
-        f"{policy.target_utilisation:.0%} busy"
-    )
+    reason = _describe_shortage(neediest, policy)
     if worth < min(wanted, bound):
         reason += f"; beyond {worth:.0f} one more would hardly shorten the wait"
     elif wanted > bound:
-        reason += f"; at most {policy.largest_step:g} x in one step, then measure again"
+        reason += (
+            f"; the load needs about {wanted}, but at most {policy.largest_step:g} x in one step, then measure again"
+        )
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason=reason)
+
+
+def _describe_shortage(controller: ControllerSignals, policy: Policy) -> str:
+    """Say which target a controller misses, by what was measured."""
+    name, longest = controller.controller, controller.oldest_wait_seconds_peak
+    if longest.at_least(policy.wait_target_seconds):
+        target = f"the target of {policy.wait_target_seconds:g} s"
+        return f"the longest wait of {name} is {format_signal(longest)}, above {target}"
+    return f"the load of {name} keeps its reconcile workers more than {policy.target_utilisation:.0%} busy"
 
 
 def _get_worthwhile_workers(controller: ControllerSignals, current: float, policy: Policy) -> float:

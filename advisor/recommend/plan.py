@@ -251,4 +251,13 @@ def _predict(
     made = simulated.forecast(Sizing.after(advice))
     notes = (describe_assumed_capacity(simulated.calibration.world),) if made.assumes_capacity else ()
     advice = replace(advice, goal=simulated.goal, actions=(*advice.actions, *notes))
-    return advice, tuple(simulated.list_predictions(made))
+    return advice, tuple(_start_from_figures(prediction, basis) for prediction in simulated.list_predictions(made))
+
+
+def _start_from_figures(prediction: Prediction, basis: Diagnosis) -> Prediction:
+    """Give a predicted wait the present of the report; the simulated load has quiet time, which lowers the means."""
+    signals = basis.case.signals
+    waits = {"limiter_wait_seconds_mean": signals.client.limiter_wait_seconds_mean.value}
+    if (controller := signals.controller(prediction.controller)) is not None:
+        waits["queue_wait_seconds_mean"] = controller.queue_wait_seconds_mean.value
+    return replace(prediction, now=waits.get(prediction.quantity) or prediction.now)

@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 
-from advisor.model.finding import Finding
 from advisor.model.formatting import format_names, format_value
 from advisor.model.report import Report
 from advisor.report import document_model as model
@@ -27,7 +26,7 @@ def make_report_document(report: Report) -> model.Document:
     """Build the document of a report."""
     summary = make_summary(report)
     anchors = {(figure.value, figure.origin): f"figure-{row}" for row, figure in enumerate(report.figures.values())}
-    findings = [_make_finding(finding, place, anchors) for place, finding in enumerate(report.findings)]
+    findings = [_make_finding(report, place, anchors) for place in range(len(report.findings))]
     keys: list[model.Row] = [(Span(name, "code"), *cells) for name, *cells in wording.key_cells(report)]
     load = Table("Busiest objects and namespaces", wording.KEY_HEADS, keys, range(1, 6))
     notes: list[model.Line] = [(Span(note.where, "code"), f": {note.message}") for note in report.source.notes]
@@ -98,8 +97,9 @@ def _make_advice(report: Report) -> Iterator[Block]:
         yield model.Fold((Span("Patch: ", views=~View.HTML), patch.title), [make_patch_code(patch)])
 
 
-def _make_finding(finding: Finding, place: int, anchors: Mapping[tuple[float, str], str]) -> Block:
+def _make_finding(report: Report, place: int, anchors: Mapping[tuple[float, str], str]) -> Block:
     """Build a finding whose evidence links to its origin: a row of the figures, or a line below the finding."""
+    finding = report.findings[place]
     known = list(wording.select_evidence(finding))
     lines, origins = [], []
     for number, evidence in enumerate(finding.evidence):
@@ -117,7 +117,7 @@ def _make_finding(finding: Finding, place: int, anchors: Mapping[tuple[float, st
         Bullets(origins, detail="Where these figures come from"),
     ]
     title = (Span(severity, "badge", severity), " ", Span(finding.code.value, "code"))
-    return model.Card(title, blocks, wording.describe_finding(finding), severity)
+    return model.Card(title, blocks, wording.describe_finding(finding, report.findings), severity)
 
 
 def _make_checks(report: Report) -> Iterator[Block]:

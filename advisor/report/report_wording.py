@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
+from itertools import takewhile
 from typing import Final, NamedTuple
 
 from advisor.diagnosis.engine import rule_for
@@ -18,7 +19,7 @@ from advisor.model.formatting import (
     get_setting_name,
 )
 from advisor.model.report import EpisodeReport, Figure, Report
-from advisor.model.signal import Unit
+from advisor.model.signal import MAX_SHOWN_SPREAD, Unit
 from advisor.model.start import START_PHASES, StartPhase
 
 _TIMES: Final = "scrape all of the operator's port 8080; KubeRay exposes times of requests from 1.7 on"
@@ -167,15 +168,17 @@ def _changes(knob: KnobAdvice) -> bool:
     return knob.direction in (Direction.RAISE, Direction.LOWER)
 
 
-def describe_finding(finding: Finding) -> str:
-    """Describe confidence and share of the lost time."""
+def describe_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:
+    """Describe confidence and share of the lost time; ``findings`` are all of its report."""
     if finding.code is FindingCode.INSUFFICIENT_DATA:
         return "claims no cause"
     if finding.is_stated:
         return "stated, see its reason"
     about = f"{finding.confidence.value} confidence"
     if finding.lost_ratio >= _FEWEST_SHOWN_SHARE:
-        about += f", explains {finding.lost_ratio:.0%} of the waiting"
+        earlier = takewhile(lambda other: other is not finding, findings)
+        is_further = any(other.lost_ratio and other.until == finding.until for other in earlier)
+        about += f", explains {'a further ' * is_further}{finding.lost_ratio:.0%} of the waiting"
     return about if finding.until is None else f"{about}; over by {format_utc(finding.until, '%H:%M:%S')} UTC"
 
 
@@ -210,14 +213,14 @@ def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
 
 
 def budget_shares(report: Report) -> list[BudgetShare]:
-    """Return the known causes of busy workers' time; a share that may be anything from none to all is not known."""
+    """Return the known causes of busy workers' time; reports of earlier versions also have rough shares."""
     found = ((part, name, report.figures.get(f"budget.{part}")) for part, name in _BUDGET)
     return [
         BudgetShare(part, name, figure.value, figure.low, figure.high)
         for part, name, figure in found
         if figure is not None
         and (figure.high or figure.value) >= _FEWEST_SHOWN_SHARE
-        and (figure.high or 0.0) - (figure.low or 0.0) < 1.0 - _FEWEST_SHOWN_SHARE
+        and (figure.high or 0.0) - (figure.low or 0.0) <= MAX_SHOWN_SPREAD
     ]
 
 

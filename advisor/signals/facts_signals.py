@@ -38,7 +38,7 @@ from advisor.signals.episodes import CutRules
 from advisor.signals.operator_signals import OperatorSignals
 from advisor.signals.settings import apply_arguments
 from advisor.signals.stated_figures import FACTS_FILE, Origins, fill_gaps
-from advisor.signals.time_budget import inferred_write_seconds, time_budget
+from advisor.signals.time_budget import inferred_write_seconds, time_budget, with_external_share
 
 _Group = TypeVar("_Group", bound=msgspec.Struct)
 
@@ -130,7 +130,7 @@ def _operator_signals(origins: Origins, figures: Figures, facts: Facts, profile:
         external=external,
         budget=_with_external_calls(
             origins,
-            time_budget(controllers, _for_budget(client), _for_budget(process), HOUR, callers),
+            time_budget(controllers, client, process, HOUR, callers),
             external,
             controllers,
             callers,
@@ -140,15 +140,6 @@ def _operator_signals(origins: Origins, figures: Figures, facts: Facts, profile:
         queue=facts.operator.queue,
         absent_series=facts.missing_metrics,
         profile=profile,
-    )
-
-
-def _for_budget(group: _Group) -> _Group:
-    """Return signals as the time budget quotes them: what is missing is "not in the facts file" for any input."""
-    signals = {name: getattr(group, name) for name in group.__struct_fields__}
-    unknown = {name: signal for name, signal in signals.items() if isinstance(signal, Signal) and not signal.known}
-    return msgspec.structs.replace(
-        group, **{name: missing(signal.unit, FACTS_FILE.not_given, window=HOUR) for name, signal in unknown.items()}
     )
 
 
@@ -284,7 +275,7 @@ def _with_external_calls(
     share = _signal(
         origins, min(1.0, spent / busy), "external_share", "external.call_seconds_mean / reconcile_seconds_mean"
     )
-    return msgspec.structs.replace(budget, external=msgspec.structs.replace(share, low=share.value, high=share.value))
+    return with_external_share(budget, share)
 
 
 def _settings(facts: Facts, profile: Profile) -> Settings:

@@ -23,6 +23,8 @@ from advisor.signals.start_phases import ClusterTimes, is_quota_refusal
 
 _WATCH_SKEW_SECONDS = 0.5
 """The operator may see a change earlier than whoever recorded it."""
+_SAME_LOSS_SECONDS = 10.0
+"""One loss of the lease is logged twice. The next one takes at least the default renew deadline."""
 _REFUSED_DETAIL = re.compile(r'"[^"]*"|\S*-[a-z0-9]{5}\b')
 
 
@@ -127,7 +129,8 @@ class LogDigest:
         if subject is Subject.THROTTLED:
             self.throttles.append((time, record.delay_seconds or 0.0, record.detail))
         elif subject is Subject.LEADER_LOST:
-            self.leader_losses.append(time)
+            is_new = not self.leader_losses or abs(time - self.leader_losses[-1]) >= _SAME_LOSS_SECONDS
+            self.leader_losses += [time] if is_new else []
 
     def _row(self, record: LogRecord) -> int:
         """Return the row of the record's reconcile, which may be a new one."""

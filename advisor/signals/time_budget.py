@@ -7,6 +7,8 @@ of a part is what the upper bounds of the others leave. Time above all upper bou
 
 from dataclasses import dataclass
 
+from msgspec.structs import replace
+
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ClientSignals, ControllerSignals, ProcessSignals, TimeBudget
 
@@ -46,6 +48,23 @@ def time_budget(
     shares = {part: _share(part, busy, uppers, estimates, window) for part in _PARTS}
     total = measured(busy, Unit.WORKER_SECONDS, origin="busy worker seconds of all controllers", window=window)
     return TimeBudget(busy_worker_seconds=total, **shares, rest=_rest(busy, uppers, window))
+
+
+def with_external_share(budget: TimeBudget, external: Signal) -> TimeBudget:
+    """Return a budget with a stated share of external calls; the other parts share what that leaves."""
+    left = 1.0 - external.or_else(0.0)
+    parts: dict[str, Signal] = {part: getattr(budget, part) for part in (*_PARTS, "rest") if part != "external"}
+    scale = left / total if (total := sum(share.or_else(0.0) for share in parts.values())) > left else 1.0
+
+    def fit(share: Signal) -> Signal:
+        if share.value is None:
+            return share
+        value = share.value * scale
+        low = None if share.low is None else min(share.low, value)
+        return replace(share, value=value, low=low, high=None if share.high is None else min(share.high, left))
+
+    fitted = {part: fit(share) for part, share in parts.items()}
+    return replace(budget, **fitted, external=replace(external, low=external.value, high=external.value))
 
 
 def _rest(busy: float, uppers: dict[str, _Upper], window: Window) -> Signal:

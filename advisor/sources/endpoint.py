@@ -36,7 +36,7 @@ _HEADER_NAME = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+")
 _HEADER_VALUE = re.compile(r"[ -~]*")
 _LARGEST_TOKEN_BYTES = 1 << 16
 _LONGEST_REASON = 200
-_UNREACHED = "does it run, and is that its port; to reach one in a cluster: kubectl port-forward"
+_UNREACHED = "check that it runs, and its port; to reach one in a cluster: kubectl port-forward"
 _HINTS = {
     401: "give a token with --bearer-token-file, or a --header",
     403: "give a token with --bearer-token-file that may read this, or a --header",
@@ -217,7 +217,8 @@ def _get(
 def _wrong_type(kind: str, wanted: str) -> ScrapeFailedError:
     if kind == "text/html":
         return ScrapeFailedError(
-            f"an HTML page came in place of {wanted}", "check the path, and how to get in without a browser"
+            f"an HTML page came in place of {wanted}",
+            "check the path, and give credentials that work without a browser",
         )
     has = f"the content type is {_plain(kind)}, which" if kind else "the answer has no content type, so it"
     return ScrapeFailedError(f"{has} is not {wanted}")

@@ -106,7 +106,7 @@ def _entries(document: dict[str, Any], folder: Path) -> tuple[FleetEntry, ...]:
         stem = file_stem(entry.name).casefold()
         if stem in seen:
             first = entries[seen[stem]].name
-            same = "stands twice" if first == entry.name else f"makes the same file name as {first!r}"
+            same = "is used twice" if first == entry.name else f"makes the same file name as {first!r}"
             message = f"the name {entry.name!r} {same}, first in operators[{seen[stem]}]"
             raise msgspec.ValidationError(f"{message} - at `$.operators[{place}].name`")
         seen[stem] = place

@@ -2,6 +2,7 @@
 
 import math
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
@@ -70,7 +71,7 @@ class _ThrottleScanner:
         self.lines = 0
         self.waits: list[float] = []
         self.groups: set[str] = set()
-        self.lease_errors = 0
+        self.lease_lines = Counter[str]()  # by message: one loss is logged with both
         self.dated = _TimeRange()
         self._undated = _TimeRange()  # klog's times have no year, so they cannot be compared with the others
         self._clock = LogClock()
@@ -88,8 +89,8 @@ class _ThrottleScanner:
             if seconds is not None:
                 self.waits.append(seconds)
                 self.groups.update(group for group in _GROUP.findall(text) if not group.endswith(".k8s.io"))
-            elif _LEASE.search(text) and not _ORDERLY.search(text):
-                self.lease_errors += 1
+            elif (lease := _LEASE.search(text)) and not _ORDERLY.search(text):
+                self.lease_lines[lease[0].lower()] += 1
             else:
                 yield line
                 continue
@@ -130,7 +131,7 @@ def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None]
             limiter_wait_seconds_max=max(scanner.waits, default=None),
             throttle_lines_per_hour=scanner.per_hour(len(scanner.waits)),
         ),
-        process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(scanner.lease_errors)),
+        process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(max(scanner.lease_lines.values(), default=0))),
     )
     return LogExcerpt(facts, frozenset(scanner.groups), scanner.lines, ())
 

@@ -56,9 +56,9 @@ class _Loader(yaml.SafeLoader):
         before: yaml.Node | None = None
         for key, value in node.value if node.id == "mapping" else ():
             if not isinstance(key, yaml.ScalarNode) or (key.value == "<<" and key.style is None):
-                raise _reject("a list, a mapping or a merge stands for a key,", key, "write each value in full")
+                raise _reject("a list, a mapping or a merge is used as a key", key, "write each value in full")
             if key.value in seen:
-                raise _reject(f"the key {key.value!r} stands twice, again", key, "write each key once")
+                raise _reject(f"the key {key.value!r} appears twice, the second time", key, "write each key once")
             seen.add(key.value)
             if _is_decimal_comma(before, key, value):
                 number = f"{before.value}.{key.value}"  # type: ignore[union-attr]

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
+from operator import gt
 from random import Random
 from typing import Any
 
@@ -27,6 +28,7 @@ from advisor.simulator.forecast import (
     GridAxes,
     RunCache,
     forecast,
+    get_size,
     grid_tasks,
 )
 from advisor.simulator.parameters import OperatorSettings
@@ -128,7 +130,7 @@ def _result(
     cpu_scale = _cpu_scale(scenario, finished.get(0))
     grid = Grid.from_forecasts(tasks, {place: _list_doubts(one, cpu_scale) for place, one in finished.items()})
     places = {id(cell): index for index, cell in enumerate(grid.cells)}
-    smallest = grid.smallest(request.wait_target_seconds)
+    smallest = _find_smallest(scenario, grid, request.wait_target_seconds)
     best = ((quantity, grid.best(quantity)) for quantity in _TO_BE_SHORT)
     calibration = scenario.calibration
     return WhatIf(
@@ -150,6 +152,16 @@ def _result(
         cells_wanted=grid.wanted,
         notes=(*scenario.notes, *_notes(scenario, request, grid, cpu_scale)),
     )
+
+
+def _find_smallest(scenario: Scenario, grid: Grid, target_seconds: float) -> Cell | None:
+    """Return the smallest settings that meet the target; none up to those that were measured to miss it."""
+    waits = (measured.value for measured in scenario.measured if measured.quantity == "queue_wait_seconds_mean")
+    if grid.now is not None and next(waits, 0.0) > target_seconds:
+        now = get_size(grid.now.settings)
+        larger = (cell for cell in grid.cells if any(map(gt, get_size(cell.settings), now)))
+        grid = replace(grid, cells=tuple(larger))
+    return grid.smallest(target_seconds)
 
 
 def _get_axes(settings: OperatorSettings) -> dict[str, Any]:

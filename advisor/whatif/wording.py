@@ -9,7 +9,7 @@ from advisor.model.whatif import Interval, MeasuredValue, SettingsCell, WhatIf
 
 INTERVAL_NOTE = "Values are means; parentheses hold the 80 % interval."
 MARKS = {
-    ">": "the settings in force",
+    ">": "the settings in force, in the model",
     "*": "the smallest settings that meet the wait target",
     "=": "an increase that gains less than 5 %: the next smaller value does as well",
     "!": "some clusters were not ready when the simulation ended: means leave out the slowest",
@@ -42,7 +42,7 @@ class Row(NamedTuple):
 def summarise_result(result: WhatIf) -> str:
     """Summarise in one sentence which settings to choose."""
     target = format_value(result.wait_target_seconds, Unit.SECONDS)
-    now = _wait(result.now)
+    now = describe_now(result, "queue_wait_seconds_mean")
     today = f", now {now}" if now else ""
     if result.smallest is None:
         best = next((one.cell for one in result.best if one.quantity == "queue_wait_seconds_mean"), None)
@@ -55,12 +55,20 @@ def summarise_result(result: WhatIf) -> str:
         return f"None of the settings is sure to keep the mean queue wait within {target}{today}{least}."
     cell = result.cells[result.smallest]
     if cell.is_now:
-        return f"The settings in force keep the mean queue wait within {target}: {_wait(cell)}."
+        return f"The settings in force keep the mean queue wait within {target}: {now}."
     guess = ", as far as a guess beyond the calibrated range can tell" if cell.is_beyond else ""
     return (
         f"The smallest settings that keep the mean queue wait within {target} are {describe_settings(cell)}: "
         f"{_wait(cell)}{today}{guess}."
     )
+
+
+def describe_now(result: WhatIf, quantity: str) -> str:
+    """Describe a quantity with the settings in force: as measured, else as modelled; "" if it is neither."""
+    if (measured := result.get_measured(quantity)) is not None:
+        return format_value(measured.value, measured.unit)
+    estimate = None if result.now is None else result.now.estimate(quantity)
+    return "" if estimate is None else f"{format_interval(estimate)} in the model"
 
 
 def _wait(cell: SettingsCell | None) -> str:

@@ -14,6 +14,7 @@ from advisor.analysis import Options, load_facts, make_report
 from advisor.model.report import Report
 from advisor.report.json_report import render_json
 from advisor.sources.facts import read_facts
+from tests.analysis.contradictions import find_contradictions
 from tests.report import readability
 from tests.verdicts import Answer
 
@@ -60,6 +61,11 @@ def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.Captur
 
 def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path) -> None:
     found = {path.name: readability.list_faults(report(path)) for path, _ in cases(all_shared)}
+    assert {name: wrong for name, wrong in found.items() if wrong} == {}
+
+
+def test_reports_do_not_contradict_themselves(all_shared: Path) -> None:
+    found = {path.name: find_contradictions(report(path)) for path, _ in cases(all_shared)}
     assert {name: wrong for name, wrong in found.items() if wrong} == {}
 
 

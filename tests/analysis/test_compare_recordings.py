@@ -123,6 +123,12 @@ def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before
     assert words in result.reasons[0]
 
 
+def test_later_clusters_are_not_better_whatever_the_load(shared: Path) -> None:
+    before, after = recorded(shared, "api-server-slow"), recorded(shared, "grid-1.7.0-c16-q10")
+    assert quantity(verdict(before, after), "ready_seconds_mean").change > 0.0
+    assert verdict(before, after).outcome is Outcome.NO_CLEAR_CHANGE
+
+
 def test_no_pair_of_settings_gets_an_outcome_against_its_makespan(shared: Path) -> None:
     """Makespans of identical runs differ by 8 %. Within that no change may be claimed; from 25 % on it must be."""
     took = {

@@ -152,7 +152,7 @@ def test_each_found_kuberay_operator_becomes_an_entry() -> None:
 def test_other_operators_need_an_explicit_filter() -> None:
     (entry,) = make_entries([OTHER], PrometheusSpec(url=STORE), narrowed=True)
     assert entry.name == "eu/cert/manager"
-    with pytest.raises(NothingToAnalyseError, match="operators of others"):
+    with pytest.raises(NothingToAnalyseError, match="other operators"):
         make_entries([OTHER], PrometheusSpec(url=STORE), narrowed=False)
     with pytest.raises(NothingToAnalyseError, match="no operator"):
         make_entries([], PrometheusSpec(url=STORE), narrowed=True)

@@ -14,6 +14,7 @@ from advisor.analysis import Options, analyse, override
 from advisor.model.report import Report
 from advisor.report.json_report import render_json
 from advisor.sources.recording import RecordingSource
+from tests.analysis.contradictions import find_contradictions
 from tests.report import readability
 from tests.support import shared_recordings
 from tests.verdicts import Answer
@@ -70,6 +71,11 @@ def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path) ->
     assert {name: found for name, found in faults.items() if found} == {}
 
 
+def test_reports_do_not_contradict_themselves(all_shared: Path) -> None:
+    faults = {name: find_contradictions(report_on(path)) for name, path in shared_recordings(all_shared).items()}
+    assert {name: found for name, found in faults.items() if found} == {}
+
+
 @pytest.mark.parametrize("left_out", ["operator.log.gz", "objects.jsonl.gz"])
 @pytest.mark.slow
 def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left_out: str) -> None:
@@ -78,6 +84,7 @@ def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left
         lean = tmp_path / folder.name
         shutil.copytree(folder, lean, ignore=shutil.ignore_patterns(left_out, "operator.stdout.log.gz"))
         report = analyse(RecordingSource(lean), UNSIMULATED)
+        assert find_contradictions(report) == [], folder.name
         rows.append((folder.name, report, answer.faults(report)))
     right = sum(1 for *_, faults in rows if not faults)
     assert right >= ENOUGH * len(rows), table(rows)

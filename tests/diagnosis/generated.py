@@ -141,7 +141,7 @@ def _at_ease(draw: Random) -> Facts:
 
 
 class Kind(NamedTuple):
-    """How a trouble is made, the findings that are right, and the one setting that may be raised."""
+    """How a trouble is made, the findings that are right, and the setting without which no other may be raised."""
 
     make: Callable[[Random], Facts]
     findings: frozenset[str]

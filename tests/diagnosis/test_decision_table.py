@@ -14,6 +14,7 @@ from advisor.model.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from advisor.recommend.advise import make_advice
+from tests.analysis.contradictions import check_advice, check_findings, check_shares
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     budget,
@@ -323,6 +324,8 @@ def test_each_row_gives_its_finding_and_directions(row: Row) -> None:
     knobs = (advice.concurrency, advice.qps, advice.burst)
     assert tuple(knob.direction for knob in knobs) == row.directions
     assert all(knob.reason for knob in knobs)
+    findings = diagnosis.findings
+    assert [*check_findings(findings), *check_shares(findings), *check_advice(advice, findings)] == []
 
 
 def test_each_finding_has_a_row_or_a_test_file_of_its_own() -> None:

@@ -10,13 +10,16 @@ from advisor.analysis import Options, load_facts, make_report
 from advisor.model.advice import Direction
 from advisor.model.facts import Facts
 from advisor.model.finding import Severity
+from tests.analysis.contradictions import find_contradictions
 
 HEALTHY = "max_concurrent_reconciles: 4, queue_wait_seconds_mean: 0.001, reconcile_seconds_mean: 0.01, error_ratio: 0"
 QUIET = "client: {limiter_wait_seconds_mean: 0, conflict_ratio: 0}, process: {cpu_throttled_ratio: 0}"
 
 
 def analyse(text):
-    return make_report(load_facts(msgspec.convert(yaml.safe_load(f"{{{text}}}"), Facts)), Options())
+    report = make_report(load_facts(msgspec.convert(yaml.safe_load(f"{{{text}}}"), Facts)), Options())
+    assert find_contradictions(report) == []
+    return report
 
 
 def list_candidates(report):

@@ -20,6 +20,7 @@ from advisor.model.facts import Facts
 from advisor.model.report import Report
 from advisor.report.json_report import render_json
 from advisor.sources.facts import read_facts
+from tests.analysis.contradictions import find_contradictions
 from tests.diagnosis import generated
 from tests.diagnosis.generated import KINDS, Kind, without_each, without_several
 
@@ -28,13 +29,16 @@ REFUSALS = ("insufficient-data", "metrics-missing")
 
 def analysed(facts: generated.Facts) -> Report:
     """The report on the facts of an operator that is not known."""
-    return make_report(load_facts(msgspec.convert(facts | {"operator": {"name": "made-up"}}, Facts)), Options())
+    report = make_report(load_facts(msgspec.convert(facts | {"operator": {"name": "made-up"}}, Facts)), Options())
+    assert find_contradictions(report) == [], facts
+    return report
 
 
 def judged(report: Report, kind: Kind) -> str:
     """``right``, ``narrowed`` to two causes of which one is right, ``open``, or ``wrong``."""
     knobs = {"concurrency": report.advice.concurrency, "qps": report.advice.qps}
-    if any(knob.direction is Direction.RAISE for name, knob in knobs.items() if name != kind.setting):
+    is_joint_step = bool(kind.setting) and getattr(report.advice, kind.setting).direction is Direction.RAISE
+    if not is_joint_step and any(knob.direction is Direction.RAISE for knob in knobs.values()):
         return "wrong"
     first = report.findings[0].code
     if first in kind.findings:

@@ -142,11 +142,12 @@ def test_shared_flag_follows_the_neediest_controller() -> None:
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=11.0, reconciles_per_second=None)
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
     assert made.value == 12.0
-    assert made.reason.startswith("raycluster needs 12 ")
+    assert "wait of raycluster is 15 s" in made.reason
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=25.0)
     made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
     assert made.value == 16.0
-    assert made.reason.startswith("rayjob needs 20 reconcile workers")
+    assert "wait of rayjob is 25 s" in made.reason
+    assert "about 20" in made.reason
 
 
 def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
@@ -203,7 +204,7 @@ def test_enough_workers_are_kept() -> None:
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.WARNING)
     made = concurrency_advice(diagnosis_of(slow, of=one), POLICY)
     assert (made.direction, made.current, made.value) == (Direction.KEEP, 8.0, 8.0)
-    assert " 5 s" in made.reason
+    assert "enough" in made.reason
 
 
 def test_an_unknown_number_of_workers_gives_a_direction_only() -> None:

@@ -62,14 +62,15 @@ def test_a_terminal_gets_colour() -> None:
 
 def test_summary_names_the_smallest_sufficient_settings() -> None:
     assert summarise_result(example()) == Mentions(
-        "smallest ... 5 s ... 4 workers ... QPS 100 ... burst 200 ... 2 s (1.6-2.6) ... now 9 s (7.2-12)"
+        "smallest ... 5 s ... 4 workers ... QPS 100 ... burst 200 ... 2 s (1.6-2.6) ... now 8.7 s"
     )
-    assert summarise_result(changed(smallest=1)) == Mentions("in force ... 5 s ... 9 s")
+    assert summarise_result(changed(smallest=1)) == Mentions("in force ... 5 s ... 8.7 s")
+    assert summarise_result(changed(measured=())) == Mentions("now 9 s (7.2-12) in the model")
     assert summarise_result(changed(smallest=7)) == Mentions("guess ... calibrated range")
     assert summarise_result(changed(smallest=None)) == Mentions(
-        "None ... 5 s ... now 9 s (7.2-12) ... 300 ms (240-390) ... 4 workers ... no limiter"
+        "None ... 5 s ... now 8.7 s ... 300 ms (240-390) ... 4 workers ... no limiter"
     )
-    assert summarise_result(changed(smallest=None, best=(), cells=())) == Mentions("None ... 5 s.")
+    assert summarise_result(changed(smallest=None, best=(), cells=(), measured=())) == Mentions("None ... 5 s.")
 
 
 def test_interrupted_run_shows_its_progress() -> None:

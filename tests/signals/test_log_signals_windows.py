@@ -33,7 +33,9 @@ class TestLogSignals:
                 record(92, Subject.ERROR, "e", detail="quota exceeded"),
                 record(93, Subject.ERROR, "f", detail="quota exceeded"),
                 record(94, Subject.CONFLICT, "g", detail="the object has been modified"),
+                record(75, Subject.LEADER_LOST, ""),
                 record(95, Subject.LEADER_LOST, ""),
+                record(95.01, Subject.LEADER_LOST, ""),
             ),
             WINDOW,
         )
@@ -44,7 +46,7 @@ class TestLogSignals:
             "blocked_seconds_peak": 35.0,
             "control_flow_errors": 1.0,
             "conflicts": 1.0,
-            "lease_losses": 1.0,
+            "lease_losses": 2.0,
         }
         assert (found.throttled_kind, found.commonest_error) == ("pods", "quota exceeded")
 

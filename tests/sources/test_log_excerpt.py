@@ -67,6 +67,12 @@ def test_text_without_anything_known_is_an_error(tmp_path: Path) -> None:
     assert "docs analyze" in str(caught.value.hint)
 
 
+def test_two_lines_of_one_lease_loss_count_once(tmp_path: Path) -> None:
+    renew = "I1224 12:00:02.000000       1 leaderelection.go:283] failed to renew lease ray/leader: timed out"
+    lost = '2026-12-24T12:00:02.000Z\tERROR\tsetup\tproblem running manager\t{"error": "leader election lost"}'
+    assert read(tmp_path, f"{renew}\n{lost}\n" * 2).facts.process.lease_errors_per_hour == 2.0
+
+
 def test_klog_lines_among_dated_ones_give_no_span_since_1970(tmp_path: Path) -> None:
     lost = '2026-12-24T12:00:02.000Z\tERROR\tsetup\tproblem running manager\t{"error": "leader election lost"}'
     facts = read(tmp_path, f"{KLOG.format(minute=0, wait='2s')}\n{lost}").facts

@@ -129,7 +129,7 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
         ("seed: 1\nseed: 2", "'seed' ... twice ... line 2"),
         ("existing: &a {}\nclusters: *a", "*a ... line 2"),
         ("a: [", "is not YAML"),
-        ("clusters: {new: {count: 1}, new: {count: 2}}", "the key 'new' stands twice"),
+        ("clusters: {new: {count: 1}, new: {count: 2}}", "the key 'new' appears twice"),
         ("schema: kuberay-advisor/workload/v2", "`$.schema`"),
         ("speed: 3", "there is no key `speed`"),
         ("clusters: {new: {workers: 3}}", "`count` ... `$.clusters[...]`"),

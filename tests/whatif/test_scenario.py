@@ -11,6 +11,7 @@ from advisor.analysis.loading import LoadedInput, load_facts, load_source
 from advisor.engines.base import get_engine
 from advisor.errors import InputError, NothingToAnalyseError
 from advisor.model.facts import Facts
+from advisor.model.whatif import MeasuredValue
 from advisor.simulator.forecast import OFF, GridAxes
 from advisor.sources.recording import RecordingSource
 from advisor.whatif.forecast import ForecastRequest, forecast_settings
@@ -85,6 +86,17 @@ def test_snapshot_of_newer_format_is_rejected() -> None:
     document = msgspec.json.decode(encode_snapshot(take_snapshot("x", recorded())))
     with pytest.raises(InputError, match="of another version"):
         decode_snapshot(msgspec.json.encode(document | {"form": 2}))
+
+
+def test_settings_measured_to_miss_the_target_are_not_the_smallest() -> None:
+    scenario = scenario_from_inputs([("x", recorded())], None, lambda _: None)
+    now = scenario.settings
+    request = ForecastRequest(GridAxes((now.concurrency, 8), (now.qps,), (now.burst,)), 0, 1, wait_target_seconds=60.0)
+    missed = replace(
+        scenario, measured=(MeasuredValue(quantity="queue_wait_seconds_mean", unit="seconds", value=70.0),)
+    )
+    results = (forecast_settings(given, request, get_engine("local", workers=1)) for given in (scenario, missed))
+    assert [result.cells[result.smallest].concurrency for result in results] == [now.concurrency, 8]
 
 
 def test_analysis_and_whatif_give_the_same_forecast() -> None:

@@ -11,7 +11,7 @@ from advisor.diagnosis.candidates import (
     get_support,
 )
 from advisor.diagnosis.case import Case
-from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_signal
 from advisor.model.signal import Signal
@@ -111,10 +111,13 @@ def _examine(case: Case) -> Finding | None:
             check(
                 "Is it the client's own limiter?",
                 evidence("limiter share of reconcile time", signals.budget.client_limiter),
+                cause=FindingCode.CLIENT_THROTTLED,
             ),
             check(
-                "Is the process stopped by a CPU quota?",
-                evidence("CPU periods throttled", signals.process.cpu_throttled_ratio),
+                "Is the process at its CPU limit?",
+                describe_throttling(case),
+                refuted=False if causes.cpu_bound(case) is False else None,
+                cause=FindingCode.CPU_LIMITED,
             ),
         ),
         next_steps=(f"ask the owner of the admission webhook {webhook} to make it faster, or to exclude Ray's objects",)

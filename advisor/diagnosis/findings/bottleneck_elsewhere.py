@@ -217,7 +217,10 @@ def _checks(case: Case) -> tuple[Check, ...]:
     return (
         check("Do objects wait for the operator?", waited, refuted=False if is_known else None),
         check(
-            "Do reconciles fail?", case.failures, refuted=None if may_be_refused or case.failed_ratio is None else False
+            "Do many reconciles fail?",
+            case.failures,
+            refuted=None if may_be_refused or case.failed_ratio is None else False,
+            cause=FindingCode.ERROR_RETRIES,
         ),
     )
 

@@ -119,8 +119,13 @@ def _skipped_groups(case: Case) -> Finding | None:
             evidence("clusters that differ from their spec at the same time, peak", demand.unready_clusters_peak),
         ),
         checks=(
-            check("Are their Pods pending?", evidence("Pods pending", demand.pending_pod_seconds)),
-            check("Do reconciles fail?", case.failures),
+            check("Do pending Pods explain the wait?", evidence("Pods pending", demand.pending_pod_seconds)),
+            check(
+                "Do many reconciles fail?",
+                case.failures,
+                refuted=False if failing is False else None,
+                cause=FindingCode.ERROR_RETRIES,
+            ),
         ),
         next_steps=(
             "look for Terminating Pods, then at their finalizers and nodes",

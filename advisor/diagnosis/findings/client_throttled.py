@@ -139,6 +139,7 @@ def _examine(case: Case) -> Finding | None:
                 "Is the API server slow instead?",
                 evidence("mean time of a request at the API server", signals.client.api_seconds_mean),
                 refuted=False if measured else None,
+                cause=FindingCode.API_SERVER_SLOW,
             ),
         ),
         next_steps=(f"{_name_remedy(case)}, then check that the limiter wait is gone",),

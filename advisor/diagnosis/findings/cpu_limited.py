@@ -62,7 +62,7 @@ def _examine(case: Case) -> Finding | None:
         else (evidence("CPU used", process.cpu_cores), evidence("CPU limit", process.cpu_limit_cores)),
         checks=(
             check(
-                "Is the process stopped in most periods?",
+                "Is the process only seldom stopped?",
                 evidence("CFS periods throttled", process.cpu_throttled_ratio),
             ),
         ),

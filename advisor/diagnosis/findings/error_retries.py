@@ -78,6 +78,7 @@ def _examine(case: Case) -> Finding | None:
                 "Are the errors conflicts or control flow?",
                 f"{case.conflicts_text}, {control_flow if from_log else 'control flow is not known without the log'}",
                 refuted=False if from_log else None,
+                cause=FindingCode.WRITE_CONFLICTS,
             ),
         ),
         next_steps=(

@@ -92,8 +92,9 @@ def _examine(case: Case) -> Finding | None:
         checks=(
             check(
                 "Can the API server's time explain it?",
-                evidence("API server's share at most", signals.budget.api_server),
+                evidence("API server's share", signals.budget.api_server),
                 refuted=False if measured else None,
+                cause=FindingCode.API_SERVER_SLOW,
             ),
         ),
         next_steps=_KUBERAY_STEPS if kuberay else _OTHER_STEPS,

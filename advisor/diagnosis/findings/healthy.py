@@ -9,6 +9,7 @@ from advisor.diagnosis.candidates import (
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Role, Rule, evidence, finding
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
+from advisor.model.formatting import format_signal
 from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
@@ -27,6 +28,7 @@ _PAGE = Page(
     thresholds=("wait_warning_seconds", "wait_target_seconds", "fewest_reconciles"),
 )
 _SELDOM_PER_SECOND = 0.05
+_NOTICEABLE_ERROR_RATIO = 0.01
 
 
 def _examine(case: Case) -> Finding | None:
@@ -47,6 +49,8 @@ def _examine(case: Case) -> Finding | None:
         summary = "No object waits, and no controller has had anything to do."
     elif not failing.error_ratio.known and case.failed_ratio is None:
         summary += " Whether reconciles fail is not known."
+    elif failing.error_ratio.at_least(_NOTICEABLE_ERROR_RATIO):
+        summary += f" {_explain_errors(case, failing)}"
     return finding(
         case,
         _PAGE,
@@ -60,6 +64,14 @@ def _examine(case: Case) -> Finding | None:
             evidence(f"time of one {busiest.controller} reconcile, mean", busiest.work_seconds_mean),
         ),
     )
+
+
+def _explain_errors(case: Case, controller: ControllerSignals) -> str:
+    """Say why the errors of a controller are no finding."""
+    errors, real = case.errors or 0.0, case.true_errors or 0.0
+    why = "mostly conflicts or requests to run again" if real < errors / 2.0 else "too few to hold it back"
+    share = format_signal(controller.error_ratio)
+    return f"The errors of {controller.controller} ({share} of its reconciles) are {why}."
 
 
 def _get_work(case: Case, controller: ControllerSignals) -> tuple[float, float]:

@@ -178,6 +178,7 @@ def _examine_one_key(case: Case) -> Finding | None:
                 "Do other objects wait for a reconcile worker?",
                 evidence("true backlog, peak", worst.backlog_peak),
                 refuted=causes.others_wait(case) if worst.backlog_peak.known else None,
+                cause=FindingCode.WORKERS_SATURATED,
             ),
         ),
         next_steps=_list_steps(key),
@@ -205,6 +206,7 @@ def _summary(case: Case, key: KeyLoad | None, name: str) -> str:
     if key is None:
         return "Objects wait although reconcile workers are idle, so they wait for their own running reconcile."
     rate = key.reconciles / case.signals.window.seconds
+    name = name if key.name else name[0].upper() + name[1:]
     if rate >= case.thresholds.hot_key_per_second:
         return f"{name} is reconciled {format_value(rate, 'per_second')}, far more often than any timer causes."
     return f"{name} takes most of the time by itself, and its reconciles cannot run in parallel."

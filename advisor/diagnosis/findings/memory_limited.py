@@ -73,6 +73,7 @@ def _examine(case: Case) -> Finding | None:
                 "Do the restarts have another reason?",
                 evidence("lease errors an hour", process.lease_errors_per_hour),
                 refuted=False if killed else None,
+                cause=FindingCode.NOT_LEADER,
             ),
         ),
         next_steps=("raise the memory limit as advised; see what the caches hold (objects, namespaces watched)",),

@@ -67,10 +67,11 @@ def _standby(case: Case) -> Finding:
 
 def _losing_the_lease(case: Case) -> Finding:
     process = case.signals.process
+    is_repeated = max(process.lease_errors_per_hour.or_else(0.0), case.signals.log.lease_losses.or_else(0.0)) > 1.0
     return finding(
         case,
         _PAGE,
-        title="The operator keeps losing its lease",
+        title="The operator keeps losing its lease" if is_repeated else "The operator has lost its lease",
         summary=(
             "The operator does not renew its lease in time and restarts: each time its counters begin again and every "
             "object enters the queue. Fix this before you tune anything."
@@ -87,6 +88,7 @@ def _losing_the_lease(case: Case) -> Finding:
                 "Does memory kill it instead?",
                 evidence("out-of-memory kills", process.oom_kills),
                 refuted=process.oom_kills.at_least(1.0),
+                cause=FindingCode.MEMORY_LIMITED,
             ),
         ),
         next_steps=(
@@ -114,7 +116,7 @@ def _suspect(case: Case) -> Candidate | None:
 RULE = Rule(
     _PAGE,
     _examine,
-    past_title="the operator kept losing its lease",
+    past_title="the operator lost its lease",
     excludes=(FindingCode.HEALTHY,),
     suspect=_suspect,
     causal_order=10,

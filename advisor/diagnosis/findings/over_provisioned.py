@@ -76,7 +76,7 @@ def _examine(case: Case) -> Finding | None:
         ),
         checks=(
             check(
-                "Did objects wait for a reconcile worker at any time?",
+                "Did objects wait noticeably for a reconcile worker?",
                 evidence("queue wait, mean over everything", busiest.queue_wait_seconds_mean),
             ),
         ),

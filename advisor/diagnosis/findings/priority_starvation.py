@@ -51,7 +51,7 @@ def _examine(case: Case) -> Finding | None:
                 evidence("objects waiting at priority 0, mean", high.mean),
                 evidence("reconcile workers busy", controller.utilisation),
             ),
-            checks=(check("Does nothing wait at 0?", evidence("at 0", high.mean)),),
+            checks=(check("Is the queue of real changes empty?", evidence("objects in it, mean", high.mean)),),
             next_steps=("give the changes enough reconcile workers; look for who causes them",),
             subject=controller.controller,
             lost_seconds=low.mean.or_else(0.0) * case.signals.window.seconds,

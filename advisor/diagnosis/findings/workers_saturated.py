@@ -11,7 +11,7 @@ from advisor.diagnosis.candidates import (
 )
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.findings.resync_load import is_periodic_backlog
-from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
+from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttling, evidence, finding
 from advisor.model.finding import Check, Evidence, Finding, FindingCode, Severity
 from advisor.model.signals import ClientSignals, ControllerSignals
 
@@ -54,32 +54,47 @@ def _checks(case: Case) -> tuple[Check, ...]:
             "Does the client limiter take the reconciles' time?",
             _limiter_answer(case),
             refuted=causes.limiter_bound(case),
+            cause=FindingCode.CLIENT_THROTTLED,
         ),
         check(
             "Does a CPU quota take most of the time?",
-            evidence("CPU periods throttled", signals.process.cpu_throttled_ratio)
-            if signals.process.cpu_throttled_ratio.known
-            else evidence("CPU used", signals.process.cpu_cores),
+            describe_throttling(case),
             refuted=causes.cpu_bound(case) and causes.cpu_share(case) >= _MOSTLY_CPU,
+            cause=FindingCode.CPU_LIMITED,
         ),
-        check("Is the API server slow?", _write_time(signals.client), refuted=_slow_api_refutes(case)),
+        check(
+            "Is the API server slow?",
+            _write_time(signals.client),
+            refuted=_slow_api_refutes(case),
+            cause=FindingCode.API_SERVER_SLOW,
+        ),
         check(
             "Does one object carry the backlog?",
-            "the log shows "
-            + (f"{case.hottest.busy_share:.0%} for the busiest object" if case.hottest else "no objects"),
+            _describe_busiest_object(case),
             refuted=causes.one_key_decides(case) or (None if case.hottest is None else False),
+            cause=FindingCode.HOT_KEY,
         ),
         check(
             "Is much of the work done again after failures or conflicts?",
             f"{case.failures}, {case.conflicts_text}",
             refuted=causes.retries_dominate(case),
+            cause=FindingCode.ERROR_RETRIES,
         ),
     )
+
+
+def _describe_busiest_object(case: Case) -> str:
+    if case.hottest is None:
+        return "the time of single objects is not known"
+    is_hot = case.hottest.busy_share >= case.thresholds.hot_key_share
+    return f"the busiest one takes {case.hottest.busy_share:.0%} of the time{', but others wait, too' * is_hot}"
 
 
 def _limiter_answer(case: Case) -> str | Evidence:
     """Return the limiter's share of the time, or why it is excluded."""
     share = case.signals.budget.client_limiter
+    if share.is_rough:
+        return evidence("limiter wait of a request, mean", case.signals.client.limiter_wait_seconds_mean)
     if share.known or causes.limiter_bound(case) is not False:
         return evidence("limiter share of busy time", share)
     return "it is off" if case.signals.settings.limiter_off else "fewer requests are made than QPS allows"

@@ -38,7 +38,9 @@ class Address:
         with suppress(ValueError):
             parts = HttpUrl.parse(url)
         if parts is None:
-            raise SettingsError("the URL of the store is none", hint=suggest_url(url) or _FORM)
+            raise SettingsError(
+                "the URL of the store is not a valid http:// or https:// URL", hint=suggest_url(url) or _FORM
+            )
         if parts.query or parts.fragment:
             raise SettingsError("the URL of the store has a query or a fragment", hint="give it up to the path")
         path = parts.path.rstrip("/").removesuffix(_API).rstrip("/")

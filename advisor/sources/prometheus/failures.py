@@ -100,7 +100,7 @@ def _direct(error: BaseException) -> Failure | None:
         return Failure(body.text, hint, again=body.again, too_much=body.too_much, kind=StoreAnswerError)
     if isinstance(error, ForeignRedirectError):
         return Failure(
-            f"redirects to {error}, which is not followed: what lets us in is for this host alone",
+            f"redirects to {error}, which is not followed: credentials are never sent to another host",
             "if that is the store, give its address",
             kind=StoreAnswerError,
         )
@@ -122,7 +122,7 @@ def _classify_timeout(error: BaseException, deadline: Deadline, connect_seconds:
     if _find_cause(error, socket.gaierror) is not None:
         return None
     if _find_cause(error, ConnectTimeoutError) is not None and _find_cause(error, TimeoutError) is not None:
-        return Failure(f"no connection within {connect_seconds:g} s", "is there a firewall between", again=True)
+        return Failure(f"no connection within {connect_seconds:g} s", "check whether a firewall blocks it", again=True)
     if _find_cause(error, TimeoutError) is None and _find_cause(error, ReadTimeoutError) is None:
         return None
     hint = "ask for a shorter time or fewer series"
@@ -136,14 +136,17 @@ def _classify_network_error(error: BaseException) -> Failure:
         return Failure("the name of the host is not known", "check the host of the URL", again=True)
     system = next((one for one in _chain(error) if isinstance(one, OSError) and one.strerror), None)
     if isinstance(system, ConnectionRefusedError):
-        return Failure("the connection is refused", "is the store running, and is that its port", again=True)
+        return Failure("the connection is refused", "check that the store runs, and its port", again=True)
     if system is not None:
         return Failure(f"the connection failed: {make_plain(str(system.strerror))}", again=True)
     if _find_cause(error, ConnectionError) is not None:
         return Failure("the connection was closed without an answer", again=True)
     if _find_cause(error, HTTPException) is not None or _find_cause(error, ProtocolError) is not None:
         return Failure(
-            "no HTTP answer that can be read", "is that the address of a store", again=True, kind=StoreAnswerError
+            "no HTTP answer that can be read",
+            "check the address of the store",
+            again=True,
+            kind=StoreAnswerError,
         )
     return Failure(f"the request failed: {type(error).__name__}")
 
@@ -247,7 +250,7 @@ def make_reading_error(error: Exception, received: ReceivedResponse) -> Failure:
     text = received.format_text(str(error))
     if "truncated" in text:
         return Failure("the answer is cut off: the JSON has no end", again=True, kind=StoreAnswerError)
-    hint = "is that the address of a Prometheus, or of one of its kind"
+    hint = "check that the address is that of Prometheus or a compatible store"
     return Failure(f"the answer is not that of the Prometheus API: {text}", hint, kind=StoreAnswerError)
 
 
@@ -258,7 +261,7 @@ def _classify_page(received: ReceivedResponse) -> Failure:
     named = f' titled "{text}"' if text else ""
     return Failure(
         f"an HTML page{named} came in place of data, as from a login",
-        "check the URL, and how to get in without a browser",
+        "check the URL, and give credentials that work without a browser",
         kind=StoreAnswerError,
     )
 
@@ -290,17 +293,19 @@ def _classify_access(received: ReceivedResponse, credentials: str) -> Failure:
     said = received.quote
     if not credentials:
         return Failure(
-            f"{said}: who asks has to be said, and was not{_excerpt(received)}",
-            "give a token, a user with a password, a client certificate, or the tenant that a Mimir wants",
+            f"{said}: the store needs credentials{_excerpt(received)}",
+            "give a token (--bearer-token-file), a user with a password, a client certificate, or for Mimir a tenant",
             kind=StoreAccessError,
         )
     if received.status == _FORBIDDEN:
         return Failure(
             f"{said}: {credentials} may not read here{_excerpt(received)}",
-            "its account lacks the right",
+            "give its account permission to query",
             kind=StoreAccessError,
         )
-    return Failure(f"{said}: {credentials} was refused{_excerpt(received)}", "has it expired", kind=StoreAccessError)
+    return Failure(
+        f"{said}: {credentials} was refused{_excerpt(received)}", "check whether it has expired", kind=StoreAccessError
+    )
 
 
 def _excerpt(received: ReceivedResponse) -> str:

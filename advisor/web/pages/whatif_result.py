@@ -20,6 +20,7 @@ from advisor.whatif.wording import (
     INTERVAL_NOTE,
     describe_calibration,
     describe_load,
+    describe_now,
     describe_settings,
     describe_unfinished,
     format_interval,
@@ -59,12 +60,9 @@ def summarise_result(answer: WhatIf) -> str:
     if then is None or now is None:
         return "There is no prediction."
     note = [
-        (
-            f"{describe_quantity(quantity)} "
-            f"{format_interval(after)}{'' if then.is_now else f', now {format_interval(before)}'}"
-        )
+        (f"{describe_quantity(quantity)} {format_interval(after)}, now {before}")
         for quantity in _QUANTITIES[:2]
-        if (after := then.estimate(quantity)) is not None and (before := now.estimate(quantity)) is not None
+        if (after := then.estimate(quantity)) is not None and (before := describe_now(answer, quantity))
     ]
     return f"With {describe_settings(then)}: {'; '.join(note) or 'no queue wait'}."
 

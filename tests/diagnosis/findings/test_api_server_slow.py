@@ -37,7 +37,7 @@ def test_slow_writes_filling_busy_time_are_critical() -> None:
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.MEDIUM)
     assert made.evidence[0].value == 0.2
     assert made.lost_seconds == pytest.approx(0.9 * (1.0 - 0.03 / 0.2) * 2200.0)
-    assert list(checks_of(made).items()) == [(Mentions("limiter"), None), (Mentions("CPU quota"), None)]
+    assert list(checks_of(made).items()) == [(Mentions("limiter"), None), (Mentions("CPU limit"), False)]
 
 
 def test_slow_writes_of_single_worker_are_info() -> None:

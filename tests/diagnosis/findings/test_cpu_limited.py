@@ -28,7 +28,7 @@ def test_process_at_its_quota_is_critical() -> None:
     made = must_find(CODE, case(saturated(), loaded_client(), quota()))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert [one.value for one in made.evidence[:3]] == [0.095, 0.1, 0.6]
-    assert list(checks_of(made).items()) == [(Mentions("periods"), False)]
+    assert list(checks_of(made).items()) == [(Mentions("seldom stopped"), False)]
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_idle_operator_at_quota_is_info(busy: float, severity: Severity) -> None
 def test_unknown_throttling_gives_medium_confidence() -> None:
     made = must_find(CODE, case(saturated(), quota(0.1, 0.1, None)))
     assert made.confidence is Confidence.MEDIUM
-    assert list(checks_of(made).items()) == [(Mentions("periods"), None)]
+    assert list(checks_of(made).items()) == [(Mentions("seldom stopped"), None)]
 
 
 def test_is_found_without_a_controller() -> None:

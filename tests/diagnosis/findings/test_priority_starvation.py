@@ -28,7 +28,7 @@ def test_starved_low_priority_is_critical() -> None:
     assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
     assert [one.value for one in made.evidence] == [90.0, 3.0, 1.0]
     assert made.lost_seconds == 9000.0
-    assert checks_of(made) == {"Does nothing wait at 0?": False}
+    assert checks_of(made) == {"Is the queue of real changes empty?": False}
 
 
 def test_it_is_a_warning_though_the_mean_wait_is_short() -> None:
