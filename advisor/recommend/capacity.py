@@ -20,6 +20,8 @@ from advisor.recommend.concurrency import offered_workers
 
 SETTINGS = ("concurrency", "qps", "cpu_cores")
 """The settings that limit throughput; burst and memory follow from them."""
+_MIN_BINDING_SHARE = 0.5
+"""Least share of reconcile time in a limiter that is proven to bind, where no figure gives it."""
 _MAX_LIMITER_SHARE = 0.99
 _MAX_STOPPED_SHARE = 0.75
 _ROUND_NUMBERS = {"concurrency": (2.0, (1.0, 1.5))} | dict.fromkeys(SETTINGS[1:], (10.0, (1.0, 1.5, 2.0, 3.0, 5.0)))
@@ -118,8 +120,8 @@ class Load:
         if limited is None and causes.limiter_bound(case):
             # Each of the workers that share a full bucket sends QPS / workers requests a second.
             write_seconds = case.signals.client.write_api_seconds_mean.or_else(case.thresholds.usual_write_seconds)
-            limited = 1.0 - write_seconds * self.current.qps / self.workers
-        free_share = 1.0 - min(_MAX_LIMITER_SHARE, max(0.0, limited or 0.0))
+            limited = max(_MIN_BINDING_SHARE, 1.0 - write_seconds * self.current.qps / self.workers)
+        free_share = 1.0 - min(_MAX_LIMITER_SHARE, limited or 0.0)
         return 1.0 / free_share / (1.0 - min(_MAX_STOPPED_SHARE, stopped))
 
     @cached_property
