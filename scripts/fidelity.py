@@ -7,7 +7,7 @@ are not in tests/data/forecasts. Other pages repeat its summary after ``<!-- fid
 
 import re
 import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 from functools import cache
@@ -27,7 +27,7 @@ from advisor.report.markdown_text import markdown_table
 from advisor.signals.client import LIMITER, REQUEST_DURATION
 from advisor.simulator.calibration import calibrate
 from advisor.simulator.forecast import QUANTITIES, forecast, make_forecast_task
-from advisor.simulator.operating_point import OperatingPoint
+from advisor.simulator.operating_point import MeasuredFigures, OperatingPoint
 from advisor.sources.recording import RecordingSource
 
 _ROOT: Final = Path(__file__).resolve().parent.parent
@@ -51,11 +51,11 @@ leaves out forecasts of the calibration recordings themselves.
 {summary}
 
 **Forecasts that depend on an assumed capacity miss the goal.** If a recording shows no queue at the API server, nothing
-in it says how much more the server can handle. The report then states the capacity that it assumes, which is up to
-four times that of these small servers. Rely on the interval, record again after the change, and calibrate on both.
+in it says how much more the server can handle. The report then states the capacity that it assumes, which is about
+that of these small servers. Rely on the interval, record again after the change, and calibrate on both.
 
 The held-out recordings have other loads and API server latencies. No constant was fitted to them, but
-`classic-200x3` informed the rule for the request time before KubeRay 1.7.
+`classic-200x3` informed the rule for the request time before KubeRay 1.7, and single runs of four the assumed capacity.
 
 ## Noise of equal runs
 
@@ -63,15 +63,18 @@ Differences between two runs with the same load and settings. "Worst above noise
 
 {noise}
 
-`make fidelity` writes this page. The recordings named `classic-*`, `sizing-*` and `workers-*` are in
+`make fidelity` writes this page. The recordings named `classic-*`, `defaults-*`, `sizing-*` and `workers-*` are in
 `tests/data/forecasts`. To renew one, run `make lab-run SCENARIO=NAME` on an idle machine, then
 `python -m scripts.cut_recording lab-recordings/NAME TARGET --without-log`.
 """
 _README_SUMMARY: Final = """\
 Against real operators on a two-core machine, forecasts were off by {known[2]} in the median and {known[3]} at worst,
 unless they had to assume the API server's capacity. Those [miss the goal](docs/forecast.md#accuracy): they were off by
-{assumed[2]} in the median and {assumed[3]} at worst."""
+{assumed[2]} in the median and {assumed[3]} at worst. From the chart's defaults, forecasts of what users wait for
+were off by {defaults[2]} in the median and {defaults[3]} at worst, and their intervals held {defaults[5]}.
+The model was fitted to those runs."""
 _ASSUMED: Final = "Depending on an assumed API server capacity"
+_FROM_DEFAULTS: Final = "What users wait for, from the chart's defaults"
 _OTHERS: Final = "All others"
 _SUMMARY: Final = re.compile(r"(?<=<!-- fidelity -->\n).*?(?=<!-- end of fidelity -->)", re.DOTALL)
 _SUMMARY_HEADS: Final = ("forecasts", "figures", "median error", "worst", "worst above noise", "within the interval")
@@ -96,6 +99,32 @@ _SHORT_BURST: Final = (
     "saturated, Pods start late and cause many short reconciles, which lower the mean queue wait."
 )
 _NO_QUEUE: Final = "shows no queue at the API server, so its capacity is assumed."
+DEFAULTS: Final = tuple(
+    f"defaults-{load}"
+    for load in (
+        "80x3",
+        "60x2",
+        "6x50",
+        "12x30-qps10",
+        "20x5-qps10",
+        "admission",
+        "congested",
+        "1.6",
+        "jobs",
+        "services",
+    )
+)
+"""Recordings at the chart's defaults; those of the same load with other settings have the name and ``-c...``."""
+_DEFAULTS_TABLE: Final = Table(
+    "From the chart's defaults",
+    "One reconcile worker and 0.1 cores. The forecast gets only the other settings, as in a report, and is of the time "
+    "until ready, or of the queue wait of RayJobs and RayServices. The CPU model and the assumed capacity of the API "
+    "server were fitted to these single runs, so other loads and servers will be off by more.",
+    DEFAULTS,
+    "",
+    why="One reconcile worker shows nothing of the API server's capacity, and that of this one varies with the load of "
+    "its machine.",
+)
 TABLES = (
     Table(
         "Held out: KubeRay 1.6, a higher QPS with one worker",
@@ -305,7 +334,7 @@ def make_page(folders: Sequence[Path]) -> str:
             known = [point(name + run, hides_requests=table.hides_requests) for name in table.calibrated_on]
             calibration = calibrate(known, Random)
             for name in list_targets(paths, table, run):
-                made = forecast(make_forecast_task(point(name), calibration, _DRAWS), Random)
+                made = forecast(make_forecast_task(point(name).as_measured(), calibration, _DRAWS), Random)
                 found = list(make_rows(point(name), made))
                 rows += found
                 if name.removesuffix(run) not in table.calibrated_on:
@@ -313,8 +342,11 @@ def make_page(folders: Sequence[Path]) -> str:
         sections.append(make_section(table, rows))
     repeated = {_REPEAT.sub("", name) for name in paths if _REPEAT.search(name)}
     noise = measure_noise([point(name) for name in paths if _REPEAT.sub("", name) == one] for one in repeated)
+    from_defaults = [row for name in DEFAULTS for row in forecast_from_defaults(name, paths, point)]
+    sections.insert(0, make_section(_DEFAULTS_TABLE, from_defaults))
     groups = {
-        "All": development + held_out + assumed,
+        _FROM_DEFAULTS: from_defaults,
+        "All with the load as it was measured": development + held_out + assumed,
         _ASSUMED: assumed,
         _OTHERS: development + held_out,
         "All others, held-out recordings only": held_out,
@@ -327,6 +359,22 @@ def make_page(folders: Sequence[Path]) -> str:
         ),
     )
     return "\n".join([head, *sections])
+
+
+def forecast_from_defaults(
+    name: str, recordings: Iterable[str], point: Callable[[str], OperatingPoint]
+) -> Iterator[BacktestRow]:
+    """Yield what users wait for with each other setting of a load, as a report on its first recording predicts it."""
+    first = point(name)
+    task = make_forecast_task(first, calibrate([first], Random), _DRAWS)
+    for target in (point(other) for other in recordings if other.startswith(f"{name}-c")):
+        polling = target.measured.polling
+        controller = task.controller if polling is None else polling.controller
+        made = forecast(replace(task, settings=target.settings, controller=controller), Random)
+        goal = MeasuredFigures(ready_seconds_mean=target.measured.ready_seconds_mean)
+        if polling is not None:
+            goal = MeasuredFigures(queue_wait_seconds_mean=polling.queue_wait_seconds_mean)
+        yield from make_rows(replace(target, measured=goal), made)
 
 
 def list_targets(recordings: Iterable[str], table: Table, run: str) -> Iterator[str]:
@@ -374,7 +422,7 @@ def update_summaries() -> Iterator[tuple[str, str]]:
     """Yield path and text of each page that repeats the summary, which is the first table."""
     table = next(part for part in PAGE.read_text(encoding="utf-8").split("\n\n") if part.startswith("|"))
     rows = {cells[0]: cells for line in table.splitlines() for cells in [line.strip("| ").split(" | ")]}
-    sentences = _README_SUMMARY.format(known=rows[_OTHERS], assumed=rows[_ASSUMED])
+    sentences = _README_SUMMARY.format(known=rows[_OTHERS], assumed=rows[_ASSUMED], defaults=rows[_FROM_DEFAULTS])
     for name, summary in (("README.md", sentences), ("docs/forecast.md", table)):
         text, replaced = _SUMMARY.subn(f"\n{summary}\n\n", (_ROOT / name).read_text(encoding="utf-8"))
         assert replaced == 1, f"{name} has no place for the summary of forecasts"

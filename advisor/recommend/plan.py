@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from advisor.simulator.calibration import RandomSource
     from advisor.simulator.operating_point import OperatingPoint
 
+_MIN_FULL_WRITES_PER_SECOND = 20.0
 _SMALL_GAIN = "more reconcile workers would hardly shorten the wait"
 
 
@@ -231,7 +232,9 @@ def _is_at_server_capacity(basis: Diagnosis, point: "OperatingPoint | None", pol
     is_healthy = not causes.requests_refused(basis.case, policy.refused_ratio) and not causes.calls_never_end(
         basis.case
     )
-    return is_shown and is_limit and is_healthy and not causes.limiter_bound(basis.case)
+    # A server that so few writes slow down has a problem of its own.
+    is_loaded = basis.case.signals.client.write_requests_per_second.at_least(_MIN_FULL_WRITES_PER_SECOND)
+    return is_shown and is_limit and is_healthy and is_loaded and not causes.limiter_bound(basis.case)
 
 
 def _predict(

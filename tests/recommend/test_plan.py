@@ -208,8 +208,9 @@ def test_short_wait_at_a_fully_used_server_is_information():
     assert {finding.severity for finding in findings} == {Severity.INFO}
 
 
-def test_refused_requests_stay_a_warning():
-    advice, _, findings = plan(slow_server(0.25, wait_seconds=2.0, too_many_requests_ratio=0.2))
+@pytest.mark.parametrize("figures", [{"too_many_requests_ratio": 0.2}, {"write_requests_per_second": 5.0}])
+def test_server_that_refuses_requests_or_is_slowed_by_few_stays_a_warning(figures):
+    advice, _, findings = plan(slow_server(0.25, wait_seconds=2.0, **figures))
     assert (advice.is_settled, findings[0].severity) == (False, Severity.WARNING)
 
 
