@@ -122,8 +122,8 @@ def _recognise(files: Files, name: str, request: PatchRequest) -> _FindSlot:
         raise NothingToAnalyseError(
             "has no settings of a KubeRay operator",
             where=name,
-            hint="name the values of its chart, its kustomization, Deployment, HelmRelease, Application, helmfile or "
-            "Terraform file",
+            hint="name the file with its chart's values, kustomization, Deployment, HelmRelease, Application, "
+            "helmfile release or helm_release",
         )
     if len(found) > 1:
         raise SettingsError(f"has {len(found)} operators", where=name, hint="give each a file of its own")

@@ -32,7 +32,7 @@ def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request:
     operator, target_name = _build_operator(file, files, request.placement)
     patches = file.list_documents()[0].at("patches")
     if not (operator.deployment or operator.release or operator.has_remote_base):
-        hint = f"name {operator.release_file or 'the file'}, which installs it"
+        hint = f"name {operator.release_file or 'the file that installs it'}"
         raise NothingToAnalyseError("the kustomization has no KubeRay operator", where=file.name, hint=hint)
     chart = None if operator.release is None else identify_chart(operator.release, request)
     note = check_operator(operator.pin or (None if chart is None else chart.operator), setting, request)
