@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import NamedTuple
 
 from advisor.knowledge.defaults import EXPECTATION_CREATE_TIMEOUT_SECONDS
-from advisor.knowledge.logs import is_control_flow_error
+from advisor.knowledge.logs import SAME_LEASE_LOSS_SECONDS, is_control_flow_error
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import ExternalSignals, KeyLoad, LogSignals, NamespaceLoad
 from advisor.model.source_data import LogRecord, Subject
@@ -23,8 +23,6 @@ from advisor.signals.start_phases import ClusterTimes, is_quota_refusal
 
 _WATCH_SKEW_SECONDS = 0.5
 """The operator may see a change earlier than whoever recorded it."""
-_SAME_LOSS_SECONDS = 10.0
-"""One loss of the lease is logged twice. The next one takes at least the default renew deadline."""
 _REFUSED_DETAIL = re.compile(r'"[^"]*"|\S*-[a-z0-9]{5}\b')
 
 
@@ -129,7 +127,7 @@ class LogDigest:
         if subject is Subject.THROTTLED:
             self.throttles.append((time, record.delay_seconds or 0.0, record.detail))
         elif subject is Subject.LEADER_LOST:
-            is_new = not self.leader_losses or abs(time - self.leader_losses[-1]) >= _SAME_LOSS_SECONDS
+            is_new = not self.leader_losses or abs(time - self.leader_losses[-1]) >= SAME_LEASE_LOSS_SECONDS
             self.leader_losses += [time] if is_new else []
 
     def _row(self, record: LogRecord) -> int:

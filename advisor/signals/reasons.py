@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final
 
-from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS
+from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SECONDS
 from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
 from advisor.knowledge.reason_patterns import match_statement
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Reason, ReasonKind, Statement, StatementSource
@@ -22,6 +22,8 @@ _RETRY_SECONDS: Final = 1060.0
 """A failed reconcile is retried after at most 1000 s."""
 _REPEAT_SECONDS: Final = 120.0
 """A list, a watch or a request for the lease that keeps failing is logged again within that time."""
+_RESTART_SECONDS: Final = 300.0
+"""The kubelet's longest back-off: for that long an operator that exits again and again may log nothing."""
 _RECONCILE_SECONDS: Final = 30.0
 """A reconcile that has been silent for that long has ended."""
 _SKEW_SECONDS: Final = 2.0
@@ -158,7 +160,8 @@ class ReasonTracker:
         if hold is None or hold.match.kind not in OPERATOR_FAILURES:
             return
         before = self._logged.get(hold.match.kind)
-        if before is not None and record.time <= before.expires:
+        pause_seconds = _RESTART_SECONDS if hold.match.kind is ReasonKind.LEASE_LOST else 0.0
+        if before is not None and record.time <= before.expires + pause_seconds:
             hold = _make_log_hold(_OPERATOR, record, before) or hold
         self._logged[hold.match.kind] = replace(hold, expires=record.time + _REPEAT_SECONDS)
 
@@ -267,7 +270,10 @@ def _make_log_hold(subject: ObjectId, record: LogRecord, before: Hold | None) ->
     if match is None:
         return None
     first, count = (before.first, before.statement.count) if before and before.match.kind is match.kind else (None, 0)
-    statement = Statement(source=StatementSource.LOG, message=message, at=record.time, count=count + 1)
+    is_near = before is not None and abs(record.time - (before.statement.at or 0.0)) < SAME_LEASE_LOSS_SECONDS
+    if not (count and is_near and match.kind is ReasonKind.LEASE_LOST):
+        count += 1
+    statement = Statement(source=StatementSource.LOG, message=message, at=record.time, count=count)
     return Hold(subject, statement, match, min(first or record.time, record.time))
 
 

@@ -64,7 +64,7 @@ def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
         assert "first" not in get(port, "/data")[1]
         config.write_text("[nothing]\n")
         process.send_signal(signal.SIGHUP)
-        until(lambda: "settings before" in log.read_text())
+        until(lambda: "cannot reload" in log.read_text())
         assert "second" in get(port, "/data")[1]
 
 

@@ -24,6 +24,7 @@ from tests.analysis.report_examples import example
 from tests.mcp.clients import SATURATED, connect, make_operators
 from tests.signals.builders import cluster
 from tests.signals.test_cluster_waits import diagnose_changes, pod
+from tests.verdicts import SHORT_SETTINGS
 
 
 @pytest.fixture(scope="module")
@@ -41,9 +42,11 @@ def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
             text = agent.call("diagnose")
         assert re.search(r"^Finding: (\S+)", text, re.MULTILINE)[1] in (verdict, *keys[folder]["also_accept"])
         advice = dict(re.findall(r"^- (concurrency|qps|burst): ([a-z-]+),", text, re.MULTILINE))
+        short = advice.get(SHORT_SETTINGS.get(verdict))
         too_short_to_lower = {"concurrency": "keep"} if verdict == "over-provisioned" else {}
         for setting, direction in (keys[folder]["advice"] | too_short_to_lower).items():
-            assert direction in ("any", advice.get(setting, "no-number")), folder.name
+            is_joint_step = (direction, advice.get(setting)) == ("keep", "raise") and short == "raise"
+            assert is_joint_step or direction in ("any", advice.get(setting, "no-number")), folder.name
 
 
 def test_partial_evidence_gives_candidates_and_what_to_ask(tmp_path):

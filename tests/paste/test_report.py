@@ -45,6 +45,15 @@ def test_lost_lease_is_one_finding(analyse):
     assert [finding["code"] for finding in report["findings"]] == ["operator-fails"]
 
 
+def test_lost_lease_counts_once_for_its_two_lines(analyse):
+    lines = (
+        "I0928 18:{0}:03.622848       1 leaderelection.go:283] failed to renew lease ray/leader: timed out\n"
+        '2022-09-28T18:{0}:03.622Z\tERROR\tsetup\tproblem running manager\t{{"error": "leader election lost"}}\n'
+    )
+    (reason,) = analyse(lines.format(56) + lines.format(58))["reasons"]
+    assert (reason["kind"], reason["count"]) == ("lease-lost", 2)
+
+
 def test_killed_operator_gets_more_than_its_pasted_limit(analyse):
     memory = analyse(EXAMPLES["operator out of memory"].text)["advice"]["memory_bytes"]
     assert memory["current"] == 1 << 30 < memory["value"]

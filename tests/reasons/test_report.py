@@ -183,5 +183,5 @@ def test_operator_killed_below_the_charts_default_is_advised_that_default():
 def test_share_that_may_be_anything_is_not_shown():
     report = analyse(RecordingSource(NODE / "proxy-unreachable"), Options())
     unknown = Figure(value=0.5, unit="ratio", quality="estimated", origin="bounds", low=0.0, high=1.0)
-    figures = {"budget.cpu": unknown, "budget.api_server": msgspec.structs.replace(unknown, low=0.4)}
+    figures = {"budget.cpu": unknown, "budget.api_server": msgspec.structs.replace(unknown, low=0.5)}
     assert [share.part for share in budget_shares(msgspec.structs.replace(report, figures=figures))] == ["api_server"]
