@@ -7,6 +7,7 @@ from advisor.diagnosis.engine import is_cause
 from advisor.model.finding import Severity
 from advisor.model.fleet import FleetPeriod
 from advisor.model.report import Report
+from advisor.model.signals import EpisodeKind
 
 _WAIT: Final = "queue_wait_seconds_mean"
 _RECENT_SECONDS: Final = 300.0
@@ -46,7 +47,8 @@ def list_periods(report: Report) -> tuple[FleetPeriod, ...]:
         FleetPeriod(code=first.code, severity=first.severity, since=window.start, until=window.end)
         for part in report.episodes[:-1]
         for first, window in [(part.findings[0], part.episode.window)]
-        if is_cause(first)
+        # What a quiet episode finds can have begun at any time in it.
+        if is_cause(first) and part.episode.kind is not EpisodeKind.QUIET
     ][-_MAX_PAST_PERIODS:]
     first = report.findings[0]
     if report.state.is_ongoing and is_cause(first):

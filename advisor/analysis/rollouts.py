@@ -27,8 +27,8 @@ class SettingsHistory(NamedTuple):
 NO_HISTORY: Final = SettingsHistory({})
 
 
-def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory) -> LoadedInput:
-    """Return the input without the time before its last rollout, if it has one."""
+def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scrapes: int) -> LoadedInput:
+    """Return the input without the time before its last rollout, once that is `min_scrapes` ago."""
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     now = get_known_values(observed.settings(whole))
@@ -41,9 +41,6 @@ def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory) -> Load
         rollouts += sorted(near, key=distances.__getitem__)[:1]
     if not rollouts:
         return loaded
-    recent = observed.since_rollout(max(rollouts))
-    window = recent.whole()
-    if window is None:
-        return loaded
-    info = msgspec.structs.replace(loaded.info, window=window)
+    recent = observed.since_rollout(max(rollouts), min_scrapes)
+    info = msgspec.structs.replace(loaded.info, window=recent.whole() or whole)
     return replace(loaded, observed=recent, info=info, timeline=recent.timeline(), starts=recent.slowest_starts())

@@ -38,10 +38,10 @@ MAIN, QUIET = "kuberay", "kuberay-staging"
 _TIMEOUT_SECONDS = 60.0
 _PAST_OPTIONS = Options(policy=Policy(most_simulated_pods=0))
 """Simulated advice would take most of the time in which the past is played."""
-_PERIODS_BEFORE = 4.0
+_PERIODS_BEFORE = 3.0
 """Analyses of the closing chapter that are already in the past, so that its fault is found when the demo starts."""
 
-_QUIET_SECONDS = 240.0
+_QUIET_SECONDS = 300.0
 """Length of the second operator's past, in which its burst has ended."""
 
 
@@ -161,10 +161,10 @@ class LiveDemo:
         now = time.time()
         start = now - story.get_begin(story.get_number(CLOSING_CHAPTER)) - _PERIODS_BEFORE * intervals.analysis_seconds
         self._main = make_main_operator(story, start, self._advisor.store, intervals)
-        # The short past first, so that the second operator is not kept waiting.
+        # The short past last, since the other operator is not scraped while it is played.
         self._starts = {
-            DemoOperator(QUIET, make_quiet_operator(now - _QUIET_SECONDS)): now - _QUIET_SECONDS,
             self._main: start,
+            DemoOperator(QUIET, make_quiet_operator(now - _QUIET_SECONDS)): now - _QUIET_SECONDS,
         }
         self._operators = tuple(self._starts)
         self._scraped = now

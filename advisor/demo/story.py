@@ -125,15 +125,15 @@ CHAPTERS: Final = (
     Chapter(
         name="stuck clusters",
         title=f"The namespace {FULL_NAMESPACE} has used up its quota: its new RayClusters get no Pods.",
-        seconds=120.0,
+        seconds=180.0,
         expected=FindingCode.ERROR_RETRIES,
         clusters_per_second=0.4,
         is_over_quota=True,
     ),
 )
 PAST_BURST: Final = (
-    replace(CHAPTERS[0], settings=None),
-    replace(CHAPTERS[1], seconds=26.0, pause_seconds=0.0, clusters_per_second=3.0),
+    replace(CHAPTERS[0], settings=None, seconds=90.0),
+    replace(CHAPTERS[1], seconds=26.0, pause_seconds=0.0, clusters_per_second=5.0),
     replace(CHAPTERS[0], settings=None, seconds=7200.0),
 )
 """The story of the second operator: a short burst, and then little to do."""

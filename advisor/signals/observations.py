@@ -104,12 +104,13 @@ class Observations:
             for episode in episodes
         )
 
-    def since_rollout(self, start: float) -> "Observations":
-        """Return the observations since a process start that is known to have changed the settings."""
-        recent = copy(self)
-        recent.scrapes = self.scrapes[bisect_left(self.scrapes, start) :]
-        recent.starts = [time for time in self.starts if time >= start]
-        recent.rollouts = [start]
+    def since_rollout(self, start: float, min_scrapes: int) -> "Observations":
+        """Return the observations since a process start that changed the settings; all, until there are enough."""
+        recent, scrapes = copy(self), self.scrapes[bisect_left(self.scrapes, start) :]
+        recent.rollouts = sorted({*self.rollouts, start})
+        if len(scrapes) >= min_scrapes:
+            recent.scrapes, recent.rollouts = scrapes, [start]
+            recent.starts = [time for time in self.starts if time >= start]
         return recent
 
     def _find_rollouts(self) -> list[float]:

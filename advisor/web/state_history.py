@@ -25,12 +25,13 @@ def make_segments(reports: Sequence[RecentVerdict], now: float, stale_seconds: f
     in between, so a burst between two analyses is shown at its own time.
     """
     segments: list[Segment] = []
-    previous = -math.inf
+    previous = ended = -math.inf
     for report in reports:
         time = min(now, report.time, report.data_until or math.inf)
         for period in report.periods:
             start, end = max(previous, period.since), min(time, period.until or math.inf)
-            if start < end:
+            # A load that goes on without waits moves the end of a problem that was already over.
+            if start < end and (period.until is None or period.since >= ended):
                 _append(
                     segments, Segment(start, end, Health.from_severity(period.severity), period.code, report.report_id)
                 )
@@ -39,6 +40,7 @@ def make_segments(reports: Sequence[RecentVerdict], now: float, stale_seconds: f
         about = (report.finding, report.report_id) if health in (Health.CRITICAL, Health.WARNING) else ("", 0)
         _append(segments, Segment(time, min(now, time + stale_seconds), health, *about))
         previous = time
+        ended = max((period.until or time for period in report.periods if health is Health.OK), default=-math.inf)
     if segments and segments[-1].end < now:
         _append(segments, Segment(segments[-1].end, now, Health.UNKNOWN))
     return segments

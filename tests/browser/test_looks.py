@@ -166,6 +166,13 @@ def test_page_passes_axe_and_shows_focus(tabs: Tabs, name: str) -> None:
         assert found == [], json.dumps(found, indent=1)
 
 
+def test_next_step_is_on_the_first_screen_of_a_phone(tabs):
+    page, _ = tabs.at(PAGES["operator"], scripts=True)
+    page.set_viewport_size({"width": 375, "height": 667})
+    step = page.locator("header").get_by_text("--reconcile-concurrency").bounding_box()
+    assert step["y"] + step["height"] <= 667
+
+
 def test_a_long_name_wraps_between_its_parts(browser: Browser) -> None:
     name = "productioneuropewest/machinelearningplatform/kuberayoperator"
     world = World()

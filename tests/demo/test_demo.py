@@ -50,6 +50,8 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         kept = json.loads(get(port, "/api/v1/operators/kuberay/reports?limit=100")[1])["reports"]
         found = {one["verdict"]["finding"] for one in kept}
         assert {"healthy", "workers-saturated", "client-throttled", "hot-key", "api-server-slow"} <= found
+        assert "error-retries" in found
+        assert 'state{operator="kuberay-staging",state="critical"} 0.0' in metrics
         changes = json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]
         advised = [one for one in changes if one["predicted"]["predictions"]]
         assert [[move["setting"] for move in one["settings"]] for one in advised] == [["qps", "burst"], ["concurrency"]]

@@ -34,6 +34,11 @@ def test_problem_lasts_from_its_begin_to_its_end_across_reports():
     assert states(*reports) == [(250.0, 350.0, CRITICAL), (350.0, 1000.0, OK)]
 
 
+def test_problem_that_was_over_is_not_drawn_again_with_a_later_end():
+    reports = report(300.0, Severity.INFO, (200.0, 290.0)), report(600.0, Severity.INFO, (200.0, 590.0))
+    assert states(*reports) == [(200.0, 290.0, CRITICAL), (290.0, 1000.0, OK)]
+
+
 def test_time_without_reports_is_unknown():
     assert states(report(0.0), report(2000.0), now=3000.0) == [
         (0.0, 900.0, OK),

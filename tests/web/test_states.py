@@ -87,6 +87,7 @@ def test_burst_is_notified_when_it_begins_and_ends(past_burst):
 def test_timeline_has_the_burst_between_times_that_were_ok(past_burst):
     seen = page(past_burst[0], "/operators/prod/eu")
     bars = [found["class"] for tag, found in seen.elements if tag == "rect" and found.get("width") == "100%"]
+    assert [found.get("class") for tag, found in seen.elements if tag == "header"] == [None]
     assert (bars.count("critical"), bars.count("ok")) == (1, 2)
 
 
@@ -99,8 +100,9 @@ def test_burst_between_two_analyses_is_notified_once_as_past():
 def test_rollout_is_no_warning_and_ends_the_advice_of_earlier_loads(settings):
     world, _ = watch(CALM, BURST, CALM, replace(CALM, settings=settings), CALM, analysis_seconds=10.0)
     (changed_at,) = {change.time for change in world.store.changes("prod/eu")}
-    assert changed_at <= NOW - 105.0
-    later = [row.verdict for row in world.store.reports("prod/eu", since=changed_at + 15.0)]
+    assert changed_at <= NOW - 95.0
+    assert {row.verdict.severity_now for row in world.store.reports("prod/eu", since=NOW - 125.0)} == {Severity.INFO}
+    later = [row.verdict for row in world.store.reports("prod/eu", since=NOW - 95.0)]
     assert {verdict.severity for verdict in later} == {Severity.INFO}
     assert not any(knob.moves for verdict in later for _, knob in verdict.knobs())
     marks = [found for _, found in page(world, "/operators/prod/eu").elements if found.get("class") == "timeline-mark"]

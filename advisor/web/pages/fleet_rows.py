@@ -115,8 +115,8 @@ class FleetRows:
         step: Child = ", ".join(format_setting_changes(verdict)) or "nothing"
         if outdated is not None:
             segments = mark_unknown(segments, now - age_seconds)
-            before = Health.from_severity(verdict.severity_now).label
-            finding = join([element("span", outdated.reason, class_="stale"), _note(f"was {before}: ", code)])
+            before = ("was OK",) if verdict.severity_now is Severity.INFO else (f"was {verdict.severity_now}: ", code)
+            finding = join([element("span", outdated.reason, class_="stale"), _note(*before)])
             step = _link_source(status.operator)
         elif verdict.severity is not Severity.INFO and (summary := self._get_summary(row)) is not None:
             finding = join([summary.headline, _note(f"was {verdict.severity}: " if verdict.is_over else None, code)])

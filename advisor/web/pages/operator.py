@@ -5,6 +5,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from flask import Blueprint, url_for
+from msgspec.structs import replace
 from werkzeug.exceptions import NotFound
 
 from advisor.model.formatting import format_age
@@ -17,11 +18,17 @@ from advisor.report.report_wording import format_utc
 from advisor.store.errors import StoreReadError
 from advisor.store.records import OperatorStatus, ReportRow
 from advisor.web.change_log import list_changes
-from advisor.web.freshness import Health, Outdated, explain_outdated, get_data_age_seconds
+from advisor.web.freshness import Health, Outdated, explain_outdated, get_data_age_seconds, get_health
 from advisor.web.json_values import make_report_values, make_status_values
 from advisor.web.page_layout import View, make_time_element, render_view
 from advisor.web.pages.compare import earlier_links
-from advisor.web.pages.components import describe_failure, format_seconds, format_setting_changes, link_report
+from advisor.web.pages.components import (
+    describe_failure,
+    format_seconds,
+    format_setting_changes,
+    link_report,
+    make_health_badge,
+)
 from advisor.web.pages.state_timeline import draw_timeline
 from advisor.web.request_args import abort_unknown_report, get_status_or_404
 from advisor.web.service_state import Service
@@ -32,9 +39,10 @@ _CACHED_REPORTS: Final = 256
 
 
 class RenderedReport(NamedTuple):
-    """A report's header and sections as HTML."""
+    """A report's header and sections as HTML; the second header is for an operator whose state is unknown."""
 
     header: Markup
+    outdated_header: Markup
     sections: tuple[Section, ...]
 
 
@@ -47,7 +55,11 @@ def make_report_cache(service: Service) -> "Draw":
         if report is None:
             abort_unknown_report(row.id)
         document = make_report_document(report)
-        return RenderedReport(render_header(document), tuple(render_sections(document)))
+        # Only what holds now has a colour.
+        headline = replace(document.headline, tone="") if row.verdict.is_over else document.headline
+        outdated = replace(headline, tone="", badge=f"last known: {headline.badge}")
+        header, outdated_header = (render_header(replace(document, headline=head)) for head in (headline, outdated))
+        return RenderedReport(header, outdated_header, tuple(render_sections(document)))
 
     return draw
 
@@ -88,11 +100,12 @@ def _operator(service: Service, draw: Draw, name: str) -> View:
         age = format_age(get_data_age_seconds(status, service.clock()) or 0.0)
         text = f"The operator's current state is unknown. The data of this report are {age} old: {outdated}."
         notes.insert(0, element("p", text, class_="notice", role="alert"))
-    ago = f", {format_age(service.clock() - row.time)} ago"
-    title = element(
-        "p", element("strong", wrap_name(name)), " as of ", make_time_element(row.time), ago, class_="source"
-    )
-    header = blocks([element("div", title, *notes, role="region", aria_label="Age of this report"), rendered.header])
+    health = get_health(status, is_outdated=outdated is not None)
+    badge = make_health_badge(health) if outdated is not None or row.verdict.is_over else None
+    ago = f" analysed {format_age(service.clock() - row.time)} ago"
+    title = element("p", element("strong", wrap_name(name)), " ", badge, ago, class_="source")
+    state = element("div", title, *notes, role="region", aria_label="State of the operator")
+    header = blocks([state, rendered.header if outdated is None else rendered.outdated_header])
     sections = [*rendered.sections[:1], *history, *rendered.sections[1:], *earlier]
 
     def data() -> Mapping[str, object]:

@@ -10,6 +10,7 @@ from advisor.model.formatting import format_age
 from advisor.model.signal import Window
 from advisor.report.markup import Child, Markup, blocks, element
 from advisor.report.report_wording import format_utc
+from advisor.report.summary.headline import capitalise
 from advisor.web.change_log import Change
 from advisor.web.freshness import Health
 from advisor.web.page_layout import make_time_element
@@ -22,6 +23,7 @@ _MIN_WIDTH_PERCENT: Final = 0.6
 _MIN_SMALL_WIDTH_PERCENT: Final = 2.5
 """A problem of seconds stays visible among hours."""
 _TITLES: Final = {rule.code.value: rule.title for rule in RULES}
+_PAST_TITLES: Final = {rule.code.value: capitalise(rule.past_title or rule.title) for rule in RULES}
 _MAX_EVENTS: Final = 3
 _MAX_FOLDED_EVENTS: Final = 100
 
@@ -101,12 +103,14 @@ def _list_states(segments: Sequence[Segment], window: Window) -> Iterator[_Event
     for segment in segments:
         if segment.health is Health.OK:
             continue
+        is_ongoing = segment.end >= window.end
+        titles = _TITLES if is_ongoing else _PAST_TITLES
         what: Child = "No data"
         if segment.finding:
             address = url_for("pages.report", number=segment.report_id)
-            what = element("a", _TITLES.get(segment.finding, segment.finding), href=address)
+            what = element("a", titles.get(segment.finding, segment.finding), href=address)
         length = format_age(segment.end - segment.start)
-        when = f", {length} so far" if segment.end >= window.end else f", for {length}"
+        when = f", {length} so far" if is_ongoing else f", for {length}"
         yield segment.start, (make_health_badge(segment.health), " ", what, when)
 
 

@@ -77,7 +77,7 @@ def analyse_task(task: AnalysisTask) -> AnalysisResult:
 
 
 def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = True) -> AnalysisResult:
-    spec, loaded = task.spec, start_at_last_rollout(loaded, task.settings)
+    spec, loaded = task.spec, start_at_last_rollout(loaded, task.settings, task.options.thresholds.fewest_scrapes)
     # The configured name is unique; the name in the source often is not.
     report = make_report(replace(loaded, operator=spec.name), task.options)
     if not with_snapshot:
