@@ -2,7 +2,7 @@
 
 import threading
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count
 from typing import Final, Protocol
 
@@ -280,7 +280,9 @@ class _StoryWorkload:
     def _settings(self, chapter: Chapter) -> OperatorSettings | None:
         """Return the settings for a restart, None if nothing would change."""
         now = self._simulation.settings
-        wanted = (self._advised() if chapter.follows_advice else None) or chapter.settings
+        wanted, advice = chapter.settings, self._advised() if chapter.advised else None
+        if wanted is not None and advice is not None:
+            wanted = replace(wanted, **{name: getattr(advice, name) for name in chapter.advised})
         if wanted is None or (wanted.concurrency, wanted.qps, wanted.burst) == (now.concurrency, now.qps, now.burst):
             return None
         return wanted

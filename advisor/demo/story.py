@@ -30,8 +30,8 @@ PERIODS: Final = 2
 class Chapter:
     """A part of the story with one fault or none.
 
-    Load and fault begin after `pause_seconds`. With `settings` the operator restarts at the beginning; if it
-    `follows_advice`, with those of the last report where that advises any. `slow_factor` lengthens requests to the API
+    Load and fault begin after `pause_seconds`. With `settings` the operator restarts at the beginning; those
+    named in `advised` are taken from the last report. `slow_factor` lengthens requests to the API
     server. `writes_per_second` are those of a client that changes an annotation of one RayCluster. With
     `is_over_quota` the new clusters get no Pods, and are deleted at the end of the chapter.
     """
@@ -43,7 +43,7 @@ class Chapter:
     seconds: float = 60.0
     pause_seconds: float = _PAUSE_SECONDS
     settings: OperatorSettings | None = None
-    follows_advice: bool = False
+    advised: tuple[str, ...] = ()
     slow_factor: float = 1.0
     writes_per_second: float = 0.0
     is_over_quota: bool = False
@@ -73,11 +73,11 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="more workers",
-        title="The operator gets the settings of the last report; the next class is two thirds as large.",
+        title="The operator gets the advised reconcile workers; the next class is two thirds as large.",
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
-        follows_advice=True,
+        advised=("concurrency",),
         seconds=_MEASURED_SECONDS,
     ),
     Chapter(
@@ -90,11 +90,11 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="limiter opened",
-        title="The operator gets the settings of the last report.",
+        title="The operator gets the QPS and burst that the last report advises.",
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
-        follows_advice=True,
+        advised=("qps", "burst"),
         seconds=_MEASURED_SECONDS,
     ),
     Chapter(

@@ -136,7 +136,7 @@ def _format_step(step: str, mark: Marker) -> str:
 
 
 def _name_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:
-    severity = finding.severity if finding.until is None else f"over, was {finding.severity}"
+    severity = finding.severity if finding.until is None else f"was {finding.severity}"
     return f"{finding.code} ({severity}, {report_wording.describe_finding(finding, findings)})"
 
 

@@ -119,7 +119,8 @@ def test_stuck_clusters_lead_with_their_reason_while_earlier_faults_are_over(pla
     store = played[1]
     report = decode_report(store.document(store.latest(MAIN).id))
     assert (report.reasons[0].kind, report.state.is_ongoing) == ("quota-exceeded", True)
-    assert [finding.until is None for finding in report.findings] == [True, False]
+    assert [finding.code for finding in report.findings if finding.until is None] == [FindingCode.ERROR_RETRIES]
+    assert FindingCode.API_SERVER_SLOW in {episode.findings[0].code for episode in report.episodes}
     assert report.source.window.seconds > 300.0
 
 

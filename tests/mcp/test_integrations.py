@@ -80,7 +80,7 @@ def run_tool(name, given, folder, code=0):
 
 
 CALLS = {
-    "diagnose": ({"operator": None}, "Set concurrency 1 -> 8"),
+    "diagnose": ({"operator": None}, "--reconcile-concurrency from 1 to "),
     "why": ({"name": "rayjob/train"}, "lists no such object"),
     "list_operators": ({}, "critical workers-saturated"),
     "what_if": ({"concurrency": 4, "qps": "off", "cpu": None}, "-> 4 workers, no limiter"),

@@ -53,7 +53,7 @@ def agent(agents, request):
 
 def test_every_tool_is_read_only_and_answers(agent):
     calls = {
-        "diagnose": ({}, "Set concurrency 1 -> 8"),
+        "diagnose": ({}, "--reconcile-concurrency from 1 to "),
         "why": ({"name": "rayjob/train"}, "lists no such object"),
         "list_operators": ({}, "critical workers-saturated"),
         "what_if": ({"concurrency": 4, "qps": "off"}, "-> 4 workers, no limiter"),
