@@ -23,14 +23,16 @@ def get_ongoing_severity(report: Report) -> Severity:
 
 
 def get_recent_wait_seconds(report: Report) -> float | None:
-    """Return the worst controller's mean queue wait in the last minutes of the last episode."""
+    """Return the worst controller's mean queue wait in the last minutes, without problems that are over."""
     if report.timeline is None or not report.episodes:
         return None
     last = report.episodes[-1]
     window = last.episode.window
-    if last.is_verdict and window.seconds <= _RECENT_SECONDS:
+    if last.is_verdict and is_cause(last.findings[0]) and window.seconds <= _RECENT_SECONDS:
         return max((figure.value for name, figure in report.figures.items() if name.endswith(_WAIT)), default=None)
-    start, means = max(window.start, window.end - _RECENT_SECONDS), []
+    ends = [part.episode.window.end for part in report.episodes[:-1] if is_cause(part.findings[0])]
+    since = window.start if is_cause(last.findings[0]) else max(ends, default=0.0)
+    start, means = max(since, window.end - _RECENT_SECONDS), []
     for series in report.timeline.series:
         if series.quantity == _WAIT:
             intervals = zip(report.timeline.bounds, series.values, strict=False)

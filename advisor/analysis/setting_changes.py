@@ -51,12 +51,20 @@ def measure_change(before: Report, after: Report, seen: float, rules: ChangeRule
     """Compare the report before a change with a later one; None if its episode began too early."""
     begin, kind = _measured_from(after)
     settled = seen + rules.settle_seconds
-    # Where the report shows the rollout, whatever follows its start-up has the new settings.
-    rollout_ends = [part.episode.window.end for part in after.episodes if part.episode.is_rollout]
-    follows_rollout = bool(rollout_ends) and rollout_ends[-1] <= begin and after.source.window.end >= settled
-    if (begin < settled and not follows_rollout) or kind is EpisodeKind.STARTUP:
+    is_early = begin < settled and not (_follows_rollout(after, begin) and after.source.window.end >= settled)
+    if is_early or kind is EpisodeKind.STARTUP:
         return None
     return compare_reports(before, after, rules.comparison)
+
+
+def _follows_rollout(report: Report, begin: float) -> bool:
+    """Whether the episode that begins at a time has only the new settings, and little of the initial list."""
+    rollouts = [part.episode.window for part in report.episodes if part.episode.is_rollout]
+    if not rollouts:
+        return False
+    # With priorities, a long initial list would be an episode of its own.
+    has_priorities = any(".depth_by_priority.-100." in name for name in report.figures)
+    return rollouts[-1].end <= begin or (has_priorities and rollouts[-1].start == begin == report.source.window.start)
 
 
 def _measured_from(report: Report) -> tuple[float, EpisodeKind]:

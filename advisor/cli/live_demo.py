@@ -204,7 +204,7 @@ class LiveDemo:
         self.tick()
 
     def _is_due(self, operator: DemoOperator) -> bool:
-        """Whether to analyse at this time of the past; every analysis would take three times as long to start."""
+        """Whether to analyse at this time of the past; every analysis would take twice as long to start."""
         return operator is not self._main or self._story.is_decisive(self.seconds, self._intervals.analysis_seconds)
 
     def tick(self) -> None:

@@ -167,8 +167,10 @@ class Story:
         return int(rounds) * len(self.chapters) + index, self.chapters[index]
 
     def is_decisive(self, seconds: float, interval_seconds: float) -> bool:
-        """Whether an analysis is the last of its chapter, or the one by which its fault has to be found."""
+        """Whether an analysis ends its chapter, has to find its fault, or can measure the effect of advice."""
         number, chapter = self.at(seconds)
+        if chapter.advised:
+            return True
         analyses = (seconds - self.get_begin(number) - chapter.pause_seconds) / interval_seconds
         return PERIODS - 1 < analyses <= PERIODS or self.get_begin(number + 1) - seconds <= interval_seconds
 
