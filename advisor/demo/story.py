@@ -17,7 +17,7 @@ FULL_NAMESPACE: Final = "research"
 _PAUSE_SECONDS: Final = 12.0
 """Pause after a restart. Otherwise the list of all clusters would cause the first finding, not the fault."""
 _DRAIN_SECONDS: Final = 21.0
-"""Pause after a chapter without a restart, in which its load ends, so that each chapter is an episode."""
+"""Pause in which the load of the chapter before ends, so that each chapter is an episode of its own."""
 _MEASURED_SECONDS: Final = 75.0
 """Long enough for the service to notice new settings, let them settle and measure their effect."""
 CLOSING_CHAPTER: Final = "stuck clusters"
@@ -78,6 +78,7 @@ CHAPTERS: Final = (
         clusters_per_second=1.6,
         settings=OperatorSettings(concurrency=2, qps=100.0, burst=200),
         advised=("concurrency",),
+        pause_seconds=_DRAIN_SECONDS,
         seconds=_MEASURED_SECONDS,
     ),
     Chapter(

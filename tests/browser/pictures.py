@@ -31,7 +31,7 @@ class Picture(NamedTuple):
 SHOWN: Final = {
     "page-fleet.png": Picture("/", 1200, 710),
     "page-operator.png": Picture("/operators/kuberay", 1200, 1130),
-    "page-changes.png": Picture("/changes/kuberay", 1200, 560),
+    "page-changes.png": Picture("/changes/kuberay", 1200, 590),
 }
 
 

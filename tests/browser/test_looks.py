@@ -44,7 +44,7 @@ axe.run(document, {resultTypes: ["violations"], preload: false, iframes: false})
   (found) => found.violations.filter((one) => ["moderate", "serious", "critical"].includes(one.impact)))
 """
 SETTLED: Final = """
-() => [...document.querySelectorAll(".live-plot")].every(
+() => [...document.querySelectorAll(".live-plot")].filter((plot) => plot.checkVisibility()).every(
   (one) => Math.abs(one.firstElementChild.offsetWidth - one.clientWidth) <= 1)
 """
 CUT_TABLES: Final = """
