@@ -109,12 +109,12 @@ CHAPTERS: Final = (
     ),
     Chapter(
         name="API server slow",
-        title="Requests to the API server take five times as long.",
+        title="Requests to the API server take thirty times as long.",
         pause_seconds=_DRAIN_SECONDS,
         seconds=90.0,
         expected=FindingCode.API_SERVER_SLOW,
         clusters_per_second=1.2,
-        slow_factor=5.0,
+        slow_factor=30.0,
     ),
     Chapter(
         name="fixed",

@@ -116,7 +116,9 @@ class Load:
         """The factor by which the client limiter and the CPU quota lengthen a reconcile."""
         case, process = self.case, self.case.signals.process
         stopped = causes.cpu_share(case) * process.cpu_throttled_ratio.or_else(0.5) if causes.cpu_bound(case) else 0.0
-        limited = case.signals.budget.client_limiter.value
+        budget = case.signals.budget
+        # The estimate of the share leaves room for CPU time where that is unknown.
+        limited = budget.client_limiter.value if budget.cpu.known else budget.client_limiter.high
         if limited is None and causes.limiter_bound(case):
             # Each of the workers that share a full bucket sends QPS / workers requests a second.
             write_seconds = case.signals.client.write_api_seconds_mean.or_else(case.thresholds.usual_write_seconds)

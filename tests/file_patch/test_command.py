@@ -33,7 +33,7 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     assert values.read_bytes() == AFTER
     summary = capsys.readouterr().out
     assert summary.startswith(f"{SUBJECT}\n\n`workers-saturated`")
-    assert "`values.yaml: reconcileConcurrency`: `1` to `4`" in summary
+    assert "`values.yaml: reconcileConcurrency`: `1` to `8`" in summary
     assert "| mean queue wait | 8.31 s |" in summary
     after = f"--recording '{shared}/recordings/after-ten-workers'"
     for line in summary.split("```")[1].splitlines()[1:]:
@@ -45,7 +45,7 @@ def test_without_advice_or_with_the_setting_in_place_nothing_is_written(values: 
     values.write_bytes(AFTER)
     inode = values.stat().st_ino
     assert analyze("--fail-on", "critical") == 1
-    assert "is `4` already" in capsys.readouterr().out
+    assert "is `8` already" in capsys.readouterr().out
     assert analyze(recording=shared / "recordings" / "healthy-steady") == 0
     assert capsys.readouterr().out.startswith("No file was changed\n")
     assert (values.stat().st_ino, values.read_bytes()) == (inode, AFTER)

@@ -81,7 +81,10 @@ def test_cautious_step_is_at_most_fourfold():
 
 def test_throttled_client_does_not_keep_a_single_worker():
     throttled = case(
-        saturated(), loaded_client(), budget(client_limiter=0.5), settings(concurrency=1.0, qps=10.0, burst=20.0)
+        saturated(),
+        loaded_client(),
+        budget(client_limiter=0.5, cpu=0.0),
+        settings(concurrency=1.0, qps=10.0, burst=20.0),
     )
     assert get_changes(plan(throttled)[0]).keys() == {"concurrency", "qps", "burst"}
     assert get_changes(plan(throttled, cautious=True)[0]).keys() == {"qps", "burst"}
@@ -91,7 +94,7 @@ def test_workers_that_only_wait_in_the_limiter_are_enough():
     throttled = case(
         saturated(workers=64.0),
         loaded_client(),
-        budget(client_limiter=0.97),
+        budget(client_limiter=0.97, cpu=0.0),
         settings(concurrency=64.0, qps=20.0, burst=30.0),
     )
     assert get_changes(plan(throttled)[0]).keys() == {"qps", "burst"}
@@ -99,7 +102,10 @@ def test_workers_that_only_wait_in_the_limiter_are_enough():
 
 def test_limiter_of_unknown_size_keeps_the_workers():
     throttled = case(
-        saturated(), loaded_client(), budget(client_limiter=0.5), settings(concurrency=1.0, qps=None, burst=None)
+        saturated(),
+        loaded_client(),
+        budget(client_limiter=0.5, cpu=0.0),
+        settings(concurrency=1.0, qps=None, burst=None),
     )
     advice = plan(throttled)[0]
     assert (get_changes(advice), advice.qps.direction, advice.is_settled) == ({}, Direction.RAISE, False)
