@@ -13,12 +13,12 @@ from random import Random
 from advisor.analysis.loading import load_source
 from advisor.engines.local import LocalEngine, cores
 from advisor.simulator.calibration import Calibration, Parameter
-from advisor.simulator.forecast import Forecast, ForecastTask, GridAxes, grid_tasks
+from advisor.simulator.forecast import Forecast, ForecastTask, GridAxes, forecast, grid_tasks
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.workload import Arrival, Existing, Workload
 from advisor.sources.recording import RecordingSource
 from advisor.whatif.candidate_settings import parse_candidate
-from advisor.whatif.forecast import GridForecaster, run_forecast
+from advisor.whatif.forecast import GridForecaster
 from advisor.whatif.process import ResultMessage, WorkerProcess
 from advisor.whatif.runner import RunLimits
 from advisor.whatif.scenario import take_snapshot
@@ -66,7 +66,7 @@ def print_grid(runs: int) -> None:
             raise RuntimeError("the engines differ")
         pairs.append((parallel, serial))
     begin = time.process_time()
-    result, *_ = (run_forecast(task).result for task in tasks)
+    result, *_ = (forecast(task, Random).result for task in tasks)
     cell = (time.process_time() - begin) / len(tasks)
     requests = sum(each.requests for each in result.requests)
     print(f"{len(tasks)} cells of one hour, {cores()} cores, {runs} runs, medians; results equal bit for bit")

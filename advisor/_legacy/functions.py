@@ -4,6 +4,7 @@ import dataclasses
 import subprocess
 from collections.abc import Sequence
 from contextlib import suppress
+from random import Random
 from typing import IO, cast
 
 from advisor.knowledge.profile import Profile
@@ -12,6 +13,11 @@ from advisor.knowledge.recognition import ProfileChoice, SeenOperator, list_matc
 from advisor.model.advice import Advice, Direction
 from advisor.model.formatting import format_names, format_setting_change
 from advisor.queueing.outcome import ReconcileOutcome, make_error_outcome
+from advisor.simulator.forecast import (
+    Forecast,
+    ForecastTask,
+    forecast,
+)
 
 _MAX_NAMES = 4
 
@@ -64,3 +70,9 @@ def end_process(process: "subprocess.Popen[bytes]") -> None:
     for pipe in get_pipes(process):
         with suppress(OSError):
             pipe.close()
+
+
+# From advisor.whatif.forecast.
+def run_forecast(task: ForecastTask) -> Forecast:
+    """Run one forecast with its own random number generator."""
+    return forecast(task, Random)

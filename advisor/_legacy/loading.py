@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Callable, Sequence
 from copy import copy
 from pathlib import Path
+from typing import Final
 
 from advisor.analysis.evidence_loading import load_contents
 from advisor.analysis.loading import LoadedInput, Observation, Progress, ignore_progress
@@ -14,6 +15,7 @@ from advisor.model.facts import Facts
 from advisor.model.source_data import Setup
 from advisor.pastes.reader import PasteReader
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.signals.series_names import SERIES, Scope
 from advisor.sources.forms import scrape
 from advisor.sources.forms.contents import Contents, InputFile
 from advisor.sources.log_excerpt import LogExcerpt
@@ -86,3 +88,7 @@ def make_store_spec(
 
 def _read_scrapes(paths: Sequence[Path]) -> tuple[SavedScrapes, ...]:
     return tuple(saved for path in paths for saved in scrape.read(InputFile(path, path.parent)).scrapes)
+
+
+# From advisor.signals.series_names.
+API_SERVER_SERIES: Final = {name: family.sum_by for name, family in SERIES.items() if family.scope is Scope.API_SERVER}

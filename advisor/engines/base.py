@@ -26,7 +26,6 @@ Task = TypeVar("Task")
 Result = TypeVar("Result")
 OnFinished = Callable[[int, int], None]
 """Called with the number of finished tasks and of all tasks."""
-_Pair = TypeVar("_Pair")
 _AGAIN_SECONDS = 1.0
 """Interval of further alarms, for a task that catches the first one."""
 

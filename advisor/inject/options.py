@@ -8,7 +8,6 @@ from advisor.errors import SettingsError
 
 ANNOTATION: Final = "kuberay-advisor/sidecar"
 """Annotation of the Pod template that records the additions."""
-REPOSITORY: Final = "kuberay-advisor"
 SIDECAR_NAME: Final = "kuberay-advisor-sidecar"
 SIDECAR_PORT: Final = 8090
 VOLUME: Final = "kuberay-logs"

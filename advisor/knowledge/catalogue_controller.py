@@ -87,7 +87,6 @@ QUEUE_METRICS: Final[tuple[Metric, ...]] = (
     ),
 )
 
-RECONCILE_RESULTS: Final = ("success", "error", "requeue", "requeue_after")
 
 # fmt: off
 RECONCILE_BUCKETS_SECONDS: Final = (

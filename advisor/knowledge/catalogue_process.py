@@ -9,9 +9,6 @@ from typing import Final
 
 from advisor.knowledge.metric import Metric
 
-NEVER_EXPOSED: Final = ("leader_election_slowpath_total",)
-"""Names that occur in controller-runtime's code but are registered nowhere, so no operator exposes them."""
-
 CLIENT_BUCKETS_SECONDS: Final = (0.005, 0.025, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 15.0, 30.0, 60.0)
 # fmt: off
 CLIENT_BUCKETS_BYTES: Final = (

@@ -23,68 +23,39 @@ ZERO_QPS_MEANS: Final = 5.0
 ZERO_BURST_MEANS: Final = 10
 """client-go's default Burst, used if the flag is 0."""
 
-# Timers: kuberay, ray-operator/controllers/ray/*_controller.go and utils/constant.go. Informers: controller-runtime,
-# pkg/cache/cache.go.
+# Timers: kuberay, ray-operator/controllers/ray/*_controller.go and utils/constant.go.
 DEFAULT_RESYNC_SECONDS: Final = 300.0
-RESYNC_ENVIRONMENT_VARIABLE: Final = "RAYCLUSTER_DEFAULT_REQUEUE_SECONDS_ENV"
 RAYCLUSTER_SETTLE_SECONDS: Final = 2.0
 """Timer of a RayCluster after a reconcile that wrote its status."""
 RAYJOB_POLL_SECONDS: Final = 3.0
 RAYSERVICE_POLL_SECONDS: Final = 2.0
 MTLS_CHECK_SECONDS: Final = 60.0
 MTLS_NOT_READY_SECONDS: Final = 30.0
-INFORMER_RESYNC_SECONDS: Final = 36_000.0
-INFORMER_RESYNC_JITTER_RATIO: Final = 0.1
 
 # Queue: controller-runtime, pkg/handler/eventhandler.go, pkg/controller/priorityqueue and pkg/internal/metrics;
 # client-go, util/workqueue/default_rate_limiters.go.
 PRIORITY_INITIAL_LIST: Final = -100
 """Priority of keys from the initial list and from a resync that changed nothing."""
 PRIORITY_EVENT: Final = 0
-PRIORITY_LABEL_LIMIT: Final = 25
-"""Number of distinct priorities up to which each has its own label value."""
-PRIORITY_LABEL_OVERFLOW: Final = "exceeded_cardinality_limit"
-RETRY_BACKOFF_BASE_SECONDS: Final = 0.005
-RETRY_BACKOFF_MAX_SECONDS: Final = 1000.0
 RETRY_BUCKET_PER_SECOND: Final = 10.0
 """Refill rate of the bucket that all retries of one controller share; classic queue only."""
-RETRY_BUCKET_BURST: Final = 100
 GAUGE_REFRESH_SECONDS: Final = 0.5
 """Period in which the gauges of unfinished work and the longest reconcile are updated."""
-QUEUE_DUMP_SECONDS: Final = 10.0
-"""Period in which the priority queue logs its content at verbosity 5."""
-CACHE_SYNC_TIMEOUT_SECONDS: Final = 120.0
-GRACEFUL_STOP_SECONDS: Final = 30.0
 
-# Leader election: controller-runtime, pkg/manager/manager.go.
+# Leader election: kuberay, ray-operator/main.go.
 LEASE_NAME: Final = "ray-operator-leader"
-LEASE_DURATION_SECONDS: Final = 15.0
-LEASE_RENEW_DEADLINE_SECONDS: Final = 10.0
-LEASE_RETRY_SECONDS: Final = 2.0
 
-# Client: kuberay, ray-operator/controllers/ray/metrics/client_go_metrics.go.
-LIMITED_REQUEST_SECONDS: Final = 0.005
-"""A limiter wait above this counts as limited; it is the lowest bucket bound of the limiter histogram."""
-HTTP2_STREAMS_PER_CONNECTION: Final = 100
-"""Parallel requests on the one connection that all clients share, as users report; not measured."""
 
 # Scale expectations: kuberay, ray-operator/controllers/ray/expectations/scale_expectations.go.
 EXPECTATION_CREATE_TIMEOUT_SECONDS: Final = 30.0
-EXPECTATION_DELETE_TIMEOUT_SECONDS: Final[float | None] = None
-"""None: the operator waits for a deleted Pod without time-out."""
 
 # Chart and container: kuberay, helm-chart/kuberay-operator/values.yaml and templates/deployment.yaml.
 CONTAINER_NAME: Final = "kuberay-operator"
 OPERATOR_IMAGE: Final = re.compile(r"(?:.*/)?(?:kuberay/operator|kuberay-operator)(?:[:@].*)?")
 """In any registry; mirrors usually keep the last parts of the name."""
-OPERATOR_UID: Final = 65532
 METRICS_PORT: Final = 8080
 CHART_CPU_LIMIT_CORES: Final = 0.1
 CHART_MEMORY_LIMIT_BYTES: Final = 512 * 1024 * 1024
-CHART_PROBE_PATH: Final = "/metrics"
-CHART_PROBE_PERIOD_SECONDS: Final = 5.0
-CHART_PROBE_TIMEOUT_SECONDS: Final = 1.0
-CHART_PROBE_FAILURES: Final = 5
 LOG_FILE_MAX_BYTES: Final = 500 * 1024 * 1024
 LOG_FILE_BACKUPS: Final = 10
 

@@ -81,7 +81,6 @@ LOGGER_TO_CONTROLLER: Final[Mapping[str, LoggerSpec]] = MappingProxyType({spec.l
 # Info level.
 ERROR_MESSAGE: Final = "Reconciler error"
 """The only line to count as a failed reconcile; it ends the reconcile."""
-IGNORED_REQUEUE_PREFIX: Final = "Warning: Reconciler returned both"
 REQUEUE_MESSAGE: Final = "Unconditional requeue after"
 REQUEUE_SECONDS_FIELD: Final = "seconds"
 STATUS_CONFLICT_MESSAGE: Final = "Error updating status"
@@ -92,7 +91,6 @@ LAST_MESSAGES: Final[Mapping[str, float | None]] = MappingProxyType(
     {message: seconds for spec in LOGGERS for message, seconds in spec.last_messages.items()}
 )
 """Of all controllers."""
-RAYCLUSTER_GONE_MESSAGE: Final = "Cleaned up expired RayCluster metric"
 WORKERS_STARTED_MESSAGE: Final = "Starting workers"
 WORKERS_STARTED_COUNT_FIELD: Final = "worker count"
 EXPECTATION_FIELD: Final = "Expectation"
@@ -106,9 +104,6 @@ SAME_LEASE_LOSS_SECONDS: Final = 10.0
 CONFLICT_TEXT: Final = "the object has been modified; please apply your changes to the latest version and try again"
 ALREADY_EXISTS_TEXT: Final = "already exists"
 
-# Standard output is sampled per second, level and message; the log file is not, and never holds verbose lines.
-SAMPLING_FIRST_PER_SECOND: Final = 100
-SAMPLING_THEN_EVERY: Final = 100
 
 # Verbosity 5, standard output alone.
 VERBOSE_LEVEL: Final = 5
@@ -122,8 +117,6 @@ VERBOSE_QUEUE_MESSAGE: Final = "workqueue_items"
 THROTTLE_LINE_MIN_WAIT_SECONDS: Final = 1.0
 THROTTLE_LINE_INTERVAL_SECONDS: Final = 10.0
 """At most one line in this time for the whole process."""
-THROTTLE_VERBOSE_MIN_WAIT_SECONDS: Final = 0.05
-"""At verbosity 3 every wait above this is written."""
 DISCOVERY_QUERY: Final = "?timeout=32s"
 """Ends each request of the discovery client, which has a limiter of its own and runs at the start."""
 THROTTLE_MESSAGES: Final[tuple[ThrottleMessage, ...]] = (

@@ -1,4 +1,4 @@
-"""Requests of KubeRay's reconciles, and the load that timers cause.
+"""Requests of KubeRay's reconciles.
 
 Reads come from the informer cache and cost the API server nothing; only writes are listed. They are those of
 ray-project/kuberay, ray-operator/controllers/ray/*_controller.go. Buckets are named by kind because the client has one
@@ -76,25 +76,8 @@ class ReconcileProgram(msgspec.Struct, frozen=True, kw_only=True):
         return bool(self.external_calls)
 
 
-class FirstPassRequests(msgspec.Struct, frozen=True, kw_only=True):
-    """Writes of a RayCluster's first reconcile: by bucket, and events, which occupy no worker."""
-
-    by_bucket: tuple[tuple[str, int], ...]
-    event_writes: int
-
-    @property
-    def held(self) -> int:
-        """All requests that the worker waits for, one after another."""
-        return sum(count for _, count in self.by_bucket)
-
-
 FIXED_WORKERS: Final[Mapping[str, int]] = MappingProxyType({"raycluster-mtls": 1})
 """Controllers that ignore the concurrency flag, and the workers they have."""
-
-REDIS_CLEANUP_HEAD_POLL_SECONDS: Final = 10.0
-"""Requeue of a deleted RayCluster with Redis fault tolerance while its head Pod exists."""
-REDIS_CLEANUP_JOB_POLL_SECONDS: Final = 2.0
-"""The same while the clean-up Job runs."""
 
 
 _RAYCLUSTER: Final = ReconcileProgram(
@@ -233,55 +216,3 @@ EXTERNAL_CALLERS: Final = frozenset(program.controller for program in PROGRAMS i
 def find_program(controller: str) -> ReconcileProgram | None:
     """Return the program of a controller; None if it is not KubeRay's."""
     return next((program for program in PROGRAMS if program.controller == controller), None)
-
-
-def first_pass_requests(worker_pods: int) -> FirstPassRequests:
-    """Return the writes of a RayCluster's first reconcile."""
-    if worker_pods < 0:
-        raise ValueError(f"worker_pods must not be negative, got {worker_pods}")
-    costs = [cost for cost in _RAYCLUSTER.requests if cost.phase == "first-pass" and not cost.only_when]
-    return FirstPassRequests(
-        by_bucket=tuple((cost.bucket, cost.requests(worker_pods)) for cost in costs if cost.holds_worker),
-        event_writes=sum(cost.requests(worker_pods) for cost in costs if not cost.holds_worker),
-    )
-
-
-def base_load_by_controller(
-    *,
-    rayclusters: int,
-    active_rayjobs: int,
-    rayservices: int,
-    resync_seconds: float = DEFAULT_RESYNC_SECONDS,
-) -> dict[str, float]:
-    """Return the reconciles per second that timers alone cause, by controller.
-
-    RayClusters count if idle, too; RayJobs while they are initializing or running, RayServices unless they are
-    suspended or timed out. ``resync_seconds`` is the idle RayCluster's timer. It has to be positive, and no count
-    negative, or this is a ValueError.
-    """
-    if min(rayclusters, active_rayjobs, rayservices) < 0:
-        raise ValueError(f"counts must not be negative, got {rayclusters}, {active_rayjobs}, {rayservices}")
-    if not resync_seconds > 0:
-        raise ValueError(f"resync_seconds must be positive, got {resync_seconds}")
-    return {
-        "raycluster": rayclusters / resync_seconds,
-        "rayjob": active_rayjobs / RAYJOB_POLL_SECONDS,
-        "rayservice": rayservices / RAYSERVICE_POLL_SECONDS,
-    }
-
-
-def base_load_per_second(
-    *,
-    rayclusters: int,
-    active_rayjobs: int,
-    rayservices: int,
-    resync_seconds: float = DEFAULT_RESYNC_SECONDS,
-) -> float:
-    """Return the sum of ``base_load_by_controller``."""
-    load = base_load_by_controller(
-        rayclusters=rayclusters,
-        active_rayjobs=active_rayjobs,
-        rayservices=rayservices,
-        resync_seconds=resync_seconds,
-    )
-    return sum(load.values())

@@ -14,7 +14,6 @@ import msgspec
 from msgspec.structs import replace
 
 from advisor.knowledge.catalogue import find_metric
-from advisor.knowledge.defaults import ZERO_BURST_MEANS, ZERO_QPS_MEANS
 
 QueueKind: TypeAlias = Literal["classic", "priority"]
 Release: TypeAlias = tuple[int, int, int]
@@ -185,13 +184,6 @@ _AGE_SERIES: Final = (
 )
 
 
-class ClientLimits(msgspec.Struct, frozen=True, kw_only=True):
-    """QPS and Burst of each client bucket; ``qps`` below zero is no limit."""
-
-    qps: float
-    burst: int
-
-
 def lookup(text: str | None) -> KubeRayVersion | None:
     """Return the record of a version, tag, chart name or image reference.
 
@@ -233,27 +225,9 @@ def latest() -> KubeRayVersion:
     return VERSIONS[-1]
 
 
-def controller_label(version: KubeRayVersion, controller: str) -> str:
-    """Return the value of the label ``controller`` in this release."""
-    return dict(version.controller_labels).get(controller, controller)
-
-
 def find_controller(label: str) -> str:
     """Return the controller for a value of the label ``controller`` in any release."""
     return _CONTROLLER_OF_LABEL.get(label, label)
-
-
-def effective_limits(version: KubeRayVersion, *, qps: float | None = None, burst: int | None = None) -> ClientLimits:
-    """Return the effective client limits for the flags (None: the flag is not set).
-
-    Releases without the flags ignore them. 0 means client-go's default. A negative QPS switches the limiter off; Burst
-    then has no effect and is 0.
-    """
-    chosen_qps = qps if qps is not None and version.has_qps_flags else version.default_qps
-    chosen_burst = burst if burst is not None and version.has_qps_flags else version.default_burst
-    if chosen_qps < 0:
-        return ClientLimits(qps=-1.0, burst=0)
-    return ClientLimits(qps=chosen_qps or ZERO_QPS_MEANS, burst=chosen_burst or ZERO_BURST_MEANS)
 
 
 def infer_releases(

@@ -1,139 +1,20 @@
-"""The work loop of one controller with its options, workers and metrics.
+"""The work loop of one controller with its workers and metrics.
 
 A state machine over any work queue: the driver passes each hand-off to `begin`, runs the reconcile, and passes the
 outcome to `finish` (controller-runtime ``pkg/internal/controller/controller.go``).
 """
 
 from bisect import bisect_left
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
-from advisor.queueing.classic_queue import ClassicQueue
 from advisor.queueing.metrics import DurationHistogram
 from advisor.queueing.outcome import Failure, ReconcileOutcome, Result
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import NANOSECONDS_PER_SECOND, AddOptions, Handoff, RetryLimiter, WorkQueue
-
-_T = TypeVar("_T")
-
-CACHE_SYNC_TIMEOUT_NS = 120 * NANOSECONDS_PER_SECOND
+from advisor.queueing.types import AddOptions, Handoff, WorkQueue
 
 
 class StartupError(ValueError):
     """A controller cannot be set up or started."""
-
-
-@dataclass(frozen=True, slots=True)
-class ManagerDefaults:
-    """Options of a manager for controllers that do not set their own.
-
-    None and numbers that are not above zero mean controller-runtime's default.
-
-    Attributes:
-        concurrency_by_kind: MaxConcurrentReconciles by group and kind ("RayCluster.ray.io"); beats
-            `max_concurrent_reconciles`.
-    """
-
-    max_concurrent_reconciles: int | None = None
-    cache_sync_timeout_ns: int | None = None
-    recover_panic: bool | None = None
-    needs_leader_election: bool | None = None
-    use_priority_queue: bool | None = None
-    reconciliation_timeout_ns: int | None = None
-    enable_warmup: bool | None = None
-    skip_name_validation: bool = False
-    concurrency_by_kind: Mapping[str, int] = field(default_factory=dict)
-
-
-@dataclass(frozen=True, slots=True)
-class ControllerOptions:
-    """Options of one controller.
-
-    None and numbers that are not above zero mean the manager's value.
-
-    Attributes:
-        kind: group and kind that it reconciles ("RayCluster.ray.io"), looked up in `concurrency_by_kind`.
-    """
-
-    name: str
-    max_concurrent_reconciles: int | None = None
-    cache_sync_timeout_ns: int | None = None
-    recover_panic: bool | None = None
-    needs_leader_election: bool | None = None
-    use_priority_queue: bool | None = None
-    reconciliation_timeout_ns: int | None = None
-    enable_warmup: bool | None = None
-    skip_name_validation: bool | None = None
-    kind: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class ResolvedOptions:
-    """The options in effect.
-
-    Attributes:
-        recover_panic: whether a reconcile that panics is retried; otherwise the process ends.
-        reconciliation_timeout_ns: deadline of each reconcile; 0 is none.
-    """
-
-    name: str
-    max_concurrent_reconciles: int
-    cache_sync_timeout_ns: int
-    recover_panic: bool
-    needs_leader_election: bool
-    use_priority_queue: bool
-    reconciliation_timeout_ns: int
-    enable_warmup: bool = False
-
-
-def resolve(options: ControllerOptions, manager: ManagerDefaults, taken_names: Iterable[str] = ()) -> ResolvedOptions:
-    """Return a controller's options, with defaults of the manager and controller-runtime 0.24.
-
-    Raises:
-        StartupError: there is no name, or it is taken and names are validated.
-    """
-    if not options.name:
-        raise StartupError("a controller needs a name")
-    skip = manager.skip_name_validation if options.skip_name_validation is None else options.skip_name_validation
-    if not skip and options.name in set(taken_names):
-        raise StartupError(f"a controller named {options.name} exists already: names label metrics and must differ")
-    return ResolvedOptions(
-        name=options.name,
-        max_concurrent_reconciles=_first_above_zero(
-            options.max_concurrent_reconciles,
-            manager.concurrency_by_kind.get(options.kind),
-            manager.max_concurrent_reconciles,
-            default=1,
-        ),
-        cache_sync_timeout_ns=_first_above_zero(
-            options.cache_sync_timeout_ns, manager.cache_sync_timeout_ns, default=CACHE_SYNC_TIMEOUT_NS
-        ),
-        recover_panic=_first(options.recover_panic, manager.recover_panic, default=True),
-        needs_leader_election=_first(options.needs_leader_election, manager.needs_leader_election, default=True),
-        use_priority_queue=_first(options.use_priority_queue, manager.use_priority_queue, default=True),
-        reconciliation_timeout_ns=_first_above_zero(
-            options.reconciliation_timeout_ns, manager.reconciliation_timeout_ns, default=0
-        ),
-        enable_warmup=_first(options.enable_warmup, manager.enable_warmup, default=False),
-    )
-
-
-def make_queue(options: ResolvedOptions, limiter: RetryLimiter | None = None) -> PriorityQueue | ClassicQueue:
-    """Create the queue that a controller's options select."""
-    return PriorityQueue(limiter) if options.use_priority_queue else ClassicQueue(limiter)
-
-
-def _first(own: _T | None, managers: _T | None, *, default: _T) -> _T:
-    if own is not None:
-        return own
-    return default if managers is None else managers
-
-
-def _first_above_zero(*candidates: int | None, default: int) -> int:
-    """Return the first number above zero; in Go, zero means unset."""
-    return next((each for each in candidates if each is not None and each > 0), default)
 
 
 # controller-runtime pkg/internal/controller/metrics/metrics.go, in milliseconds.

@@ -6,7 +6,7 @@ other changes get none. Deletes and generic events are never lowered, nor is any
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Protocol, TypeAlias
 
@@ -96,81 +96,9 @@ class OwnerHandler:
         return keys
 
 
-@dataclass(frozen=True, slots=True)
-class MapHandler:
-    """Adds the ``namespace/name`` keys that a function returns for the old and the new object."""
-
-    keys: Callable[[ObjectMeta], Iterable[str]]
-
-    def handle(self, now_ns: int, change: AnyChange, queue: HandlerQueue) -> None:
-        """Add each key once."""
-        options = _options(change, queue)
-        for key in _distinct(change, self.keys):
-            queue.add(now_ns, options, key)
-
-
 def _distinct(change: AnyChange, keys: Callable[[ObjectMeta], Iterable[str]]) -> dict[str, None]:
     """Return the distinct keys of the old and the new object."""
     return {key: None for one in (change.old, change.new) if one is not None for key in keys(one)}
-
-
-class _LoweredQueue:
-    """Gives adds without a priority the low priority."""
-
-    __slots__ = ("_queue",)
-
-    def __init__(self, queue: HandlerQueue) -> None:
-        self._queue = queue
-
-    @property
-    def has_priorities(self) -> bool:
-        return self._queue.has_priorities
-
-    def add(self, now_ns: int, options: AddOptions, *keys: str) -> None:
-        if options.priority is None:
-            options = replace(options, priority=LOW_PRIORITY)
-        self._queue.add(now_ns, options, *keys)
-
-
-_Function: TypeAlias = Callable[[int, AnyChange, HandlerQueue], None]
-
-
-@dataclass(frozen=True, slots=True)
-class FunctionHandler:
-    """A function for each type of change; types without one are ignored.
-
-    Creates of the initial list and updates with equal versions get the low priority, however the function adds them.
-    """
-
-    create: _Function | None = None
-    update: _Function | None = None
-    delete: _Function | None = None
-    generic: _Function | None = None
-
-    def handle(self, now_ns: int, change: AnyChange, queue: HandlerQueue) -> None:
-        """Call the function for this type of change."""
-        function = self._function(change.type)
-        if function is None:
-            return
-        if queue.has_priorities and is_unchanged(change):
-            queue = _LoweredQueue(queue)
-        function(now_ns, change, queue)
-
-    def _function(self, kind: ChangeType) -> _Function | None:
-        match kind:
-            case ChangeType.CREATE:
-                return self.create
-            case ChangeType.UPDATE:
-                return self.update
-            case ChangeType.DELETE:
-                return self.delete
-            case _:
-                return self.generic
-
-
-def with_low_priority_when_unchanged(handler: EventHandler) -> FunctionHandler:
-    """Wrap a custom handler so that unchanged objects get the low priority."""
-    return FunctionHandler(handler.handle, handler.handle, handler.handle, handler.handle)
 
 
 def has_generation_changed(change: AnyChange) -> bool:
@@ -197,11 +125,6 @@ def _has_changed(change: AnyChange, part: Callable[[ObjectMeta], object]) -> boo
 def any_of(*predicates: Predicate) -> Predicate:
     """Return a predicate that accepts a change if any of these does."""
     return lambda change: any(predicate(change) for predicate in predicates)
-
-
-def all_of(*predicates: Predicate) -> Predicate:
-    """Return a predicate that accepts a change if all of these do."""
-    return lambda change: all(predicate(change) for predicate in predicates)
 
 
 _WRITTEN_BY_USERS = (any_of(has_generation_changed, has_labels_changed, has_annotations_changed),)

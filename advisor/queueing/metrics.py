@@ -11,8 +11,6 @@ from collections.abc import Iterator
 DURATION_BOUNDS_NS = tuple(10**exponent for exponent in range(1, 13))
 MAX_PRIORITIES = 25
 EXCEEDED_CARDINALITY_LIMIT = "exceeded_cardinality_limit"
-# The real queue refreshes its two gauges of unfinished work on a timer of its own.
-UNFINISHED_WORK_PERIOD_NS = 500_000_000
 
 
 class DurationHistogram:

@@ -107,7 +107,6 @@ SELECTION: Final = Selection(
     find_typical_name=find_typical_name,
 )
 """The samples that a source has to read; series of single objects are summed."""
-API_SERVER_SERIES: Final = {name: family.sum_by for name, family in SERIES.items() if family.scope is Scope.API_SERVER}
 
 CORE_SERIES = (
     "controller_runtime_max_concurrent_reconciles",

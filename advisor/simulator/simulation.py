@@ -89,7 +89,7 @@ def simulate(
     *,
     sample_seconds: float | None = None,
 ) -> RunResult:
-    """Run a workload that `check_workload` accepts. The same arguments give the same result, bit for bit."""
+    """Run a valid workload. The same arguments give the same result, bit for bit."""
     simulation = Simulation(workload, settings, world, random, sample_seconds=sample_seconds)
     simulation.advance(None)
     return simulation.result()

@@ -37,13 +37,8 @@ from advisor.simulator.workload import Workload
 from advisor.whatif.scenario import Scenario
 
 
-def run_forecast(task: ForecastTask) -> Forecast:
-    """Run one forecast with its own random number generator."""
-    return forecast(task, Random)
-
-
 class GridForecaster:
-    """`run_forecast` for the tasks of one grid, with the same results in fewer runs."""
+    """Forecasts the tasks of one grid, with the results of single forecasts in fewer runs."""
 
     def __init__(self) -> None:
         self._cache = RunCache()

@@ -10,12 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from advisor._legacy.functions import run_forecast
 from advisor.engines import local
 from advisor.engines.base import TaskOutcome, TaskTimeoutError, pack_outcome
 from advisor.engines.local import LocalEngine, cores
 from advisor.engines.worker import READY, serve
 from advisor.errors import AdvisorError
-from advisor.whatif.forecast import forecast_weight, run_forecast
+from advisor.whatif.forecast import forecast_weight
 from tests.engines.material import DIES, HANGS, RAISES, SUM, broken, tasks
 from tests.support import ROOT, skip_unless_linux
 
@@ -94,7 +95,7 @@ def test_killed_worker_is_an_error_with_its_signal() -> None:
 _PROGRAM = """
 import sys
 from advisor.engines import local
-from advisor.whatif.forecast import run_forecast
+from advisor._legacy.functions import run_forecast
 from tests.engines.material import burst, tasks
 local.WORTH_SECONDS = 0.0
 done = 0

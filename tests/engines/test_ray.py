@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 import pytest
 
+from advisor._legacy.functions import run_forecast
 from advisor.engines.base import ENGINES, EngineUnavailableError, TaskTimeoutError, get_engine
 from advisor.engines.local import LocalEngine
 from advisor.errors import UnknownNameError
-from advisor.whatif.forecast import run_forecast
 from tests.engines.material import HANGS, RAISES, SUM, tasks
 
 needs_ray = pytest.mark.skipif(importlib.util.find_spec("ray") is None, reason="Ray is not installed")

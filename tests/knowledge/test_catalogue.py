@@ -6,9 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from advisor._legacy.knowledge import LIMITED_REQUEST_SECONDS, NEVER_EXPOSED
 from advisor.knowledge import METRICS, find_metric
-from advisor.knowledge.catalogue_process import NEVER_EXPOSED
-from advisor.knowledge.defaults import LIMITED_REQUEST_SECONDS
 from advisor.knowledge.metric import Metric
 from advisor.knowledge.versions import lookup
 from tests.support import shared_recordings

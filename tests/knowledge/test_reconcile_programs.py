@@ -1,14 +1,12 @@
 import pytest
 
+from advisor._legacy.knowledge import base_load_by_controller, base_load_per_second, first_pass_requests
 from advisor.knowledge.reconcile_programs import (
     EXTERNAL_CALLERS,
     FIXED_WORKERS,
     PROGRAMS,
     ReconcileProgram,
-    base_load_by_controller,
-    base_load_per_second,
     find_program,
-    first_pass_requests,
 )
 from advisor.knowledge.versions import latest
 

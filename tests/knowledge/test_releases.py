@@ -1,17 +1,8 @@
 import pytest
 
+from advisor._legacy.knowledge import ClientLimits, controller_label, effective_limits
 from advisor.knowledge.defaults import DEFAULT_CONCURRENCY
-from advisor.knowledge.versions import (
-    VERSIONS,
-    ClientLimits,
-    KubeRayVersion,
-    controller_label,
-    effective_limits,
-    find_controller,
-    latest,
-    lookup,
-    treated_as,
-)
+from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller, latest, lookup, treated_as
 
 
 def known(text: str) -> KubeRayVersion:

@@ -2,16 +2,16 @@
 
 import pytest
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.controller_loop import (
+from advisor._legacy.event_sources import (
     CACHE_SYNC_TIMEOUT_NS,
     ControllerOptions,
     ManagerDefaults,
     ResolvedOptions,
-    StartupError,
     make_queue,
     resolve,
 )
+from advisor.queueing.classic_queue import ClassicQueue
+from advisor.queueing.controller_loop import StartupError
 from advisor.queueing.priority_queue import PriorityQueue
 from advisor.queueing.rate_limiters import ExponentialLimiter
 from advisor.queueing.types import AddOptions

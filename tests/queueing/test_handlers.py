@@ -4,25 +4,22 @@ from typing import Final
 
 import pytest
 
+from advisor._legacy.event_sources import FunctionHandler, MapHandler, all_of, with_low_priority_when_unchanged
 from advisor._legacy.object_store import KubeObject
 from advisor.queueing.handlers import (
     KUBERAY_PREDICATES,
     LOW_PRIORITY,
     AnyChange,
     EventHandler,
-    FunctionHandler,
     HandlerQueue,
-    MapHandler,
     ObjectHandler,
     OwnerHandler,
     Predicate,
     Watch,
-    all_of,
     any_of,
     has_annotations_changed,
     has_generation_changed,
     has_labels_changed,
-    with_low_priority_when_unchanged,
 )
 from advisor.queueing.informer import Change, ChangeType
 from advisor.queueing.object_store import ObjectMeta, OwnerReference

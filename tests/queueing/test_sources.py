@@ -2,8 +2,8 @@
 
 import pytest
 
-from advisor._legacy.event_sources import Sources
-from advisor.queueing.controller_loop import CACHE_SYNC_TIMEOUT_NS, ControllerLoop, StartupError
+from advisor._legacy.event_sources import CACHE_SYNC_TIMEOUT_NS, Sources
+from advisor.queueing.controller_loop import ControllerLoop, StartupError
 from advisor.queueing.priority_queue import PriorityQueue
 from advisor.queueing.types import IMMEDIATE
 

@@ -5,10 +5,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from advisor._legacy.feature_gates import KINDS
 from advisor.simulator.parameters import Faults, OperatorSettings, QueueKind, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation, simulate
-from advisor.simulator.workload import KINDS, Arrival, Deletion, Existing, Restart, Scaling, Workload, Writer
+from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Scaling, Workload, Writer
 from tests.simulator.laws import DepthWatcher, check_laws
 
 SPREAD = (0.2, 0.6, 0.9, 1.3, 2.0)

@@ -5,19 +5,10 @@ from random import Random
 
 import pytest
 
+from advisor._legacy.feature_gates import WorkloadError, check_workload
 from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.simulation import Simulation, simulate
-from advisor.simulator.workload import (
-    Arrival,
-    Deletion,
-    Existing,
-    Restart,
-    Scaling,
-    Workload,
-    WorkloadError,
-    Writer,
-    check_workload,
-)
+from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Scaling, Workload, Writer
 from tests.simulator.worlds import SETTINGS, arrivals, existing, run, world
 
 GOOD = Workload(
