@@ -216,6 +216,8 @@ class TestRecording:
             "namespace": None,
             "deployment": None,
             "container": None,
+            "installer": None,
+            "has_live_log": False,
             "scrape_interval_seconds": 5.0,
         }
 
