@@ -29,11 +29,11 @@ toolsets:
           kuberay-advisor mcp $KUBERAY_ADVISOR_INPUT --call why
           --with operator={{ operator }}
           --with name={{ name }}
-          --with namespace={{ ray_namespace }}
+          --with namespace={% if namespace is string %}{{ namespace }}{% endif %}
         parameters:
           operator: *operator
           name: {description: Such as rayjob/train; omit it for all that are not ready, required: false}
-          ray_namespace: {description: The namespace of the Ray objects, required: false}
+          namespace: {description: The namespace of the Ray objects, required: false}
       - name: kuberay_list_operators
         description: List the KubeRay operators with finding, queue wait and advice.
         command: >-

@@ -350,6 +350,7 @@ data:
 
     [notify]
     cooldown = "1d"
+    service_url = "https://advisor.example.com"
     severities = ["critical", "warning", "info"]
     slack_url_file = "/var/run/secrets/kuberay-advisor/slack/url"
     webhook_url_file = "/var/run/secrets/kuberay-advisor/webhook/url"
@@ -586,7 +587,7 @@ spec:
         team: ray
         tier: tools
       annotations:
-        checksum/config: 5ba6e95bcc4a937e9e45a2a5b624e9949d0798f3ebcc896be3591cc3746bad86
+        checksum/config: 8b11e633a7a9b95d2eb897fe476b918740f4b271e7b34558e03a9fc12c898314
         example.com/owner: tools
     spec:
       serviceAccountName: advisor
