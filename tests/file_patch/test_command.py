@@ -34,7 +34,7 @@ def test_summary_has_forecast_and_runnable_check(values: Path, shared: Path, cap
     summary = capsys.readouterr().out
     assert summary.startswith(f"{SUBJECT}\n\n`workers-saturated`")
     assert "`values.yaml: reconcileConcurrency`: `1` to `8`" in summary
-    assert "| mean queue wait | 8.31 s |" in summary
+    assert "| mean queue wait | 9.1 s |" in summary
     after = f"--recording '{shared}/recordings/after-ten-workers'"
     for line in summary.split("```")[1].splitlines()[1:]:
         assert run(*shlex.split(line.replace("--kubernetes", after))[1:]) == 0
