@@ -54,8 +54,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert 'state{operator="kuberay-staging",state="critical"} 0.0' in metrics
         changes = json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]
         advised = [one for one in changes if one["predicted"]["predictions"]]
-        moved = [{move["setting"] for move in one["settings"]} for one in advised]
-        assert moved == [{"concurrency", "qps", "burst"}, {"concurrency"}]
+        assert [[move["setting"] for move in one["settings"]] for one in advised] == [["qps", "burst"], ["concurrency"]]
         assert [one["measured"]["comparison"]["outcome"] for one in advised] == ["better", "better"]
         assert "Predicted and measured" in get(port, "/changes/kuberay")[1]
         keys = get(port, "/keys/kuberay")[1]
