@@ -87,7 +87,9 @@ def _limit(pair: ReportPair) -> Iterator[str]:
     """Name the limit after the change, if it differs from the one before."""
     before, after = (view.report.findings[0] for view in (pair.before, pair.after))
     rule = rule_for(after.code)
-    is_notable = after.severity is not Severity.INFO or rule.role is Role.ALL_CLEAR or rule.is_about_capacity
+    is_notable = (
+        after.severity is not Severity.INFO or rule.role is Role.ALL_CLEAR or pair.after.report.advice.is_settled
+    )
     if after.code is not before.code and is_notable and rule.as_new_limit:
         yield f"{rule.as_new_limit} ({after.code.value}; before it was {before.code.value})"
 

@@ -7,6 +7,7 @@ import msgspec
 import pytest
 from rich.console import Console
 
+from advisor.analysis import Options, analyse
 from advisor.analysis.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
 from advisor.model.comparison import Comparison
@@ -14,7 +15,8 @@ from advisor.model.finding import FindingCode
 from advisor.report.comparison_document import make_comparison_document
 from advisor.report.json_report import comparison_schema, format_json
 from advisor.report.text_renderer import print_document
-from tests.analysis.report_examples import CONTROLLER, DEMAND, after_ten, example, made
+from advisor.sources.recording import RecordingSource
+from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_ten, example, made
 from tests.messages import Mentions
 from tests.report.forms import comparison_markdown, plain_comparison, render_comparison_html
 from tests.report.hostile import TEXT, hostile_value
@@ -28,7 +30,7 @@ SCHEMA = ROOT / "advisor" / "schemas" / "comparison-v1.schema.json"
 @pytest.fixture(scope="module")
 def worked() -> Comparison:
     """Ten workers instead of one: the worked example."""
-    return compare_reports(example(), after_ten(), ComparisonRules())
+    return compare_reports(analyse(RecordingSource(EXAMPLE), Options()), after_ten(), ComparisonRules())
 
 
 @pytest.fixture(scope="module")
