@@ -3,7 +3,9 @@ from pathlib import Path
 
 import pytest
 
+from advisor.analysis import Options, analyse
 from advisor.report.json_report import render_json
+from advisor.sources.recording import RecordingSource
 from tests.analysis.report_examples import AFTER, EXAMPLE, after_ten, example
 from tests.messages import Mentions
 from tests.support import Golden, run
@@ -17,7 +19,7 @@ operator: {version: "1.7.0"}
 def written(tmp_path: Path) -> tuple[str, str]:
     """The two reports of the worked example as analyze --output json writes them."""
     before, after = tmp_path / "before.json", tmp_path / "after.json"
-    before.write_text(render_json(example()), encoding="utf-8")
+    before.write_text(render_json(analyse(RecordingSource(EXAMPLE), Options())), encoding="utf-8")
     after.write_text(render_json(after_ten()), encoding="utf-8")
     return str(before), str(after)
 
