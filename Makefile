@@ -208,6 +208,10 @@ lab-test: .venv-test/.stamp ## run the lab's scenarios and check the product's v
 lab-older: .venv-test/.stamp ## check verdicts, advice and forecasts on KubeRay 1.2, 1.4 and 1.5, and write the results
 	$(LAB).older_releases $(LAB_ARGS)
 
+.PHONY: lab-one-step
+lab-one-step: .venv-test/.stamp ## follow the advice on eight loads and write docs/validation/advice.md (over an hour)
+	$(LAB) one-step $(LAB_ARGS)
+
 NODE_TOOLS := containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins buildah:buildah debootstrap:debootstrap \
   busybox:busybox-static docker-registry:docker-registry iptables:iptables ip:iproute2 curl:curl
 

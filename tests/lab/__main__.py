@@ -14,6 +14,7 @@ import click
 from advisor.errors import AdvisorError
 from tests.lab.binaries import KUBERAY_RELEASES, BuildError, build, toolbox
 from tests.lab.laboratory import Laboratory, laboratory
+from tests.lab.one_step import LOADS, Series, follow_advice, format_results
 from tests.lab.processes import LabError
 from tests.lab.prometheus import start_prometheus
 from tests.lab.reporting import rewrite, tables
@@ -145,6 +146,24 @@ def _tried(name: str, run: Callable[[], Sequence[str]]) -> list[str]:
         return [f"{name}: {fault}" for fault in run()]
     except (LabError, ScenarioError, AdvisorError, subprocess.SubprocessError) as error:
         return [f"{name}: {error}"]
+
+
+@main.command("one-step")
+@click.argument("loads", nargs=-1)
+@click.option("--repeat", default=3, show_default=True, help="Times to run each load.")
+@_out
+def one_step(loads: tuple[str, ...], repeat: int, out: Path) -> None:
+    """Follow the advice from the chart's defaults; for all loads, write docs/validation/advice.md."""
+    results: dict[str, list[Series]] = {name: [] for name in loads or names(LOADS)}
+    with laboratory(toolbox(), _say) as lab:
+        for number in range(1, repeat + 1):
+            for name, repetitions in results.items():
+                _say(f"{name}, run {number}")
+                load = load_scenario(name, LOADS)
+                repetitions.append(follow_advice(load, out / "one-step" / name, number, partial(run_scenario, lab)))
+    click.echo(format_results(results))
+    if not loads:
+        rewrite(_DOCUMENT.with_name("advice.md"), format_results(results))
 
 
 @main.command()

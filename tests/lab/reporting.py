@@ -42,25 +42,27 @@ def _heading(runs: Sequence[Run]) -> Iterator[str]:
     yield ""
 
 
-def _row(*cells: object) -> str:
+def row(*cells: object) -> str:
+    """Return a row of a Markdown table."""
     return f"| {' | '.join(str(cell) for cell in cells)} |"
 
 
-def _table(*names: str) -> Iterator[str]:
-    yield _row(*names)
-    yield _row(*["---"] * len(names))
+def table(*names: str) -> Iterator[str]:
+    """Yield the head of a Markdown table."""
+    yield row(*names)
+    yield row(*["---"] * len(names))
 
 
 def _verdicts(runs: Sequence[Run], shared: Mapping[str, Path]) -> Iterator[str]:
     yield "### Verdicts, compared with the reference recordings"
     yield ""
-    yield from _table("scenario", "KubeRay", "runs", "verdict", "right", "verdict on the reference recording", "right")
+    yield from table("scenario", "KubeRay", "runs", "verdict", "right", "verdict on the reference recording", "right")
     for name in dict.fromkeys(run.scenario for run in runs if run.scenario != ADVISED):
         same = [run for run in runs if run.scenario == name]
         said = " / ".join(dict.fromkeys(f"{run.finding}: {run.advice}" for run in same))
         right = f"{sum(not run.faults for run in same)} of {len(same)}"
         release = load_scenario(name).operator.release
-        yield _row(name, release, len(same), said, right, *_of_shared(shared.get(name)))
+        yield row(name, release, len(same), said, right, *_of_shared(shared.get(name)))
     yield ""
 
 
@@ -78,7 +80,7 @@ def _loops(runs: Sequence[Run]) -> Iterator[str]:
         return
     yield "### Effect of the advice"
     yield ""
-    yield from _table(
+    yield from table(
         "run",
         "workers",
         "mean wait in the load (s)",
@@ -92,7 +94,7 @@ def _loops(runs: Sequence[Run]) -> Iterator[str]:
         if before is None:
             continue
         loop = Loop.of(before, after)
-        yield _row(
+        yield row(
             after.folder.parent.name,
             f"{loop.workers_before} -> {loop.workers_after}",
             f"{loop.wait_before:.2f} -> {loop.wait_after:.2f}",

@@ -54,6 +54,7 @@ class Rule(_Record, frozen=True, kw_only=True):
     status: int = 0
     probability: float = 1.0
     retry_after_seconds: int = 0
+    seats: int = 0
 
 
 class Dashboard(_Record, frozen=True, kw_only=True):

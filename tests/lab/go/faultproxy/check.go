@@ -13,6 +13,9 @@ import (
 // longest bounds every wait. It is far above what a client waits for, and far below where a duration overflows.
 const longest = time.Hour
 
+// maxSeats is more than an API server has.
+const maxSeats = 10000
+
 // methods are those that a rule may name. Another one would never match.
 var methods = []string{
 	http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete,
@@ -43,6 +46,12 @@ func (r *rule) complete() (err error) {
 	}
 	if err := within("retry_after_seconds", float64(r.RetryAfterSeconds), longest.Seconds()); err != nil {
 		return err
+	}
+	if err := within("seats", float64(r.Seats), maxSeats); err != nil {
+		return err
+	}
+	if r.Seats > 0 {
+		r.seats = make(chan struct{}, r.Seats)
 	}
 	if err := within("delay_ms", r.DelayMS, float64(longest.Milliseconds())); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -135,4 +136,29 @@ func TestDelayEndsWithTheClient(t *testing.T) {
 			l.expectCounts(t, c.counts)
 		})
 	}
+}
+
+func TestSeatsLimitRequestsHeldAtOnce(t *testing.T) {
+	l := newLab(t, ok)
+	held, release := make(chan struct{}, 3), make(chan struct{})
+	l.sleep = func(context.Context, time.Duration) error {
+		held <- struct{}{}
+		<-release
+		return nil
+	}
+	l.put(t, `{"rules":[{"delay_ms":1,"seats":2}]}`)
+	var requests sync.WaitGroup
+	for range 3 {
+		requests.Go(func() { l.do(t, "POST", "/pods", "") })
+	}
+	<-held
+	<-held
+	select {
+	case <-held:
+		t.Error("a third request got a seat")
+	case <-time.After(100 * time.Millisecond):
+	}
+	close(release)
+	requests.Wait()
+	l.expectCounts(t, countsJSON{Forwarded: 3, Delayed: 3})
 }

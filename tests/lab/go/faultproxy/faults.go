@@ -26,8 +26,10 @@ type rule struct {
 	Status            int      `json:"status"`    // 0: forward
 	Probability       *float64 `json:"probability"`
 	RetryAfterSeconds int      `json:"retry_after_seconds"` // 0: no header
+	Seats             int      `json:"seats,omitempty"`     // requests that are delayed at a time; others wait first. 0: all
 
-	path *regexp.Regexp
+	path  *regexp.Regexp
+	seats chan struct{}
 }
 
 // parseFaults reads one JSON document, fills in defaults and checks it. A misspelt field must not pass for a fault that

@@ -25,6 +25,19 @@ func (p *proxy) hold(r *http.Request, d time.Duration) {
 	}
 }
 
+// holdOnSeat waits for a free seat and then holds the request, as a server of limited capacity does.
+func (p *proxy) holdOnSeat(r *http.Request, d time.Duration, seats chan struct{}) {
+	if seats != nil {
+		select {
+		case seats <- struct{}{}:
+			defer func() { <-seats }()
+		case <-r.Context().Done():
+			panic(http.ErrAbortHandler)
+		}
+	}
+	p.hold(r, d)
+}
+
 // sleep waits, and returns an error at once when the context ends.
 func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)

@@ -40,7 +40,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		delay, refused := p.dice.throw(rule)
 		if delay > 0 {
 			p.counts.delayed.Add(1)
-			p.hold(r, delay)
+			p.holdOnSeat(r, delay, rule.seats)
 		}
 		if refused {
 			p.counts.refused.Add(1)

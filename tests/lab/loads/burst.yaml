@@ -1,0 +1,12 @@
+description: 60 RayClusters with 2 workers at once
+injected: 30 ms API write latency
+operator: {release: 1.8.0, cpu_limit_cores: 0.1}
+faults:
+  rules:
+  - {methods: [GET], delay_ms: 8, jitter_ms: 3}
+  - {delay_ms: 30, jitter_ms: 6}
+before_seconds: 4.0
+after_seconds: 2.0
+load:
+- create: {count: 60, workers: 2}
+- wait_ready_seconds: 200.0
