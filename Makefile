@@ -7,6 +7,9 @@ SHELL := /bin/bash
 MAKEFLAGS += --no-builtin-rules
 
 PYTHON ?= python3
+# The tests run on the Python of requirements/python.conda, where measuring branch coverage costs almost nothing; without
+# micromamba, on PYTHON. For another one: make clean test TEST_PYTHON=python3.11
+TEST_PYTHON ?= $$(command -v .venv-python/bin/python || echo $(PYTHON))
 # DEMO_ARGS=--open also opens a browser; DEMO_ARGS=--check prints the findings and exits.
 DEMO_ARGS ?=
 # Passed to pytest, for example: make unit PYTEST_ARGS="--randomly-seed=1 --durations=20"
@@ -24,6 +27,7 @@ IMAGE ?= kuberay-advisor
 IMAGE_ARGS ?=
 # The pip command that verifies a new environment; .venv-dashboards overrides it.
 PIP_CHECK := check
+VENV_PYTHON = $(PYTHON)
 
 # The programs that tests need, as COMMAND:DEBIAN-PACKAGE. None has to run as a service.
 SYSTEM_TOOLS ?= prometheus:prometheus promtool:prometheus chromium:chromium curl:curl sqlite3:sqlite3 cc:build-essential \
@@ -51,9 +55,16 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: .venv/.stamp build ## install into .venv and serve a demo with a simulated operator
-	$(DEMO)/python -m pip install --quiet --no-deps --force-reinstall dist/*.whl
+demo: install ## install into .venv and serve a demo with a simulated operator
 	$(DEMO)/kuberay-advisor demo $(DEMO_ARGS)
+
+.PHONY: install
+install: .venv/.stamp build
+	$(DEMO)/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall dist/*.whl
+
+.PHONY: smoke
+smoke: install ## analyse an example with this machine's Python and without extras
+	$(DEMO)/kuberay-advisor analyze --recording advisor/examples/saturated-one-worker --verbose >/dev/null
 
 .PHONY: quick
 quick: ## check style, types and layers, and test the core
@@ -61,13 +72,13 @@ quick: ## check style, types and layers, and test the core
 
 .PHONY: test
 test: system-deps ## run all checks and tests that a change must pass
-	$(MAKE) --jobs=2 unit types lint layers
+	$(MAKE) --jobs=2 unit types lint layers smoke
 	@echo "test: passed"
 	@cat $(SKIP_SUMMARY)
 
 .PHONY: test-all
 test-all: system-deps ## as `test`, plus what a release needs: image, compiled wheel, lab and exhaustive tests
-	$(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
+	$(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
 	$(MAKE) lab-smoke
 	@echo "test-all: passed"
 	@cat $(SKIP_SUMMARY)
@@ -165,13 +176,17 @@ chart-tools: .venv-test/.stamp ## get helm and an API server, which the chart's 
 	@$(LAB) build helm || echo "chart-tools: no helm, so tests of the chart are left out"
 	@$(LAB) build --ready-made controlplane || echo "chart-tools: no API server, so tests against a real one are left out"
 
+CONDA_CREATE = rm -rf $(@D); micromamba create --yes --quiet --no-deps --prefix "$(CURDIR)/$(@D)" --override-channels --channel conda-forge --file $<
+
+.venv-python/.stamp: requirements/python.conda
+	@$(CONDA_CREATE) || { echo "python: not installed, so the tests use $(PYTHON) and take longer"; rm -rf $(@D); mkdir $(@D); }
+	touch $@
+
 # The pins are for Linux on x86-64; elsewhere, programs on PATH are used. Tests that lack one are skipped; in CI they fail.
 .PHONY: tools
 tools: .venv-tools/.stamp ## install actionlint, cosign, crane, helm, kustomize and shellcheck (needs micromamba)
 .venv-tools/.stamp: requirements/tools.conda
-	rm -rf $(@D)
-	@micromamba create --yes --quiet --no-deps --prefix "$(CURDIR)/$(@D)" --override-channels --channel conda-forge --file $< \
-	  && touch $@ || echo "tools: not installed, so those on PATH are used"
+	@$(CONDA_CREATE) && touch $@ || echo "tools: not installed, so those on PATH are used"
 
 RECORDINGS ?= tests/shared/recordings tests/shared/recordings-1.8.0
 
@@ -310,7 +325,7 @@ system-deps: ## as root or in CI, install the Debian packages that tests need; o
 
 .PHONY: clean
 clean: ## remove environments, builds and caches
-	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
+	rm -rf .venv .venv-{test,build,compile,lock,sbom,dashboards,python,tools} $(BROWSER)/node_modules build dist htmlcov lab-recordings \
 	  .coverage .coverage.* .hypothesis \
 	  .import_linter_cache .mypy_cache .pytest_cache .ruff_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
@@ -318,17 +333,19 @@ clean: ## remove environments, builds and caches
 # One environment per lock file, recreated when the file changes. Lock files are complete, so pip must not resolve
 # dependencies (--no-deps): a requirement with extras would otherwise install the newest release instead of the pin.
 .venv/.stamp: requirements/runtime.txt
-.venv-test/.stamp: requirements/dev.txt
+.venv-test/.stamp: requirements/dev.txt .venv-python/.stamp
 .venv-build/.stamp: requirements/build.txt
-.venv-compile/.stamp: requirements/compile.txt
+.venv-compile/.stamp: requirements/compile.txt .venv-python/.stamp
 .venv-lock/.stamp: requirements/lock.txt
 .venv-sbom/.stamp: requirements/sbom.txt
 .venv-dashboards/.stamp: requirements/dashboards.txt
+# The compiled wheel must fit the Python that tests it.
+.venv-test/.stamp .venv-compile/.stamp: private VENV_PYTHON = $(TEST_PYTHON)
 # `pip check` would fail: the lock file omits the builder's upload client and Kerberos, which we do not use.
 .venv-dashboards/.stamp: PIP_CHECK := --version
 .venv/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp:
 	rm -rf $(@D)
-	$(PYTHON) -m venv $(@D)
+	$(VENV_PYTHON) -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes --requirement $<
 	$(@D)/bin/python -m pip $(PIP_CHECK)
 	touch $@

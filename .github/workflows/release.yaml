@@ -44,7 +44,7 @@ jobs:
         with: {persist-credentials: false}
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with: {python-version: "${{ matrix.python }}"}
-      - run: make compiled-test CI=
+      - run: make compiled-test CI= TEST_PYTHON=python3
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: wheel-${{ matrix.runner }}-${{ matrix.python }}

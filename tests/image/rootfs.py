@@ -58,8 +58,8 @@ def why_not() -> str:
 
 
 def base_python(release: str) -> Path:
-    """The installation of a Python of this release beside this one, as pyenv keeps them; else this one's own."""
-    own = Path(sys.base_prefix)
+    """The installation of a Python of this release beside the one on PATH, as pyenv keeps them; else that one."""
+    own = Path(subprocess.check_output(["python3", "-c", "import sys; print(sys.base_prefix)"], text=True).strip())
     beside = sorted(path for path in own.parent.glob(f"{release}.*") if (path / "bin" / f"python{release}").exists())
     return beside[-1] if beside else own
 
