@@ -127,6 +127,7 @@ def summarise_report(report: Report) -> FleetVerdict:
         ongoing_severity=get_ongoing_severity(report),
         recent_queue_wait_seconds=get_recent_wait_seconds(report),
         periods=list_periods(report),
+        upgrade=None if advice.upgrade is None else advice.upgrade.release,
     )
 
 

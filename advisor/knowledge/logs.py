@@ -84,7 +84,8 @@ ERROR_MESSAGE: Final = "Reconciler error"
 REQUEUE_MESSAGE: Final = "Unconditional requeue after"
 REQUEUE_SECONDS_FIELD: Final = "seconds"
 STATUS_CONFLICT_MESSAGE: Final = "Error updating status"
-POD_CREATED_MESSAGES: Final = ("Created head Pod for RayCluster", "Created worker Pod for RayCluster")
+POD_CREATED_MESSAGES: Final = ("Created head Pod for RayCluster", "Created worker Pod for RayCluster", "Created pod")
+"""Head and worker; up to KubeRay 1.1 only the last, for workers."""
 SOURCE_STARTED_MESSAGE: Final = "Starting EventSource"
 """One for each watched kind, immediately before its initial list."""
 LAST_MESSAGES: Final[Mapping[str, float | None]] = MappingProxyType(

@@ -71,6 +71,7 @@ class FleetVerdict(msgspec.Struct, frozen=True, kw_only=True):
     ongoing_severity: Severity | None = None  # the highest of the findings that last; info if all are over
     recent_queue_wait_seconds: float | None = None  # the mean at the end of the data; null if nothing was reconciled
     periods: tuple[FleetPeriod, ...] = ()  # the last problems in order of time, and then the one that lasts
+    upgrade: str | None = None  # the release that is advised because this one lacks a setting
 
     @property
     def is_over(self) -> bool:

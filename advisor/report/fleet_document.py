@@ -64,7 +64,7 @@ def make_cells(operator: FleetOperator, verdict: FleetVerdict, now: float) -> tu
         verdict.finding.value,
         format_value(verdict.lost_seconds, Unit.SECONDS) if verdict.lost_seconds else UNKNOWN,
         _knob("concurrency", verdict.concurrency),
-        _knob("qps", verdict.qps),
+        _knob("qps", verdict.qps) + (f" (upgrade to {verdict.upgrade})" if verdict.upgrade else ""),
         _knob("burst", verdict.burst),
         UNKNOWN if wait is None else format_value(wait, Unit.SECONDS),
         UNKNOWN if until is None else format_age(now - until),

@@ -2,10 +2,12 @@
 
 import json
 
+import msgspec
 import pytest
 import yaml
 
-from advisor import Options, RecordingSource, analyse
+from advisor import Options, RecordingSource, Report, analyse
+from advisor.analysis.fleet import summarise_report
 from tests.support import run
 
 BUSY = {
@@ -51,6 +53,11 @@ def test_report_leads_with_the_upgrade(analyze, form):
     text = analyze("1.2.2", "raycluster", 0.045, form)
     assert "Upgrade to KubeRay 1.5 or later" in text
     assert not any(words in text for words in ("-> -", "-&gt; -", "QPS and Burst as advised", "set --qps"))
+
+
+def test_fleet_summary_has_the_upgrade(analyze):
+    report = msgspec.convert(analyze("1.2.2", "raycluster", 0.045), Report)
+    assert summarise_report(report).upgrade == "1.5"
 
 
 def test_controller_that_the_flag_does_not_reach_gets_the_upgrade(analyze):
