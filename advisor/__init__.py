@@ -39,42 +39,42 @@ __all__ = [
 _MODULES = {
     "Advice": "advisor.model.advice",
     "AdvisorError": "advisor.errors",
-    "Comparison": "advisor.model.comparison",
-    "Facts": "advisor.model.facts",
+    "Comparison": "advisor.model.results.comparison",
+    "Facts": "advisor.model.inputs.facts",
     "Finding": "advisor.model.finding",
     "FindingCode": "advisor.model.finding",
-    "LoadedInput": "advisor.analysis.loading",
+    "LoadedInput": "advisor.analysis.inputs.loading",
     "Options": "advisor.analysis.options",
-    "RecordingSource": "advisor.sources.recording",
+    "RecordingSource": "advisor.sources.recordings.recording",
     "Report": "advisor.model.report",
-    "Setup": "advisor.model.source_data",
+    "Setup": "advisor.model.inputs.source_data",
     "Severity": "advisor.model.finding",
-    "Source": "advisor.analysis.loading",
+    "Source": "advisor.analysis.inputs.loading",
     "analyse": "advisor.analysis.pipeline",
-    "compare_reports": "advisor.analysis.comparison",
-    "load_facts": "advisor.analysis.loading",
-    "load_source": "advisor.analysis.loading",
+    "compare_reports": "advisor.analysis.comparing.comparison",
+    "load_facts": "advisor.analysis.inputs.loading",
+    "load_source": "advisor.analysis.inputs.loading",
     "make_report": "advisor.analysis.pipeline",
     "override": "advisor.analysis.options",
-    "read_facts": "advisor.sources.facts",
+    "read_facts": "advisor.sources.files.facts",
     "render": "advisor.report.renderers",
 }
 
 if TYPE_CHECKING:
-    from advisor.analysis.comparison import compare_reports
-    from advisor.analysis.loading import LoadedInput, Source, load_facts, load_source
+    from advisor.analysis.comparing.comparison import compare_reports
+    from advisor.analysis.inputs.loading import LoadedInput, Source, load_facts, load_source
     from advisor.analysis.options import Options, override
     from advisor.analysis.pipeline import analyse, make_report
     from advisor.errors import AdvisorError
     from advisor.model.advice import Advice
-    from advisor.model.comparison import Comparison
-    from advisor.model.facts import Facts
     from advisor.model.finding import Finding, FindingCode, Severity
+    from advisor.model.inputs.facts import Facts
+    from advisor.model.inputs.source_data import Setup
     from advisor.model.report import Report
-    from advisor.model.source_data import Setup
+    from advisor.model.results.comparison import Comparison
     from advisor.report.renderers import render
-    from advisor.sources.facts import read_facts
-    from advisor.sources.recording import RecordingSource
+    from advisor.sources.files.facts import read_facts
+    from advisor.sources.recordings.recording import RecordingSource
 else:
     # Hidden from type checkers, which would accept any name otherwise.
     def __getattr__(name: str) -> object:

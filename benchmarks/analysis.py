@@ -25,7 +25,7 @@ print(json.dumps([seconds, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 
 """
 OURS = _MEASURE.format(
     setup="from pathlib import Path\nfrom advisor.analysis import Options, analyse\n"
-    "from advisor.sources.recording import RecordingSource",
+    "from advisor.sources.recordings.recording import RecordingSource",
     work="analyse(RecordingSource(Path(sys.argv[1])), Options())",
 )
 _PARSER = _MEASURE.format(

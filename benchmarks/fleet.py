@@ -32,9 +32,9 @@ print(json.dumps([seconds, cpu, own.ru_maxrss / 1024, workers.ru_maxrss / 1024])
 """
 _FLEET = _MEASURE.format(
     setup="from advisor.analysis.fleet import FleetPlan, analyse_fleet\n"
-    "from advisor.engines.local import LocalEngine\n"
-    "from advisor.report.fleet_document import make_fleet_document\n"
-    "from advisor.report.text_renderer import render_text\n"
+    "from advisor.analysis.engines.local import LocalEngine\n"
+    "from advisor.report.documents.fleet import make_fleet_document\n"
+    "from advisor.report.rendering.text_renderer import render_text\n"
     "from advisor.sources.fleet_file import read_fleet",
     work="run = analyse_fleet(FleetPlan(read_fleet(folder / 'fleet.yaml'), out, Options()), LocalEngine())\n"
     "assert len(run.fleet.analysed()) == operators\n"
@@ -42,8 +42,8 @@ _FLEET = _MEASURE.format(
 )
 _ALONE = _MEASURE.format(
     setup="from advisor.analysis import analyse\n"
-    "from advisor.report.json_report import render_json\n"
-    "from advisor.sources.recording import RecordingSource",
+    "from advisor.report.rendering.json_report import render_json\n"
+    "from advisor.sources.recordings.recording import RecordingSource",
     work="for number in range(operators):\n"
     "    report = analyse(RecordingSource(folder / 'hour.om.gz'), Options())\n"
     "    (out / f'op-{number}.json').write_text(render_json(report))",

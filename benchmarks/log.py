@@ -8,8 +8,8 @@ import statistics
 import sys
 import time
 
-from advisor.signals.log_signals import LogDigest
-from advisor.sources.operator_log import LogParser
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.sources.logs.operator_log import LogParser
 from benchmarks.material import log_lines
 
 LINES = 120_000

@@ -35,7 +35,7 @@ print(used, requests, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024)
 _PLAIN = """
 import datetime as dt, resource, sys, time
 from prometheus_api_client import PrometheusConnect
-from advisor.signals.series_names import SELECTION
+from advisor.signals.samples.series_names import SELECTION
 names = sorted(name for name in SELECTION.names if not name.endswith("_bucket"))
 start, end = (dt.datetime.fromtimestamp(float(text), dt.UTC) for text in sys.argv[2:4])
 begin = time.process_time()

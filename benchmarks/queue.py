@@ -18,8 +18,8 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import IMMEDIATE, AddOptions
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
 
 FEW, MANY = 1_000, 1_000_000
 KEYS_FOR_MEMORY = 100_000

@@ -22,7 +22,7 @@ from urllib.parse import quote
 import msgspec
 
 from advisor.model.finding import FindingCode, Severity
-from advisor.store.store import Store
+from advisor.service.store.store import Store
 from benchmarks.store import analyses
 
 OPERATORS = 200

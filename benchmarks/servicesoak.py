@@ -22,14 +22,14 @@ from advisor.analysis import Options, analyse
 from advisor.errors import InputError
 from advisor.model.finding import FindingCode
 from advisor.model.report import Report
-from advisor.sources.recording import RecordingSource
-from advisor.sources.scraping import Clock
-from advisor.store.retention import Retention
-from advisor.store.store import Store
-from advisor.web.configuration.settings import ScheduleSettings
-from advisor.web.history import StoreSink
-from advisor.web.notices import Notice, Notifier, NotifyRules
-from advisor.web.scheduling.scheduler import Scheduler
+from advisor.service.configuration.settings import ScheduleSettings
+from advisor.service.scheduling.scheduler import Scheduler
+from advisor.service.state.history import StoreSink
+from advisor.service.state.notices import Notice, Notifier, NotifyRules
+from advisor.service.store.retention import Retention
+from advisor.service.store.store import Store
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.recordings.recording import RecordingSource
 from benchmarks.material import EXAMPLE
 
 DAY = 86_400.0

@@ -6,19 +6,19 @@ from typing import Final
 
 from prometheus_client.registry import CollectorRegistry
 
-from advisor.kubernetes.kinds import ObservedObject, Writer
-from advisor.model.source_data import LogRecord, Subject
-from advisor.queueing.informer import Change, InformerCache
-from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
-from advisor.sidecar.collected_data import CollectedData
-from advisor.sidecar.embedded_operator import RULES
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.sidecar.embedded.replay_operator import ReplayOperator
+from advisor.sidecar.export.collected_data import CollectedData
+from advisor.sidecar.export.metrics_collector import SidecarCollector
 from advisor.sidecar.history_rings import condense_records
-from advisor.sidecar.log_reader import LogBatch
-from advisor.sidecar.metrics_collector import SidecarCollector
-from advisor.sidecar.observer import ObserverSettings
-from advisor.sidecar.replay_operator import ReplayOperator
-from advisor.signals.series_names import SELECTION
-from advisor.sources.exposition_parser import ExpositionParser
+from advisor.sidecar.log.log_reader import LogBatch
+from advisor.sidecar.shadow.observer import ObserverSettings
+from advisor.signals.samples.series_names import SELECTION
+from advisor.simulator.queueing.informer import Change, InformerCache
+from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
+from advisor.sources.kubernetes.kinds import ObservedObject, Writer
+from advisor.sources.metrics.exposition_parser import ExpositionParser
 
 _START: Final = 1_800_000_000.0
 _SECONDS: Final = 3600

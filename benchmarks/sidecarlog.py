@@ -15,10 +15,10 @@ import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from advisor.sidecar.file_follower import FileFollower
-from advisor.sidecar.log_reader import LogReader
-from advisor.sidecar.observer import Observer, ObserverSettings
+from advisor.sidecar.log.file_follower import FileFollower
+from advisor.sidecar.log.log_reader import LogReader
 from advisor.sidecar.process import CpuBudget
+from advisor.sidecar.shadow.observer import Observer, ObserverSettings
 from benchmarks.material import log_lines
 
 LINES = 120_000

@@ -14,8 +14,8 @@ from collections.abc import Callable
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, disable_created_metrics, generate_latest
 from prometheus_client.metrics_core import Metric
 
-from advisor.sidecar.metric_families import ALL
-from advisor.sidecar.metrics_collector import SidecarCollector, SidecarView, make_families
+from advisor.sidecar.export.metric_families import ALL
+from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView, make_families
 from tests.sidecar.sidecar_views import KUBERAY, worst_case
 
 RUNS = 50

@@ -10,18 +10,18 @@ import sys
 import time
 from random import Random
 
-from advisor.analysis.loading import load_source
-from advisor.engines.local import LocalEngine, cores
-from advisor.simulator.calibration import Calibration, Parameter
+from advisor.analysis.engines.local import LocalEngine, cores
+from advisor.analysis.inputs.loading import load_source
+from advisor.analysis.whatif.candidate_settings import parse_candidate
+from advisor.analysis.whatif.forecast import GridForecaster
+from advisor.analysis.whatif.process import ResultMessage, WorkerProcess
+from advisor.analysis.whatif.runner import RunLimits
+from advisor.analysis.whatif.scenario import take_snapshot
+from advisor.simulator.fitting.calibration import Calibration, Parameter
 from advisor.simulator.forecast import Forecast, ForecastTask, GridAxes, forecast, grid_tasks
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.workload import Arrival, Existing, Workload
-from advisor.sources.recording import RecordingSource
-from advisor.whatif.candidate_settings import parse_candidate
-from advisor.whatif.forecast import GridForecaster
-from advisor.whatif.process import ResultMessage, WorkerProcess
-from advisor.whatif.runner import RunLimits
-from advisor.whatif.scenario import take_snapshot
+from advisor.sources.recordings.recording import RecordingSource
 from benchmarks.builds import ROOT, run_on_each_build
 
 RUNS = 5

@@ -17,13 +17,13 @@ from pathlib import Path
 
 from advisor.analysis import Options, analyse
 from advisor.analysis.fleet import summarise_report
-from advisor.model.fleet import FleetVerdict
+from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.results.fleet import FleetVerdict
 from advisor.model.signal import Window
-from advisor.model.source_data import Series, SeriesStore
-from advisor.report.json_report import render_json
-from advisor.signals.series_names import SELECTION
-from advisor.sources.recording import RecordingSource
-from advisor.store.store import Store
+from advisor.report.rendering.json_report import render_json
+from advisor.service.store.store import Store
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.recordings.recording import RecordingSource
 from benchmarks.material import EXAMPLE
 
 OPERATORS = 20

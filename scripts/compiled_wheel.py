@@ -17,12 +17,12 @@ from typing import Final
 from zipfile import ZipFile
 
 # The modules where a simulation spends its time. `outcome` stays interpreted, so that its exceptions can be subclassed.
+_QUEUEING: Final = "priority_queue classic_queue pending_keys controller_loop rate_limiters types metrics"
+_WORLD: Final = "api_client virtual_time controller ray_clusters pods cluster_owners workload_driver background_requests"
 _MODULES: Final = (
-    *(f"advisor/queueing/{name}.py" for name in ("priority_queue", "classic_queue", "pending_keys", "controller_loop")),
-    *(f"advisor/queueing/{name}.py" for name in ("rate_limiters", "types", "metrics")),
-    *(f"advisor/simulator/{name}.py" for name in ("api_client", "virtual_time", "controller", "ray_clusters", "pods")),
-    *(f"advisor/simulator/{name}.py" for name in ("cluster_owners", "workload_driver", "simulation")),
-    "advisor/simulator/background_requests.py",
+    *(f"advisor/simulator/queueing/{name}.py" for name in _QUEUEING.split()),
+    *(f"advisor/simulator/world/{name}.py" for name in _WORLD.split()),
+    "advisor/simulator/simulation.py",
 )
 # The package's dependencies are not installed here; `make types` checks the modules that use them.
 _MYPY_FLAGS: Final = ("--follow-imports=silent",)

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import msgspec
 
-from advisor.signals.series_names import SELECTION
-from advisor.sources.recording import RecordingSource
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.recordings.recording import RecordingSource
 
 _WANTED = SELECTION.names | frozenset(SELECTION.aggregated)
 

@@ -17,18 +17,18 @@ from random import Random
 from statistics import median
 from typing import Final
 
-from advisor.analysis.loading import load_source
+from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.operating_points import get_operating_point, make_rows
-from advisor.model.comparison import BacktestRow
-from advisor.model.source_data import Selection, SeriesStore
-from advisor.report.backtest_document import NOISE_SECONDS, drop_noise, make_backtest_document, summarise_rows
-from advisor.report.markdown_renderer import render_markdown
-from advisor.report.markdown_text import markdown_table
-from advisor.signals.client import LIMITER, REQUEST_DURATION
-from advisor.simulator.calibration import calibrate
+from advisor.model.inputs.source_data import Selection, SeriesStore
+from advisor.model.results.comparison import BacktestRow
+from advisor.report.documents.backtest import NOISE_SECONDS, drop_noise, make_backtest_document, summarise_rows
+from advisor.report.rendering.markdown_renderer import render_markdown
+from advisor.report.rendering.markdown_text import markdown_table
+from advisor.signals.metrics.client import LIMITER, REQUEST_DURATION
+from advisor.simulator.fitting.calibration import calibrate
+from advisor.simulator.fitting.operating_point import MeasuredFigures, OperatingPoint
 from advisor.simulator.forecast import QUANTITIES, forecast, make_forecast_task
-from advisor.simulator.operating_point import MeasuredFigures, OperatingPoint
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 
 _ROOT: Final = Path(__file__).resolve().parent.parent
 PAGE = _ROOT / "docs" / "validation" / "fidelity.md"

@@ -16,16 +16,16 @@ import click
 import msgspec
 
 from advisor.analysis import Options
+from advisor.analysis.whatif.rendering import whatif_schema
 from advisor.cli.commands import cli
 from advisor.diagnosis.findings import RULES
-from advisor.knowledge.catalogue import METRICS, render_markdown
+from advisor.knowledge.metrics.catalogue import METRICS, render_markdown
 from advisor.knowledge.profiles import PROFILES
 from advisor.knowledge.reason_kinds import PAGES
 from advisor.knowledge.reason_patterns import PATTERNS
-from advisor.report.json_report import comparison_schema, fleet_schema, report_schema, why_schema
-from advisor.report.reference_text import profile_row, render_finding_page
-from advisor.sidecar.metric_families import EXPOSED, Exposed, Section
-from advisor.whatif.rendering import whatif_schema
+from advisor.report.documents.reference_text import profile_row, render_finding_page
+from advisor.report.rendering.json_report import comparison_schema, fleet_schema, report_schema, why_schema
+from advisor.sidecar.export.metric_families import EXPOSED, Exposed, Section
 from scripts import conformance, diagrams, fidelity, licences, stories
 from scripts.dashboards import page as dashboards
 from scripts.rules import page as alerts

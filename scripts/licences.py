@@ -207,7 +207,7 @@ def page(environment: Installed | None = None) -> str:
         parts.append(_table(f"{_PURPOSES.get(stem, 'Further')}: `requirements/{stem}.txt`", rows))
         if stem == "runtime":
             vendored = [(f"**{name}**", licence) for name, _, licence in packages() if _is_vendored(name)]
-            parts.append(_table("Vendored: `advisor/web/static/vendor`", vendored))
+            parts.append(_table("Vendored: `advisor/service/web/static/vendor`", vendored))
     others = [(f"**{name}**", licence) for name, _, licence in packages() if not _is_vendored(name)]
     parts.append(_table("Browser tests: `tests/browser/package-lock.json`", others))
     return "\n\n".join(parts) + "\n"
@@ -221,7 +221,7 @@ def _known(name: str, environment: Installed) -> str:
 
 
 def _is_vendored(name: str) -> bool:
-    return (ROOT / "advisor" / "web" / "static" / "vendor" / name).is_dir()
+    return (ROOT / "advisor" / "service" / "web" / "static" / "vendor" / name).is_dir()
 
 
 def _table(title: str, rows: list[tuple[str, str]]) -> str:

@@ -10,17 +10,9 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from advisor.analysis.loading import load_source
+from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.operating_points import get_operating_point
-from advisor.model.formatting import format_value
-from advisor.model.signals import ProcessSignals
-from advisor.report.markdown_text import markdown_table
-from advisor.simulator.calibration import calibrate
-from advisor.simulator.operating_point import OperatingPoint
-from advisor.simulator.simulation import Simulation, simulate
-from advisor.sources.recording import RecordingSource
-from advisor.sources.workload_file import WorkloadFile, read_workload
-from advisor.whatif.sizing import (
+from advisor.analysis.whatif.sizing import (
     PlannedLoad,
     SizedSettings,
     estimate_cpu,
@@ -28,7 +20,15 @@ from advisor.whatif.sizing import (
     simulate_settings,
     size_operator,
 )
-from advisor.whatif.sizing_document import format_makespan, format_range
+from advisor.analysis.whatif.sizing_document import format_makespan, format_range
+from advisor.model.formatting import format_value
+from advisor.model.signals import ProcessSignals
+from advisor.report.rendering.markdown_text import markdown_table
+from advisor.simulator.fitting.calibration import calibrate
+from advisor.simulator.fitting.operating_point import OperatingPoint
+from advisor.simulator.simulation import Simulation, simulate
+from advisor.sources.files.workload_file import WorkloadFile, read_workload
+from advisor.sources.recordings.recording import RecordingSource
 from scripts.fidelity import RECORDINGS
 
 ROOT: Final = Path(__file__).resolve().parent.parent

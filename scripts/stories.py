@@ -12,14 +12,14 @@ from itertools import pairwise
 from pathlib import Path
 from random import Random
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.expectations import CREATE_TIMEOUT_NS, ScaleExpectations
-from advisor.queueing.handlers import LOW_PRIORITY
-from advisor.queueing.pending_keys import PLACE_WAITING, Record
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.rate_limiters import OVERALL_BURST
-from advisor.queueing.types import IMMEDIATE, AddOptions, WorkQueue
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.expectations import CREATE_TIMEOUT_NS, ScaleExpectations
+from advisor.simulator.queueing.handlers import LOW_PRIORITY
+from advisor.simulator.queueing.pending_keys import PLACE_WAITING, Record
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.rate_limiters import OVERALL_BURST
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions, WorkQueue
 from advisor.simulator.run_result import ControllerResult, RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Writer

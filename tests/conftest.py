@@ -137,13 +137,13 @@ def unmeasured_processes(monkeypatch: pytest.MonkeyPatch) -> None:
 def patient_scrapes(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keep a command's scrapes even if they start late or take longer than their interval."""
     for name, value in PATIENT_SCRAPES.items():
-        monkeypatch.setattr(f"advisor.sources.scraping.{name}", value)
+        monkeypatch.setattr(f"advisor.sources.metrics.scraping.{name}", value)
 
 
 @pytest.fixture
 def instant_scrapes(patient_scrapes: None, monkeypatch: pytest.MonkeyPatch) -> None:
     """Run a command's scrapes in virtual time."""
-    for module in ("advisor.sources.scraping", "advisor.cli.record"):
+    for module in ("advisor.sources.metrics.scraping", "advisor.cli.analyzing.record"):
         monkeypatch.setattr(importlib.import_module(module), "Clock", FastClock)
 
 

@@ -21,9 +21,9 @@ EXTERNAL: Final = Path(os.environ.get("ADVISOR_SHARED") or ROOT.parent / "shared
 """Optional data outside the repository; see tests/shared/README.md."""
 MISSING_PROGRAM: Final = "missing program"
 PATIENT_SCRAPES: Final = {"_LATE_SECONDS": 60.0, "_TIMEOUT_SHARE": 1000.0}
-"""Limits of advisor.sources.scraping under which a busy machine loses no scrape, even at short intervals."""
+"""Limits of advisor.sources.metrics.scraping under which a busy machine loses no scrape, even at short intervals."""
 PATIENT_MAIN: Final = (
-    f"from advisor.sources import scraping; vars(scraping).update({PATIENT_SCRAPES}); "
+    f"from advisor.sources.metrics import scraping; vars(scraping).update({PATIENT_SCRAPES}); "
     "from advisor.cli import main; main()"
 )
 """The command with those limits, for `python -c`."""

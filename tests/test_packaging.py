@@ -66,7 +66,7 @@ def test_sdist_holds_tests_and_docs() -> None:
 def test_wheel_includes_licence_notice_and_vendored_licence() -> None:
     with zipfile.ZipFile(only_in_dist("*.whl")) as wheel:
         licences = {name.rpartition("/")[2] for name in wheel.namelist() if ".dist-info/licenses/" in name}
-        assert "advisor/web/static/vendor/uplot/LICENSE" in wheel.namelist()
+        assert "advisor/service/web/static/vendor/uplot/LICENSE" in wheel.namelist()
     assert licences == {"LICENSE", "NOTICE"}
 
 

@@ -1,7 +1,7 @@
 """The core reads no clock, file or terminal.
 
 import-linter forbids the imports. These tests add what it cannot see: calls of builtins, imports by name,
-``datetime.now``, and the __init__.py of optional packages.
+and ``datetime.now``.
 """
 
 import ast
@@ -35,7 +35,7 @@ def pure_files() -> list[str]:
     """Every module of the pure packages, as a path relative to the repository."""
     found = []
     for module in contract()["source_modules"]:
-        place = ROOT / module.removesuffix(".**").replace(".", "/")
+        place = ROOT / module.replace(".", "/")
         found += [*place.rglob("*.py"), *([file] if (file := place.with_suffix(".py")).is_file() else [])]
     return sorted(path.relative_to(ROOT).as_posix() for path in found)
 

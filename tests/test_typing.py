@@ -13,7 +13,7 @@ from pathlib import Path
 
 from advisor.analysis import Options, load_source, make_report
 from advisor.model.report import Report
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 
 report: Report = make_report(load_source(RecordingSource(Path("recording"))), Options())
 severity: str = report.findings[0].severity.value

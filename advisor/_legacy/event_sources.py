@@ -5,9 +5,9 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TypeAlias, TypeVar
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.controller_loop import StartupError
-from advisor.queueing.handlers import (
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.controller_loop import StartupError
+from advisor.simulator.queueing.handlers import (
     LOW_PRIORITY,
     AnyChange,
     EventHandler,
@@ -17,10 +17,10 @@ from advisor.queueing.handlers import (
     _options,
     is_unchanged,
 )
-from advisor.queueing.informer import ChangeType
-from advisor.queueing.object_store import ObjectMeta
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import NANOSECONDS_PER_SECOND, AddOptions, RetryLimiter
+from advisor.simulator.queueing.informer import ChangeType
+from advisor.simulator.queueing.object_store import ObjectMeta
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, AddOptions, RetryLimiter
 
 CACHE_SYNC_TIMEOUT_NS = 120 * NANOSECONDS_PER_SECOND
 
@@ -143,7 +143,7 @@ class Sources:
         self._is_over = True
 
 
-# From advisor.queueing.controller_loop.
+# From advisor.simulator.queueing.controller_loop.
 _T = TypeVar("_T")
 
 
@@ -258,7 +258,7 @@ def _first_above_zero(*candidates: int | None, default: int) -> int:
     return next((each for each in candidates if each is not None and each > 0), default)
 
 
-# From advisor.queueing.handlers.
+# From advisor.simulator.queueing.handlers.
 @dataclass(frozen=True, slots=True)
 class MapHandler:
     """Adds the ``namespace/name`` keys that a function returns for the old and the new object."""
@@ -336,6 +336,6 @@ def all_of(*predicates: Predicate) -> Predicate:
     return lambda change: all(predicate(change) for predicate in predicates)
 
 
-# From advisor.queueing.metrics.
+# From advisor.simulator.queueing.metrics.
 # The real queue refreshes its two gauges of unfinished work on a timer of its own.
 UNFINISHED_WORK_PERIOD_NS = 500_000_000

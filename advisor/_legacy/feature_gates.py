@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from random import Random
 
 from advisor.model.reason import RAY_KINDS
-from advisor.simulator.api_client import Client, Dashboard, Watch
-from advisor.simulator.background_requests import EventRecorder
-from advisor.simulator.cluster_owners import OwnersWorld, RayJobs
-from advisor.simulator.feature_gates import GatedController, make_gated_controllers
 from advisor.simulator.parameters import WorldParameters
-from advisor.simulator.ray_clusters import WatchedRayClusters
-from advisor.simulator.virtual_time import EventLoop, ServerQueue
 from advisor.simulator.workload import OWNED_SUFFIX, Arrival, CronJob, Existing, Workload, Writer
+from advisor.simulator.world.api_client import Client, Dashboard, Watch
+from advisor.simulator.world.background_requests import EventRecorder
+from advisor.simulator.world.cluster_owners import OwnersWorld, RayJobs
+from advisor.simulator.world.feature_gates import GatedController, make_gated_controllers
+from advisor.simulator.world.ray_clusters import WatchedRayClusters
+from advisor.simulator.world.virtual_time import EventLoop, ServerQueue
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,26 +5,26 @@ from collections.abc import Iterator, Sequence
 from rich.console import Console, RenderableType
 from rich.text import Text
 
-from advisor.model.comparison import BacktestRow, Comparison, Outcome
-from advisor.model.fleet import Fleet
-from advisor.model.gate import CheckedFigure
+from advisor.analysis.whatif.rendering import make_whatif_document
+from advisor.analysis.whatif.sizing import Sizing
+from advisor.analysis.whatif.sizing_document import make_sizing_document
 from advisor.model.report import Report
-from advisor.model.whatif import WhatIf
-from advisor.report.backtest_document import make_backtest_document
-from advisor.report.comparison_document import make_comparison_document, make_load_table, make_outcome_badge
+from advisor.model.results.comparison import BacktestRow, Comparison, Outcome
+from advisor.model.results.fleet import Fleet
+from advisor.model.results.gate import CheckedFigure
+from advisor.model.results.whatif import WhatIf
 from advisor.report.document_model import Document, Span
-from advisor.report.fleet_document import make_fleet_document
-from advisor.report.gate_document import make_gate_document
-from advisor.report.html_document import Section
-from advisor.report.html_renderer import render_block, render_header, render_line, render_sections
-from advisor.report.json_report import format_json
-from advisor.report.markup import Markup
+from advisor.report.documents.backtest import make_backtest_document
+from advisor.report.documents.comparison import make_comparison_document, make_load_table, make_outcome_badge
+from advisor.report.documents.fleet import make_fleet_document
+from advisor.report.documents.gate import make_gate_document
+from advisor.report.documents.report import make_report_document
 from advisor.report.renderers import render, render_document
-from advisor.report.report_document import make_report_document
-from advisor.report.text_renderer import print_document
-from advisor.whatif.rendering import make_whatif_document
-from advisor.whatif.sizing import Sizing
-from advisor.whatif.sizing_document import make_sizing_document
+from advisor.report.rendering.html_document import Section
+from advisor.report.rendering.html_renderer import render_block, render_header, render_line, render_sections
+from advisor.report.rendering.json_report import format_json
+from advisor.report.rendering.markup import Markup
+from advisor.report.rendering.text_renderer import print_document
 
 
 def plain_report(report: Report, *, width: int, verbose: bool = False) -> str:

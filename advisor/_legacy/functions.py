@@ -12,12 +12,12 @@ from advisor.knowledge.profiles import GENERIC, KUBERAY, PROFILES
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, list_matches, recognise_profile
 from advisor.model.advice import Advice, Direction
 from advisor.model.formatting import format_names, format_setting_change
-from advisor.queueing.outcome import ReconcileOutcome, make_error_outcome
 from advisor.simulator.forecast import (
     Forecast,
     ForecastTask,
     forecast,
 )
+from advisor.simulator.queueing.outcome import ReconcileOutcome, make_error_outcome
 
 _MAX_NAMES = 4
 
@@ -72,7 +72,7 @@ def end_process(process: "subprocess.Popen[bytes]") -> None:
             pipe.close()
 
 
-# From advisor.whatif.forecast.
+# From advisor.analysis.whatif.forecast.
 def run_forecast(task: ForecastTask) -> Forecast:
     """Run one forecast with its own random number generator."""
     return forecast(task, Random)

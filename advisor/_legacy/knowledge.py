@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import force_setattr
 
 from advisor._legacy.release_details import DETAILS, get_detail
-from advisor.knowledge import metric, reconcile_programs, versions
+from advisor.knowledge import reconcile_programs, versions
 from advisor.knowledge.defaults import (
     DEFAULT_RESYNC_SECONDS,
     RAYJOB_POLL_SECONDS,
@@ -20,6 +20,7 @@ from advisor.knowledge.defaults import (
     ZERO_BURST_MEANS,
     ZERO_QPS_MEANS,
 )
+from advisor.knowledge.metrics import metric
 from advisor.knowledge.reconcile_programs import _RAYCLUSTER, ExternalCall, RequestCost
 
 # By controller: the kind of its key, and the first release that has it.
@@ -111,11 +112,11 @@ def requests_in(self: reconcile_programs.ReconcileProgram, phase: str) -> tuple[
     return tuple(request for request in self.requests if request.phase == phase)
 
 
-# From advisor.knowledge.catalogue_controller.
+# From advisor.knowledge.metrics.controller.
 RECONCILE_RESULTS: Final = ("success", "error", "requeue", "requeue_after")
 
 
-# From advisor.knowledge.catalogue_process.
+# From advisor.knowledge.metrics.process.
 NEVER_EXPOSED: Final = ("leader_election_slowpath_total",)
 """Names that occur in controller-runtime's code but are registered nowhere, so no operator exposes them."""
 

@@ -6,7 +6,7 @@ Replicas add no throughput: a standby starts no worker, and the process of a lea
 from dataclasses import dataclass
 from enum import Enum
 
-from advisor.queueing.types import NANOSECONDS_PER_SECOND
+from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND
 
 _LEASE_NS = 15 * NANOSECONDS_PER_SECOND
 _RENEW_NS = 10 * NANOSECONDS_PER_SECOND

@@ -6,21 +6,21 @@ from copy import copy
 from pathlib import Path
 from typing import Final
 
-from advisor.analysis.evidence_loading import load_contents
-from advisor.analysis.loading import LoadedInput, Observation, Progress, ignore_progress
-from advisor.analysis.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
+from advisor.analysis.inputs.evidence_loading import load_contents
+from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, ignore_progress
+from advisor.analysis.inputs.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
 from advisor.errors import InputFormatError
 from advisor.knowledge.recognition import ProfileChoice
-from advisor.model.facts import Facts
-from advisor.model.source_data import Setup
-from advisor.pastes.reader import PasteReader
+from advisor.model.inputs.facts import Facts
+from advisor.model.inputs.source_data import Setup
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.series_names import SERIES, Scope
+from advisor.signals.samples.series_names import SERIES, Scope
 from advisor.sources.forms import scrape
 from advisor.sources.forms.contents import Contents, InputFile
-from advisor.sources.log_excerpt import LogExcerpt
-from advisor.sources.pasted_metrics import SavedScrapes
-from advisor.sources.prometheus.authentication import Access
+from advisor.sources.logs.log_excerpt import LogExcerpt
+from advisor.sources.metrics.pasted_metrics import SavedScrapes
+from advisor.sources.pastes.reader import PasteReader
+from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.operators import OperatorFilter
 from advisor.sources.specs import PrometheusSpec
 
@@ -90,5 +90,5 @@ def _read_scrapes(paths: Sequence[Path]) -> tuple[SavedScrapes, ...]:
     return tuple(saved for path in paths for saved in scrape.read(InputFile(path, path.parent)).scrapes)
 
 
-# From advisor.signals.series_names.
+# From advisor.signals.samples.series_names.
 API_SERVER_SERIES: Final = {name: family.sum_by for name, family in SERIES.items() if family.scope is Scope.API_SERVER}

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 
-from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
+from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
 
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 

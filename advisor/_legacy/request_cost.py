@@ -2,7 +2,7 @@
 
 from dataclasses import asdict, dataclass
 
-from advisor.sources.prometheus.request_cost import Cost
+from advisor.sources.prometheus.http.request_cost import Cost
 
 
 @dataclass(slots=True)

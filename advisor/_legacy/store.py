@@ -3,9 +3,9 @@
 import sqlite3
 from collections.abc import Mapping, Sequence
 
-from advisor.store.records import RecentVerdict
-from advisor.store.reports import recent_verdicts
-from advisor.store.store import Store
+from advisor.service.store.records import RecentVerdict
+from advisor.service.store.reports import recent_verdicts
+from advisor.service.store.store import Store
 
 
 def has_report(self: Store) -> bool:

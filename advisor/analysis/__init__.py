@@ -1,6 +1,6 @@
 """Turns a source into a report: signals, findings, advice."""
 
-from advisor.analysis.loading import LoadedInput, Source, load_facts, load_source
+from advisor.analysis.inputs.loading import LoadedInput, Source, load_facts, load_source
 from advisor.analysis.options import Options, override
 from advisor.analysis.pipeline import analyse, make_report
 

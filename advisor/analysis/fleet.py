@@ -13,21 +13,29 @@ from typing import Final
 import msgspec
 
 from advisor import __version__
-from advisor.analysis.fleet_sources import get_observation_seconds, load_entry
-from advisor.analysis.loading import Progress, ignore_progress
+from advisor.analysis.engines.base import Engine, TaskOutcome, TaskTimeoutError
+from advisor.analysis.inputs.fleet_sources import get_observation_seconds, load_entry
+from advisor.analysis.inputs.loading import Progress, ignore_progress
 from advisor.analysis.options import Options
 from advisor.analysis.pipeline import make_report
 from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
-from advisor.engines.base import Engine, TaskOutcome, TaskTimeoutError
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Severity
-from advisor.model.fleet import Fleet, FleetFailure, FleetFinding, FleetForecast, FleetKnob, FleetOperator, FleetVerdict
 from advisor.model.report import Report
+from advisor.model.results.fleet import (
+    Fleet,
+    FleetFailure,
+    FleetFinding,
+    FleetForecast,
+    FleetKnob,
+    FleetOperator,
+    FleetVerdict,
+)
 from advisor.report.atomic_write import write_whole
-from advisor.report.json_report import render_fleet_json, render_json
+from advisor.report.rendering.json_report import render_fleet_json, render_json
+from advisor.sources.files.profiles import get_profile_file
 from advisor.sources.fleet_file import FleetEntry, file_stem
-from advisor.sources.profiles import get_profile_file
 
 REPORT_FORMS: Final = {"markdown": ".md", "html": ".html", "text": ".txt"}
 """Forms of a report besides JSON, with the extension of their files."""

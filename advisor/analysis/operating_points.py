@@ -5,16 +5,16 @@ from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from advisor.analysis.loading import LoadedInput, Observation, Progress, ignore_progress
+from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, ignore_progress
 from advisor.errors import NothingToAnalyseError
-from advisor.model.comparison import BacktestRow
-from advisor.model.demand_trace import DemandTrace
+from advisor.model.inputs.demand_trace import DemandTrace
+from advisor.model.results.comparison import BacktestRow
+from advisor.model.results.whatif import MeasuredValue
 from advisor.model.signal import Signal, Unit, Window
-from advisor.model.whatif import MeasuredValue
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.simulator.calibration import calibrate
+from advisor.simulator.fitting.calibration import calibrate
+from advisor.simulator.fitting.operating_point import OperatingPoint, make_operating_point
 from advisor.simulator.forecast import Forecast, forecast, make_forecast_task
-from advisor.simulator.operating_point import OperatingPoint, make_operating_point
 
 _MAIN = "raycluster"
 

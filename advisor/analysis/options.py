@@ -4,7 +4,7 @@ import msgspec
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import UnknownNameError, nearest
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 from advisor.signals.episodes import CutRules
 
 

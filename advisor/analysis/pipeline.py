@@ -8,23 +8,23 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from advisor.analysis.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
+from advisor.analysis.inputs.loading import LoadedInput, Observation, Progress, Source, ignore_progress, load_source
 from advisor.analysis.options import Options
+from advisor.diagnosis.advice.concurrency import offered_workers
+from advisor.diagnosis.advice.limits import bucket_demand_per_second
+from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.formatting import format_signal
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 from advisor.model.report import EpisodeReport, Figure, MissingFigure, ProfileUsed, Report
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import UNSTATED, ControllerSignals, Episode, EpisodeKind, PriorityDepth, VerbSignals
-from advisor.recommend.concurrency import offered_workers
-from advisor.recommend.limits import bucket_demand_per_second
-from advisor.recommend.plan import Operator, plan_changes, settle_findings
 from advisor.report.summary.headline import make_headline
 from advisor.signals.operator_signals import OperatorSignals
 
 if TYPE_CHECKING:
-    from advisor.simulator.operating_point import OperatingPoint
+    from advisor.simulator.fitting.operating_point import OperatingPoint
 
 _OF_CLUSTERS = frozenset(
     f"demand.{name}"

@@ -5,8 +5,8 @@ from typing import Final
 
 from advisor.diagnosis.engine import is_cause
 from advisor.model.finding import Severity
-from advisor.model.fleet import FleetPeriod
 from advisor.model.report import Report
+from advisor.model.results.fleet import FleetPeriod
 from advisor.model.signals import EpisodeKind
 
 _WAIT: Final = "queue_wait_seconds_mean"

@@ -12,7 +12,7 @@ from advisor import __version__
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from advisor.inject.injection import InjectionResult
+    from advisor.manifests.inject.injection import InjectionResult
 
 _LARGEST_BYTES = 64 * 1024**2
 """KubeRay's chart with all its CRDs has two megabytes."""
@@ -78,9 +78,9 @@ def inject(
     Applying the result restarts the operator.
     """
     from advisor.cli.entry import FOUND
-    from advisor.inject.injection import inject as put_in
-    from advisor.inject.injection import remove as take_out
-    from advisor.inject.options import Options
+    from advisor.manifests.inject.injection import inject as put_in
+    from advisor.manifests.inject.injection import remove as take_out
+    from advisor.manifests.inject.options import Options
     from advisor.report.atomic_write import write_whole
 
     if file is None and sys.stdin.isatty():

@@ -15,7 +15,7 @@ from advisor.report.renderers import render_document
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from advisor.analysis.loading import Progress
+    from advisor.analysis.inputs.loading import Progress
 
 _PATIENCE_SECONDS = 1.0
 """Shorter runs show nothing, so that they do not flicker."""
@@ -25,14 +25,14 @@ _PATIENCE_SECONDS = 1.0
 def delayed_progress(first: str) -> Iterator["Progress"]:
     """Yield a function that shows the current step on a terminal, beginning with ``first``."""
     # Imported here, as commands that analyse nothing start faster without.
-    from advisor.analysis.loading import ignore_progress
+    from advisor.analysis.inputs.loading import ignore_progress
 
     if not sys.stderr.isatty():
         yield ignore_progress
         return
     from rich.console import Console
 
-    from advisor.kubernetes.terminal import TERMINAL
+    from advisor.sources.kubernetes.api.terminal import TERMINAL
 
     console = Console(stderr=True, highlight=False)
     if console.is_dumb_terminal:
@@ -60,7 +60,7 @@ def show_document(
 ) -> None:
     """Write or print a result in a form of ``--output``; text is styled on a terminal (NO_COLOR is honoured)."""
     if file is None and form == "text" and (console := _get_terminal()):
-        from advisor.report.text_renderer import print_document
+        from advisor.report.rendering.text_renderer import print_document
 
         print_document(make_document(), console, verbose=verbose)
         return
@@ -75,7 +75,7 @@ def show_document(
 
 def show_markdown(text: str) -> None:
     """Render Markdown on a terminal, or print its source to a pipe."""
-    from advisor.report.terminal_markdown import TerminalMarkdown
+    from advisor.report.rendering.terminal_markdown import TerminalMarkdown
 
     if console := _get_terminal():
         console.print(TerminalMarkdown(text))

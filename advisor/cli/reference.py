@@ -5,17 +5,17 @@ from typing import Literal
 import click
 from click.shell_completion import BashComplete, CompletionItem, FishComplete, ShellComplete, ZshComplete
 
-from advisor.cli.option_types import output_option
+from advisor.cli.options.option_types import output_option
 from advisor.cli.output import show_markdown
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.findings import RULES
 from advisor.errors import UnknownNameError, nearest
 from advisor.knowledge import METRICS, find_metric
-from advisor.knowledge.metric import Metric
+from advisor.knowledge.metrics.metric import Metric
 from advisor.knowledge.profiles import PROFILES
-from advisor.report.json_report import format_json
-from advisor.report.reference_text import render_finding_page, render_metric, render_profile
-from advisor.sources.profiles import select_profile
+from advisor.report.documents.reference_text import render_finding_page, render_metric, render_profile
+from advisor.report.rendering.json_report import format_json
+from advisor.sources.files.profiles import select_profile
 
 
 def _codes(_context: click.Context, _parameter: click.Parameter, begun: str) -> list[CompletionItem]:

@@ -4,10 +4,10 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from advisor.diagnosis.thresholds import Thresholds
-from advisor.laws import Ranges, derive_ranges
 from advisor.model.finding import Severity
 from advisor.model.signal import Quality
 from advisor.model.signals import ControllerSignals, Episode, EpisodeKind, KeyLoad
+from advisor.signals.laws import Ranges, derive_ranges
 from advisor.signals.operator_signals import OperatorSignals
 
 STUCK_SECONDS = 600.0

@@ -9,10 +9,10 @@ from advisor.knowledge.defaults import RETRY_BUCKET_PER_SECOND, ZERO_QPS_MEANS
 from advisor.knowledge.logs import THROTTLE_LINE_INTERVAL_SECONDS
 from advisor.knowledge.profile import Profile
 from advisor.knowledge.versions import find_controller, lookup
-from advisor.laws import STUCK_RUNS
-from advisor.model.facts import ScalingPoint
 from advisor.model.finding import Severity
+from advisor.model.inputs.facts import ScalingPoint
 from advisor.model.signals import ControllerSignals
+from advisor.signals.laws import STUCK_RUNS
 from advisor.signals.operator_signals import OperatorSignals
 
 MAX_CONFLICT_RATIO = 0.5

@@ -7,7 +7,7 @@ from typing import Final
 from advisor.diagnosis.candidates import Candidate
 from advisor.diagnosis.case import Case
 from advisor.model.finding import FindingCode, Question
-from advisor.signals.facts_signals import CONTROLLER_KEYS
+from advisor.signals.facts.facts_signals import CONTROLLER_KEYS
 
 _MAX_QUESTIONS = 3
 _SETTLED = 1.5

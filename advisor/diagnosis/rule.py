@@ -12,7 +12,7 @@ from advisor.diagnosis.case import Case
 from advisor.model.advice import KnobAdvice
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import UNKNOWN_SIGNAL, format_signal
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Quality, Signal
 
 Resource: TypeAlias = Literal["concurrency", "limiter", "cpu", "memory"]

@@ -10,8 +10,8 @@ Nothing here reads a file, a clock or the network.
 - ``profiles``: settings and controllers of each kind of operator.
 """
 
-from advisor.knowledge.catalogue import METRICS, find_metric
-from advisor.knowledge.metric import Metric
+from advisor.knowledge.metrics.catalogue import METRICS, find_metric
+from advisor.knowledge.metrics.metric import Metric
 from advisor.knowledge.reconcile_programs import PROGRAMS, ReconcileProgram, find_program
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, infer_releases, latest, lookup
 

@@ -13,7 +13,7 @@ from typing import Final, Literal, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
-from advisor.knowledge.catalogue import find_metric
+from advisor.knowledge.metrics.catalogue import find_metric
 
 QueueKind: TypeAlias = Literal["classic", "priority"]
 Release: TypeAlias = tuple[int, int, int]

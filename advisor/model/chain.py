@@ -7,8 +7,8 @@ from typing import Final, Literal
 
 import msgspec
 
+from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import ReasonKind
-from advisor.model.source_data import ReadNote
 from advisor.model.start import START_PHASES
 
 

@@ -7,11 +7,11 @@ import msgspec
 from advisor.model.advice import Advice, Prediction
 from advisor.model.chain import Chain
 from advisor.model.finding import Finding, PossibleCause, Question
+from advisor.model.inputs.settings import Settings
+from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Reason, ReasonKind, State
-from advisor.model.settings import Settings
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, KeyLoad, NamespaceLoad
-from advisor.model.source_data import ReadNote
 from advisor.model.start import ClusterStart, UnreadyClusters
 
 

@@ -5,8 +5,8 @@ from typing import Final
 
 import msgspec
 
-from advisor.model.facts import ConcurrencyChange, ScalingPoint
-from advisor.model.settings import Settings
+from advisor.model.inputs.facts import ConcurrencyChange, ScalingPoint
+from advisor.model.inputs.settings import Settings
 from advisor.model.signal import Signal, Unit, Window, missing
 from advisor.model.start import UnreadyClusters
 
@@ -253,7 +253,7 @@ class NamespaceLoad(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Figures(msgspec.Struct, frozen=True, kw_only=True):
-    """The figures of one operator that `advisor.laws` narrows."""
+    """The figures of one operator that `advisor.signals.laws` narrows."""
 
     window: Window
     settings: Settings

@@ -14,7 +14,7 @@ import msgspec
 from advisor.model.formatting import format_value
 from advisor.model.report import EpisodeReport
 from advisor.model.signal import Unit
-from advisor.report.markup import Markup, blocks, element, number, printable
+from advisor.report.rendering.markup import Markup, blocks, element, number, printable
 from advisor.report.report_wording import BudgetShare, format_utc
 
 _MINUTE, _HOUR, _DAY = 60.0, 3600.0, 86400.0

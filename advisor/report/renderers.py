@@ -10,23 +10,23 @@ FORMS = ("json", "markdown", "html")
 def render_document(document: Document, form: str, *, verbose: bool = False, width: int = PIPE_WIDTH) -> str:
     """Render a document as ``text``, ``markdown`` or ``html``; ``verbose`` and ``width`` apply to text."""
     if form == "markdown":
-        from advisor.report.markdown_renderer import render_markdown
+        from advisor.report.rendering.markdown_renderer import render_markdown
 
         return render_markdown(document)
     if form == "html":
-        from advisor.report.html_renderer import render_page
+        from advisor.report.rendering.html_renderer import render_page
 
         return render_page(document)
     if form != "text":
         raise KeyError(form)
-    from advisor.report.text_renderer import render_text
+    from advisor.report.rendering.text_renderer import render_text
 
     return render_text(document, width=width, verbose=verbose)
 
 
 def render(report: Report, form: str) -> str:
     """Render a report as ``text`` or in one of the ``FORMS``."""
-    from advisor.report.json_report import render_json
-    from advisor.report.report_document import make_report_document
+    from advisor.report.documents.report import make_report_document
+    from advisor.report.rendering.json_report import render_json
 
     return render_json(report) if form == "json" else render_document(make_report_document(report), form)

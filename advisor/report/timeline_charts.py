@@ -13,7 +13,7 @@ from advisor.model.report import EpisodeReport, Report, Timeline
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
 from advisor.report.charts import Chart, Line, draw_figure
-from advisor.report.markup import Markup, blocks, element
+from advisor.report.rendering.markup import Markup, blocks, element
 
 _TITLES = {
     "queue_wait_seconds_mean": "Wait for a reconcile",

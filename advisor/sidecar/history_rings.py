@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from operator import attrgetter
 
-from advisor.model.source_data import LogRecord, Series, Subject
+from advisor.model.inputs.source_data import LogRecord, Series, Subject
 from advisor.sidecar.views import PeaksView
-from advisor.sources.exposition_parser import Exposition, Sample
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
 _Key = tuple[str, str, str]
 FAILURE_SUBJECTS = frozenset({Subject.FAILURE, Subject.LEADER_LOST})

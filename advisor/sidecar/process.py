@@ -17,8 +17,8 @@ from typing import Protocol
 
 from advisor.errors import AdvisorError
 from advisor.sidecar.settings import Settings
-from advisor.sources.backoff import Backoff
-from advisor.sources.scraping import Clock
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.net.backoff import Backoff
 
 _LOG = logging.getLogger(__name__)
 _FIRST_PAUSE_SECONDS = 1.0

@@ -11,10 +11,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from advisor.model.source_data import Selection
-from advisor.sources.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
-from advisor.sources.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
-from advisor.sources.scraping import Clock
+from advisor.model.inputs.source_data import Selection
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
 
 _QUOTA_PERIOD_SECONDS = 0.1
 """Period in which Linux enforces a CPU limit."""

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final, Self
 
 from advisor.sidecar.scraper import PacingRules
-from advisor.sources.endpoint import Endpoint
+from advisor.sources.net.endpoint import Endpoint
 
 _NAMESPACE: Final = re.compile(r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?")
 _NAME: Final = re.compile(r"[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?")

@@ -8,22 +8,22 @@ from pathlib import Path
 
 from prometheus_client.registry import CollectorRegistry
 
-from advisor.kubernetes.client import RequestCounts, check_client, connect
-from advisor.kubernetes.kinds import KINDS
-from advisor.sidecar.collected_data import CollectedData
-from advisor.sidecar.embedded_operator import EmbeddedSettings, ObjectWatcher
-from advisor.sidecar.file_follower import FileFollower, StreamFollower, stdin_chunks
-from advisor.sidecar.log_reader import LogReader
-from advisor.sidecar.metrics_collector import SidecarCollector, SidecarView
-from advisor.sidecar.observer import ObserverSettings
-from advisor.sidecar.operator_log import OperatorLog, find_operator_pod, make_client_settings
+from advisor.sidecar.embedded.embedded_operator import EmbeddedSettings, ObjectWatcher
+from advisor.sidecar.embedded.reason_watcher import ReasonWatcher
+from advisor.sidecar.export.collected_data import CollectedData
+from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
+from advisor.sidecar.export.server import ServedData, Server
+from advisor.sidecar.log.file_follower import FileFollower, StreamFollower, stdin_chunks
+from advisor.sidecar.log.log_reader import LogReader
+from advisor.sidecar.log.operator_log import OperatorLog, find_operator_pod, make_client_settings
 from advisor.sidecar.process import Component, CpuBudget, Lifecycle, SelfView
-from advisor.sidecar.reason_watcher import ReasonWatcher
 from advisor.sidecar.scraper import Scraper
-from advisor.sidecar.server import ServedData, Server
 from advisor.sidecar.settings import Settings
-from advisor.signals.series_names import SELECTION
-from advisor.sources.endpoint import Endpoint
+from advisor.sidecar.shadow.observer import ObserverSettings
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.kubernetes.api.client import RequestCounts, check_client, connect
+from advisor.sources.kubernetes.kinds import KINDS
+from advisor.sources.net.endpoint import Endpoint
 
 _LOG_PATIENCE_SECONDS = 60.0
 """For so long the operator may take to start before a missing log file counts as unhealthy."""

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 
 from advisor.model.signal import Quality
-from advisor.runtime.metrics import HistogramSnapshot
+from advisor.sidecar.runtime.metrics import HistogramSnapshot
 
 DURATION_BOUNDS_NS = tuple(
     round(seconds * 1e9) for seconds in (0.001, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 10.0, 30.0, 60.0, 300.0, 600.0)

@@ -6,16 +6,16 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from statistics import fmean, median, quantiles
 
-from advisor.model.demand_trace import ClusterTrace, DemandTrace, PodTimes
+from advisor.model.inputs.demand_trace import ClusterTrace, DemandTrace, PodTimes
+from advisor.model.inputs.source_data import ObjectChange, Series, SeriesStore
 from advisor.model.signal import Quality, Signal, Unit, Window, unit_of
 from advisor.model.signals import DemandSignals
-from advisor.model.source_data import ObjectChange, Series, SeriesStore
 from advisor.model.start import ClusterStart, StartPhase
-from advisor.signals.curves import Gauge, combine_gauges
-from advisor.signals.instances import Instances
-from advisor.signals.log_signals import LogDigest
-from advisor.signals.object_timeline import ObjectTimeline
-from advisor.signals.signal_factory import SignalFactory
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.objects.object_timeline import ObjectTimeline
+from advisor.signals.samples.curves import Gauge, combine_gauges
+from advisor.signals.samples.instances import Instances
+from advisor.signals.samples.signal_factory import SignalFactory
 
 _TIMELINE = "object timeline"
 _INFO = {

@@ -13,8 +13,8 @@ import msgspec
 
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
-from advisor.signals.controllers import ControllerSeries
-from advisor.signals.curves import increases
+from advisor.signals.metrics.controllers import ControllerSeries
+from advisor.signals.samples.curves import increases
 
 _INITIAL_LIST = "-100"
 _MIN_CALM_SCRAPES = 4

@@ -9,21 +9,21 @@ import msgspec
 
 from advisor.knowledge.recognition import ProfileChoice, SeenOperator, recognise_profile
 from advisor.knowledge.versions import KubeRayVersion, infer_releases
-from advisor.model.demand_trace import DemandTrace
+from advisor.model.inputs.demand_trace import DemandTrace
+from advisor.model.inputs.settings import Settings
+from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
-from advisor.model.settings import Settings
 from advisor.model.signal import Unit, Window
 from advisor.model.signals import Episode
-from advisor.model.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.start import ClusterStart
-from advisor.signals.binned_series import Intervals, round_value
-from advisor.signals.client import ApiServerSeries, ClientSeries
-from advisor.signals.controllers import ControllerSeries, LogShare, controller_series
-from advisor.signals.curves import increase, merge_times
 from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes
-from advisor.signals.instances import LEASE, Instances, is_foreign
-from advisor.signals.log_signals import (
+from advisor.signals.facts.stated_figures import fill_gaps
+from advisor.signals.metrics.client import ApiServerSeries, ClientSeries
+from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
+from advisor.signals.metrics.process import ProcessSeries
+from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
+from advisor.signals.objects.log_signals import (
     Key,
     KeyTotals,
     LogDigest,
@@ -32,13 +32,13 @@ from advisor.signals.log_signals import (
     missing_external_signals,
     namespace_loads,
 )
-from advisor.signals.object_timeline import ObjectTimeline
+from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.process import ProcessSeries
-from advisor.signals.series_names import CORE_SERIES
+from advisor.signals.samples.binned_series import Intervals, round_value
+from advisor.signals.samples.curves import increase, merge_times
+from advisor.signals.samples.instances import LEASE, Instances, is_foreign
+from advisor.signals.samples.series_names import CORE_SERIES
 from advisor.signals.settings import get_flag_concurrency, get_known_values, resolve_settings
-from advisor.signals.stated_figures import fill_gaps
-from advisor.signals.time_budget import inferred_write_seconds, time_budget
 
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MOST_STARTS = 20

@@ -11,8 +11,8 @@ from advisor.knowledge.defaults import CONFIGURATION_FIELDS, ZERO_BURST_MEANS, Z
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import KUBERAY
 from advisor.knowledge.versions import KubeRayVersion, common_version, lookup, treated_as
-from advisor.model.settings import Setting, Settings, SettingSource
-from advisor.model.source_data import Setup
+from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.inputs.source_data import Setup
 
 _CLIENT_GO_DEFAULTS = {"qps": ZERO_QPS_MEANS, "burst": float(ZERO_BURST_MEANS)}
 """Values that client-go uses for zero."""

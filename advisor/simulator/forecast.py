@@ -10,14 +10,14 @@ from dataclasses import dataclass, replace
 from itertools import product
 from statistics import NormalDist
 
-from advisor.simulator.api_client import Random
-from advisor.simulator.calibration import Calibration, Parameter, RandomSource
-from advisor.simulator.operating_point import OperatingPoint
+from advisor.simulator.fitting.calibration import Calibration, Parameter, RandomSource
+from advisor.simulator.fitting.operating_point import OperatingPoint
+from advisor.simulator.fitting.process_fit import scale_cpu
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
-from advisor.simulator.process_fit import scale_cpu
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Workload
+from advisor.simulator.world.api_client import Random
 
 # What differs between equal runs of a real operator besides its response times, which are drawn: 80 % intervals as
 # factors (docs/validation/fidelity.md). The mean queue wait depends on how many short last reconciles precede the

@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
-from advisor.queueing.controller_loop import ControllerMetrics
-from advisor.queueing.metrics import DurationHistogram, QueueMetrics
 from advisor.simulator.parameters import QueueKind
-from advisor.simulator.run_recorder import API_SERVER, RunRecorder
+from advisor.simulator.queueing.controller_loop import ControllerMetrics
+from advisor.simulator.queueing.metrics import DurationHistogram, QueueMetrics
 from advisor.simulator.simulation import Simulation
+from advisor.simulator.world.run_recorder import API_SERVER, RunRecorder
 
 CONTROLLERS = ("raycluster", "rayjob", "rayservice")
 """Controllers that every operator has, with or without load."""

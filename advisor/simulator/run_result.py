@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from advisor.queueing.metrics import DurationHistogram
-from advisor.simulator.api_client import Client
-from advisor.simulator.controller import SimulatedController
 from advisor.simulator.parameters import OperatorSettings
+from advisor.simulator.queueing.metrics import DurationHistogram
+from advisor.simulator.world.api_client import Client
+from advisor.simulator.world.controller import SimulatedController
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,19 +4,19 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 
 from advisor.knowledge.reconcile_programs import FIXED_WORKERS
-from advisor.queueing.rate_limiters import ClientBuckets
-from advisor.simulator.api_client import Client, Dashboard, Random, Watch
-from advisor.simulator.background_requests import EventRecorder, Lease, Standby
-from advisor.simulator.cluster_owners import OwnersWorld, RayJobs, RayServices
-from advisor.simulator.controller import ControllerResources, Program, SimulatedController
-from advisor.simulator.feature_gates import GatedController, make_gated_controllers
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
-from advisor.simulator.pods import Pods
-from advisor.simulator.ray_clusters import Cluster, RayClusters, WatchedRayClusters
+from advisor.simulator.queueing.rate_limiters import ClientBuckets
 from advisor.simulator.run_result import DepthSample, RunResult, controller_result, request_results
-from advisor.simulator.virtual_time import CpuQuota, EventLoop, ServerQueue
 from advisor.simulator.workload import Existing, Restart, Workload
-from advisor.simulator.workload_driver import Progress, WorkloadDriver
+from advisor.simulator.world.api_client import Client, Dashboard, Random, Watch
+from advisor.simulator.world.background_requests import EventRecorder, Lease, Standby
+from advisor.simulator.world.cluster_owners import OwnersWorld, RayJobs, RayServices
+from advisor.simulator.world.controller import ControllerResources, Program, SimulatedController
+from advisor.simulator.world.feature_gates import GatedController, make_gated_controllers
+from advisor.simulator.world.pods import Pods
+from advisor.simulator.world.ray_clusters import Cluster, RayClusters, WatchedRayClusters
+from advisor.simulator.world.virtual_time import CpuQuota, EventLoop, ServerQueue
+from advisor.simulator.world.workload_driver import Progress, WorkloadDriver
 
 _SECOND_NS = 1_000_000_000
 _LABELS = {"RayCluster": "raycluster", "RayJob": "rayjob", "RayService": "rayservice"}

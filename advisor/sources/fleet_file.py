@@ -14,18 +14,18 @@ import msgspec
 from msgspec import Meta
 
 from advisor.errors import AdvisorError
-from advisor.model.source_data import Setup
-from advisor.sources.endpoint import Access as ScrapeAccess
-from advisor.sources.endpoint import Endpoint, tls_context
+from advisor.model.inputs.source_data import Setup
+from advisor.sources.files.profiles import check_profile, make_profile_absolute
 from advisor.sources.forms import FileSpec
-from advisor.sources.log_time import parse_duration
-from advisor.sources.profiles import check_profile, make_profile_absolute
-from advisor.sources.prometheus.authentication import Access, Address
+from advisor.sources.metrics.scraping import ScrapePlan, distinguish_endpoints
+from advisor.sources.net.endpoint import Access as ScrapeAccess
+from advisor.sources.net.endpoint import Endpoint, tls_context
+from advisor.sources.prometheus.http.authentication import Access, Address
 from advisor.sources.prometheus.promql import Matcher
-from advisor.sources.scraping import ScrapePlan, distinguish_endpoints
 from advisor.sources.specs import LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec, Text
-from advisor.sources.strict_yaml import YamlFormat, add_place
-from advisor.sources.user_text import is_printable
+from advisor.sources.text.log_time import parse_duration
+from advisor.sources.text.strict_yaml import YamlFormat, add_place
+from advisor.sources.text.user_text import is_printable
 
 SCHEMA: Final = "kuberay-advisor/fleet/v1"
 

@@ -7,7 +7,7 @@ from typing import Annotated, ClassVar
 import msgspec
 from msgspec import Meta
 
-from advisor.model.source_data import Setup
+from advisor.model.inputs.source_data import Setup
 from advisor.sources.forms import FileSpec
 
 Text = Annotated[str, Meta(min_length=1, max_length=4096)]

@@ -5,7 +5,7 @@
 # doubled again. Panels and variables are explained in scripts/dashboards/components.py.
 #
 # The limits that have no threshold of their own: 900 and 3600 seconds are three and twelve analyses that did not come;
-# 30 seconds and one of twenty are what the advisor calls starving (advisor/signals/priority_history.py).
+# 30 seconds and one of twenty are what the advisor calls starving (advisor/signals/metrics/priority_history.py).
 - name: kuberay-advisor
   project:
     dashboards: [operator-overview, queue-and-priorities, client-and-api, keys]

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from advisor.web.configuration.keys import KEYS, SECTIONS, SettingKey
+from advisor.service.configuration.keys import KEYS, SECTIONS, SettingKey
 from scripts.chart.commented import Value
 from scripts.rules import ALERTS
 

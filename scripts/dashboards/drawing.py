@@ -14,7 +14,7 @@ from typing import Final
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit
 from advisor.report.charts import Chart, Line, draw_chart
-from advisor.report.markup import Markup, blocks, element
+from advisor.report.rendering.markup import Markup, blocks, element
 
 _COLUMN: Final = 480.0
 _CHART_WIDTH, _CHART_HEIGHT = 460.0, 196.0

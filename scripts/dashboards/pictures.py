@@ -15,7 +15,7 @@ from typing import Any, Final
 import httpx
 
 from advisor.analysis import Options, analyse
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from scripts.dashboards.build import flat_panels
 from scripts.dashboards.drawing import Cell, Curve, draw_dashboard
 from tests.dashboards.advisor_series import write_history

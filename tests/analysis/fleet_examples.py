@@ -5,8 +5,8 @@ from pathlib import Path
 from typing import Final, TypeVar
 
 from advisor.analysis import Options
+from advisor.analysis.engines.base import OnFinished, TaskOutcome, equal_weight, ignore_finished, run_task
 from advisor.analysis.fleet import FleetPlan
-from advisor.engines.base import OnFinished, TaskOutcome, equal_weight, ignore_finished, run_task
 from advisor.sources.fleet_file import FleetEntry
 
 _Task = TypeVar("_Task")

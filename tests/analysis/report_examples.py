@@ -7,12 +7,12 @@ import msgspec
 
 from advisor.analysis import Options, analyse
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.report import EpisodeReport, Figure, Report
-from advisor.model.settings import Setting, SettingSource
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"

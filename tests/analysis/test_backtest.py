@@ -8,17 +8,17 @@ from statistics import median
 
 import pytest
 
-from advisor.analysis.loading import load_source
+from advisor.analysis.inputs.loading import load_source
 from advisor.analysis.operating_points import backtest, get_operating_point, make_rows
 from advisor.errors import NothingToAnalyseError
-from advisor.model.comparison import BacktestRow
-from advisor.report.backtest_document import drop_noise, summarise_rows
-from advisor.report.json_report import format_json
-from advisor.simulator.calibration import calibrate
+from advisor.model.results.comparison import BacktestRow
+from advisor.report.documents.backtest import drop_noise, summarise_rows
+from advisor.report.rendering.json_report import format_json
+from advisor.simulator.fitting.calibration import calibrate
+from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.forecast import forecast, make_forecast_task
-from advisor.simulator.operating_point import OperatingPoint
 from advisor.simulator.parameters import OperatorSettings
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.report.forms import backtest_markdown
 from tests.simulator.points import point

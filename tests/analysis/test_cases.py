@@ -12,8 +12,8 @@ import yaml
 
 from advisor.analysis import Options, load_facts, make_report
 from advisor.model.report import Report
-from advisor.report.json_report import render_json
-from advisor.sources.facts import read_facts
+from advisor.report.rendering.json_report import render_json
+from advisor.sources.files.facts import read_facts
 from tests.analysis.contradictions import find_contradictions
 from tests.report import readability
 from tests.verdicts import Answer

@@ -8,15 +8,15 @@ from statistics import median
 import pytest
 
 from advisor.analysis import Options, analyse, load_source
+from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
 from advisor.analysis.operating_points import backtest, get_operating_point
-from advisor.analysis.simulated_operator import RecordingPlan, record_simulation
-from advisor.simulator.calibration import calibrate
+from advisor.simulator.fitting.calibration import calibrate
+from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.forecast import ForecastTask, forecast
-from advisor.simulator.operating_point import OperatingPoint
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
 from advisor.simulator.workload import Arrival, Workload
-from advisor.sources.recording import RecordingSource
-from advisor.sources.workload_file import WorkloadFile
+from advisor.sources.files.workload_file import WorkloadFile
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 REAL = ROOT / "tests" / "data" / "forecasts"

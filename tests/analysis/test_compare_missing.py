@@ -1,7 +1,7 @@
-from advisor.analysis.comparison import compare_reports
+from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
-from advisor.model.comparison import Comparison, Outcome, Quantity, Trend
 from advisor.model.report import MissingFigure, Report
+from advisor.model.results.comparison import Comparison, Outcome, Quantity, Trend
 from tests.analysis.report_examples import BURST, CONTROLLER, DEMAND, made, scaled
 from tests.messages import Mentions
 

@@ -1,12 +1,12 @@
 import msgspec
 import pytest
 
-from advisor.analysis.comparison import compare_reports
+from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
 from advisor.model.advice import Direction, Prediction
-from advisor.model.comparison import Comparison, PredictionResult
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
+from advisor.model.results.comparison import Comparison, PredictionResult
 from tests.analysis.report_examples import CONTROLLER, made, scaled
 from tests.messages import Mentions
 

@@ -4,13 +4,13 @@ import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.analysis.comparison import compare_reports
+from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
-from advisor.model.comparison import Comparison, Outcome, Trend
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
+from advisor.model.results.comparison import Comparison, Outcome, Trend
 from advisor.model.signals import EpisodeKind
-from advisor.report.json_report import format_json
+from advisor.report.rendering.json_report import format_json
 from tests.analysis.report_examples import BURST, made, scaled
 
 RULES = ComparisonRules()

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse, override
-from advisor.analysis.comparison import compare_reports
+from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
-from advisor.model.comparison import Comparison, Outcome, PredictionResult, Quantity, Trend
 from advisor.model.report import Report
-from advisor.sources.recording import RecordingSource
+from advisor.model.results.comparison import Comparison, Outcome, PredictionResult, Quantity, Trend
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import after_ten, example
 from tests.messages import Mentions
 

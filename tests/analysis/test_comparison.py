@@ -2,11 +2,11 @@ from typing import Any
 
 import pytest
 
-from advisor.analysis.comparison import compare_reports
+from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
-from advisor.model.comparison import Comparison, Outcome, Quantity, Trend
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
+from advisor.model.results.comparison import Comparison, Outcome, Quantity, Trend
 from advisor.model.signals import EpisodeKind
 from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
 from tests.analysis.report_examples import BURST, CONTROLLER, DEMAND, made, scaled

@@ -6,16 +6,16 @@ import yaml
 from msgspec.structs import replace
 
 from advisor.analysis import Options, load_facts, make_report
-from advisor.analysis.evidence_loading import load_contents
+from advisor.analysis.inputs.evidence_loading import load_contents
+from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.engine import diagnose
 from advisor.diagnosis.present import judge_present
 from advisor.model.advice import Direction
-from advisor.model.facts import Facts
 from advisor.model.finding import Check, FindingCode
 from advisor.model.formatting import format_signal
-from advisor.model.policy import Policy
-from advisor.model.source_data import Setup
-from advisor.recommend.advise import make_advice
+from advisor.model.inputs.facts import Facts
+from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.source_data import Setup
 from advisor.report.report_wording import describe_finding
 from advisor.sources.forms.contents import Contents
 from tests.analysis.contradictions import find_contradictions

@@ -2,8 +2,8 @@ import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.analysis.evidence_loading import Evidence, combine
-from advisor.model.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
+from advisor.analysis.inputs.evidence_loading import Evidence, combine
+from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
 
 
 def client(source: str, **figures: float) -> Evidence:

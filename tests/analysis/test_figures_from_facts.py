@@ -3,7 +3,7 @@ from typing import Final
 import pytest
 
 from advisor.analysis import Options, load_facts, make_report
-from advisor.model.facts import ClientFacts, ControllerFacts, DemandFacts, Facts
+from advisor.model.inputs.facts import ClientFacts, ControllerFacts, DemandFacts, Facts
 
 FIGURES: Final = (
     "drain_seconds",

@@ -13,6 +13,8 @@ import pytest
 
 from advisor.analysis import Options, load_facts, make_report, override
 from advisor.analysis import fleet as fleet_module
+from advisor.analysis.engines.base import TaskOutcome, get_engine, run_task
+from advisor.analysis.engines.local import LocalEngine
 from advisor.analysis.fleet import (
     FleetInterruptedError,
     FleetRun,
@@ -22,14 +24,12 @@ from advisor.analysis.fleet import (
     describe_failure,
     sort_by_severity,
 )
-from advisor.engines.base import TaskOutcome, get_engine, run_task
-from advisor.engines.local import LocalEngine
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.fleet import Fleet, FleetKnob, FleetOperator, FleetVerdict
-from advisor.report.json_report import render_json
-from advisor.sources.facts import read_facts
+from advisor.model.results.fleet import Fleet, FleetKnob, FleetOperator, FleetVerdict
+from advisor.report.rendering.json_report import render_json
+from advisor.sources.files.facts import read_facts
 from advisor.sources.fleet_file import FleetEntry, ScrapeSpec
 from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of, plan_of
 from tests.engines.test_ray import FakeRay

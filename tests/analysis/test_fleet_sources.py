@@ -7,19 +7,19 @@ from typing import Self
 import pytest
 
 from advisor._legacy.loading import make_store_spec
-from advisor.analysis import prometheus_source
-from advisor.analysis.fleet_sources import (
+from advisor.analysis.inputs import prometheus_source
+from advisor.analysis.inputs.fleet_sources import (
     get_observation_seconds,
     load_entry,
     make_entries,
 )
-from advisor.analysis.prometheus_source import open_prometheus
+from advisor.analysis.inputs.prometheus_source import open_prometheus
 from advisor.errors import InputNotFoundError, NothingToAnalyseError
+from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Window
-from advisor.model.source_data import Setup
 from advisor.sources.fleet_file import FleetEntry, PrometheusSpec, ScrapeSpec, check_entry, file_stem, make_access
 from advisor.sources.prometheus import source as source_module
-from advisor.sources.prometheus.authentication import Access
+from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.operators import Operator, OperatorFilter
 from advisor.sources.prometheus.promql import Matcher
 from advisor.sources.prometheus.source import PrometheusSource

@@ -7,8 +7,8 @@ import pytest
 from advisor.analysis import Options, analyse
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
-from advisor.sources.recording import RecordingSource
+from advisor.model.inputs.policy import Policy
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.test_classic_forecasts import REAL, read
 
 

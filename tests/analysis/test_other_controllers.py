@@ -5,12 +5,12 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, make_report
-from advisor.analysis.file_loading import load_files
-from advisor.analysis.loading import ignore_progress
+from advisor.analysis.inputs.file_loading import load_files
+from advisor.analysis.inputs.loading import ignore_progress
 from advisor.errors import NothingToAnalyseError
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.source_data import Setup
+from advisor.model.inputs.source_data import Setup
 from advisor.sources.forms import FileSpec, open_files
 
 CLOCK = "process_start_time_seconds 1790000000\ngo_memstats_last_gc_time_seconds 1790007200\n"

@@ -5,7 +5,7 @@ import pytest
 
 from advisor.analysis import Options, analyse, override
 from advisor.errors import NothingToAnalyseError, UnknownNameError
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.support import ROOT
 

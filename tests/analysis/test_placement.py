@@ -4,7 +4,7 @@ import json
 import shutil
 
 from advisor.analysis import Options, analyse
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 

@@ -12,8 +12,8 @@ import pytest
 
 from advisor.analysis import Options, analyse, override
 from advisor.model.report import Report
-from advisor.report.json_report import render_json
-from advisor.sources.recording import RecordingSource
+from advisor.report.rendering.json_report import render_json
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.contradictions import find_contradictions
 from tests.report import readability
 from tests.support import shared_recordings

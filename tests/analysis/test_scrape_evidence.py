@@ -3,9 +3,9 @@ from typing import Final
 
 import pytest
 
-from advisor.analysis.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
-from advisor.model.facts import ControllerFacts
-from advisor.model.source_data import Setup
+from advisor.analysis.inputs.scrape_evidence import ScrapeEvidence, derive_scrape_evidence
+from advisor.model.inputs.facts import ControllerFacts
+from advisor.model.inputs.source_data import Setup
 from advisor.sources.forms import FileSpec, open_files
 from tests.pastes import STARTED, paste, save, times_of
 

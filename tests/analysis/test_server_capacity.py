@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse
+from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
 from advisor.analysis.operating_points import backtest
-from advisor.analysis.simulated_operator import RecordingPlan, record_simulation
-from advisor.simulator.calibration import calibrate
+from advisor.simulator.fitting.calibration import calibrate
 from advisor.simulator.forecast import Forecast, ForecastTask, forecast
 from advisor.simulator.parameters import OperatorSettings
-from advisor.sources.recording import RecordingSource
-from advisor.sources.workload_file import WorkloadFile
+from advisor.sources.files.workload_file import WorkloadFile
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.test_classic_forecasts import LOAD, REAL, WORLD, read
 
 

@@ -1,7 +1,7 @@
 import msgspec
 import pytest
 
-from advisor.analysis.setting_changes import (
+from advisor.analysis.comparing.setting_changes import (
     ChangeRules,
     error_ratio,
     get_change_state,
@@ -9,8 +9,8 @@ from advisor.analysis.setting_changes import (
     make_change_baseline,
     measure_change,
 )
-from advisor.model.comparison import ChangeState, Comparison, Outcome
 from advisor.model.report import Report
+from advisor.model.results.comparison import ChangeState, Comparison, Outcome
 from advisor.model.signals import EpisodeKind
 from tests.analysis.report_examples import CONTROLLER, after_ten, example, made, moved
 from tests.messages import Mentions

@@ -7,10 +7,8 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse, load_source
-from advisor.analysis.comparison import compare_reports
-from advisor.analysis.operating_points import get_operating_point
-from advisor.analysis.options import ComparisonRules
-from advisor.analysis.simulated_operator import (
+from advisor.analysis.comparing.comparison import compare_reports
+from advisor.analysis.inputs.simulated_operator import (
     DEFAULT_START,
     LiveOperator,
     RecordingPlan,
@@ -19,14 +17,16 @@ from advisor.analysis.simulated_operator import (
     make_operator,
     record_simulation,
 )
+from advisor.analysis.operating_points import get_operating_point
+from advisor.analysis.options import ComparisonRules
 from advisor.errors import OutputError
-from advisor.model.comparison import Outcome
 from advisor.model.report import Report
+from advisor.model.results.comparison import Outcome
 from advisor.simulator.parameters import Faults, OperatorSettings, QueueKind, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Writer
-from advisor.sources.recording import RecordingSource
-from advisor.sources.workload_file import WorkloadFile
+from advisor.sources.files.workload_file import WorkloadFile
+from advisor.sources.recordings.recording import RecordingSource
 
 SETTINGS = OperatorSettings()
 WORLD = WorldParameters()

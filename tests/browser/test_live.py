@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import Browser, Locator, Page, expect
 
 from advisor.analysis.fleet import summarise_report
-from advisor.report.json_report import render_json
+from advisor.report.rendering.json_report import render_json
 from tests.browser.chromium import Watch, opened, served
 from tests.report.hostile import hostile
 from tests.web.running_service import NOW, World, failure, report, target

@@ -22,7 +22,7 @@ LOCK: Final = json.loads((FOLDER / "package-lock.json").read_text(encoding="utf-
 )
 def test_vendored_file_equals_the_published_one(ours: str, theirs: str) -> None:
     published = needed("uplot", MODULES / "uplot" / theirs)
-    shipped = files("advisor.web").joinpath("static", "vendor", "uplot", ours)
+    shipped = files("advisor.service.web").joinpath("static", "vendor", "uplot", ours)
     assert shipped.read_bytes() == Path(published).read_bytes()
 
 

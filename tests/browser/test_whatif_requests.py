@@ -3,7 +3,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from advisor.whatif.job_queue import JobQueueRules
+from advisor.analysis.whatif.job_queue import JobQueueRules
 from tests.browser.chromium import Watch, opened, served, taken
 from tests.support import until
 from tests.web.whatif_requests import Asking, Clocked, Played, played, results

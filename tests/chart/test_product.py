@@ -11,9 +11,9 @@ import click
 import pytest
 
 from advisor.cli.commands import cli
-from advisor.cli.sidecar import _settings
+from advisor.cli.serving.sidecar import _settings
+from advisor.service.configuration.settings import Config, load_config
 from advisor.sidecar.settings import Settings
-from advisor.web.configuration.settings import Config, load_config
 from tests.chart.helm import SETS, Helm, Manifest, named
 from tests.sidecar.test_process import free_port
 from tests.sidecar.test_sidecar_service import operator, sidecar

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import sys
 
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.support import run
 

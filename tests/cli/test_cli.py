@@ -14,7 +14,7 @@ import advisor
 from advisor.cli import entry
 from advisor.diagnosis.findings import RULES
 from advisor.knowledge import METRICS
-from advisor.report.reference_text import render_finding_page
+from advisor.report.documents.reference_text import render_finding_page
 from tests.messages import Mentions
 from tests.support import ROOT, Golden, run
 
@@ -130,7 +130,7 @@ def test_an_interrupt_ends_with_130(monkeypatch: pytest.MonkeyPatch, capsys: pyt
     def interrupted(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("advisor.cli.analyze.make_report", interrupted)
+    monkeypatch.setattr("advisor.cli.analyzing.analyze.make_report", interrupted)
     assert run("analyze", "--recording", str(EXAMPLE)) == entry.INTERRUPTED == 130
     assert capsys.readouterr().err.strip() == "interrupted"
 

@@ -4,8 +4,8 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse
-from advisor.report.json_report import render_json
-from advisor.sources.recording import RecordingSource
+from advisor.report.rendering.json_report import render_json
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import AFTER, EXAMPLE, after_ten, example
 from tests.messages import Mentions
 from tests.support import Golden, run

@@ -4,9 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from advisor.analysis import Options, analyse
-from advisor.cli.first_answer import format_first_answer
+from advisor.cli.analyzing.first_answer import format_first_answer
 from advisor.model.reason import Reason, ReasonKind
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 REASON = Reason(

@@ -14,12 +14,12 @@ import click
 import pytest
 
 from advisor.analysis import Options
+from advisor.analysis.engines.base import ENGINES
 from advisor.analysis.fleet import REPORT_FORMS
-from advisor.cli import fleet_options as fleetoptions
-from advisor.cli.analyze import ReportOutput, output_options
-from advisor.cli.fleet_command import FleetRequest, run_fleet
-from advisor.cli.fleet_options import FleetOptions, fleet_options
-from advisor.engines.base import ENGINES
+from advisor.cli.analyzing.analyze import ReportOutput, output_options
+from advisor.cli.analyzing.fleet_command import FleetRequest, run_fleet
+from advisor.cli.options import fleet_options as fleetoptions
+from advisor.cli.options.fleet_options import FleetOptions, fleet_options
 from advisor.sources.fleet_file import FleetEntry
 from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of
 from tests.cli.test_output_options import everything, on_a_terminal
@@ -36,7 +36,7 @@ def engines(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, int | None, Here
         made.append((name, workers, Here()))
         return made[-1][2]
 
-    monkeypatch.setattr("advisor.cli.fleet_command.get_engine", named)
+    monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", named)
     return made
 
 
@@ -191,7 +191,7 @@ def test_exit_code_follows_failures_and_fail_on(
 def test_ctrl_c_shows_what_is_finished(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr("advisor.cli.fleet_command.get_engine", lambda *_, **__: Here(after=1))
+    monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", lambda *_, **__: Here(after=1))
     assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out")) == 130
     printed = capsys.readouterr()
     assert printed.err.splitlines() == [Mentions("interrupted: 1 of 4 ... same command")]
@@ -204,8 +204,8 @@ _PROGRAM = """
 import sys
 from pathlib import Path
 from advisor.analysis import Options
-from advisor.cli.fleet_command import FleetRequest, run_fleet
-from advisor.cli.fleet_options import FleetOptions
+from advisor.cli.analyzing.fleet_command import FleetRequest, run_fleet
+from advisor.cli.options.fleet_options import FleetOptions
 from advisor.cli import output
 from advisor.sources.fleet_file import read_fleet
 output._PATIENCE_SECONDS = 0.0

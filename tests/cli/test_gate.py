@@ -8,8 +8,8 @@ from click.testing import CliRunner, Result
 
 from advisor.cli.commands import cli
 from advisor.errors import InputFormatError
-from advisor.model.gate import CheckedFigure
-from advisor.sources.allowed_ranges import read_allowed_ranges
+from advisor.model.results.gate import CheckedFigure
+from advisor.sources.files.allowed_ranges import read_allowed_ranges
 from tests.support import ROOT
 
 pytestmark = pytest.mark.usefixtures("unmeasured_processes")

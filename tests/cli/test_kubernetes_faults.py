@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from advisor.signals.series_names import SELECTION
+from advisor.signals.samples.series_names import SELECTION
 from tests.cli.live_cluster import forbid, get_notes, serve_cluster
 from tests.kubernetes.fake_api_server import owned_by, raw
 from tests.kubernetes.operator_cluster import (

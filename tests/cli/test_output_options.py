@@ -14,13 +14,13 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse
-from advisor.analysis.loading import ignore_progress
+from advisor.analysis.inputs.loading import ignore_progress
 from advisor.cli import main
 from advisor.cli.output import delayed_progress
 from advisor.errors import OutputError
 from advisor.report.atomic_write import write_whole
 from advisor.report.renderers import FORMS
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.report.forms import plain_report
 from tests.support import ROOT
 
@@ -164,13 +164,15 @@ def test_no_progress_without_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None
 
 INTERRUPTED = f"""
 import time
-from advisor.cli import analyze, main, output
+from advisor.cli.analyzing import analyze
+from advisor.cli import main
+from advisor.cli import output
 output._PATIENCE_SECONDS = 0.0
 def slow(given, reporter, **_):
     reporter.update("reading metrics")
     time.sleep(30)
 import sys
-sys.modules["advisor.cli.analyze"].open_source = slow
+sys.modules["advisor.cli.analyzing.analyze"].open_source = slow
 main(["analyze", "--recording", "{EXAMPLE}"])
 """
 

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from advisor.cli import entry
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.sources.servers import TLS, answer, hang, sequence, serving, snapshots
 from tests.support import PATIENT_MAIN, run, until

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from advisor.cli.simulate import _keep_up
+from advisor.cli.forecasting.simulate import _keep_up
 from tests.cli.served import serving
 from tests.messages import Mentions
 from tests.support import run

@@ -28,15 +28,26 @@ def test_bare_program_imports_no_analysis(option: str) -> None:
     modules = imported(option)
     assert "advisor.cli.commands" in modules
     if option == "--version":
-        assert not modules & {"rich", "yaml", "ssl", "advisor.analysis", "advisor.cli.record"}
+        assert not modules & {"rich", "yaml", "ssl", "advisor.analysis", "advisor.cli.analyzing.record"}
 
 
 def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> None:
     facts = tmp_path / "a.facts.yaml"
     facts.write_text("controllers: {raycluster: {max_concurrent_reconciles: 1, utilisation: 1}}\n", encoding="utf-8")
     modules = imported("analyze", "--facts", str(facts))
-    assert "advisor.sources.facts" in modules
-    unneeded = {"ssl", "http.client", "rich.markdown", "advisor.sources.recording", "advisor.sources.scraping"}
+    assert "advisor.sources.files.facts" in modules
+    unneeded = {
+        "ssl",
+        "http.client",
+        "rich.markdown",
+        "advisor.sources.recordings.recording",
+        "advisor.sources.metrics.scraping",
+    }
     assert not modules & (
-        unneeded | {"advisor.report.html_renderer", "advisor.report.markdown_renderer", "advisor.cli.compare"}
+        unneeded
+        | {
+            "advisor.report.rendering.html_renderer",
+            "advisor.report.rendering.markdown_renderer",
+            "advisor.cli.analyzing.compare",
+        }
     )

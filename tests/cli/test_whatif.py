@@ -11,8 +11,8 @@ from typing import Any, Final
 import jsonschema
 import pytest
 
-from advisor.cli.whatif import _ENGINES
-from advisor.engines.base import ENGINES, OnFinished, Result, Task, equal_weight
+from advisor.analysis.engines.base import ENGINES, OnFinished, Result, Task, equal_weight
+from advisor.cli.forecasting.whatif import _ENGINES
 from tests.cli.served import serving
 from tests.messages import Mentions
 from tests.support import ROOT, run
@@ -291,7 +291,7 @@ class Interrupted:
 def test_ctrl_c_shows_what_is_finished(
     after: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr("advisor.engines.base.get_engine", lambda *_, **__: Interrupted(after))
+    monkeypatch.setattr("advisor.analysis.engines.base.get_engine", lambda *_, **__: Interrupted(after))
     assert run("whatif", "--workload", BURST, *FEW) == 130
     printed = capsys.readouterr()
     assert printed.err.strip() == "interrupted"

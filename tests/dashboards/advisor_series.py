@@ -11,7 +11,7 @@ from typing import Final
 
 from advisor.analysis.fleet import summarise_report
 from advisor.model.report import Report
-from advisor.report.json_report import render_json
+from advisor.report.rendering.json_report import render_json
 from tests.analysis.report_examples import example
 from tests.prometheusserver.targets import target, with_target
 from tests.web.running_service import World

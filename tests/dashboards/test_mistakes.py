@@ -8,9 +8,9 @@ import promql_parser
 import pytest
 
 from advisor.diagnosis.thresholds import Thresholds
-from advisor.knowledge.catalogue import METRICS
-from advisor.sidecar.metric_families import EXPOSED
-from advisor.signals.priority_history import STARVED_SECONDS
+from advisor.knowledge.metrics.catalogue import METRICS
+from advisor.sidecar.export.metric_families import EXPOSED
+from advisor.signals.metrics.priority_history import STARVED_SECONDS
 from scripts.dashboards.build import flat_panels
 from scripts.embedded_controllers import EMBEDDED_RECORD
 from tests.dashboards.panels import DASHBOARDS, FOLDER, Panel, Query, panels, queries

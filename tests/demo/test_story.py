@@ -10,29 +10,29 @@ from dataclasses import replace
 import pytest
 from click.testing import CliRunner
 
-from advisor.analysis.simulated_operator import scrape_operator
+from advisor.analysis.inputs.simulated_operator import scrape_operator
 from advisor.cli.commands import cli
-from advisor.cli.live_demo import MAIN, LiveDemo, PastService, get_advised_settings, make_main_operator
-from advisor.demo.demo_operator import (
+from advisor.cli.serving.live_demo import MAIN, LiveDemo, PastService, get_advised_settings, make_main_operator
+from advisor.model.finding import FindingCode
+from advisor.model.report import Report
+from advisor.service.demo.demo_operator import (
     EXISTING_CLUSTERS,
     DemoOperator,
     WatchIntervals,
     make_quiet_operator,
     replay_history,
 )
-from advisor.demo.story import CHAPTERS, CLOSING_CHAPTER, PERIODS, START, Chapter, SeenFinding, Story, judge
-from advisor.model.finding import FindingCode
-from advisor.model.report import Report
-from advisor.signals.series_names import SELECTION
+from advisor.service.demo.story import CHAPTERS, CLOSING_CHAPTER, PERIODS, START, Chapter, SeenFinding, Story, judge
+from advisor.service.state.history import StoreSink
+from advisor.service.state.notices import Notifier, NotifyRules
+from advisor.service.state.service_state import decode_report
+from advisor.service.store.store import Store
+from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import operator_families
-from advisor.sources.exposition_parser import Exposition, ExpositionParser
-from advisor.sources.openmetrics_writer import exposition_text
-from advisor.store.store import Store
-from advisor.web.history import StoreSink
-from advisor.web.notices import Notifier, NotifyRules
-from advisor.web.service_state import decode_report
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
+from advisor.sources.metrics.openmetrics_writer import exposition_text
 
-demo = importlib.import_module("advisor.cli.demo")
+demo = importlib.import_module("advisor.cli.serving.demo")
 BEGIN = 1_790_000_000.0
 RHYTHM = WatchIntervals()
 STORY = Story()
@@ -256,13 +256,13 @@ class TestCheck:
     """`demo --check`."""
 
     def test_expected_findings_exit_0(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr("advisor.demo.story.Story", short_story)
+        monkeypatch.setattr("advisor.service.demo.story.Story", short_story)
         result = CliRunner().invoke(cli, ["demo", "--check"], standalone_mode=False)
         assert result.return_value == 0
         assert result.output.splitlines()[1].split() == ["idle", "healthy", "healthy", "21", "s", "right"]
 
     def test_unexpected_finding_exits_1(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr("advisor.demo.story.Story", wrong_story)
+        monkeypatch.setattr("advisor.service.demo.story.Story", wrong_story)
         result = CliRunner().invoke(cli, ["demo", "--check"], standalone_mode=False)
         assert result.return_value == 1
         assert result.output.splitlines()[1].split() == ["idle", "hot-key", "healthy", "WRONG"]

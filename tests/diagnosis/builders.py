@@ -8,9 +8,9 @@ import msgspec
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose, rule_for
 from advisor.diagnosis.thresholds import Thresholds
-from advisor.model.facts import ScalingPoint
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
-from advisor.model.settings import Setting, Settings, SettingSource
+from advisor.model.inputs.facts import ScalingPoint
+from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Quality, Signal, Window, measured, missing, unit_of
 from advisor.model.signals import (
     ClientSignals,
@@ -25,8 +25,8 @@ from advisor.model.signals import (
     ProcessSignals,
     TimeBudget,
 )
+from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.signals.time_budget import inferred_write_seconds, time_budget
 
 _S = TypeVar("_S", bound=msgspec.Struct)
 Value: TypeAlias = float | Signal | None

@@ -6,14 +6,14 @@ from typing import Final
 import msgspec
 import pytest
 
+from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
-from advisor.recommend.advise import make_advice
 from tests.analysis.contradictions import check_advice, check_findings, check_shares
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,

@@ -13,7 +13,7 @@ from advisor.diagnosis.rule import Rule
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.errors import UnknownNameError
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from tests.diagnosis.builders import (

@@ -8,8 +8,8 @@ import yaml
 
 from advisor.analysis import Options, load_facts, make_report
 from advisor.model.advice import Direction
-from advisor.model.facts import Facts
 from advisor.model.finding import Severity
+from advisor.model.inputs.facts import Facts
 from tests.analysis.contradictions import find_contradictions
 
 HEALTHY = "max_concurrent_reconciles: 4, queue_wait_seconds_mean: 0.001, reconcile_seconds_mean: 0.01, error_ratio: 0"

@@ -2,13 +2,13 @@
 
 from typing import Final
 
+from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import ControllerSignals, EpisodeKind
-from advisor.recommend.advise import make_advice
 from tests.diagnosis.builders import (
     Given,
     budget,

@@ -51,7 +51,7 @@ process: {{cpu_throttled_ratio: 0}}
 PROGRAM = """
 import contextlib, sys
 from advisor.cli import main
-from advisor.report.json_report import report_schema
+from advisor.report.rendering.json_report import report_schema
 from scripts import generate_docs
 from scripts.rules import ALERTS
 

@@ -16,10 +16,10 @@ import yaml
 
 from advisor.analysis import Options, load_facts, make_report
 from advisor.model.advice import Direction
-from advisor.model.facts import Facts
+from advisor.model.inputs.facts import Facts
 from advisor.model.report import Report
-from advisor.report.json_report import render_json
-from advisor.sources.facts import read_facts
+from advisor.report.rendering.json_report import render_json
+from advisor.sources.files.facts import read_facts
 from tests.analysis.contradictions import find_contradictions
 from tests.diagnosis import generated
 from tests.diagnosis.generated import KINDS, Kind, without_each, without_several

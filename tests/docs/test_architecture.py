@@ -9,8 +9,8 @@ from types import FrameType
 from typing import Final
 
 import advisor
-from advisor.web.history import SampleHistory, StoreSink
-from advisor.web.notices import Notifier, NotifyRules
+from advisor.service.state.history import SampleHistory, StoreSink
+from advisor.service.state.notices import Notifier, NotifyRules
 from tests.sources.servers import sequence, serving, snapshots
 from tests.support import ROOT
 from tests.web.running_service import World
@@ -32,11 +32,19 @@ def test_every_package_is_listed_once() -> None:
     table = PAGE.split("## From the wire")[0]
     named = [name for row in re.findall(r"^\| (`.+?) \|", table, re.MULTILINE) for name in re.findall(r"`(\w+)`", row)]
     packages = {path.parent.name for path in PACKAGE.glob("*/__init__.py")}
-    assert sorted(named) == sorted(packages | {"errors", "laws"})
+    assert sorted(named) == sorted(packages | {"errors"})
+
+
+def test_no_folder_has_more_than_a_dozen_entries() -> None:
+    def count_entries(folder):
+        return len([*folder.glob("[a-z]*.py"), *folder.glob("[a-z]*/__init__.py")])
+
+    crowded = {path.parent.name for path in PACKAGE.glob("[a-z]*/**/__init__.py") if count_entries(path.parent) > 12}
+    assert crowded == {"findings"}
 
 
 def test_listed_functions_are_called_in_order() -> None:
-    steps, called = STEP.findall(PAGE), dict[tuple[str, str], None]()
+    steps, called = STEP.findall(PAGE.split("## From a file")[0]), dict[tuple[str, str], None]()
 
     def note(frame: FrameType, event: str, _: object) -> None:
         code = frame.f_code

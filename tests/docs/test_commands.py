@@ -18,7 +18,7 @@ import click
 import pytest
 
 from advisor.cli.commands import cli
-from advisor.store.store import Store
+from advisor.service.store.store import Store
 from tests.browser.chromium import needed
 from tests.docs.pages import BLOCK, PAGES, read_section
 from tests.lab.control_plane import free_ports

@@ -12,8 +12,8 @@ import pytest
 
 from advisor import errors
 from advisor.cli import entry
+from advisor.cli.analyzing.compare import WORSE
 from advisor.cli.commands import cli
-from advisor.cli.compare import WORSE
 from advisor.cli.entry import FOUND
 from advisor.cli.manual import split_sections
 from advisor.diagnosis.findings import RULES

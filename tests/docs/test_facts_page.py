@@ -7,10 +7,10 @@ import pytest
 import yaml
 
 from advisor.analysis import Options, load_facts, make_report
-from advisor.model import facts
-from advisor.model.facts import Facts
-from advisor.signals.facts_signals import FactsObservation
-from advisor.sources.facts import read_facts
+from advisor.model.inputs import facts
+from advisor.model.inputs.facts import Facts
+from advisor.signals.facts.facts_signals import FactsObservation
+from advisor.sources.files.facts import read_facts
 from tests.docs.pages import read_example
 
 EXAMPLE: Final = read_example("formats", "facts-file")

@@ -7,11 +7,11 @@ import pytest
 import yaml
 
 from advisor.cli import entry
+from advisor.cli.analyzing.fleet_command import ALL_FAILED
 from advisor.cli.entry import FOUND
-from advisor.cli.fleet_command import ALL_FAILED
-from advisor.cli.fleet_options import fleet_options
-from advisor.model import fleet
-from advisor.report.fleet_document import HEADS
+from advisor.cli.options.fleet_options import fleet_options
+from advisor.model.results import fleet
+from advisor.report.documents.fleet import HEADS
 from advisor.sources import fleet_file
 from advisor.sources.fleet_file import read_fleet
 from tests.docs.pages import read_example, read_section

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 import advisor
-from advisor.sidecar import server
+from advisor.sidecar.export import server
 from tests.docs.pages import read_section
 from tests.support import ROOT
 from tests.web.running_service import World

@@ -6,9 +6,9 @@ import msgspec
 import pytest
 import yaml
 
-from advisor.sources import workload_spec
-from advisor.sources.workload_file import read_workload
-from advisor.sources.workload_spec import WorkloadSpec
+from advisor.sources.files import workload_spec
+from advisor.sources.files.workload_file import read_workload
+from advisor.sources.files.workload_spec import WorkloadSpec
 from tests.docs.pages import read_example, read_section
 
 PAGE: Final = read_section("formats", "workload-file")

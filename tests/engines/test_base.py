@@ -2,8 +2,8 @@
 
 import pytest
 
-from advisor.engines.base import BoundedEngine
-from advisor.engines.local import LocalEngine
+from advisor.analysis.engines.base import BoundedEngine
+from advisor.analysis.engines.local import LocalEngine
 
 
 def test_all_results_and_progress_arrive_within_the_limit() -> None:

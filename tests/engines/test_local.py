@@ -11,12 +11,12 @@ from pathlib import Path
 import pytest
 
 from advisor._legacy.functions import run_forecast
-from advisor.engines import local
-from advisor.engines.base import TaskOutcome, TaskTimeoutError, pack_outcome
-from advisor.engines.local import LocalEngine, cores
-from advisor.engines.worker import READY, serve
+from advisor.analysis.engines import local
+from advisor.analysis.engines.base import TaskOutcome, TaskTimeoutError, pack_outcome
+from advisor.analysis.engines.local import LocalEngine, cores
+from advisor.analysis.engines.worker import READY, serve
+from advisor.analysis.whatif.forecast import forecast_weight
 from advisor.errors import AdvisorError
-from advisor.whatif.forecast import forecast_weight
 from tests.engines.material import DIES, HANGS, RAISES, SUM, broken, tasks
 from tests.support import ROOT, skip_unless_linux
 
@@ -94,7 +94,7 @@ def test_killed_worker_is_an_error_with_its_signal() -> None:
 
 _PROGRAM = """
 import sys
-from advisor.engines import local
+from advisor.analysis.engines import local
 from advisor._legacy.functions import run_forecast
 from tests.engines.material import burst, tasks
 local.WORTH_SECONDS = 0.0

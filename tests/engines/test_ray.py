@@ -8,8 +8,8 @@ from typing import NamedTuple
 import pytest
 
 from advisor._legacy.functions import run_forecast
-from advisor.engines.base import ENGINES, EngineUnavailableError, TaskTimeoutError, get_engine
-from advisor.engines.local import LocalEngine
+from advisor.analysis.engines.base import ENGINES, EngineUnavailableError, TaskTimeoutError, get_engine
+from advisor.analysis.engines.local import LocalEngine
 from advisor.errors import UnknownNameError
 from tests.engines.material import HANGS, RAISES, SUM, tasks
 

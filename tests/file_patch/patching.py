@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from advisor.errors import AdvisorError
-from advisor.file_patch.checkout import Checkout
 from advisor.knowledge.command_line import flag_values
+from advisor.manifests.settings.checkout import Checkout
 from advisor.model.advice import KNOBS, Advice, Direction, KnobAdvice, keep_setting
 
 ALL = {"concurrency": 16, "qps": 300, "burst": 600, "cpu_cores": 2.5}

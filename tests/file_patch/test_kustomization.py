@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from advisor.errors import AdvisorError
-from advisor.file_patch.checkout import Checkout
-from advisor.model.placement import Placement
+from advisor.manifests.settings.checkout import Checkout
+from advisor.model.inputs.placement import Placement
 from tests.chart.helm import find_helm
 from tests.file_patch.patching import ALL, FLAGS, advise, diff, split_settings
 from tests.inject.manifests import deployment

@@ -8,9 +8,9 @@ import yaml
 from hypothesis import HealthCheck, given, settings
 
 from advisor.errors import AdvisorError
-from advisor.file_patch.checkout import Checkout
-from advisor.inject.injection import inject, remove
-from advisor.inject.options import Options
+from advisor.manifests.inject.injection import inject, remove
+from advisor.manifests.inject.options import Options
+from advisor.manifests.settings.checkout import Checkout
 from tests.file_patch.patching import ALL, FLAGS, advise, diff, patch, split_settings
 from tests.inject.manifests import deployment, streams
 

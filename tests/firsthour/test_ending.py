@@ -128,7 +128,7 @@ def test_internal_error_exits_70_with_traceback(
     def broken(*_: object, **__: object) -> None:
         raise ZeroDivisionError
 
-    monkeypatch.setattr("advisor.cli.analyze.make_report", broken)
+    monkeypatch.setattr("advisor.cli.analyzing.analyze.make_report", broken)
     assert run("analyze", "--recording", str(EXAMPLE)) == entry.FAULT == 70
     errors = capsys.readouterr().err
     assert "ZeroDivisionError" in errors
@@ -146,7 +146,7 @@ def test_cleanup_error_during_interrupt_is_still_an_interrupt(
         finally:
             int("raw stream has been detached")
 
-    monkeypatch.setattr("advisor.cli.analyze.make_report", broken)
+    monkeypatch.setattr("advisor.cli.analyzing.analyze.make_report", broken)
     assert run("analyze", "--recording", str(EXAMPLE)) == entry.INTERRUPTED
     assert capsys.readouterr().err.splitlines()[-1] == "interrupted"
 
@@ -159,6 +159,6 @@ def test_unexpected_os_error_is_an_internal_error(
     def broken(*_: object, **__: object) -> None:
         raise FileNotFoundError(2, "No such file or directory", "x")
 
-    monkeypatch.setattr("advisor.cli.analyze.make_report", broken)
+    monkeypatch.setattr("advisor.cli.analyzing.analyze.make_report", broken)
     assert run("analyze", "--recording", str(EXAMPLE)) == 70
     assert "FileNotFoundError" in capsys.readouterr().err

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from advisor.sources.text_stream import LineReader
+from advisor.sources.text.text_stream import LineReader
 from tests.firsthour.program import EXAMPLE
 from tests.support import run
 

@@ -90,7 +90,7 @@ def test_tests_and_secrets_are_outside_the_build_context() -> None:
         "requirements/dev.txt",
         "dist/kuberay_advisor-0.1.0.tar.gz",
         "advisor/__pycache__/errors.cpython-313.pyc",
-        "advisor/web/old.pyo",
+        "advisor/service/web/old.pyo",
         ".env",
         "kubeconfig",
     ):

@@ -4,8 +4,8 @@ import hypothesis
 import yaml
 from hypothesis import given
 
-from advisor.inject.injection import inject, remove
-from advisor.inject.options import ANNOTATION, SIDECAR_NAME, Options
+from advisor.manifests.inject.injection import inject, remove
+from advisor.manifests.inject.options import ANNOTATION, SIDECAR_NAME, Options
 from tests.inject.manifests import streams
 
 OPTIONS: Final = Options(image="advisor:1")

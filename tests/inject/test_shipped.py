@@ -12,8 +12,8 @@ import pytest
 import yaml
 
 from advisor import __version__
-from advisor.inject.injection import inject
-from advisor.inject.options import ANNOTATION, Options
+from advisor.manifests.inject.injection import inject
+from advisor.manifests.inject.options import ANNOTATION, Options
 from tests.chart.helm import find_helm
 from tests.support import ROOT, find_tool
 

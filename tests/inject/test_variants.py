@@ -5,8 +5,8 @@ import pytest
 import yaml
 
 from advisor.errors import AdvisorError, InputFormatError, NothingToAnalyseError, SettingsError
-from advisor.inject.injection import InjectionResult, inject, remove
-from advisor.inject.options import Options, parse_cores, parse_mebibytes
+from advisor.manifests.inject.injection import InjectionResult, inject, remove
+from advisor.manifests.inject.options import Options, parse_cores, parse_mebibytes
 from advisor.sidecar.settings import Settings
 from tests.cli.test_sidecar import asked
 from tests.inject.manifests import deployment
@@ -217,7 +217,7 @@ class TestByHand:
 
     def test_result_is_the_same_without_libyaml(self, monkeypatch: pytest.MonkeyPatch) -> None:
         wanted = inject(BY_HAND.replace("\t", " "), OPTIONS).text
-        monkeypatch.setattr("advisor.inject.yaml_tree.LOADER", yaml.SafeLoader)
+        monkeypatch.setattr("advisor.manifests.yaml_tree.LOADER", yaml.SafeLoader)
         assert inject(BY_HAND.replace("\t", " "), OPTIONS).text == wanted
 
     def test_reformatted_sidecar_can_be_removed(self) -> None:

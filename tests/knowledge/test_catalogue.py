@@ -8,7 +8,7 @@ import pytest
 
 from advisor._legacy.knowledge import LIMITED_REQUEST_SECONDS, NEVER_EXPOSED
 from advisor.knowledge import METRICS, find_metric
-from advisor.knowledge.metric import Metric
+from advisor.knowledge.metrics.metric import Metric
 from advisor.knowledge.versions import lookup
 from tests.support import shared_recordings
 

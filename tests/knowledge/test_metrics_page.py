@@ -1,8 +1,8 @@
 from typing import Any
 
 from advisor.knowledge import METRICS
-from advisor.knowledge.catalogue import render_markdown
-from advisor.knowledge.metric import Metric
+from advisor.knowledge.metrics.catalogue import render_markdown
+from advisor.knowledge.metrics.metric import Metric
 from tests.support import ROOT
 
 PAGE = ROOT / "docs" / "metrics.md"

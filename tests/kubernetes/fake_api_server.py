@@ -14,8 +14,8 @@ from urllib.parse import parse_qs, urlsplit
 
 from wsproto.events import BytesMessage
 
-from advisor.kubernetes.client import ClientSettings, KubeClient, connect
-from advisor.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, PULL_EVENTS, WORKLOADS
+from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
+from advisor.sources.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, PULL_EVENTS, WORKLOADS
 from tests.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
 
 TOKEN: Final = "a-made-up-token"

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.request import urlopen
 
-from advisor.signals.series_names import CORE_SERIES
+from advisor.signals.samples.series_names import CORE_SERIES
 from tests.kubernetes.fake_api_server import ApiServer, raw
 
 POD: Final = "kuberay-operator-0"

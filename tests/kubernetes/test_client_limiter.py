@@ -1,5 +1,5 @@
-from advisor.kubernetes.client import ClientLimiter
-from advisor.queueing.rate_limiters import ClientBuckets
+from advisor.simulator.queueing.rate_limiters import ClientBuckets
+from advisor.sources.kubernetes.api.client import ClientLimiter
 
 
 def limiter(qps: float = 10.0, burst: int = 2) -> ClientLimiter:

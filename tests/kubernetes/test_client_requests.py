@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from advisor.kubernetes.client import MAX_RETRIES
-from advisor.kubernetes.kinds import PODS, Selection
-from advisor.kubernetes.reader import KubeError, SilenceError
+from advisor.sources.kubernetes.api.client import MAX_RETRIES
+from advisor.sources.kubernetes.api.reader import KubeError, SilenceError
+from advisor.sources.kubernetes.kinds import PODS, Selection
 from tests.kubernetes.fake_api_server import ApiServer, connected, served
 from tests.sources.servers import serving
 from tests.support import until

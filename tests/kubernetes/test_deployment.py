@@ -3,9 +3,9 @@
 import msgspec
 import pytest
 
-from advisor.kubernetes.deployment import Deployment, read_config_map
-from advisor.kubernetes.operators import find_operator, read_again
-from advisor.kubernetes.reader import KubeError
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.deployment import Deployment, read_config_map
+from advisor.sources.kubernetes.operators import find_operator, read_again
 from tests.kubernetes.fake_api_server import ApiServer, connected, raw, served
 from tests.kubernetes.operator_cluster import install_operator
 

@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import InputFormatError, InputNotFoundError, SettingsError
-from advisor.kubernetes import reader
-from advisor.kubernetes.client import ClientSettings, KubeClient, connect
-from advisor.kubernetes.kinds import KINDS, PODS, Selection
-from advisor.kubernetes.reader import KubeError
+from advisor.sources.kubernetes.api import reader
+from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import KINDS, PODS, Selection
 from tests.kubernetes.fake_api_server import TOKEN, ApiServer, connected, raw, served, write_kubeconfig
 from tests.sources.servers import serving
 from tests.support import until

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.kubernetes.kinds import KINDS, PODS, ObservedObject, Writer
-from advisor.kubernetes.objects import Bookmark, ObjectDecoder
-from advisor.kubernetes.reader import KubeError
-from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
+from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import KINDS, PODS, ObservedObject, Writer
+from advisor.sources.kubernetes.objects.decoding import Bookmark, ObjectDecoder
 from tests.kubernetes.fake_api_server import owned_by, raw
 
 CREATED = 1_767_225_600.0

@@ -11,11 +11,11 @@ from typing import Any, Final
 import pytest
 
 from advisor.errors import InputFormatError, InputNotFoundError
-from advisor.kubernetes import kubeconfig
-from advisor.kubernetes.client import ClientSettings, connect
-from advisor.kubernetes.kinds import KINDS, Selection
-from advisor.kubernetes.kubeconfig import list_files, load_access, merge_files
-from advisor.kubernetes.reader import KubeError
+from advisor.sources.kubernetes.api import kubeconfig
+from advisor.sources.kubernetes.api.client import ClientSettings, connect
+from advisor.sources.kubernetes.api.kubeconfig import list_files, load_access, merge_files
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import KINDS, Selection
 from tests.kubernetes.fake_api_server import TOKEN, ApiServer, served
 
 CLUSTERS: Final = Selection(KINDS["RayCluster"])

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from advisor.kubernetes import client as client_module
-from advisor.kubernetes.client import KubeClient
-from advisor.kubernetes.pod_log import PodLog, get_pod, make_pod_finder
-from advisor.kubernetes.reader import KubeError
+from advisor.sources.kubernetes.api import client as client_module
+from advisor.sources.kubernetes.api.client import KubeClient
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.pod_log import PodLog, get_pod, make_pod_finder
 from tests.kubernetes.fake_api_server import ApiServer, connected, raw, served
 from tests.support import until
 

@@ -5,7 +5,7 @@ import random
 import pytest
 from wsproto.events import BytesMessage, CloseConnection, Ping
 
-from advisor.kubernetes.reader import KubeError, SilenceError
+from advisor.sources.kubernetes.api.reader import KubeError, SilenceError
 from tests.kubernetes.fake_api_server import TOKEN, connected
 from tests.kubernetes.port_forward_server import DATA, ERROR, accept_port_forward
 from tests.sources.servers import serving

@@ -11,11 +11,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.kubernetes.client import KubeClient
-from advisor.kubernetes.informer import Reflector
-from advisor.kubernetes.kinds import KINDS, ObservedObject, Selection
-from advisor.kubernetes.reader import LONGEST_LINE_BYTES, KubeError, split_lines
-from advisor.queueing.object_store import EventType, WatchEvent
+from advisor.simulator.queueing.object_store import EventType, WatchEvent
+from advisor.sources.kubernetes.api.client import KubeClient
+from advisor.sources.kubernetes.api.reader import LONGEST_LINE_BYTES, KubeError, split_lines
+from advisor.sources.kubernetes.informer import Reflector
+from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Selection
 from tests.kubernetes.fake_api_server import ApiServer, Asked, connected, raw, served
 from tests.support import until
 
@@ -167,7 +167,7 @@ def test_expired_version_triggers_a_relist(api: ApiServer, tmp_path: Path, *, as
 
 
 def test_idle_watch_is_resumed_without_failure(api, tmp_path, monkeypatch):
-    monkeypatch.setattr("advisor.kubernetes.client._SILENCE_SECONDS", 0.2)
+    monkeypatch.setattr("advisor.sources.kubernetes.api.client._SILENCE_SECONDS", 0.2)
     with running(api, tmp_path) as run:
         until(lambda: len(watches(api)) >= 3)
         api.put(raw("RayCluster", "c"))

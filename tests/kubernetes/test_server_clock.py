@@ -5,7 +5,7 @@ from email.utils import formatdate
 
 import pytest
 
-from advisor.kubernetes.server_clock import ServerClock
+from advisor.sources.kubernetes.api.server_clock import ServerClock
 
 
 class World:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from advisor.kubernetes.live.tasks import Tasks
+from advisor.sources.recordings.live.tasks import Tasks
 
 
 def test_error_of_a_thread_is_raised_by_check():

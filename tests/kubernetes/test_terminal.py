@@ -5,7 +5,7 @@ import io
 from rich.console import Console
 from rich.live import Live
 
-from advisor.kubernetes.terminal import Terminal
+from advisor.sources.kubernetes.api.terminal import Terminal
 
 
 def test_display_is_off_while_a_plugin_runs():

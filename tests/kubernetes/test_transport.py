@@ -15,9 +15,9 @@ import pytest
 from wsproto.events import BytesMessage
 
 from advisor.errors import SettingsError
-from advisor.kubernetes.client import ClientSettings, connect
-from advisor.kubernetes.reader import KubeError
-from advisor.kubernetes.transport import find_proxy
+from advisor.sources.kubernetes.api.client import ClientSettings, connect
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.api.transport import find_proxy
 from tests.kubernetes.port_forward_server import DATA, accept_port_forward
 from tests.kubernetes.proxies import proxying
 from tests.kubernetes.test_kubeconfig import write_context, write_plugin
@@ -277,7 +277,7 @@ class TestExecPlugin:
         user = {"exec": {"apiVersion": V1, "command": "./plugin", "interactiveMode": mode}}
         config = write_context(tmp_path / "config", start_server()[1], user)
         program = (
-            "import threading; from advisor.kubernetes.client import ClientSettings, connect;"
+            "import threading; from advisor.sources.kubernetes.api.client import ClientSettings, connect;"
             "print(connect(ClientSettings(), threading.Event()).get_text('/version', 'Version').decode())"
         )
         keyboard, terminal = pty.openpty()

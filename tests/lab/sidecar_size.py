@@ -7,7 +7,7 @@ from typing import Final
 import httpx
 from prometheus_client.parser import text_string_to_metric_families
 
-from advisor.sidecar.metric_families import CPU
+from advisor.sidecar.export.metric_families import CPU
 from tests.lab.laboratory import Laboratory
 from tests.lab.processes import wait_until
 from tests.lab.ray_objects import is_ready, ray_object

@@ -9,11 +9,11 @@ from typing import Any, Final
 import msgspec
 
 from advisor.analysis import Options, analyse
-from advisor.analysis.comparison import compare_reports
+from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
-from advisor.model.comparison import Outcome, PredictionCheck, PredictionResult
 from advisor.model.report import Report
-from advisor.sources.recording import RecordingSource
+from advisor.model.results.comparison import Outcome, PredictionCheck, PredictionResult
+from advisor.sources.recordings.recording import RecordingSource
 from tests.lab.laboratory import Laboratory
 from tests.lab.processes import LabError
 from tests.lab.runner import run_scenario

@@ -9,8 +9,8 @@ from typing import Final
 import httpx
 import pytest
 
-from advisor.signals.series_names import SELECTION
-from advisor.sources.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
 from tests.lab.cgroup import Container, NoContainer, make_container, serve_container
 
 NAME: Final = "kuberay-lab-1"

@@ -13,10 +13,10 @@ from typing import Any, Final
 import httpx
 import pytest
 
-from advisor.kubernetes.client import ClientSettings, KubeClient, connect
-from advisor.kubernetes.kinds import KINDS, PODS, Selection
-from advisor.kubernetes.pod_log import OPERATOR_SELECTORS, make_pod_finder
-from advisor.kubernetes.reader import KubeError
+from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import KINDS, PODS, Selection
+from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS, make_pod_finder
 from tests.kubernetes.fake_api_server import write_kubeconfig
 from tests.lab.api_only import API_ONLY, ApiOnly
 from tests.lab.binaries import toolbox

@@ -10,8 +10,8 @@ import threading
 import pytest
 
 from advisor.errors import InputError
-from advisor.kubernetes.client import PORT_FORWARD_VERBS, ClientSettings, connect
-from advisor.kubernetes.reader import KubeError
+from advisor.sources.kubernetes.api.client import PORT_FORWARD_VERBS, ClientSettings, connect
+from advisor.sources.kubernetes.api.reader import KubeError
 from tests.kubernetes.proxies import proxying
 from tests.kubernetes.test_kubeconfig import write_context
 from tests.kubernetes.test_transport import encode, make_plugin

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.lab import object_log
 from tests.lab.object_log import ObjectLog
 from tests.lab.processes import wait_until

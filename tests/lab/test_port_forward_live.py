@@ -8,8 +8,8 @@ import threading
 
 import pytest
 
-from advisor.kubernetes.client import ClientSettings, connect
-from advisor.kubernetes.reader import KubeError
+from advisor.sources.kubernetes.api.client import ClientSettings, connect
+from advisor.sources.kubernetes.api.reader import KubeError
 from tests.lab.api_only import API_ONLY, ApiOnly
 from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE

@@ -8,10 +8,10 @@ from typing import Final
 import httpx
 import pytest
 
-from advisor.kubernetes.client import ClientSettings, KubeClient, connect
-from advisor.kubernetes.kinds import KINDS, Selection
-from advisor.kubernetes.reader import KubeError
-from advisor.sidecar.embedded_operator import EmbeddedOperator
+from advisor.sidecar.embedded.embedded_operator import EmbeddedOperator
+from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import KINDS, Selection
 from tests.kubernetes.fake_api_server import write_kubeconfig
 from tests.lab.api_only import API_ONLY, ApiOnly
 from tests.lab.binaries import toolbox

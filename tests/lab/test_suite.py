@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 import pytest
 
-from advisor.model.comparison import Outcome, PredictionCheck, PredictionResult
+from advisor.model.results.comparison import Outcome, PredictionCheck, PredictionResult
 from tests.lab.binaries import Toolbox
 from tests.lab.cgroup import NoContainer
 from tests.lab.control_plane import ControlPlane

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.laws import UNKNOWN, Interval
+from advisor.signals.laws import UNKNOWN, Interval
 
 NUMBERS = st.floats(min_value=0.0, max_value=1e9)
 

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.laws import Interval, Ranges, Relation, Sum, narrow
+from advisor.signals.laws import Interval, Ranges, Relation, Sum, narrow
 
 AREA = Relation(("area",), ("width", "height"), "area = width x height")
 ROOM = Relation(("width",), ("room",), "it fits the room", is_equal=False)

@@ -7,9 +7,9 @@ import msgspec
 import pytest
 
 from advisor.analysis import load_facts
-from advisor.laws import derive_ranges
-from advisor.model.facts import Facts
-from advisor.signals.facts_signals import FactsObservation
+from advisor.model.inputs.facts import Facts
+from advisor.signals.facts.facts_signals import FactsObservation
+from advisor.signals.laws import derive_ranges
 from advisor.signals.operator_signals import OperatorSignals
 from tests.diagnosis.generated import KINDS, without_each
 

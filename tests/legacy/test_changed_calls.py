@@ -15,19 +15,19 @@ import requests
 import urllib3
 
 import advisor
-from advisor.engines.base import get_engine
-from advisor.knowledge.catalogue import find_metric
+from advisor.analysis.engines.base import get_engine
+from advisor.analysis.whatif.forecast import ForecastRequest
+from advisor.analysis.whatif.scenario import decode_snapshot, take_snapshot
+from advisor.knowledge.metrics.catalogue import find_metric
 from advisor.knowledge.profiles import GENERIC, KUBERAY, PROFILES
 from advisor.knowledge.recognition import SeenOperator
 from advisor.knowledge.reconcile_programs import PROGRAMS, find_program
 from advisor.knowledge.versions import VERSIONS, lookup
-from advisor.queueing.outcome import Failure
+from advisor.service.store.store import Store
 from advisor.simulator.forecast import GridAxes
 from advisor.simulator.parameters import WorldParameters
+from advisor.simulator.queueing.outcome import Failure
 from advisor.simulator.simulation import Simulation
-from advisor.store.store import Store
-from advisor.whatif.forecast import ForecastRequest
-from advisor.whatif.scenario import decode_snapshot, take_snapshot
 from tests.engines.material import SETTINGS, burst
 from tests.report import fleet_examples, whatif_examples
 from tests.store.store_examples import NOW, verdict

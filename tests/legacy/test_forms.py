@@ -6,9 +6,9 @@ import pytest
 from rich.console import Console
 
 import advisor
-from advisor.analysis.comparison import compare_reports
-from advisor.model.gate import CheckedFigure
-from advisor.whatif.sizing import Range, SizedSettings, Sizing
+from advisor.analysis.comparing.comparison import compare_reports
+from advisor.analysis.whatif.sizing import Range, SizedSettings, Sizing
+from advisor.model.results.gate import CheckedFigure
 from tests.legacy.test_changed_calls import EXAMPLE, old
 from tests.report import fleet_examples, whatif_examples
 

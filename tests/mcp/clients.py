@@ -15,13 +15,13 @@ from mcp.client.stdio import stdio_client
 from mcp.client.streamable_http import streamable_http_client
 
 from advisor.analysis import Options
-from advisor.mcp.answer_text import MOST_BYTES
-from advisor.mcp.local_operators import LocalOperators
+from advisor.service.configuration.settings import load_config
+from advisor.service.mcp.answer_text import MOST_BYTES
+from advisor.service.mcp.local_operators import LocalOperators
+from advisor.service.server import Advisor
+from advisor.service.store.store import Store
 from advisor.sources.fleet_file import FleetEntry
-from advisor.sources.scraping import Clock
-from advisor.store.store import Store
-from advisor.web.configuration.settings import load_config
-from advisor.web.service import Advisor
+from advisor.sources.metrics.scraping import Clock
 from tests.support import PATIENT_MAIN, ROOT
 from tests.web.running_service import NOW
 from tests.web.whatif_requests import Asking

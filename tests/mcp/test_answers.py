@@ -12,14 +12,14 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
-from advisor.mcp.answer_text import DATA_NOTICE, MOST_BYTES, NAME_BYTES, format_command, join_answer, quote
-from advisor.mcp.answers import describe_diagnosis, describe_starts
-from advisor.mcp.operators import LatestReport, ToolCallError
-from advisor.mcp.resources import PAGES
-from advisor.mcp.server import create_server
-from advisor.mcp.tools import call_tool
-from advisor.report.json_report import render_json
-from advisor.web.service_state import decode_report
+from advisor.report.rendering.json_report import render_json
+from advisor.service.mcp.answer_text import DATA_NOTICE, MOST_BYTES, NAME_BYTES, format_command, join_answer, quote
+from advisor.service.mcp.answers import describe_diagnosis, describe_starts
+from advisor.service.mcp.operators import LatestReport, ToolCallError
+from advisor.service.mcp.resources import PAGES
+from advisor.service.mcp.server import create_server
+from advisor.service.mcp.tools import call_tool
+from advisor.service.state.service_state import decode_report
 from tests.analysis.report_examples import example
 from tests.mcp.clients import SATURATED, connect, make_operators
 from tests.signals.builders import cluster

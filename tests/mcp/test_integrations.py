@@ -11,7 +11,7 @@ import pytest
 import yaml
 from jinja2 import Template
 
-from advisor.mcp.tools import TOOLS
+from advisor.service.mcp.tools import TOOLS
 from tests.analysis.report_examples import example
 from tests.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
 from tests.kubernetes.operator_cluster import install_operator, simulated_metrics

@@ -7,14 +7,14 @@ from functools import cache, partial
 import pytest
 
 from advisor.analysis import Options, load_source
-from advisor.analysis.prometheus_source import get_time_range
-from advisor.cli.prometheus_request import make_request
+from advisor.analysis.inputs.prometheus_source import get_time_range
+from advisor.cli.options.prometheus_request import make_request
 from advisor.errors import InputError
-from advisor.mcp.local_operators import KEEP_SECONDS, LocalOperators
-from advisor.mcp.operators import ToolCallError
-from advisor.mcp.tools import call_tool
 from advisor.report.report_wording import format_utc
-from advisor.sources.recording import RecordingSource
+from advisor.service.mcp.local_operators import KEEP_SECONDS, LocalOperators
+from advisor.service.mcp.operators import ToolCallError
+from advisor.service.mcp.tools import call_tool
+from advisor.sources.recordings.recording import RecordingSource
 from tests.mcp.clients import RECORDINGS, SATURATED
 from tests.prometheusserver.fixtures import system_prometheus_of
 from tests.support import run, until

@@ -1,8 +1,8 @@
 """Answers from the history of a service."""
 
+from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.finding import Severity
-from advisor.web import mcp_endpoint
-from advisor.whatif.job_queue import JobQueueRules
+from advisor.service.web import mcp_endpoint
 from tests.messages import Mentions
 from tests.web.running_service import NOW, World, failure
 from tests.web.setting_changes import BEGIN, Watched, advised, before

@@ -162,7 +162,7 @@ def test_the_server_ends_during_an_observation(number, code):
 
 
 def test_missing_mcp_extra_is_named_by_command_and_service(monkeypatch, capsys):
-    monkeypatch.setitem(sys.modules, "advisor.mcp.server", None)
+    monkeypatch.setitem(sys.modules, "advisor.service.mcp.server", None)
     assert run("mcp", "--recording", str(SATURATED)) == 2
     assert "pip install '.[mcp]'" in capsys.readouterr().err
     response = World().client().post("/mcp")
@@ -172,7 +172,7 @@ def test_missing_mcp_extra_is_named_by_command_and_service(monkeypatch, capsys):
 
 def test_help_service_and_single_calls_do_not_import_the_sdk():
     code = (
-        "import sys, advisor.web.service, advisor.cli.mcp, advisor.mcp.tools, advisor.mcp.local_operators\n"
+        "import sys, advisor.service.server, advisor.cli.serving.mcp, advisor.service.mcp.tools, advisor.service.mcp.local_operators\n"
         "assert not {'mcp', 'pydantic'} & set(sys.modules)"
     )
     subprocess.run([sys.executable, "-c", code], check=True)

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.model.settings import Setting, Settings, SettingSource
+from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 
 WINDOW = Window(10.0, 30.0)

@@ -2,7 +2,7 @@ from array import array
 
 import pytest
 
-from advisor.model.source_data import Series, SeriesStore
+from advisor.model.inputs.source_data import Series, SeriesStore
 from tests.signals.builders import every, series, store
 
 

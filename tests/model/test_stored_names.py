@@ -9,20 +9,20 @@ import pytest
 from msgspec import inspect
 
 from advisor.analysis.options import Options
-from advisor.model.comparison import BacktestRow, ChangeBasis, ChangeMeasurement
-from advisor.model.facts import Facts
+from advisor.analysis.whatif.candidate_settings import CandidateSettings
+from advisor.analysis.whatif.scenario import WhatIfSnapshot
 from advisor.model.finding import FindingCode
-from advisor.model.fleet import Fleet, FleetFailure, FleetVerdict
+from advisor.model.inputs.facts import Facts
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Setup
 from advisor.model.load_history import KeyHistory, PriorityHistory
 from advisor.model.report import Report
-from advisor.model.source_data import LogRecord, ObjectChange, Setup
-from advisor.model.whatif import WhatIf
-from advisor.sources.workload_spec import OperatorSpec
-from advisor.web.api import _Settings
-from advisor.web.configuration.operators import _Defaults
-from advisor.web.notices import Notice, SentNotice
-from advisor.whatif.candidate_settings import CandidateSettings
-from advisor.whatif.scenario import WhatIfSnapshot
+from advisor.model.results.comparison import BacktestRow, ChangeBasis, ChangeMeasurement
+from advisor.model.results.fleet import Fleet, FleetFailure, FleetVerdict
+from advisor.model.results.whatif import WhatIf
+from advisor.service.configuration.operators import _Defaults
+from advisor.service.state.notices import Notice, SentNotice
+from advisor.service.web.api import _Settings
+from advisor.sources.files.workload_spec import OperatorSpec
 from tests.support import ROOT
 
 PINNED: Final = ROOT / "tests" / "data" / "stored-names.json"

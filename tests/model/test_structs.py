@@ -14,7 +14,33 @@ from hypothesis import strategies as st
 import advisor.model
 from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
-from advisor.model.comparison import (
+from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
+from advisor.model.inputs.facts import (
+    ClientFacts,
+    ConcurrencyChange,
+    ControllerFacts,
+    DemandFacts,
+    ExternalFacts,
+    Facts,
+    OperatorFacts,
+    ProcessFacts,
+    ScalingPoint,
+)
+from advisor.model.inputs.policy import Policy
+from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, ReadNote, Series, Setup, Subject
+from advisor.model.reason import Reason, ReasonKind, State, Statement, StatementSource
+from advisor.model.report import (
+    EpisodeReport,
+    Figure,
+    MissingFigure,
+    ProfileUsed,
+    Report,
+    SourceInfo,
+    Timeline,
+    TimelineSeries,
+)
+from advisor.model.results.comparison import (
     BacktestRow,
     ChangeBasis,
     ChangeMeasurement,
@@ -29,36 +55,10 @@ from advisor.model.comparison import (
     Side,
     Trend,
 )
-from advisor.model.facts import (
-    ClientFacts,
-    ConcurrencyChange,
-    ControllerFacts,
-    DemandFacts,
-    ExternalFacts,
-    Facts,
-    OperatorFacts,
-    ProcessFacts,
-    ScalingPoint,
-)
-from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
-from advisor.model.fleet import FleetFinding, FleetForecast
-from advisor.model.gate import AllowedRange, AllowedRanges, CheckedFigure
-from advisor.model.policy import Policy
-from advisor.model.reason import Reason, ReasonKind, State, Statement, StatementSource
-from advisor.model.report import (
-    EpisodeReport,
-    Figure,
-    MissingFigure,
-    ProfileUsed,
-    Report,
-    SourceInfo,
-    Timeline,
-    TimelineSeries,
-)
-from advisor.model.settings import Setting, Settings, SettingSource
+from advisor.model.results.fleet import FleetFinding, FleetForecast
+from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
-from advisor.model.source_data import LogRecord, ObjectChange, RayDetails, ReadNote, Series, Setup, Subject
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.signals.operator_signals import OperatorSignals
 from tests.model import history_examples

@@ -4,7 +4,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from advisor.pastes.reader import PasteReader
+from advisor.sources.pastes.reader import PasteReader
 
 
 class Example(NamedTuple):

@@ -6,7 +6,7 @@ import pytest
 
 from advisor.cli import main
 from advisor.errors import InputFormatError
-from advisor.pastes import reader, splitter
+from advisor.sources.pastes import reader, splitter
 from tests.paste.pasting import EXAMPLES, list_kinds, read
 
 REFUSED = 'Get "http://train-head-svc:8265/api/jobs/x": connection refused'

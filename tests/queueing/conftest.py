@@ -2,8 +2,8 @@
 
 import pytest
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.priority_queue import PriorityQueue
 from tests.queueing.rigs import Recorder, Rig
 
 

@@ -3,9 +3,16 @@
 from collections.abc import Hashable
 from typing import Final
 
-from advisor.queueing.pending_keys import PLACE_BLOCKED, PLACE_READY, PLACE_WAITING, ReadyOrder, Record, WaitingOrder
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import AddOptions, RetryLimiter
+from advisor.simulator.queueing.pending_keys import (
+    PLACE_BLOCKED,
+    PLACE_READY,
+    PLACE_WAITING,
+    ReadyOrder,
+    Record,
+    WaitingOrder,
+)
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import AddOptions, RetryLimiter
 
 SECOND: Final = 1_000_000_000
 MILLISECOND: Final = 1_000_000

@@ -5,7 +5,7 @@ Within one operation the order is: release the key, expire delays, apply adds, h
 
 from dataclasses import dataclass, field
 
-from advisor.queueing.types import AddOptions
+from advisor.simulator.queueing.types import AddOptions
 
 _OTHERS = "exceeded_cardinality_limit"
 

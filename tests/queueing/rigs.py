@@ -4,15 +4,15 @@ from collections import deque
 from collections.abc import Hashable
 from dataclasses import dataclass, field
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.controller_loop import ControllerLoop, Work
-from advisor.queueing.metrics import QueueMetrics
-from advisor.queueing.outcome import (
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.controller_loop import ControllerLoop, Work
+from advisor.simulator.queueing.metrics import QueueMetrics
+from advisor.simulator.queueing.outcome import (
     Failure,
     ReconcileOutcome,
 )
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import AddOptions, Handoff
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import AddOptions, Handoff
 
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000

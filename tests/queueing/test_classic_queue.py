@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.rate_limiters import ExponentialLimiter
-from advisor.queueing.types import IMMEDIATE, AddOptions, Handoff
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.rate_limiters import ExponentialLimiter
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions, Handoff
 
 SECOND = 1_000_000_000
 MILLISECOND = 1_000_000

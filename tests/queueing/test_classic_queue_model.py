@@ -1,8 +1,8 @@
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.types import IMMEDIATE, AddOptions, Handoff
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions, Handoff
 
 MILLISECOND = 1_000_000
 RATE_LIMITED = AddOptions(rate_limited=True)

@@ -9,9 +9,9 @@ from typing import Any, Final
 
 import pytest
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.rate_limiters import default_classic_limiter
-from advisor.queueing.types import AddOptions
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.rate_limiters import default_classic_limiter
+from advisor.simulator.queueing.types import AddOptions
 
 FILE: Final = "classic-queue.jsonl.gz"
 

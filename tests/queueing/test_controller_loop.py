@@ -2,15 +2,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.controller_loop import RECONCILE_BOUNDS_NS
-from advisor.queueing.outcome import (
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.controller_loop import RECONCILE_BOUNDS_NS
+from advisor.simulator.queueing.outcome import (
     SUCCESS,
     Failure,
     ReconcileOutcome,
     Result,
 )
-from advisor.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.priority_queue import PriorityQueue
 from tests.queueing.rigs import ERROR, MILLISECOND, REQUEUE, SECOND, TERMINAL, Queue, Recorder, Rig, after, rate_limited
 
 

@@ -10,11 +10,11 @@ from advisor._legacy.event_sources import (
     make_queue,
     resolve,
 )
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.controller_loop import StartupError
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.rate_limiters import ExponentialLimiter
-from advisor.queueing.types import AddOptions
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.controller_loop import StartupError
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.rate_limiters import ExponentialLimiter
+from advisor.simulator.queueing.types import AddOptions
 
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000

@@ -2,12 +2,12 @@ import pytest
 
 from advisor._legacy.event_sources import Sources
 from advisor._legacy.leader_election import Elector, Lease, Role
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.controller_loop import ControllerLoop, StartupError
-from advisor.queueing.outcome import (
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.controller_loop import ControllerLoop, StartupError
+from advisor.simulator.queueing.outcome import (
     SUCCESS,
 )
-from advisor.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.priority_queue import PriorityQueue
 from tests.queueing.rigs import ERROR, SECOND, Queue, Recorder, Rig
 
 

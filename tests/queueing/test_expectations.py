@@ -5,14 +5,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor._legacy.object_store import KubeObject, ObjectStore
-from advisor.queueing.expectations import (
+from advisor.simulator.queueing.expectations import (
     CREATE_TIMEOUT_NS,
     HEAD_GROUP,
     ScaleAction,
     ScaleExpectations,
     UnmetExpectation,
 )
-from advisor.queueing.informer import InformerCache
+from advisor.simulator.queueing.informer import InformerCache
 
 SECOND: Final = 1_000_000_000
 CLUSTER: Final = "ns/c"

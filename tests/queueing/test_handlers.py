@@ -6,7 +6,7 @@ import pytest
 
 from advisor._legacy.event_sources import FunctionHandler, MapHandler, all_of, with_low_priority_when_unchanged
 from advisor._legacy.object_store import KubeObject
-from advisor.queueing.handlers import (
+from advisor.simulator.queueing.handlers import (
     KUBERAY_PREDICATES,
     LOW_PRIORITY,
     AnyChange,
@@ -21,9 +21,9 @@ from advisor.queueing.handlers import (
     has_generation_changed,
     has_labels_changed,
 )
-from advisor.queueing.informer import Change, ChangeType
-from advisor.queueing.object_store import ObjectMeta, OwnerReference
-from advisor.queueing.types import IMMEDIATE, AddOptions
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.object_store import ObjectMeta, OwnerReference
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
 
 SECOND: Final = 1_000_000_000
 NOW: Final = 7 * SECOND

@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, invariant, rule
 
 from advisor._legacy.object_store import Answer, ApiOutcome, KubeObject, ObjectStore
-from advisor.queueing.informer import RESYNC_PERIOD_NS, Change, ChangeType, InformerCache, jittered_resync_ns
-from advisor.queueing.object_store import EventType, WatchEvent
+from advisor.simulator.queueing.informer import RESYNC_PERIOD_NS, Change, ChangeType, InformerCache, jittered_resync_ns
+from advisor.simulator.queueing.object_store import EventType, WatchEvent
 
 SECOND: Final = 1_000_000_000
 

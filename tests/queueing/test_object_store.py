@@ -5,7 +5,7 @@ from typing import Final
 import pytest
 
 from advisor._legacy.object_store import Answer, ApiOutcome, KubeObject, ObjectStore
-from advisor.queueing.object_store import EventType, OwnerReference, WatchEvent
+from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
 
 SECOND: Final = 1_000_000_000
 

@@ -1,4 +1,4 @@
-from advisor.queueing.outcome import (
+from advisor.simulator.queueing.outcome import (
     Failure,
     ReconcileError,
     ReconcileOutcome,

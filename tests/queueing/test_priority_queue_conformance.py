@@ -9,9 +9,9 @@ from collections import Counter
 
 import pytest
 
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.rate_limiters import ExponentialLimiter
-from advisor.queueing.types import AddOptions
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.rate_limiters import ExponentialLimiter
+from advisor.simulator.queueing.types import AddOptions
 from tests.queueing.driving import MILLISECOND, SECOND, Driver, check_structure
 
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from advisor.queueing.metrics import DurationHistogram
-from advisor.queueing.pending_keys import DelayReason
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import Handoff
+from advisor.simulator.queueing.metrics import DurationHistogram
+from advisor.simulator.queueing.pending_keys import DelayReason
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import Handoff
 from tests.queueing.driving import SECOND, Driver, FixedLimiter
 
 

@@ -3,8 +3,8 @@
 import gc
 import tracemalloc
 
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import IMMEDIATE, AddOptions
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
 from tests.queueing.driving import MILLISECOND, SECOND, check_structure, entries
 
 MOVES = 100_000

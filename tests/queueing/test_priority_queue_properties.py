@@ -8,10 +8,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
-from advisor.queueing.metrics import DURATION_BOUNDS_NS, EXCEEDED_CARDINALITY_LIMIT, DurationHistogram
-from advisor.queueing.pending_keys import PLACE_WAITING
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import AddOptions
+from advisor.simulator.queueing.metrics import DURATION_BOUNDS_NS, EXCEEDED_CARDINALITY_LIMIT, DurationHistogram
+from advisor.simulator.queueing.pending_keys import PLACE_WAITING
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import AddOptions
 from tests.queueing.driving import MILLISECOND, Driver, check_structure
 from tests.queueing.naive_queue import NaiveQueue
 

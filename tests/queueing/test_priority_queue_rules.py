@@ -4,8 +4,8 @@ from collections.abc import Iterable
 
 import pytest
 
-from advisor.queueing.metrics import EXCEEDED_CARDINALITY_LIMIT, MAX_PRIORITIES, QueueMetrics
-from advisor.queueing.types import IMMEDIATE, AddOptions, Handoff
+from advisor.simulator.queueing.metrics import EXCEEDED_CARDINALITY_LIMIT, MAX_PRIORITIES, QueueMetrics
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions, Handoff
 from tests.queueing.driving import MILLISECOND, SECOND, Driver, FixedLimiter
 
 

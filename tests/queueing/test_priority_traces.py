@@ -3,7 +3,7 @@
 from collections import Counter
 from pathlib import Path
 
-from advisor.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.priority_queue import PriorityQueue
 from tests.queueing.traces import Trace, first_difference, read_traces
 
 FILE = Path("conformance") / "priority-queue.jsonl.gz"

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.queueing.rate_limiters import (
+from advisor.simulator.queueing.rate_limiters import (
     ExponentialLimiter,
     MaxOfLimiter,
     OverallBucketLimiter,

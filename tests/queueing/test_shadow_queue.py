@@ -2,11 +2,11 @@
 
 import pytest
 
-from advisor.queueing.metrics import EXCEEDED_CARDINALITY_LIMIT
-from advisor.queueing.pending_keys import PLACE_BLOCKED
-from advisor.queueing.priority_queue import ShadowQueue, TakenKey
-from advisor.queueing.rate_limiters import default_priority_limiter
-from advisor.queueing.types import IMMEDIATE, AddOptions
+from advisor.simulator.queueing.metrics import EXCEEDED_CARDINALITY_LIMIT
+from advisor.simulator.queueing.pending_keys import PLACE_BLOCKED
+from advisor.simulator.queueing.priority_queue import ShadowQueue, TakenKey
+from advisor.simulator.queueing.rate_limiters import default_priority_limiter
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
 from tests.queueing.driving import MILLISECOND, SECOND, FixedLimiter, check_structure
 
 LOW = AddOptions(priority=-100)

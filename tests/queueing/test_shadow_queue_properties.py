@@ -6,11 +6,11 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
-from advisor.queueing.metrics import QueueMetrics
-from advisor.queueing.pending_keys import PLACE_WAITING
-from advisor.queueing.priority_queue import PriorityQueue, ShadowQueue
-from advisor.queueing.rate_limiters import default_priority_limiter
-from advisor.queueing.types import AddOptions
+from advisor.simulator.queueing.metrics import QueueMetrics
+from advisor.simulator.queueing.pending_keys import PLACE_WAITING
+from advisor.simulator.queueing.priority_queue import PriorityQueue, ShadowQueue
+from advisor.simulator.queueing.rate_limiters import default_priority_limiter
+from advisor.simulator.queueing.types import AddOptions
 from tests.queueing.driving import MILLISECOND, check_structure
 
 KEYS: Final = st.lists(st.sampled_from("abcdefg"), min_size=1, max_size=3)

@@ -3,9 +3,9 @@
 import pytest
 
 from advisor._legacy.event_sources import CACHE_SYNC_TIMEOUT_NS, Sources
-from advisor.queueing.controller_loop import ControllerLoop, StartupError
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import IMMEDIATE
+from advisor.simulator.queueing.controller_loop import ControllerLoop, StartupError
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import IMMEDIATE
 
 SECOND = 1_000_000_000
 

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.queueing.rate_limiters import ClientBuckets, TokenBucket, client_bucket
+from advisor.simulator.queueing.rate_limiters import ClientBuckets, TokenBucket, client_bucket
 
 SECOND = 1_000_000_000
 MILLISECOND = 1_000_000

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final, NotRequired, Protocol, TypedDict, runtime_checkable
 
-from advisor.queueing.metrics import QueueMetrics
-from advisor.queueing.types import NANOSECONDS_PER_SECOND, AddOptions, RetryLimiter, WorkQueue
+from advisor.simulator.queueing.metrics import QueueMetrics
+from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, AddOptions, RetryLimiter, WorkQueue
 
 TOLD_TO_STOP: Final = "shut_down"
 """What a waiter that is told of the shutdown receives, as traces spell it."""

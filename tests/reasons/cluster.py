@@ -3,14 +3,14 @@
 import json
 from itertools import count
 
-from advisor.kubernetes.kinds import KINDS, OPERATOR_PODS, WARNING_EVENTS, WORKLOADS, as_object_change
-from advisor.kubernetes.objects import ObjectDecoder
-from advisor.kubernetes.warning_events import WarningEvents
 from advisor.model.formatting import format_instant
-from advisor.model.source_data import LogRecord, Subject
-from advisor.queueing.informer import Change, ChangeType
-from advisor.signals.reasons import ReasonTracker
-from advisor.sources.operator_log import LogParser
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.signals.objects.reasons import ReasonTracker
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.kinds import KINDS, OPERATOR_PODS, WARNING_EVENTS, WORKLOADS, as_object_change
+from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
+from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.logs.operator_log import LogParser
 
 NOW = 1_767_268_800.0
 _KINDS = {**KINDS, "Operator": OPERATOR_PODS, "Workload": WORKLOADS[0], "Event": WARNING_EVENTS}

@@ -10,10 +10,10 @@ from hypothesis import strategies as st
 from advisor.knowledge.logs import CONFLICT_TEXT
 from advisor.knowledge.reason_kinds import PAGES, format_command
 from advisor.knowledge.reason_patterns import match_statement
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ReasonKind, Statement, StatementSource
-from advisor.model.source_data import ObjectChange
-from advisor.sources.operator_log import LogParser
-from advisor.sources.pseudonyms import CONTROL_FLOW_TEXTS, Pseudonyms
+from advisor.sources.logs.operator_log import LogParser
+from advisor.sources.recordings.pseudonyms import CONTROL_FLOW_TEXTS, Pseudonyms
 from tests.reasons.cluster import (
     Cluster,
     ago,

@@ -8,13 +8,13 @@ import msgspec
 import pytest
 
 from advisor.analysis import Options, analyse
-from advisor.mcp.answer_text import join_answer
-from advisor.mcp.answers import describe_diagnosis
-from advisor.mcp.operators import LatestReport
 from advisor.model.report import Figure, Report
 from advisor.report.report_wording import budget_shares
-from advisor.sources.recording import RecordingSource
-from advisor.web.notices import NotifyRules, decide_notices
+from advisor.service.mcp.answer_text import join_answer
+from advisor.service.mcp.answers import describe_diagnosis
+from advisor.service.mcp.operators import LatestReport
+from advisor.service.state.notices import NotifyRules, decide_notices
+from advisor.sources.recordings.recording import RecordingSource
 from tests.reasons import cluster as objects
 from tests.reasons.cluster import Cluster, container, ended, make, operator_pod, pod, running, waiting
 from tests.reasons.examples import BACKOFF, PULL, job

@@ -1,10 +1,10 @@
 """When reasons begin and end, which one an object gets, and how they are grouped."""
 
-from advisor.kubernetes.statuses import MAX_MESSAGE_CHARACTERS
-from advisor.kubernetes.warning_events import WarningEvents
-from advisor.model.source_data import Subject
-from advisor.queueing.object_store import EventType, WatchEvent
-from advisor.sources.operator_log import LogParser
+from advisor.model.inputs.source_data import Subject
+from advisor.simulator.queueing.object_store import EventType, WatchEvent
+from advisor.sources.kubernetes.objects.statuses import MAX_MESSAGE_CHARACTERS
+from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.logs.operator_log import LogParser
 from tests.reasons.cluster import (
     NOW,
     Cluster,

@@ -6,13 +6,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.analysis.pipeline import collect_figures
+from advisor.diagnosis.advice.advise import make_advice
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.engine import Diagnosis, diagnose
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 from advisor.model.signals import EpisodeKind
-from advisor.recommend.advise import make_advice
 from tests.diagnosis.builders import (
     NO_CONTROLLERS,
     Value,

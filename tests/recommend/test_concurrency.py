@@ -3,14 +3,14 @@ import re
 import msgspec
 import pytest
 
+from advisor.diagnosis.advice.concurrency import concurrency_advice, needed_workers, offered_workers
 from advisor.diagnosis.causes import flag_reaches, stuck_workers
 from advisor.diagnosis.engine import diagnose
 from advisor.model.advice import Direction
-from advisor.model.facts import ScalingPoint
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
+from advisor.model.inputs.facts import ScalingPoint
+from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
-from advisor.recommend.concurrency import concurrency_advice, needed_workers, offered_workers
 from tests.diagnosis.builders import (
     Given,
     a_finding,

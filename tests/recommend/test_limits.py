@@ -1,10 +1,10 @@
 import msgspec
 import pytest
 
+from advisor.diagnosis.advice.limits import bucket_demand_per_second, burst_advice, qps_advice
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
-from advisor.recommend.limits import bucket_demand_per_second, burst_advice, qps_advice
+from advisor.model.inputs.policy import Policy
 from tests.diagnosis.builders import (
     Given,
     a_finding,

@@ -5,10 +5,10 @@ import msgspec
 import pytest
 import yaml
 
-from advisor.kubernetes.deployment import Deployment
+from advisor.diagnosis.advice.patch_choice import mark_preferred
+from advisor.diagnosis.advice.patches import render_patches
 from advisor.model.advice import Advice, Direction, KnobAdvice, keep_setting
-from advisor.recommend.patch_choice import mark_preferred
-from advisor.recommend.patches import render_patches
+from advisor.sources.kubernetes.deployment import Deployment
 
 KEPT = keep_setting(1.0, "")
 RAISED = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")

@@ -6,11 +6,11 @@ from typing import Any, Final, TypeAlias
 import pytest
 import yaml
 
+from advisor.diagnosis.advice.patches import render_patches
 from advisor.knowledge.command_line import effective_flags, flag_values
 from advisor.knowledge.defaults import FLAGS
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
-from advisor.model.placement import Placement
-from advisor.recommend.patches import render_patches
+from advisor.model.inputs.placement import Placement
 from tests.support import Golden
 
 Json: TypeAlias = Any

@@ -8,15 +8,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.diagnosis.advice.capacity import round_up
+from advisor.diagnosis.advice.plan import Operator, plan_changes, settle_findings
 from advisor.diagnosis.present import diagnose_observation
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.placement import UNKNOWN_PLACEMENT
-from advisor.model.policy import Policy
+from advisor.model.inputs.placement import UNKNOWN_PLACEMENT
+from advisor.model.inputs.policy import Policy
 from advisor.model.signal import Window
 from advisor.model.signals import ApiServerSignals
-from advisor.recommend.capacity import round_up
-from advisor.recommend.plan import Operator, plan_changes, settle_findings
 from tests.diagnosis.builders import (
     budget,
     case,

@@ -1,8 +1,8 @@
 import pytest
 
+from advisor.diagnosis.advice.advise import predict
 from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction
 from advisor.model.finding import FindingCode, Severity
-from advisor.recommend.advise import predict
 from tests.diagnosis.builders import (
     a_finding,
     case,

@@ -5,11 +5,11 @@ import json
 import pytest
 import yaml
 
+from advisor.diagnosis.advice.patches import profile_patches
 from advisor.knowledge.profile import Knob, Profile
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.model.advice import Advice, Direction, KnobAdvice, Patch
-from advisor.model.placement import Placement
-from advisor.recommend.patches import profile_patches
+from advisor.model.inputs.placement import Placement
 from tests.support import Golden
 
 KEPT = KnobAdvice(direction=Direction.KEEP, current=1.0, value=1.0, reason="")

@@ -1,10 +1,10 @@
 import msgspec
 import pytest
 
+from advisor.diagnosis.advice.advise import cpu_advice, memory_advice
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.policy import Policy
-from advisor.recommend.advise import cpu_advice, memory_advice
+from advisor.model.inputs.policy import Policy
 from tests.diagnosis.builders import a_finding, case, controller, diagnosis_of, process, saturated, signals
 
 POLICY = Policy()

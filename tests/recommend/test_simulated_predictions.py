@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from advisor.model.policy import Policy
-from advisor.recommend.capacity import Sizing
-from advisor.recommend.search import search_settings
-from advisor.recommend.simulated_predictions import simulate_load
+from advisor.diagnosis.advice.capacity import Sizing
+from advisor.diagnosis.advice.search import search_settings
+from advisor.diagnosis.advice.simulated_predictions import simulate_load
+from advisor.model.inputs.policy import Policy
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.workload import Arrival, Existing, Workload
 from tests.simulator.points import point, result_of
@@ -67,7 +67,7 @@ def test_search_keeps_the_settings_for_a_small_gain():
 
 
 def test_proposal_stands_where_runs_are_too_costly(monkeypatch):
-    monkeypatch.setattr("advisor.recommend.simulated_predictions._EVENTS_PER_STEP", 1)
+    monkeypatch.setattr("advisor.diagnosis.advice.simulated_predictions._EVENTS_PER_STEP", 1)
     proposed = Sizing(8.0, 300.0, math.inf)
     assert search_settings(simulate(point(ONE, clusters(2, 40))), NOW, proposed, Policy()) == proposed
 

@@ -4,7 +4,7 @@ from typing import Final
 
 from advisor.model.advice import Direction
 from advisor.model.finding import Confidence, FindingCode, Severity
-from advisor.model.fleet import Fleet, FleetFailure, FleetKnob, FleetOperator, FleetVerdict
+from advisor.model.results.fleet import Fleet, FleetFailure, FleetKnob, FleetOperator, FleetVerdict
 
 BEGAN: Final = 1795982700.0
 KEEP: Final = FleetKnob(direction=Direction.KEEP, current=200.0, value=200.0)

@@ -1,11 +1,11 @@
 """Each kind of result in each form, as the commands render it."""
 
-from advisor.report.backtest_document import make_backtest_document
-from advisor.report.comparison_document import make_comparison_document
-from advisor.report.fleet_document import make_fleet_document
+from advisor.analysis.whatif.rendering import make_whatif_document
+from advisor.report.documents.backtest import make_backtest_document
+from advisor.report.documents.comparison import make_comparison_document
+from advisor.report.documents.fleet import make_fleet_document
+from advisor.report.documents.report import make_report_document
 from advisor.report.renderers import render, render_document
-from advisor.report.report_document import make_report_document
-from advisor.whatif.rendering import make_whatif_document
 
 
 def plain_report(report, **options):

@@ -4,8 +4,8 @@ from typing import Final, TypeVar
 
 import msgspec
 
+from advisor.model.inputs.source_data import ReadNote
 from advisor.model.report import Report
-from advisor.model.source_data import ReadNote
 
 TAG: Final = "<script>alert(1)</script><img src=x onerror=alert(1)>\"'><!--"
 LINK: Final = "[a](https://evil.example) www.evil.example @octocat #1 `b` **c** | d\n# e"

@@ -8,7 +8,7 @@ import pytest
 from advisor.analysis import Options, analyse
 from advisor.model.report import Report
 from advisor.report.renderers import render
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.report.forms import plain_report
 from tests.support import ROOT
 

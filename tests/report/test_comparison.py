@@ -8,14 +8,14 @@ import pytest
 from rich.console import Console
 
 from advisor.analysis import Options, analyse
-from advisor.analysis.comparison import compare_reports
+from advisor.analysis.comparing.comparison import compare_reports
 from advisor.analysis.options import ComparisonRules
-from advisor.model.comparison import Comparison
 from advisor.model.finding import FindingCode
-from advisor.report.comparison_document import make_comparison_document
-from advisor.report.json_report import comparison_schema, format_json
-from advisor.report.text_renderer import print_document
-from advisor.sources.recording import RecordingSource
+from advisor.model.results.comparison import Comparison
+from advisor.report.documents.comparison import make_comparison_document
+from advisor.report.rendering.json_report import comparison_schema, format_json
+from advisor.report.rendering.text_renderer import print_document
+from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.report_examples import CONTROLLER, DEMAND, EXAMPLE, after_ten, example, made
 from tests.messages import Mentions
 from tests.report.forms import comparison_markdown, plain_comparison, render_comparison_html

@@ -11,11 +11,11 @@ from rich.console import Console
 from rich.text import Text
 
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.fleet import Fleet
 from advisor.model.formatting import format_age
-from advisor.report.fleet_document import HEADS, make_cells, make_fleet_document, summarise_fleet
-from advisor.report.json_report import fleet_schema, render_fleet_json
-from advisor.report.text_renderer import print_document
+from advisor.model.results.fleet import Fleet
+from advisor.report.documents.fleet import HEADS, make_cells, make_fleet_document, summarise_fleet
+from advisor.report.rendering.json_report import fleet_schema, render_fleet_json
+from advisor.report.rendering.text_renderer import print_document
 from tests.messages import Mentions
 from tests.report.fleet_examples import BEGAN, DOWN, analysed, example, failed, verdict
 from tests.report.forms import plain_fleet, render_fleet_markdown

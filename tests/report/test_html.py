@@ -10,7 +10,7 @@ import pytest
 
 from advisor.analysis import Options, analyse
 from advisor.model.report import Report
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.report.forms import render_html
 from tests.report.hostile import TEXT, hostile
 from tests.support import ROOT, Golden

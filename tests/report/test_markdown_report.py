@@ -14,9 +14,9 @@ from advisor.model.advice import Patch
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
-from advisor.report.markdown_text import escape_markdown
-from advisor.report.markup import printable
-from advisor.sources.recording import RecordingSource
+from advisor.report.rendering.markdown_text import escape_markdown
+from advisor.report.rendering.markup import printable
+from advisor.sources.recordings.recording import RecordingSource
 from tests.report.forms import render_markdown_report
 from tests.report.hostile import TEXT, hostile
 from tests.support import ROOT, Golden

@@ -1,6 +1,6 @@
 import pytest
 
-from advisor.report.markup import Markup, blocks, element, number, printable
+from advisor.report.rendering.markup import Markup, blocks, element, number, printable
 
 
 def test_text_and_attributes_are_escaped() -> None:

@@ -1,8 +1,8 @@
 import pytest
 
-from advisor.report.html_document import wide_table
-from advisor.report.markdown_text import markup_to_markdown
-from advisor.report.markup import Markup, blocks, element
+from advisor.report.rendering.html_document import wide_table
+from advisor.report.rendering.markdown_text import markup_to_markdown
+from advisor.report.rendering.markup import Markup, blocks, element
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from advisor.analysis import Options, load_facts, make_report
-from advisor.report.json_report import render_json
-from advisor.sources.facts import read_facts
+from advisor.report.rendering.json_report import render_json
+from advisor.sources.files.facts import read_facts
 from tests.report.forms import plain_report
 
 OF_KUBERAY: Final = re.compile(

@@ -10,7 +10,7 @@ from rich.text import Text
 from advisor.report import document_model as model
 from advisor.report.document_model import Bullets, Chart, Code, Paragraph, Section, Span, Table, View
 from advisor.report.renderers import render_document
-from advisor.report.text_renderer import print_document
+from advisor.report.rendering.text_renderer import print_document
 from tests.report.hostile import TEXT
 from tests.report.test_html import ALLOWED, Document
 from tests.report.test_markdown_report import OWN_HTML, tokens

@@ -3,8 +3,8 @@ import pytest
 from advisor.analysis import Options, analyse
 from advisor.model.signal import Unit, Window
 from advisor.report.report_wording import get_hint
-from advisor.signals.signal_factory import SignalFactory
-from advisor.sources.recording import RecordingSource
+from advisor.signals.samples.signal_factory import SignalFactory
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 LOG = "no operator log"

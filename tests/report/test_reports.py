@@ -11,13 +11,13 @@ from advisor.analysis import Options, analyse
 from advisor.diagnosis.findings import RULES
 from advisor.diagnosis.rule import Rule
 from advisor.model.advice import Direction, KnobAdvice
+from advisor.model.inputs.source_data import ReadNote
 from advisor.model.report import Report
-from advisor.model.source_data import ReadNote
-from advisor.report.json_report import render_json, report_schema
-from advisor.report.reference_text import render_finding_page
-from advisor.report.report_document import make_report_document
-from advisor.report.text_renderer import print_document
-from advisor.sources.recording import RecordingSource
+from advisor.report.documents.reference_text import render_finding_page
+from advisor.report.documents.report import make_report_document
+from advisor.report.rendering.json_report import render_json, report_schema
+from advisor.report.rendering.text_renderer import print_document
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.report.forms import plain_report
 from tests.support import ROOT, Golden

@@ -5,8 +5,8 @@ from msgspec.structs import replace
 
 from advisor.model.advice import Contribution, Direction, KnobAdvice, Patch, Risk, Upgrade
 from advisor.model.finding import FindingCode
+from advisor.model.inputs.source_data import ReadNote
 from advisor.model.reason import Reason, ReasonKind
-from advisor.model.source_data import ReadNote
 from advisor.model.start import StartPhase, UnreadyClusters, UnreadyGroup
 from advisor.report.renderers import render
 from advisor.report.summary import make_summary

@@ -10,12 +10,12 @@ import msgspec
 import pytest
 from rich.console import Console
 
-from advisor.model.whatif import BestSettings, Interval, LoadSummary, WhatIf
-from advisor.report.json_report import format_json
-from advisor.report.text_renderer import print_document
-from advisor.whatif.charts import draw_heat_maps
-from advisor.whatif.rendering import make_whatif_document, whatif_schema
-from advisor.whatif.wording import describe_load, format_interval, make_rows, summarise_result
+from advisor.analysis.whatif.charts import draw_heat_maps
+from advisor.analysis.whatif.rendering import make_whatif_document, whatif_schema
+from advisor.analysis.whatif.wording import describe_load, format_interval, make_rows, summarise_result
+from advisor.model.results.whatif import BestSettings, Interval, LoadSummary, WhatIf
+from advisor.report.rendering.json_report import format_json
+from advisor.report.rendering.text_renderer import print_document
 from tests.messages import Mentions
 from tests.report.forms import plain_whatif, render_whatif_html, render_whatif_markdown
 from tests.report.whatif_examples import cell, example

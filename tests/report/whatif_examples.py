@@ -2,8 +2,7 @@
 
 from typing import Final
 
-from advisor.model.signal import Unit
-from advisor.model.whatif import (
+from advisor.model.results.whatif import (
     BestSettings,
     CalibratedParameter,
     Interval,
@@ -13,6 +12,7 @@ from advisor.model.whatif import (
     SettingsCell,
     WhatIf,
 )
+from advisor.model.signal import Unit
 
 SECONDS: Final = (
     ("makespan_seconds", 3.0),

@@ -7,8 +7,8 @@ from typing import Any, Final
 
 import promql_parser as promql
 
-from advisor.knowledge.catalogue import METRICS
-from advisor.sidecar.metric_families import EXPOSED
+from advisor.knowledge.metrics.catalogue import METRICS
+from advisor.sidecar.export.metric_families import EXPOSED
 from tests.support import ROOT
 
 TARGET: Final = frozenset({"cluster", "namespace", "job", "instance", "pod"})

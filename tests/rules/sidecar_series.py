@@ -7,15 +7,15 @@ from typing import Final
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from advisor.model.source_data import LogRecord, Selection
-from advisor.sidecar.embedded_operator import RULES
-from advisor.sidecar.key_state import KeyState
-from advisor.sidecar.log_reader import LogBatch
-from advisor.sidecar.metrics_collector import SidecarView
-from advisor.sidecar.observer import Observer
-from advisor.sidecar.replay_operator import ReplayOperator
-from advisor.sources.exposition_parser import Exposition
-from advisor.sources.recording import RecordingSource
+from advisor.model.inputs.source_data import LogRecord, Selection
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.sidecar.embedded.replay_operator import ReplayOperator
+from advisor.sidecar.export.metrics_collector import SidecarView
+from advisor.sidecar.keys.key_state import KeyState
+from advisor.sidecar.log.log_reader import LogBatch
+from advisor.sidecar.shadow.observer import Observer
+from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.recordings.recording import RecordingSource
 from tests.web.sidecar_history import pieces, text_of
 
 NAMES: Final = frozenset(

@@ -8,9 +8,9 @@ from queue import SimpleQueue
 
 import pytest
 
-from advisor.queueing.outcome import ReconcileError, Result, TerminalError
-from advisor.queueing.types import AddOptions
-from advisor.runtime.driver import Driver
+from advisor.sidecar.runtime.driver import Driver
+from advisor.simulator.queueing.outcome import ReconcileError, Result, TerminalError
+from advisor.simulator.queueing.types import AddOptions
 from tests.support import until
 
 LONG = 30.0

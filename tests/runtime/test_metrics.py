@@ -10,13 +10,9 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.controller_loop import ControllerLoop, Work
-from advisor.queueing.outcome import SUCCESS, Failure, ReconcileOutcome
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import AddOptions
-from advisor.runtime.driver import Driver
-from advisor.runtime.metrics import (
+from advisor.sidecar.export.metric_families import ALL
+from advisor.sidecar.runtime.driver import Driver
+from advisor.sidecar.runtime.metrics import (
     ADDS,
     QUEUE_DURATION,
     ControllerSnapshot,
@@ -24,7 +20,11 @@ from advisor.runtime.metrics import (
     HistogramSnapshot,
     add_controller,
 )
-from advisor.sidecar.metric_families import ALL
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.controller_loop import ControllerLoop, Work
+from advisor.simulator.queueing.outcome import SUCCESS, Failure, ReconcileOutcome
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import AddOptions
 from tests.runtime.test_driver import running
 from tests.support import Golden
 

@@ -8,15 +8,15 @@ from itertools import count
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from advisor.kubernetes.kinds import ObservedObject
-from advisor.kubernetes.recorded_objects import RecordedObjects
-from advisor.model.source_data import LogRecord, Selection, SeriesStore
-from advisor.queueing.informer import Change
-from advisor.sidecar.embedded_operator import RULES
-from advisor.sidecar.event_correlator import EventCorrelator
-from advisor.sidecar.reconcile_tracker import GAUGE_NAMES, Gauges, ReconcileEnded, UnattributedTime, parse_gauges
-from advisor.sources.exposition_parser import Sample
-from advisor.sources.recording import RecordingSource
+from advisor.model.inputs.source_data import LogRecord, Selection, SeriesStore
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.sidecar.shadow.event_correlator import EventCorrelator
+from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES, Gauges, ReconcileEnded, UnattributedTime, parse_gauges
+from advisor.simulator.queueing.informer import Change
+from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.kubernetes.objects.recorded_objects import RecordedObjects
+from advisor.sources.metrics.exposition_parser import Sample
+from advisor.sources.recordings.recording import RecordingSource
 
 _WAIT_COUNT: Final = "workqueue_queue_duration_seconds_count"
 _WAIT_SECONDS: Final = "workqueue_queue_duration_seconds_sum"

@@ -1,18 +1,12 @@
 """Example sidecar views for tests and benchmarks."""
 
-from advisor.kubernetes.client import RequestCounts
 from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality
 from advisor.model.start import StartPhase
-from advisor.queueing.controller_loop import ControllerLoop
-from advisor.queueing.metrics import DurationHistogram
-from advisor.queueing.outcome import SUCCESS
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.queueing.types import AddOptions
-from advisor.runtime.metrics import ControllerSnapshot, HistogramSnapshot
-from advisor.sidecar.key_state import BlockReason, KeyStateView
-from advisor.sidecar.metrics_collector import SidecarView
+from advisor.sidecar.export.metrics_collector import SidecarView
+from advisor.sidecar.keys.key_state import BlockReason, KeyStateView
 from advisor.sidecar.process import SelfView
+from advisor.sidecar.runtime.metrics import ControllerSnapshot, HistogramSnapshot
 from advisor.sidecar.views import (
     DURATION_BOUNDS_NS,
     HotKey,
@@ -22,6 +16,12 @@ from advisor.sidecar.views import (
     PriorityView,
     ShadowView,
 )
+from advisor.simulator.queueing.controller_loop import ControllerLoop
+from advisor.simulator.queueing.metrics import DurationHistogram
+from advisor.simulator.queueing.outcome import SUCCESS
+from advisor.simulator.queueing.priority_queue import PriorityQueue
+from advisor.simulator.queueing.types import AddOptions
+from advisor.sources.kubernetes.api.client import RequestCounts
 
 KUBERAY = ("raycluster", "rayjob", "rayservice")
 PRIORITIES = ("0", "-100")

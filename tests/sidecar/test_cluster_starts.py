@@ -1,10 +1,10 @@
 from dataclasses import replace
 from typing import Final
 
-from advisor.kubernetes.kinds import ObservedObject
-from advisor.model.source_data import Subject
+from advisor.model.inputs.source_data import Subject
 from advisor.model.start import PodStart, StartPhase
-from advisor.sidecar.key_state import KeyState
+from advisor.sidecar.keys.key_state import KeyState
+from advisor.sources.kubernetes.kinds import ObservedObject
 from tests.sidecar.test_key_state import World, pod
 
 CLUSTER: Final = ObservedObject(kind="RayCluster", namespace="team-a", name="one", uid="a", created=100.0, generation=1)

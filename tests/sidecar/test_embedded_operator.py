@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from advisor.kubernetes.informer import SharedInformer
-from advisor.kubernetes.kinds import KINDS, ObservedObject, Selection
-from advisor.queueing.informer import Change, ChangeType
-from advisor.queueing.object_store import EventType, WatchEvent
-from advisor.sidecar.embedded_operator import EmbeddedOperator, EmbeddedSettings, ObjectWatcher
-from advisor.sidecar.key_state import KeyState, ObjectCache
+from advisor.sidecar.embedded.embedded_operator import EmbeddedOperator, EmbeddedSettings, ObjectWatcher
+from advisor.sidecar.keys.key_state import KeyState, ObjectCache
 from advisor.sidecar.views import Reconcile
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.object_store import EventType, WatchEvent
+from advisor.sources.kubernetes.informer import SharedInformer
+from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Selection
 from tests.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served
 from tests.kubernetes.operator_cluster import put_pulled_pod
 from tests.support import until

@@ -4,14 +4,14 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from advisor.kubernetes.kinds import ObservedObject
-from advisor.model.source_data import LogRecord, Subject
-from advisor.queueing.informer import Change, ChangeType
-from advisor.queueing.object_store import OwnerReference
-from advisor.sidecar.embedded_operator import RULES
-from advisor.sidecar.event_correlator import EventCorrelator
-from advisor.sidecar.log_reader import QueueContent, QueueItem
-from advisor.sidecar.reconcile_tracker import Gauges, ReconcileEnded
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.sidecar.log.log_reader import QueueContent, QueueItem
+from advisor.sidecar.shadow.event_correlator import EventCorrelator
+from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.object_store import OwnerReference
+from advisor.sources.kubernetes.kinds import ObservedObject
 
 CLUSTERS = "raycluster"
 KINDS = ("RayCluster", "Pod", "Service")

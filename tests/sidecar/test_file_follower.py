@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from advisor.sidecar.file_follower import FileFollower
+from advisor.sidecar.log.file_follower import FileFollower
 from tests.sidecar.log_writer import RotatingLog
 from tests.support import skip_unless_linux
 
@@ -326,7 +326,7 @@ _UNPRIVILEGED = 65532
 _AS_ANOTHER_USER = """
 import os, sys
 from pathlib import Path
-from advisor.sidecar.file_follower import FileFollower
+from advisor.sidecar.log.file_follower import FileFollower
 follower = FileFollower(Path(sys.argv[1]), from_start=True)
 if os.geteuid() == 0:
     os.setgid(int(sys.argv[2])); os.setuid(int(sys.argv[2]))

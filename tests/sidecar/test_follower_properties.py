@@ -7,7 +7,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
-from advisor.sidecar.file_follower import FileFollower
+from advisor.sidecar.log.file_follower import FileFollower
 from tests.sidecar.log_writer import RotatingLog
 
 

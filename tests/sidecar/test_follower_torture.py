@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from advisor.sidecar.file_follower import FileFollower
+from advisor.sidecar.log.file_follower import FileFollower
 from tests.sidecar import log_writer
 
 # Megabytes; ADVISOR_TORTURE_MEGABYTES=2000 takes some half a minute and as much room in the folder of temporary files.

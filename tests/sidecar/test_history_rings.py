@@ -1,11 +1,11 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.signal import Window
-from advisor.model.source_data import LogRecord, Subject
 from advisor.sidecar.history_rings import RecordRing, condense_records
-from advisor.signals.log_signals import Key, KeyTotals, LogDigest
-from advisor.sources.recording import RecordingSource
+from advisor.signals.objects.log_signals import Key, KeyTotals, LogDigest
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"

@@ -1,9 +1,9 @@
 from collections.abc import Iterable, Mapping
 from itertools import pairwise
 
-from advisor.kubernetes.kinds import ObservedObject, Writer
-from advisor.sidecar.hot_keys import HotKeys, RunningReconcile
+from advisor.sidecar.keys.hot_keys import HotKeys, RunningReconcile
 from advisor.sidecar.views import HotKey, Reconcile
+from advisor.sources.kubernetes.kinds import ObservedObject, Writer
 
 START = 1_800_000_000.0
 NOBODY: Mapping[str, int] = {"raycluster": 0}

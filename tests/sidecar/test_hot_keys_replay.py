@@ -11,15 +11,15 @@ from typing import Any
 
 import pytest
 
-from advisor.kubernetes.kinds import ObservedObject
-from advisor.model.source_data import Selection
-from advisor.queueing.informer import Change, ChangeType
-from advisor.sidecar.embedded_operator import RULES
-from advisor.sidecar.event_correlator import EventCorrelator
-from advisor.sidecar.hot_keys import HotKeys, RunningReconcile
-from advisor.sidecar.reconcile_tracker import GAUGE_NAMES, ReconcileEnded
+from advisor.model.inputs.source_data import Selection
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.sidecar.keys.hot_keys import HotKeys, RunningReconcile
+from advisor.sidecar.shadow.event_correlator import EventCorrelator
+from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES, ReconcileEnded
 from advisor.sidecar.views import HotKey, Reconcile
-from advisor.sources.recording import RecordingSource
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.recordings.recording import RecordingSource
 from tests.sidecar.replay import changes, scrapes
 from tests.support import shared_recordings
 

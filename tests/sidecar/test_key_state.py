@@ -5,17 +5,17 @@ from pathlib import Path
 
 import pytest
 
-from advisor.kubernetes.kinds import ObservedObject
-from advisor.model.source_data import LogRecord, Subject
-from advisor.queueing.informer import Change, ChangeType
-from advisor.queueing.object_store import OwnerReference
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.sidecar.embedded.replay_operator import ReplayOperator
 from advisor.sidecar.history_rings import condense_records
-from advisor.sidecar.key_state import BlockReason, KeyState, KeyStateView
-from advisor.sidecar.log_reader import LogBatch
-from advisor.sidecar.observer import Observer
-from advisor.sidecar.replay_operator import ReplayOperator
+from advisor.sidecar.keys.key_state import BlockReason, KeyState, KeyStateView
+from advisor.sidecar.log.log_reader import LogBatch
+from advisor.sidecar.shadow.observer import Observer
 from advisor.sidecar.views import Reconcile
-from advisor.sources.recording import RecordingSource
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.object_store import OwnerReference
+from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.recordings.recording import RecordingSource
 from tests.sidecar.replay import changes
 from tests.support import shared_recordings
 

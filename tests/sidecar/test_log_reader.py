@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from advisor.model.source_data import Subject
-from advisor.sidecar.file_follower import FileFollower, StreamFollower
-from advisor.sidecar.log_reader import LogBatch, LogReader
+from advisor.model.inputs.source_data import Subject
+from advisor.sidecar.log.file_follower import FileFollower, StreamFollower
+from advisor.sidecar.log.log_reader import LogBatch, LogReader
 from advisor.sidecar.process import CpuBudget
 from tests.support import until
 

@@ -6,12 +6,12 @@ from prometheus_client.openmetrics.exposition import generate_latest as generate
 from prometheus_client.parser import text_string_to_metric_families
 
 from advisor.model.signal import Quality
-from advisor.sidecar.key_state import BlockReason, KeyStateView
-from advisor.sidecar.metric_families import ALL, EXPOSED, Section
-from advisor.sidecar.metrics_collector import MAX_SERIES, SidecarCollector, SidecarView
+from advisor.sidecar.export.metric_families import ALL, EXPOSED, Section
+from advisor.sidecar.export.metrics_collector import MAX_SERIES, SidecarCollector, SidecarView
+from advisor.sidecar.keys.key_state import BlockReason, KeyStateView
 from advisor.sidecar.process import SelfView
 from advisor.sidecar.views import HotKey, KeysView, PeaksView, PriorityView, ShadowView
-from advisor.sources.exposition_parser import ExpositionParser
+from advisor.sources.metrics.exposition_parser import ExpositionParser
 from tests.sidecar.sidecar_views import KUBERAY, durations, full, key_total, priority, worst_case
 from tests.support import Golden
 

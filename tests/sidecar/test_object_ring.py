@@ -1,7 +1,7 @@
-from advisor.kubernetes.kinds import ObservedObject, as_object_change
-from advisor.model.source_data import ObjectChange
-from advisor.queueing.informer import Change, ChangeType
-from advisor.sidecar.object_ring import ObjectRing
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.sidecar.export.object_ring import ObjectRing
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.kinds import ObservedObject, as_object_change
 
 CLUSTER = ObservedObject(
     kind="RayCluster", namespace="ns", name="one", generation=2, state="ready", desired_workers=3, ready_workers=1,

@@ -6,19 +6,19 @@ from pathlib import Path
 
 import pytest
 
-from advisor.kubernetes.kinds import ObservedObject
+from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.signal import Quality
-from advisor.model.source_data import LogRecord, Subject
-from advisor.queueing.informer import Change, ChangeType
-from advisor.queueing.object_store import OwnerReference
-from advisor.sidecar.embedded_operator import RULES
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.sidecar.embedded.replay_operator import ReplayOperator
 from advisor.sidecar.history_rings import condense_records
-from advisor.sidecar.key_state import KeyState
-from advisor.sidecar.log_reader import LogBatch, QueueContent, QueueItem
-from advisor.sidecar.observer import ObservedOperator, Observer, ObserverSettings
-from advisor.sidecar.replay_operator import ReplayOperator
-from advisor.sources.exposition_parser import Exposition, Sample
-from advisor.sources.recording import RecordingSource
+from advisor.sidecar.keys.key_state import KeyState
+from advisor.sidecar.log.log_reader import LogBatch, QueueContent, QueueItem
+from advisor.sidecar.shadow.observer import ObservedOperator, Observer, ObserverSettings
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.object_store import OwnerReference
+from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
+from advisor.sources.recordings.recording import RecordingSource
 from tests.sidecar.replay import changes
 from tests.support import ROOT
 

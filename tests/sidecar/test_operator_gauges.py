@@ -2,8 +2,8 @@
 
 import pytest
 
-from advisor.sidecar.reconcile_tracker import GAUGE_NAMES, Gauges, parse_gauges
-from advisor.sources.exposition_parser import Sample
+from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES, Gauges, parse_gauges
+from advisor.sources.metrics.exposition_parser import Sample
 
 
 def sample(series: str, value: float, /, **labels: str) -> Sample:

@@ -14,11 +14,11 @@ from queue import SimpleQueue
 
 import pytest
 
+from advisor.sidecar.export.server import Server
 from advisor.sidecar.process import ClockWatch, Lifecycle, Supervisor, cpu_seconds, resident_bytes, run
-from advisor.sidecar.server import Server
 from advisor.sidecar.settings import Settings
 from advisor.sidecar.sidecar_service import assemble_sidecar
-from advisor.sources.scraping import Clock
+from advisor.sources.metrics.scraping import Clock
 from tests.messages import Mentions
 from tests.sources.servers import FastClock, answer, hang, serving
 from tests.support import until

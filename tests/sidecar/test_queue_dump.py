@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sidecar.log_reader import QueueContent, QueueItem, is_queue_content, queue_content
+from advisor.sidecar.log.log_reader import QueueContent, QueueItem, is_queue_content, queue_content
 
 TIME = datetime(2026, 8, 21, 9, 14, 20, tzinfo=UTC).timestamp()
 LINE = (

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from advisor.kubernetes.kinds import ObservedObject
-from advisor.queueing.object_store import OwnerReference
-from advisor.sources.recording import RecordingSource
+from advisor.simulator.queueing.object_store import OwnerReference
+from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.recordings.recording import RecordingSource
 from tests.sidecar.replay import changes
 from tests.sidecar.test_key_state import World, cluster, pod
 

@@ -10,20 +10,20 @@ import pytest
 from msgspec import structs
 
 from advisor.analysis import Options, analyse
-from advisor.kubernetes.kinds import ObservedObject
+from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.reason import Statement, StatementSource
-from advisor.model.source_data import LogRecord, Subject
-from advisor.queueing.informer import Change, ChangeType
-from advisor.sidecar import operator_log
-from advisor.sidecar.blocked_objects import BlockedObjects
-from advisor.sidecar.collected_data import CollectedData
+from advisor.sidecar.export.collected_data import CollectedData
+from advisor.sidecar.export.object_ring import ObjectRing
 from advisor.sidecar.history_rings import RecordRing
-from advisor.sidecar.object_ring import ObjectRing
-from advisor.sidecar.observer import ObserverSettings
+from advisor.sidecar.keys.blocked_objects import BlockedObjects
+from advisor.sidecar.log import operator_log
 from advisor.sidecar.settings import LogPod, Settings
-from advisor.sources.endpoint import Access
-from advisor.sources.exposition_parser import Exposition, Sample
-from advisor.sources.sidecar import SidecarSource, parse_sidecar_url
+from advisor.sidecar.shadow.observer import ObserverSettings
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.kinds import ObservedObject
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
+from advisor.sources.net.endpoint import Access
+from advisor.sources.recordings.sidecar import SidecarSource, parse_sidecar_url
 from tests.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.sidecar.test_process import free_port
 from tests.sidecar.test_sidecar_service import operator, samples, sidecar, value

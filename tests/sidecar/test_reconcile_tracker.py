@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sidecar.reconcile_tracker import Gauges, ReconcileEnded, ReconcileStarted, UnattributedTime
+from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, ReconcileStarted, UnattributedTime
 
 
 def span(seconds: float, *, late: bool = False) -> ReconcileEnded:

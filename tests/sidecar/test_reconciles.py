@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.knowledge.logs import CONFLICT_TEXT
-from advisor.model.source_data import LogRecord, Subject
-from advisor.sidecar.reconcile_tracker import ReconcileEnded, ReconcileStarted, ReconcileTracker
-from advisor.sources.operator_log import BACKOFF
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.sidecar.shadow.reconcile_tracker import ReconcileEnded, ReconcileStarted, ReconcileTracker
+from advisor.sources.logs.operator_log import BACKOFF
 
 CLUSTERS = "raycluster"
 

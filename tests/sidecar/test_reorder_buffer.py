@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sidecar.observer import ReorderBuffer
+from advisor.sidecar.shadow.observer import ReorderBuffer
 
 TIMES = st.floats(0.0, 100.0)
 

@@ -10,10 +10,10 @@ from typing import Final
 
 import pytest
 
-from advisor.model.source_data import LogRecord
-from advisor.sidecar.event_correlator import EventCorrelator
-from advisor.sidecar.log_reader import QueueContent, is_queue_content, queue_content
-from advisor.sources.operator_log import LogParser
+from advisor.model.inputs.source_data import LogRecord
+from advisor.sidecar.log.log_reader import QueueContent, is_queue_content, queue_content
+from advisor.sidecar.shadow.event_correlator import EventCorrelator
+from advisor.sources.logs.operator_log import LogParser
 from tests.sidecar.replay import DepthRow, Replay, WaitRow, replay
 from tests.support import ROOT, shared_recordings
 

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from advisor.sidecar.history_rings import Peaks, Ring, RingBounds
 from advisor.sidecar.views import PeaksView
-from advisor.sources.exposition_parser import Exposition, Sample
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
 
 def exposition(*samples: tuple[str, dict[str, str], float]) -> Exposition:

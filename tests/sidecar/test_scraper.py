@@ -6,12 +6,12 @@ from itertools import pairwise
 
 import pytest
 
-from advisor.model.source_data import Selection
+from advisor.model.inputs.source_data import Selection
 from advisor.sidecar.scraper import PacingRules, RestartWatch, Scraper
-from advisor.signals.series_names import SELECTION
-from advisor.sources.endpoint import Endpoint
-from advisor.sources.exposition_parser import Exposition
-from advisor.sources.scraping import Clock
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.net.endpoint import Endpoint
 from tests.messages import Mentions
 from tests.sources.servers import (
     Behaviour,

@@ -17,13 +17,13 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from advisor.errors import OutputError
-from advisor.model.source_data import LogRecord, ObjectChange, Series, Setup, Subject
-from advisor.sidecar.server import HeldData, ServedData, Server
-from advisor.sources.http_server import BoundedServer, Request
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup, Subject
+from advisor.sidecar.export.server import HeldData, ServedData, Server
+from advisor.sources.net.http_server import BoundedServer, Request
 from tests.messages import Mentions
 from tests.support import until
 
-BOUNDED = "advisor.sources.http_server"
+BOUNDED = "advisor.sources.net.http_server"
 RECORD = LogRecord(time=1.5, subject=Subject.START, controller="raycluster", namespace="a", name="b", exact=True)
 CHANGE = ObjectChange(t=1.5, event="ADDED", kind="Pod", namespace="a", name="b", phase="Pending", ready=False)
 
@@ -246,7 +246,7 @@ class TestRecording:
             assert server._server.failed == 1
 
     def test_third_concurrent_download_is_503(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr("advisor.sidecar.server._PATIENCE_SECONDS", 0.1)
+        monkeypatch.setattr("advisor.sidecar.export.server._PATIENCE_SECONDS", 0.1)
         began, go_on = threading.Semaphore(0), threading.Event()
 
         def log() -> Iterator[LogRecord]:

@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.queueing.handlers import LOW_PRIORITY
-from advisor.queueing.types import IMMEDIATE, AddOptions
-from advisor.sidecar.log_reader import QueueItem
-from advisor.sidecar.reconcile_tracker import ReconcileEnded, ReconcileStarted
-from advisor.sidecar.shadow_controller import NO_PRIORITIES, ShadowController, as_ns
+from advisor.sidecar.log.log_reader import QueueItem
+from advisor.sidecar.shadow.reconcile_tracker import ReconcileEnded, ReconcileStarted
+from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController, as_ns
 from advisor.sidecar.views import PriorityView
+from advisor.simulator.queueing.handlers import LOW_PRIORITY
+from advisor.simulator.queueing.types import IMMEDIATE, AddOptions
 
 LOW = AddOptions(priority=LOW_PRIORITY)
 

@@ -17,10 +17,10 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from advisor.analysis import Options, analyse
-from advisor.signals.series_names import SELECTION
-from advisor.sources.endpoint import Access
-from advisor.sources.sidecar import SidecarSource
-from advisor.sources.sidecar import parse_sidecar_url as parsed
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.net.endpoint import Access
+from advisor.sources.recordings.sidecar import SidecarSource
+from advisor.sources.recordings.sidecar import parse_sidecar_url as parsed
 from tests.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.kubernetes.operator_cluster import put_pulled_pod
 from tests.served import get

@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from advisor.sidecar.file_follower import Stop, StreamFollower, stdin_chunks
+from advisor.sidecar.log.file_follower import Stop, StreamFollower, stdin_chunks
 
 Chunks = Callable[[Stop], Iterator[bytes | None]]
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sidecar.top_key_tracker import AgingTop, TopKeyTracker
+from advisor.sidecar.keys.top_key_tracker import AgingTop, TopKeyTracker
 from advisor.sidecar.views import KeysView, KeyTotal, Reconcile
 
 MEASURES = ("busy_seconds", "reconciles", "errors", "conflicts")

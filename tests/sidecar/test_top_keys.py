@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sidecar.top_key_tracker import KeyWeight, TopKeys
+from advisor.sidecar.keys.top_key_tracker import KeyWeight, TopKeys
 
 UPDATES = st.lists(st.tuples(st.sampled_from("abcdefghij"), st.integers(0, 50)), max_size=200)
 

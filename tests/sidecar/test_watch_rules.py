@@ -2,12 +2,12 @@
 
 import pytest
 
-from advisor.kubernetes.kinds import ObservedObject
-from advisor.queueing.handlers import KUBERAY_PREDICATES, LOW_PRIORITY
-from advisor.queueing.informer import Change, ChangeType
-from advisor.queueing.object_store import OwnerReference
-from advisor.queueing.types import AddOptions
-from advisor.sidecar.embedded_operator import RULES
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.simulator.queueing.handlers import KUBERAY_PREDICATES, LOW_PRIORITY
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.object_store import OwnerReference
+from advisor.simulator.queueing.types import AddOptions
+from advisor.sources.kubernetes.kinds import ObservedObject
 
 
 class Added:

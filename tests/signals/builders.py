@@ -6,13 +6,13 @@ from typing import Final
 
 import msgspec
 
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, SeriesStore, Setup, Subject
 from advisor.model.signal import Signal
 from advisor.model.signals import UNSTATED
-from advisor.model.source_data import LogRecord, ObjectChange, Series, SeriesStore, Setup, Subject
-from advisor.signals.instances import Instances
-from advisor.signals.log_signals import LogDigest
-from advisor.signals.object_timeline import ObjectTimeline
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations
+from advisor.signals.samples.instances import Instances
 
 ORIGIN: Final = "metrics.om.gz"
 

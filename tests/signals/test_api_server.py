@@ -4,9 +4,9 @@ from array import array
 
 import pytest
 
+from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.signal import Window
-from advisor.model.source_data import Series, SeriesStore
-from advisor.signals.client import ApiServerSeries
+from advisor.signals.metrics.client import ApiServerSeries
 
 WINDOW = Window(0.0, 100.0)
 

@@ -3,10 +3,10 @@ from typing import Final
 
 import pytest
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Quality, Signal, Unit, Window
-from advisor.model.source_data import Series
-from advisor.signals.client import ClientSeries
-from advisor.signals.instances import Instances
+from advisor.signals.metrics.client import ClientSeries
+from advisor.signals.samples.instances import Instances
 from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, every, histogram, reasons, requests, store, values
 

@@ -9,17 +9,17 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from advisor.diagnosis.engine import diagnose
-from advisor.kubernetes.recorded_objects import RecordedObjects
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.reason import Statement, StatementSource
 from advisor.model.signal import Window
-from advisor.model.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.start import PodStart, StartPhase
-from advisor.sidecar.key_state import KeyState
-from advisor.sidecar.replay_operator import ReplayOperator
+from advisor.sidecar.embedded.replay_operator import ReplayOperator
+from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.views import Reconcile
 from advisor.signals.demand import DemandSeries
-from advisor.signals.instances import Instances
-from advisor.signals.log_signals import LogDigest
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.samples.instances import Instances
+from advisor.sources.kubernetes.objects.recorded_objects import RecordedObjects
 from tests.diagnosis.builders import case, codes, controller
 from tests.signals.builders import cluster, store, timeline
 

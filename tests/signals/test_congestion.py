@@ -3,10 +3,10 @@ from itertools import accumulate
 
 import pytest
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
-from advisor.signals.congestion import measure_queueing_seconds
-from advisor.signals.curves import Curve
+from advisor.signals.metrics.congestion import measure_queueing_seconds
+from advisor.signals.samples.curves import Curve
 
 QUIET = [(1, 0.04)] * 3
 

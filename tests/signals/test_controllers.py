@@ -1,9 +1,9 @@
 import pytest
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Quality, Signal, Unit, Window
-from advisor.model.source_data import Series
-from advisor.signals.controllers import ControllerSeries, LogShare, controller_series
-from advisor.signals.instances import Instances
+from advisor.signals.metrics.controllers import ControllerSeries, LogShare, controller_series
+from advisor.signals.samples.instances import Instances
 from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, buckets, controller, every, reasons, series, store, values
 

@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
-from advisor.signals.curves import Curve, increase, increases
+from advisor.signals.samples.curves import Curve, increase, increases
 from tests.signals.builders import every, series
 
 STEPS = st.lists(st.floats(0.5, 100.0), min_size=1, max_size=30)

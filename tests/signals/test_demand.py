@@ -2,11 +2,11 @@ from typing import Final
 
 import pytest
 
+from advisor.model.inputs.source_data import ObjectChange, Series
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import DemandSignals
-from advisor.model.source_data import ObjectChange, Series
 from advisor.signals.demand import DemandSeries
-from advisor.signals.instances import Instances
+from advisor.signals.samples.instances import Instances
 from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, cluster, every, pod, reasons, series, store, timeline, values
 

@@ -1,9 +1,9 @@
 import pytest
 from msgspec.structs import replace
 
-from advisor.model.demand_trace import ClusterTrace, DemandTrace
+from advisor.model.inputs.demand_trace import ClusterTrace, DemandTrace
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.signal import Window
-from advisor.model.source_data import ObjectChange
 from advisor.signals.demand import TraceBuilder
 from tests.signals.builders import cluster, pod
 

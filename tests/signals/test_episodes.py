@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
 from advisor.model.signals import Episode, EpisodeKind
-from advisor.model.source_data import Series
 from advisor.signals.episodes import CutRules
 from tests.messages import Mentions
 from tests.signals.builders import controller, observations, series

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from advisor.analysis import Options, load_facts, make_report
-from advisor.model.facts import (
+from advisor.model.inputs.facts import (
     ClientFacts,
     ConcurrencyChange,
     ControllerFacts,
@@ -18,7 +18,7 @@ from advisor.model.facts import (
     ProcessFacts,
     ScalingPoint,
 )
-from advisor.model.settings import Setting, SettingSource
+from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.signal import Quality, Signal, Window
 from advisor.model.signals import (
     ClientSignals,
@@ -33,7 +33,7 @@ from advisor.model.signals import (
     TimeBudget,
 )
 from advisor.signals.episodes import CutRules
-from advisor.signals.facts_signals import FactsObservation
+from advisor.signals.facts.facts_signals import FactsObservation
 from advisor.signals.operator_signals import OperatorSignals
 from tests.messages import Mentions
 

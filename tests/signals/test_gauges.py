@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.model.signal import Window
-from advisor.signals.curves import Gauge, combine_gauges, sum_gauges
+from advisor.signals.samples.curves import Gauge, combine_gauges, sum_gauges
 from tests.signals.builders import every, series
 
 

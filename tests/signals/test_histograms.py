@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
-from advisor.signals.instances import Histogram, Quantile
+from advisor.signals.samples.instances import Histogram, Quantile
 from tests.signals.builders import buckets, every, histogram, instances
 
 WINDOW = Window(0, 10)

@@ -1,8 +1,8 @@
 import pytest
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
-from advisor.signals.instances import get_instance
+from advisor.signals.samples.instances import get_instance
 from tests.signals.builders import every, instances, series
 
 ADDS = "workqueue_adds_total"

@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.model.signal import Window
-from advisor.signals.interval_index import IntervalIndex
+from advisor.signals.samples.interval_index import IntervalIndex
 
 TIMES = st.floats(-1e10, 1e10) | st.integers(0, 20).map(float)
 

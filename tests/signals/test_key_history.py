@@ -1,10 +1,10 @@
 import pytest
 
+from advisor.model.inputs.source_data import Series, SeriesStore
 from advisor.model.load_history import KeyHistory, KeyPast
 from advisor.model.signal import Window
-from advisor.model.source_data import Series, SeriesStore
-from advisor.signals import series_names as names
-from advisor.signals.key_history import make_key_history
+from advisor.signals.metrics.key_history import make_key_history
+from advisor.signals.samples import series_names as names
 from tests.signals.builders import every, series, store
 
 STEP = 15.0

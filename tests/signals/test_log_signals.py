@@ -1,8 +1,8 @@
 import pytest
 
+from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.signal import Quality, Window
-from advisor.model.source_data import LogRecord, Subject
-from advisor.signals.log_signals import Key, KeyTotals
+from advisor.signals.objects.log_signals import Key, KeyTotals
 from tests.signals.builders import digest, record
 
 A, B = Key("raycluster", "team", "a"), Key("raycluster", "team", "b")

@@ -2,10 +2,10 @@ from typing import Final
 
 import pytest
 
+from advisor.model.inputs.source_data import Subject
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import KeyLoad, NamespaceLoad
-from advisor.model.source_data import Subject
-from advisor.signals.log_signals import Key, KeyTotals, key_loads, log_signals, namespace_loads
+from advisor.signals.objects.log_signals import Key, KeyTotals, key_loads, log_signals, namespace_loads
 from tests.messages import Mentions
 from tests.signals.builders import digest, reasons, record, values
 

@@ -1,10 +1,10 @@
 import msgspec
 import pytest
 
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.signal import Window
-from advisor.model.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.start import PodStart, StartPhase
-from advisor.signals.log_signals import LogDigest
+from advisor.signals.objects.log_signals import LogDigest
 from tests.signals.builders import cluster, pod, timeline
 
 WINDOW = Window(0, 100)

@@ -2,11 +2,11 @@ from typing import Final
 
 import pytest
 
-from advisor.model.settings import Setting, SettingSource
+from advisor.model.inputs.settings import Setting, SettingSource
+from advisor.model.inputs.source_data import Setup, Subject
 from advisor.model.signal import Window
-from advisor.model.source_data import Setup, Subject
 from advisor.signals.episodes import CutRules
-from advisor.signals.series_names import CORE_SERIES, SELECTION
+from advisor.signals.samples.series_names import CORE_SERIES, SELECTION
 from tests.signals.builders import (
     ORIGIN,
     cluster,

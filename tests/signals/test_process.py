@@ -2,12 +2,12 @@ from typing import Final
 
 import pytest
 
-from advisor.model.settings import Setting, SettingSource
+from advisor.model.inputs.settings import Setting, SettingSource
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Signal, Unit, Window
 from advisor.model.signals import ProcessSignals
-from advisor.model.source_data import Series
-from advisor.signals.instances import Instances
-from advisor.signals.process import ProcessSeries
+from advisor.signals.metrics.process import ProcessSeries
+from advisor.signals.samples.instances import Instances
 from tests.messages import Mentions
 from tests.signals.builders import ORIGIN, every, reasons, series, store, values
 

@@ -2,8 +2,8 @@ import pytest
 
 from advisor.knowledge.profiles import GENERIC, get_profile
 from advisor.knowledge.versions import VERSIONS, latest
-from advisor.model.settings import Setting, Settings, SettingSource
-from advisor.model.source_data import Setup
+from advisor.model.inputs.settings import Setting, Settings, SettingSource
+from advisor.model.inputs.source_data import Setup
 from advisor.signals.settings import get_argument, resolve_settings
 from tests.messages import Mentions
 

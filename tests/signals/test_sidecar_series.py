@@ -1,5 +1,5 @@
-from advisor.sidecar.metric_families import ALL
-from advisor.signals.series_names import KEY_NAMES, PRIORITY_NAMES, SIDECAR_SELECTION
+from advisor.sidecar.export.metric_families import ALL
+from advisor.signals.samples.series_names import KEY_NAMES, PRIORITY_NAMES, SIDECAR_SELECTION
 
 
 def test_selected_names_are_exposed_by_the_sidecar() -> None:

@@ -1,7 +1,7 @@
 import pytest
 
 from advisor.model.signal import Quality, Signal, Unit, Window
-from advisor.signals.signal_factory import SignalFactory
+from advisor.signals.samples.signal_factory import SignalFactory
 from tests.messages import Mentions
 
 WINDOW = Window(0, 20)

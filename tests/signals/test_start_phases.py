@@ -2,7 +2,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.model.start import PodStart, StartPhase
-from advisor.signals.start_phases import ClusterTimes, attribute_start
+from advisor.signals.objects.start_phases import ClusterTimes, attribute_start
 
 HEAD = PodStart(created=10, scheduled=12, sandbox=13, started=43, ready=50, is_head=True, has_pull=True)
 

@@ -5,10 +5,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.model.settings import Setting, SettingSource
+from advisor.model.inputs.settings import Setting, SettingSource
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ClientSignals, ControllerSignals, ProcessSignals, TimeBudget
-from advisor.signals.time_budget import inferred_write_seconds, time_budget
+from advisor.signals.metrics.time_budget import inferred_write_seconds, time_budget
 from tests.messages import Mentions
 from tests.signals.builders import controller, every, observations, requests, values
 

@@ -2,9 +2,9 @@ from itertools import pairwise
 
 import pytest
 
+from advisor.model.inputs.source_data import Series, Setup
 from advisor.model.report import Timeline
 from advisor.model.signal import Window
-from advisor.model.source_data import Series, Setup
 from tests.signals.builders import controller, every, histogram, observations, series
 
 

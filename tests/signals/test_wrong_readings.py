@@ -2,9 +2,9 @@
 
 from typing import Final
 
+from advisor.model.inputs.source_data import Series, Setup, Subject
 from advisor.model.signal import Quality, Window
 from advisor.model.signals import ControllerSignals, EpisodeKind
-from advisor.model.source_data import Series, Setup, Subject
 from advisor.signals.episodes import CutRules
 from advisor.signals.operator_signals import OperatorSignals
 from tests.signals.builders import buckets, controller, every, histogram, observations, record, requests, series, values

@@ -7,13 +7,13 @@ exactly.
 from collections import Counter
 from collections.abc import Iterable
 
-from advisor.queueing.classic_queue import ClassicQueue
-from advisor.queueing.pending_keys import PLACE_BLOCKED, PLACE_READY
-from advisor.queueing.priority_queue import PriorityQueue
-from advisor.simulator.api_client import MAX_ATTEMPTS, RequestCounts
-from advisor.simulator.controller import SimulatedController
+from advisor.simulator.queueing.classic_queue import ClassicQueue
+from advisor.simulator.queueing.pending_keys import PLACE_BLOCKED, PLACE_READY
+from advisor.simulator.queueing.priority_queue import PriorityQueue
 from advisor.simulator.run_result import DepthSample, RunResult
 from advisor.simulator.simulation import Simulation
+from advisor.simulator.world.api_client import MAX_ATTEMPTS, RequestCounts
+from advisor.simulator.world.controller import SimulatedController
 
 _CFS_PERIOD_NS = 100_000_000
 # Of requests that no worker waits for.

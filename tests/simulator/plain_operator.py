@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from typing import Any
 
-from advisor.queueing.outcome import SUCCESS, ReconcileOutcome
-from advisor.simulator.controller import SimulatedController
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.queueing.outcome import SUCCESS, ReconcileOutcome
+from advisor.simulator.world.controller import SimulatedController
 from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Parts, Steps
 
 

@@ -2,7 +2,7 @@
 
 import random
 
-from advisor.simulator.operating_point import MeasuredFigures, OperatingPoint
+from advisor.simulator.fitting.operating_point import MeasuredFigures, OperatingPoint
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate

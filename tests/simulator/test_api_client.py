@@ -3,11 +3,11 @@ from random import Random
 
 import pytest
 
-from advisor.queueing.rate_limiters import ClientBuckets
-from advisor.simulator.api_client import MAX_ATTEMPTS, Client, Refusal, Request, Status
 from advisor.simulator.parameters import Faults, WorldParameters
-from advisor.simulator.virtual_time import CpuQuota, EventLoop, ServerQueue
+from advisor.simulator.queueing.rate_limiters import ClientBuckets
 from advisor.simulator.workload import Workload
+from advisor.simulator.world.api_client import MAX_ATTEMPTS, Client, Refusal, Request, Status
+from advisor.simulator.world.virtual_time import CpuQuota, EventLoop, ServerQueue
 from tests.simulator.worlds import SETTINGS, arrivals, attempts, controller, requests, run, world
 
 MS = 1_000_000

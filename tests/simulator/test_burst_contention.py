@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from advisor.model.demand_trace import PodTimes
-from advisor.simulator.burst_contention import BurstContention, find_arrival_contention, find_burst_contention
-from advisor.simulator.hidden_limiter import HiddenLimiter
+from advisor.model.inputs.demand_trace import PodTimes
+from advisor.simulator.fitting.burst_contention import BurstContention, find_arrival_contention, find_burst_contention
+from advisor.simulator.fitting.hidden_limiter import HiddenLimiter
 
 QUIET_REQUEST, QUIET_BINDING, QUEUE = 0.02, 0.005, 0.1
 BUSY_REQUEST, BUSY_BINDING = QUIET_REQUEST + QUEUE, QUIET_BINDING + QUEUE

@@ -5,12 +5,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from advisor.queueing.outcome import ReconcileOutcome
-from advisor.queueing.rate_limiters import ClientBuckets
-from advisor.simulator.api_client import Client, Request
-from advisor.simulator.controller import FAILED, GONE, ControllerResources, Reconcile, SimulatedController
 from advisor.simulator.parameters import OperatorSettings, QueueKind
-from advisor.simulator.virtual_time import CpuQuota, EventLoop, ServerQueue
+from advisor.simulator.queueing.outcome import ReconcileOutcome
+from advisor.simulator.queueing.rate_limiters import ClientBuckets
+from advisor.simulator.world.api_client import Client, Request
+from advisor.simulator.world.controller import FAILED, GONE, ControllerResources, Reconcile, SimulatedController
+from advisor.simulator.world.virtual_time import CpuQuota, EventLoop, ServerQueue
 from tests.simulator.worlds import SETTINGS, world
 
 if TYPE_CHECKING:

@@ -5,13 +5,13 @@ from dataclasses import replace
 import pytest
 
 from advisor._legacy.feature_gates import WorkloadError, check_workload
-from advisor.analysis.loading import load_source
-from advisor.analysis.simulated_operator import RecordingPlan, make_arguments, make_operator, record_simulation
-from advisor.simulator.feature_gates import NetworkPolicies
+from advisor.analysis.inputs.loading import load_source
+from advisor.analysis.inputs.simulated_operator import RecordingPlan, make_arguments, make_operator, record_simulation
 from advisor.simulator.parameters import GATES, Faults, OperatorSettings
 from advisor.simulator.workload import Arrival, CronJob, Deletion, Existing, Restart, Scaling, Workload
-from advisor.sources.recording import RecordingSource
-from advisor.sources.workload_file import WorkloadFile
+from advisor.simulator.world.feature_gates import NetworkPolicies
+from advisor.sources.files.workload_file import WorkloadFile
+from advisor.sources.recordings.recording import RecordingSource
 from tests.simulator.worlds import SETTINGS, arrivals, controller, existing, requests, run, started, world
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from advisor.queueing.rate_limiters import TokenBucket
-from advisor.simulator.hidden_limiter import find_hidden_limiter
+from advisor.simulator.fitting.hidden_limiter import find_hidden_limiter
+from advisor.simulator.queueing.rate_limiters import TokenBucket
 
 REQUEST_SECONDS = 0.02
 

@@ -10,21 +10,21 @@ from dataclasses import replace
 import msgspec
 import pytest
 
-from advisor.knowledge.catalogue import find_metric
+from advisor.knowledge.metrics.catalogue import find_metric
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
 from advisor.model.signal import Window
-from advisor.model.source_data import LogRecord, ObjectChange, Subject
-from advisor.queueing.controller_loop import Work
-from advisor.queueing.outcome import ReconcileOutcome
-from advisor.signals.log_signals import Key, LogDigest
-from advisor.simulator.controller import FAILED
+from advisor.signals.objects.log_signals import Key, LogDigest
 from advisor.simulator.metrics import CONTROLLERS, Family, SimulatedOperator, container_families, operator_families
 from advisor.simulator.parameters import Faults, OperatorSettings, QueueKind, WorldParameters
-from advisor.simulator.recorded_lines import ClusterView, PodView, object_uid, reconcile_id, suffix
-from advisor.simulator.run_recorder import RunRecorder
+from advisor.simulator.queueing.controller_loop import Work
+from advisor.simulator.queueing.outcome import ReconcileOutcome
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import Simulation, simulate
 from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Scaling, Workload
-from advisor.sources.operator_log import LogParser
+from advisor.simulator.world.controller import FAILED
+from advisor.simulator.world.recorded_lines import ClusterView, PodView, object_uid, reconcile_id, suffix
+from advisor.simulator.world.run_recorder import RunRecorder
+from advisor.sources.logs.operator_log import LogParser
 
 START_MS = 1_767_225_600_000
 START = START_MS / 1000.0

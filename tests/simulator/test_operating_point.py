@@ -1,5 +1,5 @@
-from advisor.model.demand_trace import ClusterTrace, DemandTrace, PodTimes
-from advisor.simulator.operating_point import get_settings, make_operating_point, make_workload
+from advisor.model.inputs.demand_trace import ClusterTrace, DemandTrace, PodTimes
+from advisor.simulator.fitting.operating_point import get_settings, make_operating_point, make_workload
 from advisor.simulator.parameters import QueueKind
 from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling
 from tests.diagnosis.builders import client, controller, settings, signals

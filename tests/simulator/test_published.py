@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 import yaml
 
-from advisor.queueing.types import AddOptions
 from advisor.simulator.parameters import OperatorSettings, QueueKind
+from advisor.simulator.queueing.types import AddOptions
 from tests.simulator.oracles.parts import SECOND_NS, Parts, serve
 from tests.simulator.plain_operator import PlainOperator
 

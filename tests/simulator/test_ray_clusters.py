@@ -3,10 +3,10 @@ from random import Random
 
 import pytest
 
-from advisor.queueing.expectations import ScaleExpectations
 from advisor.simulator.parameters import Faults, OperatorSettings, QueueKind
-from advisor.simulator.pods import ClusterPods, Group, Pod
+from advisor.simulator.queueing.expectations import ScaleExpectations
 from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling, Workload, Writer
+from advisor.simulator.world.pods import ClusterPods, Group, Pod
 from tests.simulator.worlds import SETTINGS, arrivals, controller, existing, requests, run, started, world
 
 

@@ -2,9 +2,9 @@ from dataclasses import replace
 
 import pytest
 
-from advisor.simulator.cluster_owners import Phase
 from advisor.simulator.parameters import Faults
 from advisor.simulator.workload import Arrival, Deletion, Existing, Workload
+from advisor.simulator.world.cluster_owners import Phase
 from tests.simulator.worlds import SETTINGS, arrivals, controller, existing, requests, run, started, world
 
 

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.simulator.virtual_time import CFS_PERIOD_NS, CpuQuota, EventLoop, ServerQueue
+from advisor.simulator.world.virtual_time import CFS_PERIOD_NS, CpuQuota, EventLoop, ServerQueue
 
 MS = 1_000_000
 

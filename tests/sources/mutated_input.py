@@ -10,15 +10,15 @@ from random import Random
 from tempfile import TemporaryDirectory
 
 from advisor.errors import InputError
-from advisor.model.source_data import Selection
-from advisor.pastes.reader import PasteReader
-from advisor.signals.series_names import SELECTION
-from advisor.sources.exposition_parser import ExpositionParser, UnusableExpositionError
-from advisor.sources.facts import read_facts
+from advisor.model.inputs.source_data import Selection
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.files.facts import read_facts
+from advisor.sources.files.workload_file import read_workload
 from advisor.sources.fleet_file import read_fleet
-from advisor.sources.pasted_metrics import has_sample_times, read_pasted_metrics
-from advisor.sources.recording import RecordingSource
-from advisor.sources.workload_file import read_workload
+from advisor.sources.metrics.exposition_parser import ExpositionParser, UnusableExpositionError
+from advisor.sources.metrics.pasted_metrics import has_sample_times, read_pasted_metrics
+from advisor.sources.pastes.reader import PasteReader
+from advisor.sources.recordings.recording import RecordingSource
 
 PIECES = (
     *(

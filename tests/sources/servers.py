@@ -10,8 +10,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Final
 
-from advisor.sources.endpoint import Endpoint
-from advisor.sources.scraping import Clock
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.net.endpoint import Endpoint
 from tests.support import ROOT
 
 TEXT: Final = "text/plain; version=0.0.4; charset=utf-8"

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sources.backoff import Backoff
+from advisor.sources.net.backoff import Backoff
 
 
 def test_pauses_double_up_to_maximum_until_reset() -> None:

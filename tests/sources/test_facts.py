@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from advisor.errors import InputError, InputFormatError, InputNotFoundError
-from advisor.model.facts import (
+from advisor.model.inputs.facts import (
     ClientFacts,
     ControllerFacts,
     DemandFacts,
@@ -18,7 +18,7 @@ from advisor.model.facts import (
     ProcessFacts,
     ScalingPoint,
 )
-from advisor.sources.facts import read_facts
+from advisor.sources.files.facts import read_facts
 from tests.messages import Mentions
 
 HINT: Final = "`kuberay-advisor docs formats facts-file` lists the keys, their units and ranges"

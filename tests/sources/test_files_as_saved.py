@@ -14,19 +14,19 @@ import msgspec
 import pytest
 import yaml
 
-from advisor.analysis.loading import load_source
+from advisor.analysis.inputs.loading import load_source
 from advisor.errors import InputFormatError
-from advisor.model.facts import ClientFacts, ControllerFacts, OperatorFacts
-from advisor.model.source_data import Series, Subject
-from advisor.signals.series_names import SELECTION
-from advisor.sources.exposition_parser import ExpositionParser
-from advisor.sources.facts import read_facts
-from advisor.sources.openmetrics_reader import read_openmetrics
-from advisor.sources.openmetrics_writer import series_key
-from advisor.sources.pseudonyms import Pseudonyms
-from advisor.sources.recorder import Recorder, RecordingDetails
-from advisor.sources.recording import RecordingSource
-from advisor.sources.typed_values import parse_quantity
+from advisor.model.inputs.facts import ClientFacts, ControllerFacts, OperatorFacts
+from advisor.model.inputs.source_data import Series, Subject
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.files.facts import read_facts
+from advisor.sources.metrics.exposition_parser import ExpositionParser
+from advisor.sources.metrics.openmetrics_reader import read_openmetrics
+from advisor.sources.metrics.openmetrics_writer import series_key
+from advisor.sources.recordings.pseudonyms import Pseudonyms
+from advisor.sources.recordings.recorder import Recorder, RecordingDetails
+from advisor.sources.recordings.recording import RecordingSource
+from advisor.sources.text.typed_values import parse_quantity
 
 BUSY = {
     "raycluster": ControllerFacts(

@@ -17,7 +17,7 @@ from advisor.sources.fleet_file import (
     read_fleet,
     scrape_plan,
 )
-from advisor.sources.log_time import parse_duration
+from advisor.sources.text.log_time import parse_duration
 from tests.messages import Mentions
 
 STORE: Final = "http://store:9090"

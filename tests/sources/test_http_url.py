@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sources.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
+from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
 
 SECRET = "hidden"
 

@@ -6,9 +6,9 @@ import pytest
 
 from advisor._legacy.loading import read_log_excerpt
 from advisor.errors import InputFormatError
-from advisor.model.facts import ClientFacts, Facts
-from advisor.pastes.reader import PasteReader
-from advisor.sources.log_excerpt import LogExcerpt
+from advisor.model.inputs.facts import ClientFacts, Facts
+from advisor.sources.logs.log_excerpt import LogExcerpt
+from advisor.sources.pastes.reader import PasteReader
 
 KLOG = (
     "I1224 12:{minute:02}:01.123456       1 request.go:697] Waited for {wait} due to client-side throttling, "

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.sources.log_time import LogClock, parse_delay, to_unix_seconds
+from advisor.sources.text.log_time import LogClock, parse_delay, to_unix_seconds
 
 TIME = datetime(2026, 8, 21, 9, 14, 2, 117_000, tzinfo=UTC).timestamp()
 

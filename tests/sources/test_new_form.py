@@ -10,8 +10,8 @@ from pathlib import Path
 import advisor
 
 FORM = """
-from advisor.model.facts import Facts, ProcessFacts
-from advisor.model.source_data import ReadNote
+from advisor.model.inputs.facts import Facts, ProcessFacts
+from advisor.model.inputs.source_data import ReadNote
 from advisor.sources.forms import log
 from advisor.sources.forms.contents import Contents
 

@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 from advisor.errors import InputFormatError
-from advisor.model.source_data import Selection, SeriesStore
-from advisor.sources import openmetrics_reader
-from advisor.sources.openmetrics_reader import parse_series_key, read_openmetrics
-from advisor.sources.text_stream import LineReader
+from advisor.model.inputs.source_data import Selection, SeriesStore
+from advisor.sources.metrics import openmetrics_reader
+from advisor.sources.metrics.openmetrics_reader import parse_series_key, read_openmetrics
+from advisor.sources.text.text_stream import LineReader
 from tests.messages import Mentions
 
 SELECTION: Final = Selection(names=frozenset({"up", "depth", "wait_bucket"}), aggregated={"info": ("kind",)})

@@ -10,11 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.knowledge.logs import CONFLICT_TEXT, LOGGERS, POD_CREATED_MESSAGES, LoggerSpec
+from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.signal import Window
-from advisor.model.source_data import LogRecord, Subject
-from advisor.signals.log_signals import LogDigest
-from advisor.sources.operator_log import BACKOFF, LogParser
-from advisor.sources.text_stream import LineReader
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.sources.logs.operator_log import BACKOFF, LogParser
+from advisor.sources.text.text_stream import LineReader
 
 STAMP = "2026-08-21T09:14:02.117Z"
 TIME = datetime(2026, 8, 21, 9, 14, 2, 117_000, tzinfo=UTC).timestamp()

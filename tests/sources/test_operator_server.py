@@ -9,9 +9,9 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from advisor.simulator.metrics import Family, Sample
-from advisor.sources.exposition_parser import ExpositionParser
-from advisor.sources.openmetrics_writer import exposition_text, wants_openmetrics
-from advisor.sources.operator_server import Feed, OperatorServer
+from advisor.sources.metrics.exposition_parser import ExpositionParser
+from advisor.sources.metrics.openmetrics_writer import exposition_text, wants_openmetrics
+from advisor.sources.metrics.operator_server import Feed, OperatorServer
 
 OPENMETRICS = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 FAMILIES = [

@@ -5,8 +5,8 @@ from typing import Final
 import pytest
 
 from advisor.errors import InputFormatError
-from advisor.signals.series_names import SELECTION
-from advisor.sources.pasted_metrics import PastedScrape, has_sample_times, read_pasted_metrics
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.metrics.pasted_metrics import PastedScrape, has_sample_times, read_pasted_metrics
 from tests.messages import Mentions
 from tests.pastes import EXAMPLE, paste, times_of
 

@@ -7,7 +7,7 @@ import pytest
 
 from advisor.errors import InputFormatError, InputNotFoundError, UnknownNameError
 from advisor.knowledge.profiles import PROFILES
-from advisor.sources.profiles import (
+from advisor.sources.files.profiles import (
     check_profile,
     get_profile_file,
     make_profile_absolute,

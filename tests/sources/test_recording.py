@@ -12,8 +12,8 @@ import pytest
 
 from advisor.analysis import Options, analyse
 from advisor.errors import InputNotFoundError
-from advisor.model.source_data import ObjectChange, Selection, Setup, Subject
-from advisor.sources.recording import RecordingSource
+from advisor.model.inputs.source_data import ObjectChange, Selection, Setup, Subject
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 
 SELECTION: Final = Selection(names=frozenset({"up"}), aggregated={})

@@ -7,12 +7,10 @@ import pytest
 
 from advisor.analysis import Options, load_source, make_report
 from advisor.errors import InputNotFoundError
-from advisor.model.source_data import SeriesStore
-from advisor.signals.series_names import SELECTION
-from advisor.sources import scraping as scraping_module
-from advisor.sources.endpoint import Access, Endpoint
-from advisor.sources.recording import RecordingSource
-from advisor.sources.scraping import (
+from advisor.model.inputs.source_data import SeriesStore
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.metrics import scraping as scraping_module
+from advisor.sources.metrics.scraping import (
     Clock,
     Fetch,
     ScrapePlan,
@@ -21,6 +19,8 @@ from advisor.sources.scraping import (
     SilentReporter,
     distinguish_endpoints,
 )
+from advisor.sources.net.endpoint import Access, Endpoint
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.sources.servers import (
     EXAMPLE,

@@ -4,8 +4,8 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import InputNotFoundError
-from advisor.sources import endpoint as endpoint_module
-from advisor.sources.endpoint import Access, Endpoint, ScrapeFailedError, fetch, tls_context
+from advisor.sources.net import endpoint as endpoint_module
+from advisor.sources.net.endpoint import Access, Endpoint, ScrapeFailedError, fetch, tls_context
 from tests.messages import Mentions
 from tests.sources.servers import TLS, Behaviour, Handler, Server, answer, hang, send, serving
 

@@ -2,9 +2,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.model.source_data import Selection
-from advisor.sources import exposition_parser
-from advisor.sources.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
+from advisor.model.inputs.source_data import Selection
+from advisor.sources.metrics import exposition_parser
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
 
 SELECTION = Selection(names=frozenset({"a_total", "b"}), aggregated={"object_info": ("kind", "instance")})
 HERE = ("instance", "here:1")

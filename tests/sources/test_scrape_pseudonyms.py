@@ -8,10 +8,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.knowledge.logs import CONFLICT_TEXT, CONTROL_FLOW_ERRORS, LOGGERS, control_flow_error, is_conflict
-from advisor.model.source_data import LogRecord, ObjectChange, Subject
-from advisor.sources.exposition_parser import Exposition, Sample
-from advisor.sources.operator_log import LogParser
-from advisor.sources.pseudonyms import CONTROL_FLOW_TEXTS, Pseudonyms, anonymise_args
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
+from advisor.sources.logs.operator_log import LogParser
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
+from advisor.sources.recordings.pseudonyms import CONTROL_FLOW_TEXTS, Pseudonyms, anonymise_args
 
 SECRET = b"0123456789abcdef"
 RAYCLUSTERS = "/apis/ray.io/v1/namespaces/team-a/rayclusters"

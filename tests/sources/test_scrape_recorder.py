@@ -12,14 +12,10 @@ import pytest
 from advisor.analysis import Options, load_source, make_report
 from advisor.errors import InputNotFoundError, OutputError
 from advisor.model.report import Report
-from advisor.signals.series_names import SELECTION
-from advisor.sources import openmetrics_writer
-from advisor.sources.endpoint import Access
-from advisor.sources.openmetrics_reader import read_openmetrics
-from advisor.sources.pseudonyms import Pseudonyms
-from advisor.sources.recorder import Recorder, RecordingDetails
-from advisor.sources.recording import RecordingSource
-from advisor.sources.scraping import (
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.metrics import openmetrics_writer
+from advisor.sources.metrics.openmetrics_reader import read_openmetrics
+from advisor.sources.metrics.scraping import (
     ScrapePlan,
     ScrapeSource,
     ScrapeSummary,
@@ -27,6 +23,10 @@ from advisor.sources.scraping import (
     SilentReporter,
     distinguish_endpoints,
 )
+from advisor.sources.net.endpoint import Access
+from advisor.sources.recordings.pseudonyms import Pseudonyms
+from advisor.sources.recordings.recorder import Recorder, RecordingDetails
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.sources.servers import EXAMPLE, FastClock, Server, answer, sequence, serving, snapshots
 

@@ -7,11 +7,11 @@ from hypothesis import strategies as st
 from prometheus_client.metrics_core import Metric
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from advisor.model.source_data import Selection
-from advisor.sources import openmetrics_writer
-from advisor.sources.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
-from advisor.sources.openmetrics_reader import read_openmetrics
-from advisor.sources.openmetrics_writer import SampleSpool, series_key
+from advisor.model.inputs.source_data import Selection
+from advisor.sources.metrics import openmetrics_writer
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
+from advisor.sources.metrics.openmetrics_reader import read_openmetrics
+from advisor.sources.metrics.openmetrics_writer import SampleSpool, series_key
 from tests.sources.servers import snapshots
 
 HISTOGRAM = b"""# TYPE h histogram

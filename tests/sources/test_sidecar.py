@@ -9,12 +9,12 @@ import pytest
 
 from advisor.analysis import Options, load_source, make_report
 from advisor.errors import InputFormatError, InputNotFoundError
-from advisor.model.source_data import Selection, Series, Setup
-from advisor.signals.series_names import SELECTION
-from advisor.sources.endpoint import Access
-from advisor.sources.openmetrics_writer import series_lines
-from advisor.sources.recording import RecordingSource
-from advisor.sources.sidecar import JSON_LINES, JSON_OBJECT, SidecarSource, parse_sidecar_url
+from advisor.model.inputs.source_data import Selection, Series, Setup
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.metrics.openmetrics_writer import series_lines
+from advisor.sources.net.endpoint import Access
+from advisor.sources.recordings.recording import RecordingSource
+from advisor.sources.recordings.sidecar import JSON_LINES, JSON_OBJECT, SidecarSource, parse_sidecar_url
 from tests.messages import Mentions
 from tests.sources.servers import EXAMPLE, Behaviour, Handler, Server, send, serving
 

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.errors import InputFormatError, InputNotFoundError
-from advisor.sources import text_stream
-from advisor.sources.text_stream import LineLimit, LineReader, copy_stream
+from advisor.sources.text import text_stream
+from advisor.sources.text.text_stream import LineLimit, LineReader, copy_stream
 from tests.messages import Mentions
 
 TEXT = b"".join(b"line %d of a file that is not short\n" % number for number in range(400))

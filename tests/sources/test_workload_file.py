@@ -5,7 +5,7 @@ import pytest
 
 from advisor.errors import InputFormatError, InputNotFoundError
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
-from advisor.sources.workload_file import WorkloadFile, read_workload
+from advisor.sources.files.workload_file import WorkloadFile, read_workload
 from tests.messages import Mentions
 from tests.support import ROOT
 

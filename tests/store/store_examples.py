@@ -4,7 +4,7 @@ from typing import Final
 
 from advisor.model.advice import Direction
 from advisor.model.finding import Confidence, FindingCode, Severity
-from advisor.model.fleet import FleetFailure, FleetKnob, FleetVerdict
+from advisor.model.results.fleet import FleetFailure, FleetKnob, FleetVerdict
 
 NOW: Final = 1_800_000_000.0
 """A whole hour and a whole day of Unix time would be 1 799 971 200."""

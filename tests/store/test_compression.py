@@ -5,8 +5,8 @@ import zlib
 
 import pytest
 
-from advisor.store import compression
-from advisor.store.compression import Block, decode, encode
+from advisor.service.store import compression
+from advisor.service.store.compression import Block, decode, encode
 from tests.store.store_examples import document_of
 
 BLOCK = Block([1.0, 2.0], [[3.0, 4.5], [5.0, 5.0]], {1: [5.0, 6.0]})

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import AdvisorError, InputError, OutputError
-from advisor.store.database import APPLICATION_ID, MIGRATIONS, migrate
-from advisor.store.errors import StoreOpenError, StoreReadError, StoreWriteError
-from advisor.store.store import Store
+from advisor.service.store.database import APPLICATION_ID, MIGRATIONS, migrate
+from advisor.service.store.errors import StoreOpenError, StoreReadError, StoreWriteError
+from advisor.service.store.store import Store
 from tests.store.store_examples import FAILURE, NOW, document_of, samples_of, verdict
 
 
@@ -127,8 +127,8 @@ READER = """
 import os, sys
 from pathlib import Path
 sys.path += sys.argv[2:]
-from advisor.store.store import Store
-from advisor.store.errors import StoreWriteError
+from advisor.service.store.store import Store
+from advisor.service.store.errors import StoreWriteError
 from tests.store.store_examples import FAILURE, NOW
 if os.getuid() == 0:
     os.setgid(65534)

@@ -9,15 +9,15 @@ from pathlib import Path
 import pytest
 
 from advisor.model.signal import Window
-from advisor.store.errors import StoreReadError, StoreWriteError
-from advisor.store.store import Store
+from advisor.service.store.errors import StoreReadError, StoreWriteError
+from advisor.service.store.store import Store
 from tests.store.store_examples import FAILURE, NOW, document_of, samples_of, verdict
 from tests.support import ROOT
 
 WRITER = """
 import sys
 from pathlib import Path
-from advisor.store.store import Store
+from advisor.service.store.store import Store
 from tests.store.store_examples import *
 store = Store.open(Path(sys.argv[1]), now=NOW)
 number = 0
@@ -33,8 +33,8 @@ while True:
 LIMITED = """
 import resource, sys
 from pathlib import Path
-from advisor.store.store import Store
-from advisor.store.errors import StoreWriteError
+from advisor.service.store.store import Store
+from advisor.service.store.errors import StoreWriteError
 from tests.store.store_examples import *
 import os
 store = Store.open(Path(sys.argv[1]), now=NOW)

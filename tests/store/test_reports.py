@@ -5,10 +5,10 @@ from collections.abc import Iterator
 import pytest
 
 from advisor.model.finding import FindingCode
-from advisor.store.errors import StoreReadError
-from advisor.store.records import FailureRow, OperatorStatus, ReportRow, WhatIfSnapshotRow
-from advisor.store.retention import DAY
-from advisor.store.store import Store
+from advisor.service.store.errors import StoreReadError
+from advisor.service.store.records import FailureRow, OperatorStatus, ReportRow, WhatIfSnapshotRow
+from advisor.service.store.retention import DAY
+from advisor.service.store.store import Store
 from tests.store.store_examples import FAILURE, NOW, document_of, failure, verdict
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from advisor.model.finding import FindingCode
-from advisor.store.store import Store
+from advisor.service.store.store import Store
 from tests.store.store_examples import FAILURE, HOUR, document_of, verdict
 
 DAY = 24 * HOUR

@@ -5,12 +5,12 @@ from itertools import pairwise
 
 import pytest
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
-from advisor.signals.curves import Curve, Gauge
-from advisor.signals.series_names import SELECTION
-from advisor.sources.recording import RecordingSource
-from advisor.store.store import Store
+from advisor.service.store.store import Store
+from advisor.signals.samples.curves import Curve, Gauge
+from advisor.signals.samples.series_names import SELECTION
+from advisor.sources.recordings.recording import RecordingSource
 from tests.store.store_examples import HOUR, NOW, samples_of
 from tests.support import ROOT
 

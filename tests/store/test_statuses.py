@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from advisor.store.store import Store
+from advisor.service.store.store import Store
 from tests.store.store_examples import FAILURE, NOW, samples_of, verdict
 
 

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from hypothesis import given
 from hypothesis import strategies as st
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
-from advisor.signals.curves import Curve
-from advisor.store.compression import Block, decode, encode
-from advisor.store.samples import Identity, Row, Shape, make_blocks, split_block, thin_rows
+from advisor.service.store.compression import Block, decode, encode
+from advisor.service.store.samples import Identity, Row, Shape, make_blocks, split_block, thin_rows
+from advisor.signals.samples.curves import Curve
 
 WIDTH = 60.0
 COUNTER: Identity = ("workqueue_adds_total", (("name", "raycluster"),))

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from advisor.model.signal import Window
-from advisor.store.store import Store
+from advisor.service.store.store import Store
 from tests.store.store_examples import HOUR, NOW, document_of, samples_of, verdict
 
 REPORTS = 60

@@ -8,14 +8,14 @@ from typing import Final
 import msgspec
 import pytest
 
-from advisor.model.comparison import ChangeBasis, ChangeMeasurement
+from advisor.analysis.whatif.scenario import decode_snapshot
 from advisor.model.finding import FindingCode
+from advisor.model.results.comparison import ChangeBasis, ChangeMeasurement
 from advisor.model.signal import Window
-from advisor.store.errors import StoreReadError
-from advisor.store.store import Store
-from advisor.web.history import load_sent_notices
-from advisor.web.service_state import decode_report
-from advisor.whatif.scenario import decode_snapshot
+from advisor.service.state.history import load_sent_notices
+from advisor.service.state.service_state import decode_report
+from advisor.service.store.errors import StoreReadError
+from advisor.service.store.store import Store
 from tests.store.store_examples import FAILURE, HOUR, NOW, document_of, samples_of, verdict
 
 BROKEN: Final = (b"", b"{}", b"\xff\xfe", b'{"finding": "of-a-newer-version"}')

@@ -8,13 +8,13 @@ from flask import Flask
 from flask.testing import FlaskClient
 
 from advisor.analysis.fleet import summarise_report
-from advisor.model.fleet import FleetFailure
 from advisor.model.report import Report
-from advisor.report.json_report import render_json
-from advisor.store.store import Store
-from advisor.web.security import Access
-from advisor.web.service import create_app
-from advisor.web.service_state import HealthIssue, RunState, ScrapeState, Service
+from advisor.model.results.fleet import FleetFailure
+from advisor.report.rendering.json_report import render_json
+from advisor.service.server import create_app
+from advisor.service.state.service_state import HealthIssue, RunState, ScrapeState, Service
+from advisor.service.store.store import Store
+from advisor.service.web.security import Access
 from tests.analysis.report_examples import example
 
 NOW = 1_796_000_000.0

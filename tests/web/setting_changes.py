@@ -4,14 +4,14 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from advisor.analysis.setting_changes import ChangeRules
+from advisor.analysis.comparing.setting_changes import ChangeRules
 from advisor.model.finding import FindingCode
 from advisor.model.report import Report
-from advisor.report.json_report import render_json
-from advisor.store.store import Store
-from advisor.web.change_log import Change, list_changes
-from advisor.web.history import StoreSink
-from advisor.web.notices import Notifier, NotifyRules
+from advisor.report.rendering.json_report import render_json
+from advisor.service.state.change_log import Change, list_changes
+from advisor.service.state.history import StoreSink
+from advisor.service.state.notices import Notifier, NotifyRules
+from advisor.service.store.store import Store
 from tests.analysis.report_examples import CONTROLLER, example, made, moved
 from tests.web.running_service import NOW, World
 

@@ -7,23 +7,23 @@ from pathlib import Path
 
 from prometheus_client import CollectorRegistry, generate_latest
 
-from advisor.kubernetes.kinds import KINDS, ObservedObject, as_object_change
+from advisor.model.inputs.source_data import LogRecord, Selection
 from advisor.model.signal import Quality
-from advisor.model.source_data import LogRecord, Selection
-from advisor.queueing.informer import Change
-from advisor.sidecar.blocked_objects import BlockedObjects
+from advisor.service.state.history import SampleHistory
+from advisor.sidecar.embedded.replay_operator import ReplayOperator
+from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
 from advisor.sidecar.history_rings import Peaks
-from advisor.sidecar.key_state import KeyState
-from advisor.sidecar.log_reader import LogBatch
-from advisor.sidecar.metrics_collector import SidecarCollector, SidecarView
-from advisor.sidecar.observer import Observer
-from advisor.sidecar.reconcile_tracker import GAUGE_NAMES
-from advisor.sidecar.replay_operator import ReplayOperator
+from advisor.sidecar.keys.blocked_objects import BlockedObjects
+from advisor.sidecar.keys.key_state import KeyState
+from advisor.sidecar.log.log_reader import LogBatch
+from advisor.sidecar.shadow.observer import Observer
+from advisor.sidecar.shadow.reconcile_tracker import GAUGE_NAMES
 from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PriorityView, ShadowView
-from advisor.signals.series_names import SIDECAR_SELECTION
-from advisor.sources.exposition_parser import Exposition, ExpositionParser, Sample
-from advisor.sources.recording import RecordingSource
-from advisor.web.history import SampleHistory
+from advisor.signals.samples.series_names import SIDECAR_SELECTION
+from advisor.simulator.queueing.informer import Change
+from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, as_object_change
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample
+from advisor.sources.recordings.recording import RecordingSource
 from tests.sidecar.replay import changes
 from tests.sidecar.sidecar_views import durations
 from tests.web.running_service import NOW, World

@@ -7,11 +7,11 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from advisor.model.comparison import ChangeState, Outcome
 from advisor.model.formatting import format_value
-from advisor.store.store import Store
-from advisor.web.configuration.settings import load_config
-from advisor.web.service import Advisor
+from advisor.model.results.comparison import ChangeState, Outcome
+from advisor.service.configuration.settings import load_config
+from advisor.service.server import Advisor
+from advisor.service.store.store import Store
 from tests.analysis.report_examples import after_ten, example, moved
 from tests.messages import Mentions
 from tests.web.running_service import NOW, World

@@ -3,7 +3,7 @@
 import pytest
 
 from advisor.model.finding import FindingCode, Severity
-from advisor.report.markdown_text import escape_markdown
+from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.summary import make_summary
 from tests.web.running_service import NOW, World, failure, report
 from tests.web.test_pages import Seen, page

@@ -5,14 +5,14 @@ import msgspec
 import pytest
 
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.inputs.source_data import Selection
 from advisor.model.report import Report
 from advisor.model.signal import Window
-from advisor.model.source_data import Selection
-from advisor.sources.exposition_parser import Exposition, Sample
-from advisor.store.errors import StoreWriteError
-from advisor.store.store import Store
-from advisor.web.history import SampleHistory, StoreSink, load_sent_notices
-from advisor.web.notices import Notice, Notifier, NotifyRules
+from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
+from advisor.service.state.notices import Notice, Notifier, NotifyRules
+from advisor.service.store.errors import StoreWriteError
+from advisor.service.store.store import Store
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from tests.web.running_service import NOW, failure, report
 from tests.web.test_notices import SATURATED
 

@@ -18,12 +18,12 @@ from advisor.analysis import Options
 from advisor.model.finding import FindingCode
 from advisor.model.formatting import format_value
 from advisor.model.signal import Unit, Window
-from advisor.sidecar.metrics_collector import SidecarCollector, SidecarView
-from advisor.sidecar.server import HeldData, ServedData, Server
-from advisor.web.configuration.settings import load_config
-from advisor.web.history import SampleHistory
-from advisor.web.scheduling.targets import make_watch_plan
-from advisor.web.service import Advisor
+from advisor.service.configuration.settings import load_config
+from advisor.service.scheduling.targets import make_watch_plan
+from advisor.service.server import Advisor
+from advisor.service.state.history import SampleHistory
+from advisor.sidecar.export.metrics_collector import SidecarCollector, SidecarView
+from advisor.sidecar.export.server import HeldData, ServedData, Server
 from tests.messages import Mentions
 from tests.sidecar.sidecar_views import worst_case
 from tests.sources.servers import answer, serving

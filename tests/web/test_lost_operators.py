@@ -1,8 +1,8 @@
 from dataclasses import replace
 
-from advisor.web.freshness import Outdated
-from advisor.web.lost_operators import LostOperators
-from advisor.web.service_state import Service
+from advisor.service.state.freshness import Outdated
+from advisor.service.state.lost_operators import LostOperators
+from advisor.service.state.service_state import Service
 from tests.web.running_service import NOW, World, failure, target
 
 

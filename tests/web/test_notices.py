@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.report import Report
-from advisor.web.freshness import Outdated
-from advisor.web.notices import Notice, NoticeKind, Notifier, NotifyRules, SentNotice
+from advisor.service.state.freshness import Outdated
+from advisor.service.state.notices import Notice, NoticeKind, Notifier, NotifyRules, SentNotice
 from tests.analysis.report_examples import CONTROLLER, example, made
 
 HOUR = 3600.0

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from advisor.web.configuration.settings import load_config
-from advisor.web.service import Advisor
+from advisor.service.configuration.settings import load_config
+from advisor.service.server import Advisor
 from tests.served import OPERATOR_METRICS
 from tests.sidecar.test_process import free_port
 from tests.sidecar.test_sidecar_service import line, operator, sidecar, value
@@ -43,7 +43,7 @@ def _metric(advisor: Advisor, name: str) -> float:
 
 
 def test_killed_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.INFO, "advisor.web.scrapes")
+    caplog.set_level(logging.INFO, "advisor.service.web.scrapes")
     port, workload = free_port(), WORKLOADS / "hot-key.yaml"
     with running(configured(tmp_path, f"http://127.0.0.1:{port}/metrics")) as advisor:
         with simulated_operator(port, workload) as process:

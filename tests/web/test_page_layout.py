@@ -3,7 +3,7 @@ from html.parser import HTMLParser
 
 import pytest
 
-from advisor.web.page_layout import find_asset
+from advisor.service.web.page_layout import find_asset
 from tests.web.running_service import NOW, World, failure, target
 
 PATHS = [

@@ -10,8 +10,8 @@ from urllib.parse import urljoin, urlsplit
 
 import pytest
 
-from advisor.web.configuration.settings import load_config
-from advisor.web.security import Access
+from advisor.service.configuration.settings import load_config
+from advisor.service.web.security import Access
 from tests.served import get
 from tests.sources.servers import Server, send, serving
 from tests.web.running_service import NOW, World

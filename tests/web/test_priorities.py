@@ -8,10 +8,10 @@ import pytest
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.report import Figure
 from advisor.model.signal import Quality
-from advisor.report.json_report import render_json
-from advisor.sidecar.metrics_collector import SidecarView
-from advisor.sources.exposition_parser import Exposition, Sample
-from advisor.web.history import SampleHistory
+from advisor.report.rendering.json_report import render_json
+from advisor.service.state.history import SampleHistory
+from advisor.sidecar.export.metrics_collector import SidecarView
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from tests.messages import Mentions
 from tests.sidecar.sidecar_views import full, worst_case
 from tests.web.running_service import NOW, World, report

@@ -8,14 +8,14 @@ import msgspec
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.fleet import FleetFinding, FleetForecast, FleetKnob
 from advisor.model.report import Report
-from advisor.web.api import read_openapi
-from advisor.web.service import create_app
-from advisor.web.service_state import Service
-from advisor.whatif.job_queue import JobQueueRules
+from advisor.model.results.fleet import FleetFinding, FleetForecast, FleetKnob
+from advisor.service.server import create_app
+from advisor.service.state.service_state import Service
+from advisor.service.web.api import read_openapi
 from tests.messages import Mentions
 from tests.support import until
 from tests.web.running_service import NOW, World, failure, target

@@ -6,8 +6,8 @@ from random import Random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.web.configuration.settings import ScheduleSettings
-from advisor.web.scheduling.schedule import Schedule
+from advisor.service.configuration.settings import ScheduleSettings
+from advisor.service.scheduling.schedule import Schedule
 
 RULES = ScheduleSettings(interval_seconds=60.0, jitter_ratio=0.0, at_a_time=2, longest_pause_seconds=300.0)
 

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 import pytest
 
 from advisor.errors import InputNotFoundError
-from advisor.model.fleet import FleetFailure
 from advisor.model.report import Report
-from advisor.web.configuration.settings import ScheduleSettings
-from advisor.web.scheduling.scheduler import Scheduler, Target
+from advisor.model.results.fleet import FleetFailure
+from advisor.service.configuration.settings import ScheduleSettings
+from advisor.service.scheduling.scheduler import Scheduler, Target
 from tests.analysis.report_examples import example
 from tests.messages import Mentions
 from tests.support import until

@@ -3,7 +3,7 @@ from http import HTTPStatus
 
 import pytest
 
-from advisor.web.security import Access
+from advisor.service.web.security import Access
 from tests.web.running_service import World
 
 PATHS = ["/", "/data", "/findings", "/api/v1/operators", "/metrics", "/nowhere", "/api/v1/nowhere"]

@@ -9,9 +9,9 @@ from urllib.parse import urlencode, urlsplit
 
 import pytest
 
-from advisor.store.store import Store
-from advisor.web.configuration.settings import load_config
-from advisor.web.service import Advisor
+from advisor.service.configuration.settings import load_config
+from advisor.service.server import Advisor
+from advisor.service.store.store import Store
 from tests.support import until
 from tests.web.running_service import NOW
 from tests.web.whatif_requests import Asking, children

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import SettingsError
-from advisor.web.configuration.keys import KEYS
-from advisor.web.configuration.operators import format_operator
-from advisor.web.configuration.settings import load_config, print_config, reload_config
+from advisor.service.configuration.keys import KEYS
+from advisor.service.configuration.operators import format_operator
+from advisor.service.configuration.settings import load_config, print_config, reload_config
 from tests.messages import Mentions
 
 FILE = """\

@@ -4,10 +4,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.fleet import FleetPeriod
-from advisor.store.records import RecentVerdict
-from advisor.web.freshness import Health
-from advisor.web.state_history import make_segments, mark_unknown
+from advisor.model.results.fleet import FleetPeriod
+from advisor.service.state.freshness import Health
+from advisor.service.state.state_history import make_segments, mark_unknown
+from advisor.service.store.records import RecentVerdict
 
 OK, CRITICAL, UNKNOWN = Health.OK, Health.CRITICAL, Health.UNKNOWN
 

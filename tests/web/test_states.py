@@ -6,16 +6,16 @@ from functools import partial
 
 import pytest
 
-from advisor.cli.live_demo import PastService
-from advisor.demo.demo_operator import DemoOperator, WatchIntervals, make_story_operator, replay_history
-from advisor.demo.story import START, Chapter, Story
-from advisor.mcp.tools import call_tool
+from advisor.cli.serving.live_demo import PastService
 from advisor.model.finding import FindingCode, Severity
+from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals, make_story_operator, replay_history
+from advisor.service.demo.story import START, Chapter, Story
+from advisor.service.mcp.tools import call_tool
+from advisor.service.state.history import StoreSink
+from advisor.service.state.notices import NoticeKind, Notifier, NotifyRules
+from advisor.service.state.service_state import ScrapeState, Service
+from advisor.service.web.mcp_endpoint import StoredOperators
 from advisor.simulator.parameters import OperatorSettings
-from advisor.web.history import StoreSink
-from advisor.web.mcp_endpoint import StoredOperators
-from advisor.web.notices import NoticeKind, Notifier, NotifyRules
-from advisor.web.service_state import ScrapeState, Service
 from tests.web.running_service import NOW, World
 from tests.web.test_pages import page
 from tests.web.test_routes import exposed

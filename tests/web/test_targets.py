@@ -9,25 +9,23 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options
-from advisor.analysis.rollouts import NO_HISTORY
-from advisor.engines.base import TaskTimeoutError
+from advisor.analysis.engines.base import TaskTimeoutError
+from advisor.analysis.inputs.rollouts import NO_HISTORY
+from advisor.analysis.whatif.scenario import decode_snapshot
 from advisor.errors import (
     AdvisorError,
     InputNotFoundError,
     NothingToAnalyseError,
     StoreUnreachableError,
 )
-from advisor.model.fleet import FleetFailure
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
 from advisor.model.report import Report
+from advisor.model.results.fleet import FleetFailure
 from advisor.model.signal import Window
-from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
-from advisor.sources.endpoint import Access
-from advisor.sources.exposition_parser import Exposition
-from advisor.store.errors import StoreWriteError
-from advisor.web.configuration.settings import Config, load_config
-from advisor.web.scheduling.background_scraper import BackgroundScraper
-from advisor.web.scheduling.scheduler import Scheduler
-from advisor.web.scheduling.targets import (
+from advisor.service.configuration.settings import Config, load_config
+from advisor.service.scheduling.background_scraper import BackgroundScraper
+from advisor.service.scheduling.scheduler import Scheduler
+from advisor.service.scheduling.targets import (
     AnalysisResult,
     AnalysisTask,
     OperatorTarget,
@@ -37,7 +35,9 @@ from advisor.web.scheduling.targets import (
     make_watch_plan,
     run_in_process,
 )
-from advisor.whatif.scenario import decode_snapshot
+from advisor.service.store.errors import StoreWriteError
+from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.net.endpoint import Access
 from tests.analysis.report_examples import AFTER
 from tests.sources.prometheus import stores
 from tests.sources.servers import Server, answer, hang, sequence, serving, snapshots
@@ -284,7 +284,7 @@ def test_stop_does_not_wait_for_the_process() -> None:
 
 
 def test_engine_start_failure_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("advisor.web.scheduling.targets.LocalEngine", lambda _: 1 / 0)
+    monkeypatch.setattr("advisor.service.scheduling.targets.LocalEngine", lambda _: 1 / 0)
     (spec,) = configured({"name": "eu", "sidecar": {"url": "http://x"}}).operators
     with pytest.raises(ZeroDivisionError):
         run_in_process(AnalysisTask(spec, time.time(), OPTIONS), 3.0, threading.Event())

@@ -3,7 +3,7 @@ import re
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.web.pages.fleet_rows import draw_sparkline
+from advisor.service.web.pages.parts.fleet_rows import draw_sparkline
 
 
 def test_fewer_than_two_values_draw_no_line() -> None:

@@ -3,7 +3,7 @@ from itertools import count
 
 import pytest
 
-from advisor.web.load_history import TtlCache
+from advisor.service.state.load_history import TtlCache
 
 
 class Time:

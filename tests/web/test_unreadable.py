@@ -5,7 +5,7 @@ from typing import Final
 import pytest
 from flask.testing import FlaskClient
 
-from advisor.store import compression
+from advisor.service.store import compression
 from tests.store.store_examples import samples_of
 from tests.web.running_service import NOW, World, failure
 

@@ -14,9 +14,9 @@ import msgspec
 import pytest
 
 from advisor.model.finding import FindingCode, Severity
-from advisor.web.configuration.settings import load_config
-from advisor.web.notices import Notice, NoticeKind
-from advisor.web.webhook import (
+from advisor.service.configuration.settings import load_config
+from advisor.service.state.notices import Notice, NoticeKind
+from advisor.service.webhook import (
     SCHEMA,
     Webhook,
     WebhookSettings,

@@ -5,10 +5,10 @@ import re
 import msgspec
 import pytest
 
+from advisor.analysis.whatif.job_queue import JobQueueRules
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
-from advisor.web.security import Access
-from advisor.whatif.job_queue import JobQueueRules
+from advisor.service.web.security import Access
 from tests.messages import Mentions
 from tests.support import until
 from tests.web.running_service import NOW

@@ -9,14 +9,14 @@ import pytest
 from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
+from advisor.analysis.whatif.candidate_settings import make_axes_around, parse_candidate
+from advisor.analysis.whatif.job_queue import JobQueueRules
+from advisor.analysis.whatif.process import ProgressMessage, ResultMessage
+from advisor.analysis.whatif.runner import WhatIfRunner
+from advisor.analysis.whatif.scenario import encode_snapshot
 from advisor.model.advice import Direction
-from advisor.model.fleet import FleetKnob
-from advisor.store.store import Store
-from advisor.whatif.candidate_settings import make_axes_around, parse_candidate
-from advisor.whatif.job_queue import JobQueueRules
-from advisor.whatif.process import ProgressMessage, ResultMessage
-from advisor.whatif.runner import WhatIfRunner
-from advisor.whatif.scenario import encode_snapshot
+from advisor.model.results.fleet import FleetKnob
+from advisor.service.store.store import Store
 from tests.messages import Mentions
 from tests.support import until
 from tests.web.running_service import NOW

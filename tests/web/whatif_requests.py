@@ -9,17 +9,17 @@ from queue import SimpleQueue
 
 from flask import Flask
 
-from advisor.analysis.loading import load_source
-from advisor.model.whatif import WhatIf
-from advisor.sources.recording import RecordingSource
-from advisor.sources.scraping import Clock
-from advisor.web.service import create_app
-from advisor.web.service_state import Service
-from advisor.whatif.candidate_settings import make_axes_around, parse_candidate
-from advisor.whatif.job_queue import JobQueueRules
-from advisor.whatif.process import ResultMessage, WhatIfTask, WorkerMessage, run
-from advisor.whatif.runner import RunLimits, WhatIfRunner
-from advisor.whatif.scenario import WhatIfSnapshot, encode_snapshot, take_snapshot
+from advisor.analysis.inputs.loading import load_source
+from advisor.analysis.whatif.candidate_settings import make_axes_around, parse_candidate
+from advisor.analysis.whatif.job_queue import JobQueueRules
+from advisor.analysis.whatif.process import ResultMessage, WhatIfTask, WorkerMessage, run
+from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
+from advisor.analysis.whatif.scenario import WhatIfSnapshot, encode_snapshot, take_snapshot
+from advisor.model.results.whatif import WhatIf
+from advisor.service.server import create_app
+from advisor.service.state.service_state import Service
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT, skip_unless_linux
 from tests.web.running_service import NOW, World
 

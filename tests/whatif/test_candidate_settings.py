@@ -2,15 +2,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.simulator.parameters import OperatorSettings
-from advisor.whatif.candidate_settings import (
+from advisor.analysis.whatif.candidate_settings import (
     CandidateSettings,
     InvalidCandidateError,
     make_axes_around,
     make_run_id,
     parse_candidate,
 )
-from advisor.whatif.runner import RateLimiter
+from advisor.analysis.whatif.runner import RateLimiter
+from advisor.simulator.parameters import OperatorSettings
 
 NOW = OperatorSettings(concurrency=2, qps=100.0, burst=200, cpu_limit_cores=0.5)
 

@@ -3,8 +3,8 @@
 import re
 from xml.etree import ElementTree as ET
 
-from advisor.model.whatif import Interval
-from advisor.whatif.charts import Curve, Curves, draw_curves
+from advisor.analysis.whatif.charts import Curve, Curves, draw_curves
+from advisor.model.results.whatif import Interval
 
 
 def interval(value: float, low: float | None = None, high: float | None = None) -> Interval:

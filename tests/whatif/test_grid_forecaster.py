@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from advisor._legacy.functions import run_forecast
+from advisor.analysis.whatif.forecast import GridForecaster
 from advisor.simulator.forecast import OFF, GridAxes, grid_tasks
 from advisor.simulator.workload import Restart
-from advisor.whatif.forecast import GridForecaster
 from tests.engines.material import CALIBRATION, SETTINGS, burst
 
 AXES = GridAxes((1, 4), (5.0, 30.0, 45.0, 400.0, OFF), (1, 4, 400))

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.whatif.job_queue import JobQueue, JobQueueRules, Phase
+from advisor.analysis.whatif.job_queue import JobQueue, JobQueueRules, Phase
 
 RULES = JobQueueRules(at_a_time=1, most_waiting=2, lease_seconds=15.0, limit_seconds=35.0, most_kept=4)
 

@@ -3,13 +3,13 @@
 import msgspec
 import pytest
 
-from advisor.analysis.loading import LoadedInput, load_facts, load_source
+from advisor.analysis.inputs.loading import LoadedInput, load_facts, load_source
+from advisor.analysis.whatif.load_fit import fit_point_to_input
 from advisor.errors import NothingToAnalyseError
-from advisor.model.facts import ClientFacts, ControllerFacts, DemandFacts, Facts, OperatorFacts
-from advisor.model.source_data import Setup
-from advisor.simulator.operating_point import OperatingPoint
-from advisor.sources.recording import RecordingSource
-from advisor.whatif.load_fit import fit_point_to_input
+from advisor.model.inputs.facts import ClientFacts, ControllerFacts, DemandFacts, Facts, OperatorFacts
+from advisor.model.inputs.source_data import Setup
+from advisor.simulator.fitting.operating_point import OperatingPoint
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 RECORDINGS = ROOT / "tests" / "data" / "recordings"

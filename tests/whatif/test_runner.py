@@ -8,10 +8,9 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from advisor.simulator.forecast import GridAxes
-from advisor.whatif.candidate_settings import CandidateSettings, parse_candidate
-from advisor.whatif.job_queue import JobQueueRules, Phase
-from advisor.whatif.process import (
+from advisor.analysis.whatif.candidate_settings import CandidateSettings, parse_candidate
+from advisor.analysis.whatif.job_queue import JobQueueRules, Phase
+from advisor.analysis.whatif.process import (
     FailureMessage,
     ProgressMessage,
     ResultMessage,
@@ -20,7 +19,8 @@ from advisor.whatif.process import (
     WorkerProcess,
     run,
 )
-from advisor.whatif.runner import BusyError, WhatIfRunner
+from advisor.analysis.whatif.runner import BusyError, WhatIfRunner
+from advisor.simulator.forecast import GridAxes
 from tests.support import until
 from tests.web.whatif_requests import TINY, Clocked, Played, basis, children, command, played, results
 
@@ -287,7 +287,7 @@ class TestProcess:
     def test_process_ends_when_its_parent_is_killed(self, tmp_path: Path) -> None:
         program = (
             "import sys; sys.path[:] = sys.argv[2:]\n"
-            "from advisor.whatif.process import WorkerProcess, WhatIfTask; import msgspec\n"
+            "from advisor.analysis.whatif.process import WorkerProcess, WhatIfTask; import msgspec\n"
             "process = WorkerProcess(msgspec.json.decode(open(sys.argv[1], 'rb').read(), type=WhatIfTask))\n"
             "for _ in process.read_messages(): print(process._process.pid, flush=True)\n"
         )

@@ -7,21 +7,21 @@ import msgspec
 import pytest
 
 from advisor.analysis import Options, make_report
-from advisor.analysis.loading import LoadedInput, load_facts, load_source
-from advisor.engines.base import get_engine
-from advisor.errors import InputError, NothingToAnalyseError
-from advisor.model.facts import Facts
-from advisor.model.whatif import MeasuredValue
-from advisor.simulator.forecast import OFF, GridAxes
-from advisor.sources.recording import RecordingSource
-from advisor.whatif.forecast import ForecastRequest, forecast_settings
-from advisor.whatif.scenario import (
+from advisor.analysis.engines.base import get_engine
+from advisor.analysis.inputs.loading import LoadedInput, load_facts, load_source
+from advisor.analysis.whatif.forecast import ForecastRequest, forecast_settings
+from advisor.analysis.whatif.scenario import (
     decode_snapshot,
     encode_snapshot,
     scenario_from_inputs,
     scenario_from_snapshot,
     take_snapshot,
 )
+from advisor.errors import InputError, NothingToAnalyseError
+from advisor.model.inputs.facts import Facts
+from advisor.model.results.whatif import MeasuredValue
+from advisor.simulator.forecast import OFF, GridAxes
+from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 

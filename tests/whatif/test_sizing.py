@@ -7,10 +7,10 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
+from advisor.analysis.whatif.sizing import PlannedLoad, Sizing, size_operator
 from advisor.cli.commands import cli
 from advisor.simulator.simulation import simulate
-from advisor.sources.workload_file import read_workload
-from advisor.whatif.sizing import PlannedLoad, Sizing, size_operator
+from advisor.sources.files.workload_file import read_workload
 from tests.support import ROOT
 
 LOAD = PlannedLoad(clusters=100, workers=3, per_second=100.0, pod_start_seconds=1.0)

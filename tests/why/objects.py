@@ -2,8 +2,8 @@
 
 import time
 
-from advisor.kubernetes.chain_reader import ChainQuery, read_chains
-from advisor.kubernetes.client import ClientSettings
+from advisor.sources.kubernetes.api.client import ClientSettings
+from advisor.sources.kubernetes.chain_reader import ChainQuery, read_chains
 from tests.kubernetes.fake_api_server import ApiServer
 from tests.reasons.cluster import NOW, ago, condition, container, event, make, pod, running
 

@@ -10,14 +10,14 @@ import pytest
 
 from advisor.analysis import Options, analyse
 from advisor.analysis.fleet import summarise_report
-from advisor.kubernetes.chain_reader import ChainQuery
-from advisor.mcp.answer_text import join_answer
-from advisor.mcp.chain_answers import describe_reported_chains
-from advisor.mcp.operators import LatestReport
-from advisor.report.json_report import render_json, why_schema
+from advisor.report.rendering.json_report import render_json, why_schema
+from advisor.service.mcp.answer_text import join_answer
+from advisor.service.mcp.chain_answers import describe_reported_chains
+from advisor.service.mcp.operators import LatestReport
 from advisor.signals.chains.judge import ChainCollector
-from advisor.sources.pseudonyms import Pseudonyms
-from advisor.sources.recording import RecordingSource
+from advisor.sources.kubernetes.chain_reader import ChainQuery
+from advisor.sources.recordings.pseudonyms import Pseudonyms
+from advisor.sources.recordings.recording import RecordingSource
 from tests.lab.node.cases import RECORDINGS
 from tests.reasons.cluster import Cluster, make
 from tests.support import run

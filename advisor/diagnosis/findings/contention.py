@@ -12,7 +12,7 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, findin
 from advisor.model.advice import Direction, KnobAdvice
 from advisor.model.finding import Evidence, Finding, FindingCode
 from advisor.model.formatting import format_value
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.CONTENTION,

@@ -16,7 +16,7 @@ from advisor.knowledge.defaults import CHART_MEMORY_LIMIT_BYTES
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.MEMORY_LIMITED,

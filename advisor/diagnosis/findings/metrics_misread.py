@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, evidence, finding
-from advisor.knowledge.catalogue_controller import QUEUE_BUCKETS_SECONDS
+from advisor.knowledge.metrics.controller import QUEUE_BUCKETS_SECONDS
 from advisor.model.finding import Evidence, Finding, FindingCode, Severity
 
 _PAGE = Page(

@@ -8,7 +8,7 @@ from advisor.diagnosis.rule import Decision, Page, Role, Rule, check, evidence, 
 from advisor.model.advice import Direction, KnobAdvice, keep_setting
 from advisor.model.finding import Confidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_value
-from advisor.model.policy import Policy
+from advisor.model.inputs.policy import Policy
 
 _PAGE = Page(
     code=FindingCode.OVER_PROVISIONED,

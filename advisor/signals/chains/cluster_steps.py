@@ -10,13 +10,13 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.model.chain import LinkKind, LinkState
-from advisor.model.source_data import ObjectChange
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.start import PodStart, describe_phase
 from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
 from advisor.signals.chains.step import START_USUAL_SECONDS, Step, format_kubectl, make_operator_step
-from advisor.signals.holds import Hold, ObjectId
-from advisor.signals.pod_history import follow_start, is_deleting
-from advisor.signals.start_phases import ClusterTimes, find_present_wait
+from advisor.signals.objects.holds import Hold, ObjectId
+from advisor.signals.objects.pod_history import follow_start, is_deleting
+from advisor.signals.objects.start_phases import ClusterTimes, find_present_wait
 
 _HEAD_CONDITION: Final = "HeadPodReady"
 _POD_FIX: Final = "Nothing states a reason. The Pod's Events and its log show how far it is."

@@ -9,16 +9,16 @@ from typing import Final
 from advisor.knowledge.reason_kinds import OPERATOR_FAILURES, PAGES
 from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkState
 from advisor.model.formatting import format_age, format_instant
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND
-from advisor.model.source_data import ObjectChange
 from advisor.signals.chains.cluster_steps import rank_hold
 from advisor.signals.chains.owner_steps import list_steps
 from advisor.signals.chains.snapshot import Snapshot, get_id
 from advisor.signals.chains.start_times import split_start
 from advisor.signals.chains.step import ANALYZE_COMMAND, Step
-from advisor.signals.holds import FINISHED_STATES, Hold, ObjectId
-from advisor.signals.reason_groups import Blocked, group_reasons
-from advisor.signals.reasons import ReasonTracker
+from advisor.signals.objects.holds import FINISHED_STATES, Hold, ObjectId
+from advisor.signals.objects.reason_groups import Blocked, group_reasons
+from advisor.signals.objects.reasons import ReasonTracker
 
 MAX_REPORT_CHAINS: Final = 20
 _LAST_LINKS: Final = {"RayJob": (LinkKind.SUBMITTER, LinkKind.JOB), "RayService": (LinkKind.SERVE,)}

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.model.chain import LinkKind, LinkState
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ReasonKind, StatementSource
-from advisor.model.source_data import ObjectChange
 from advisor.signals.chains.cluster_steps import list_cluster_steps, list_ray_pods
 from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
 from advisor.signals.chains.step import (
@@ -23,7 +23,7 @@ from advisor.signals.chains.step import (
     is_suspended,
     make_operator_step,
 )
-from advisor.signals.holds import FINISHED_STATES, ObjectId
+from advisor.signals.objects.holds import FINISHED_STATES, ObjectId
 
 _OPERATOR_TURNS: Final = {
     "Suspended": "it has not resumed the RayJob",

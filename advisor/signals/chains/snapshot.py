@@ -3,10 +3,10 @@
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
+from advisor.model.inputs.source_data import ObjectChange, RayDetails
 from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, ReasonKind, StatementSource
-from advisor.model.source_data import ObjectChange, RayDetails
-from advisor.signals.holds import Hold, ObjectId
-from advisor.signals.reasons import ReasonTracker
+from advisor.signals.objects.holds import Hold, ObjectId
+from advisor.signals.objects.reasons import ReasonTracker
 
 _NO_DETAILS: Final = RayDetails()
 

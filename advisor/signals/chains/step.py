@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from advisor.model.chain import LinkKind, LinkState
+from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import WORKLOAD_KIND, ReasonKind, StatementSource
-from advisor.model.source_data import ObjectChange
 from advisor.signals.chains.snapshot import Snapshot, get_details, get_id
-from advisor.signals.holds import Hold, ObjectId
+from advisor.signals.objects.holds import Hold, ObjectId
 
 ANALYZE_COMMAND: Final = "kuberay-advisor analyze --kubernetes"
 OPERATOR_USUAL_SECONDS: Final = 30.0

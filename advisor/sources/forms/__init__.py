@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, cast
 
 from advisor.errors import AdvisorError, InputError, InputNotFoundError
 from advisor.sources.forms.contents import Contents, FileForm, InputFile
-from advisor.sources.text_stream import copy_stream
+from advisor.sources.text.text_stream import copy_stream
 
 FORMS: Final = (
     "facts",

@@ -8,12 +8,12 @@ from tempfile import mkdtemp
 from typing import TYPE_CHECKING, Protocol
 
 from advisor.errors import AdvisorError
-from advisor.model.facts import Facts
-from advisor.model.source_data import ReadNote
-from advisor.sources.text_stream import LineReader
+from advisor.model.inputs.facts import Facts
+from advisor.model.inputs.source_data import ReadNote
+from advisor.sources.text.text_stream import LineReader
 
 if TYPE_CHECKING:
-    from advisor.sources.pasted_metrics import SavedScrapes
+    from advisor.sources.metrics.pasted_metrics import SavedScrapes
 
 
 @dataclass(frozen=True)

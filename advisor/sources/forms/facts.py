@@ -3,8 +3,8 @@
 import re
 from typing import Final
 
-from advisor.model.facts import SCHEMA, Facts
-from advisor.sources.facts import read_facts
+from advisor.model.inputs.facts import SCHEMA, Facts
+from advisor.sources.files.facts import read_facts
 from advisor.sources.forms.contents import Contents, InputFile
 
 _FIRST_KEY: Final = re.compile(r"(?:[\s{]|---|#.*|```.*)*+[\"']?(\w+)[\"']?\s*:")

@@ -5,9 +5,9 @@ from typing import Final
 
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT
 from advisor.sources.forms.contents import Contents, InputFile
-from advisor.sources.log_envelope import LOG_LIMIT
-from advisor.sources.recording import is_log
-from advisor.sources.text_stream import LineReader
+from advisor.sources.logs.log_envelope import LOG_LIMIT
+from advisor.sources.recordings.recording import is_log
+from advisor.sources.text.text_stream import LineReader
 
 _PHRASES: Final = re.compile(
     rf'\{{"level":|client-side throttling|{LEADER_LOST_TEXT}|{LEASE_RENEW_FAILED_TEXT}', re.IGNORECASE

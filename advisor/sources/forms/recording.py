@@ -7,7 +7,7 @@ from typing import Final
 
 from advisor.sources.forms import scrape
 from advisor.sources.forms.contents import Contents, InputFile
-from advisor.sources.pasted_metrics import has_sample_times
+from advisor.sources.metrics.pasted_metrics import has_sample_times
 
 _EXPORT: Final = re.compile(
     r'\s*(?:\{__name__=|[{\[].*?"__name__"\s*:|"?time"?,[^\n]*\w_\w)', re.IGNORECASE | re.DOTALL

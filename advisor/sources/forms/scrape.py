@@ -4,10 +4,10 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from advisor.signals.series_names import SELECTION
+from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.forms import paste
 from advisor.sources.forms.contents import Contents, InputFile
-from advisor.sources.pasted_metrics import LAST_GC, SavedScrapes, has_sample_times, read_pasted_metrics
+from advisor.sources.metrics.pasted_metrics import LAST_GC, SavedScrapes, has_sample_times, read_pasted_metrics
 
 _SERIES: Final = re.compile(r"^[> \t]*+(?:# TYPE |[a-z]+_\w++(?:\{.*\})?[ \t\u00a0]+[-+\dN])", re.MULTILINE)
 _SELECTION: Final = replace(SELECTION, names=SELECTION.names | {LAST_GC})

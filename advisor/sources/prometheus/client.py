@@ -11,16 +11,16 @@ from typing import Final, Self
 from prometheus_api_client.prometheus_connect import PrometheusConnect
 
 from advisor.errors import StoreAnswerError, StoreError, StoreQueryError
-from advisor.sources.prometheus.authentication import Access, Address
-from advisor.sources.prometheus.credentials import Credentials, Signer
-from advisor.sources.prometheus.limits import Limits
-from advisor.sources.prometheus.query_result import Result, join_results
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.prometheus.http.authentication import Access, Address
+from advisor.sources.prometheus.http.credentials import Credentials, Signer
+from advisor.sources.prometheus.http.limits import Limits
+from advisor.sources.prometheus.http.query_result import Result, join_results
+from advisor.sources.prometheus.http.request_cost import Cost, Ledger, set_purpose
+from advisor.sources.prometheus.http.session import PrometheusSession
+from advisor.sources.prometheus.http.tls import Trust
+from advisor.sources.prometheus.http.transport import Transport
 from advisor.sources.prometheus.ranges import Chunk, aligned, gather
-from advisor.sources.prometheus.request_cost import Cost, Ledger, set_purpose
-from advisor.sources.prometheus.session import PrometheusSession
-from advisor.sources.prometheus.tls import Trust
-from advisor.sources.prometheus.transport import Transport
-from advisor.sources.scraping import Clock
 
 __all__ = ["BuildInfo", "PrometheusClient", "Query", "Result", "StoreKind", "recognise_store"]
 

@@ -11,8 +11,8 @@ from itertools import combinations
 from typing import Final
 
 from advisor.errors import UnknownNameError
-from advisor.model.source_data import Series
-from advisor.signals.instances import get_instance
+from advisor.model.inputs.source_data import Series
+from advisor.signals.samples.instances import get_instance
 from advisor.sources.prometheus.promql import Matcher
 
 COMPARED: Final = ("process_cpu_seconds_total", "process_start_time_seconds")

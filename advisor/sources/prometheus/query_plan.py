@@ -11,13 +11,13 @@ from dataclasses import dataclass
 from itertools import groupby, starmap
 from typing import Final
 
+from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
-from advisor.model.source_data import Selection
-from advisor.signals.process import OPERATOR_CONTAINERS
-from advisor.signals.series_names import FAMILIES, SERIES, Scope
+from advisor.signals.metrics.process import OPERATOR_CONTAINERS
+from advisor.signals.samples.series_names import FAMILIES, SERIES, Scope
 from advisor.sources.prometheus.client import Query, make_sample_query
 from advisor.sources.prometheus.copies import COMPARED
-from advisor.sources.prometheus.limits import Limits
+from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.operators import MARK, Operator, make_finders
 from advisor.sources.prometheus.promql import Matcher, format_label, selector
 

@@ -12,15 +12,16 @@ from dataclasses import replace
 from typing import Final
 
 from advisor.errors import NothingToAnalyseError, StoreError
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
 from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
-from advisor.model.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
-from advisor.signals.controllers import ControllerSeries, controller_series
-from advisor.signals.curves import get_usual_pause
 from advisor.signals.episodes import CutRules, cut_episodes
-from advisor.signals.instances import Instances
+from advisor.signals.metrics.controllers import ControllerSeries, controller_series
+from advisor.signals.samples.curves import get_usual_pause
+from advisor.signals.samples.instances import Instances
 from advisor.sources.prometheus.client import PrometheusClient, Result
 from advisor.sources.prometheus.copies import Copies, check_leaders, choose_copies
+from advisor.sources.prometheus.http.query_result import make_series_key, merge_native_histograms
 from advisor.sources.prometheus.operators import MARK, Operator
 from advisor.sources.prometheus.promql import label_in_path
 from advisor.sources.prometheus.query_plan import (
@@ -36,7 +37,6 @@ from advisor.sources.prometheus.query_plan import (
     probe_query,
     select_spans,
 )
-from advisor.sources.prometheus.query_result import make_series_key, merge_native_histograms
 
 
 def align_to_scrapes(series: Iterable[Series], computed: frozenset[str], step: float) -> list[Series]:

@@ -2,8 +2,8 @@ import pytest
 
 from advisor.diagnosis.causes import best_workers
 from advisor.diagnosis.thresholds import Thresholds
-from advisor.model.facts import ScalingPoint
 from advisor.model.finding import Confidence, FindingCode, Severity
+from advisor.model.inputs.facts import ScalingPoint
 from tests.diagnosis.builders import (
     Given,
     adjusted,

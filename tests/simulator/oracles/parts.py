@@ -5,12 +5,12 @@ from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass
 from random import Random
 
-from advisor.queueing.outcome import SUCCESS, ReconcileOutcome
-from advisor.queueing.rate_limiters import ClientBuckets
-from advisor.simulator.api_client import Client, Request
-from advisor.simulator.controller import ControllerResources, Program, SimulatedController
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
-from advisor.simulator.virtual_time import CpuQuota, EventLoop, ServerQueue
+from advisor.simulator.queueing.outcome import SUCCESS, ReconcileOutcome
+from advisor.simulator.queueing.rate_limiters import ClientBuckets
+from advisor.simulator.world.api_client import Client, Request
+from advisor.simulator.world.controller import ControllerResources, Program, SimulatedController
+from advisor.simulator.world.virtual_time import CpuQuota, EventLoop, ServerQueue
 
 SECOND_NS = 1_000_000_000
 # A right mean is further away once in 16 000; seeds are fixed, so a test that passes goes on passing.

@@ -2,9 +2,9 @@ from random import Random
 
 import pytest
 
-from advisor.simulator.controller import SimulatedController
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
-from advisor.simulator.virtual_time import EventLoop, ServerQueue
+from advisor.simulator.world.controller import SimulatedController
+from advisor.simulator.world.virtual_time import EventLoop, ServerQueue
 from tests.simulator.oracles.closed_forms import (
     bucket_throughput,
     bucket_wait_seconds,

@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.simulator.parameters import OperatorSettings
-from advisor.simulator.virtual_time import CpuQuota
+from advisor.simulator.world.virtual_time import CpuQuota
 from tests.simulator.oracles.closed_forms import quota_waits_ns
 from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Parts, Steps, exponential_ns
 

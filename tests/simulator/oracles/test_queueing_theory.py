@@ -3,8 +3,8 @@ from random import Random
 
 import pytest
 
-from advisor.simulator.controller import SimulatedController
 from advisor.simulator.parameters import OperatorSettings, QueueKind
+from advisor.simulator.world.controller import SimulatedController
 from tests.simulator.oracles.closed_forms import erlang_c, md1_wait_seconds, mmc_wait_by_class_seconds, mmc_wait_seconds
 from tests.simulator.oracles.parts import SECOND_NS, Estimate, Parts, batches, exponential_ns, poisson, serve
 

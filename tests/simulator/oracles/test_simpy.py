@@ -4,8 +4,8 @@ from statistics import fmean
 
 import pytest
 
-from advisor.queueing.outcome import SUCCESS
 from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.queueing.outcome import SUCCESS
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Workload

@@ -10,8 +10,8 @@ from typing import Final
 from advisor.analysis import Options, load_source, make_report, override
 from advisor.model.report import Report
 from advisor.model.signal import Window
-from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
+from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource
 from tests.prometheusserver.remote_write import Histogram, WrittenSeries

@@ -13,11 +13,11 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from advisor.errors import AdvisorError
-from advisor.sources.prometheus.authentication import Access
+from advisor.sources.metrics.scraping import Clock
 from advisor.sources.prometheus.client import PrometheusClient, Query
-from advisor.sources.prometheus.limits import Limits
-from advisor.sources.prometheus.query_result import Result
-from advisor.sources.scraping import Clock
+from advisor.sources.prometheus.http.authentication import Access
+from advisor.sources.prometheus.http.limits import Limits
+from advisor.sources.prometheus.http.query_result import Result
 from tests.sources import servers
 from tests.sources.servers import FastClock, lasting
 

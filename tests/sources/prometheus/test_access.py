@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from advisor.errors import SettingsError, StoreAccessError
-from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.secret import Secret
+from advisor.sources.prometheus.http.authentication import Access
+from advisor.sources.prometheus.http.secret import Secret
 from tests.messages import Mentions
 from tests.sources.prometheus.stores import AT, OK, UP, ask, message, reply, serving
 

@@ -22,11 +22,11 @@ from advisor.errors import (
     StoreQueryError,
     StoreUnreachableError,
 )
-from advisor.sources.http_client import Deadline
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.net.http_client import Deadline
 from advisor.sources.prometheus.client import PrometheusClient, Query
-from advisor.sources.prometheus.failures import Failure, classify_exception
-from advisor.sources.prometheus.limits import Limits
-from advisor.sources.scraping import Clock
+from advisor.sources.prometheus.http.failures import Failure, classify_exception
+from advisor.sources.prometheus.http.limits import Limits
 from tests.messages import Mentions
 from tests.sources.prometheus.stores import (
     AT,

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from advisor.errors import SettingsError, StoreQueryError, StoreUnreachableError
-from advisor.sources.prometheus.authentication import Access, Address
 from advisor.sources.prometheus.client import BuildInfo, PrometheusClient, Query, StoreKind, recognise_store
-from advisor.sources.prometheus.limits import Limits
-from advisor.sources.prometheus.secret import Secret
+from advisor.sources.prometheus.http.authentication import Access, Address
+from advisor.sources.prometheus.http.limits import Limits
+from advisor.sources.prometheus.http.secret import Secret
 from tests.messages import Mentions
 from tests.sources.prometheus.certificates import server_context
 from tests.sources.prometheus.conftest import Certificates

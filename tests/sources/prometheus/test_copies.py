@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import UnknownNameError
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.copies import check_leaders
 from advisor.sources.prometheus.operators import MARK, OperatorFilter, find_operators

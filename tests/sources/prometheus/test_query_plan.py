@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from advisor.model.signal import Window
-from advisor.signals.series_names import SELECTION
+from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.prometheus.operators import Operator
 from advisor.sources.prometheus.query_plan import coarse_step, make_plan, plan_queries, select_spans
 

@@ -4,8 +4,8 @@ from array import array
 
 import pytest
 
-from advisor.model.source_data import Series
-from advisor.sources.prometheus.query_result import (
+from advisor.model.inputs.source_data import Series
+from advisor.sources.prometheus.http.query_result import (
     Bucket,
     Histogram,
     HistogramSeries,

@@ -7,8 +7,8 @@ from array import array
 import msgspec
 import pytest
 
-from advisor.sources.prometheus.query_result import Bucket, Histogram, Result, join_results
-from advisor.sources.prometheus.response_envelope import decode_data, decode_envelope
+from advisor.sources.prometheus.http.query_result import Bucket, Histogram, Result, join_results
+from advisor.sources.prometheus.http.response_envelope import decode_data, decode_envelope
 
 RANGE, INSTANT = "/api/v1/query_range", "/api/v1/query"
 

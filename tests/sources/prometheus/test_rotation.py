@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import StoreAccessError
-from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.limits import Limits
-from advisor.sources.prometheus.secret import PASSWORD, TOKEN, CommandSource, FileSource, Secret, run_command
+from advisor.sources.prometheus.http.authentication import Access
+from advisor.sources.prometheus.http.limits import Limits
+from advisor.sources.prometheus.http.secret import PASSWORD, TOKEN, CommandSource, FileSource, Secret, run_command
 from tests.messages import Mentions
 from tests.sources.prometheus.stores import AT, OK, UP, Behaviour, Handler, message, reply, serving
 from tests.sources.servers import FastClock

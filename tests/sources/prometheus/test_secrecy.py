@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import AdvisorError
-from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.credentials import Credentials, SentHeaders
-from advisor.sources.prometheus.limits import Limits
-from advisor.sources.prometheus.secret import FixedSource, Secret
+from advisor.sources.prometheus.http.authentication import Access
+from advisor.sources.prometheus.http.credentials import Credentials, SentHeaders
+from advisor.sources.prometheus.http.limits import Limits
+from advisor.sources.prometheus.http.secret import FixedSource, Secret
 from tests.sources.prometheus.stores import (
     AT,
     HTML,

@@ -15,8 +15,8 @@ from urllib.parse import urlsplit
 import pytest
 
 from advisor.errors import SettingsError, StoreAccessError
-from advisor.sources.prometheus.authentication import Access
-from advisor.sources.prometheus.credentials import Signer
+from advisor.sources.prometheus.http.authentication import Access
+from advisor.sources.prometheus.http.credentials import Signer
 from tests.messages import Mentions
 from tests.sources.prometheus.stores import OK, ask, message, reply, serving
 

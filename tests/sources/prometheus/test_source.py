@@ -11,11 +11,11 @@ import pytest
 from advisor.analysis import Options, analyse, load_source, make_report, override
 from advisor.model.report import Report
 from advisor.model.signal import Window
-from advisor.signals.series_names import SELECTION
+from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
 from advisor.sources.prometheus.source import PrometheusSource
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.prometheusserver.server import create_tsdb, running, served
 from tests.prometheusserver.synthetic import Week

@@ -2,8 +2,8 @@
 
 from array import array
 
+from advisor.model.inputs.source_data import Series
 from advisor.model.signal import Window
-from advisor.model.source_data import Series
 from advisor.sources.prometheus.source import splice
 
 

@@ -14,10 +14,10 @@ import pytest
 from advisor.analysis import analyse
 from advisor.errors import NothingToAnalyseError, StoreAccessError
 from advisor.model.signal import Window
-from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
+from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.operators import OperatorFilter
-from advisor.sources.recording import RecordingSource
+from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.prometheusserver.remote_write import FLAGS, write
 from tests.prometheusserver.server import running, served

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import InputNotFoundError, StoreAccessError, StoreUnreachableError
-from advisor.sources.prometheus.authentication import Access
 from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.limits import Limits
-from advisor.sources.prometheus.tls import Trust, explain_tls_error
+from advisor.sources.prometheus.http.authentication import Access
+from advisor.sources.prometheus.http.limits import Limits
+from advisor.sources.prometheus.http.tls import Trust, explain_tls_error
 from tests.messages import Mentions
 from tests.sources.prometheus.certificates import Pair, server_context
 from tests.sources.prometheus.conftest import Certificates

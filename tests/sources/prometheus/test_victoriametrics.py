@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from advisor.sources.prometheus.client import PrometheusClient
-from advisor.sources.prometheus.limits import Limits
+from advisor.sources.prometheus.http.limits import Limits
 from scripts.rules.__main__ import main as write_rules
 from tests.prometheusserver.server import served, victoria_metrics
 from tests.prometheusserver.tools import find_or_leave_out

@@ -1,0 +1,1 @@
+"""Compares reports with each other, with predictions and with allowed ranges."""

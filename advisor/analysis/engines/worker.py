@@ -1,0 +1,111 @@
+"""Worker processes: how they start and end, and the program that runs an engine's tasks."""
+
+import gc
+import json
+import os
+import pickle
+import select
+import subprocess
+import sys
+import threading
+import time
+from contextlib import suppress
+from typing import IO, Final, cast
+
+from advisor.analysis.engines.base import pack_outcome, run_task
+
+READY = b"\n"
+"""Written when the worker has read and imported everything."""
+_LOOK_SECONDS = 0.5
+
+
+def main() -> None:
+    """Serve standard input and output until the input ends."""
+    serve(*connect_to_parent())
+
+
+def connect_to_parent() -> tuple[IO[bytes], IO[bytes]]:
+    """Return the pipes from and to the parent, and exit when it does; the first call in every worker."""
+    threading.Thread(target=exit_with_parent, args=(os.getppid(),), daemon=True).start()
+    answers = sys.stdout.buffer
+    # Printed text must not mix with the answers.
+    sys.stdout = sys.stderr
+    return sys.stdin.buffer, answers
+
+
+def exit_with_parent(parent: int) -> None:
+    """Exit when the parent process is gone, even in the middle of a task."""
+    while os.getppid() == parent:
+        time.sleep(_LOOK_SECONDS)
+    os._exit(1)
+
+
+def serve(requests: IO[bytes], results: IO[bytes]) -> None:
+    """Run requested tasks until the input ends."""
+    try:
+        # Unpickling imports the modules that function and tasks need.
+        function, tasks = pickle.load(requests)  # noqa: S301 - written by our own parent
+        # Imported modules stay, so the garbage collector can skip them.
+        gc.freeze()
+        results.write(READY)
+        results.flush()
+        while True:
+            place: int = pickle.load(requests)  # noqa: S301 - as above
+            results.write(pack_outcome(run_task(function, tasks[place])))
+            results.flush()
+    except (EOFError, BrokenPipeError):
+        return
+
+
+_PROGRAM: Final = (
+    "import json, sys; from importlib import import_module; "
+    "sys.path[:] = json.loads(sys.argv[1]); import_module(sys.argv[2]).main()"
+)
+
+
+def start_process(module: str) -> "subprocess.Popen[bytes]":
+    """Start an interpreter that runs the ``main`` of a module."""
+    return subprocess.Popen(
+        [sys.executable, "-c", _PROGRAM, json.dumps(sys.path), module],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        # A Ctrl-C reaches the foreground's group only: this process gets it and ends the other.
+        process_group=0,
+    )
+
+
+class ChildProcess:
+    """The parent's side of a worker process; an OSError if it cannot be started."""
+
+    def __init__(self, module: str) -> None:
+        self._process = start_process(module)
+        self._requests = cast("IO[bytes]", self._process.stdin)
+        self.answers = cast("IO[bytes]", self._process.stdout)
+
+    def send(self, data: bytes) -> None:
+        """Write to the process's standard input."""
+        self._requests.write(data)
+        self._requests.flush()
+
+    def has_answer_within(self, seconds: float) -> bool:
+        """Return whether the process answers or ends in time."""
+        pipe = select.poll()
+        pipe.register(self.answers, select.POLLIN | select.POLLHUP)
+        return bool(pipe.poll(seconds * 1000.0))
+
+    def wait(self) -> int:
+        """Wait for the end of the process, and return its exit code."""
+        return self._process.wait()
+
+    def end(self) -> None:
+        """Kill the process; any thread may call it."""
+        self._process.kill()
+
+    def close(self) -> None:
+        """Kill the process, wait for its end and close its pipes."""
+        self.end()
+        self.wait()
+        self.answers.close()
+        # What the process has not read is lost.
+        with suppress(OSError):
+            self._requests.close()

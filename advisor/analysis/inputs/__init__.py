@@ -1,0 +1,1 @@
+"""Opens a source and loads it as an observation."""

@@ -1,0 +1,312 @@
+"""Facts from scrapes without times."""
+
+import math
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple, TypeVar
+
+import msgspec
+
+from advisor.analysis.inputs.loading import reject_other_program
+from advisor.knowledge.recognition import ProfileChoice
+from advisor.model.formatting import format_value
+from advisor.model.inputs.facts import ClientFacts, ControllerFacts, DemandFacts, Facts, OperatorFacts, ProcessFacts
+from advisor.model.inputs.source_data import ReadNote, Series, SeriesStore, Setup
+from advisor.model.signal import Signal, Window
+from advisor.model.signals import ClientSignals, ControllerSignals, ProcessSignals
+from advisor.signals.demand import TraceBuilder
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.signals.objects.object_timeline import ObjectTimeline
+from advisor.signals.observations import Observations
+from advisor.signals.operator_signals import OperatorSignals
+from advisor.sources.metrics.pasted_metrics import LAST_GC, PastedScrape, SavedScrapes
+
+_START: Final = "process_start_time_seconds"
+_WORK: Final = "controller_runtime_reconcile_total", "rest_client_requests_total", "workqueue_adds_total"
+"""Counters that show which of two scrapes of a process is the later one."""
+_GC_PAUSE_SECONDS: Final = 130.0
+"""Go collects garbage at least every two minutes; the rest is for the collection itself."""
+_TIMED: Final = 1.25
+"""Largest possible duration by the smallest, up to which it counts as known; rates are then right within an eighth."""
+_NOMINAL_SECONDS: Final = 3600.0
+"""Length of a window of unknown duration; no rates are computed in it."""
+
+
+class Span(msgspec.Struct, frozen=True, kw_only=True):
+    """Time range of the signals' totals."""
+
+    since_start: bool  # whether it begins with the process; else it is between two scrapes
+    is_timed: bool  # whether its length is known; without it no rate is known
+
+
+class ScrapeEvidence(NamedTuple):
+    """The facts of scrape files."""
+
+    source: str
+    exact: Facts  # settings, and changes between two scrapes
+    average: Facts  # averages since the process started; empty with two scrapes
+    choice: ProfileChoice
+    notes: tuple[ReadNote, ...]  # skipped lines, and the time that the figures are about
+
+
+class _Scrape(NamedTuple):
+    """A scrape, and the earliest and latest time at which it can have been made."""
+
+    samples: PastedScrape
+    earliest: float
+    latest: float
+
+    @property
+    def started(self) -> float | None:
+        """Unix time at which the process started."""
+        return self.samples.value(_START)
+
+    @property
+    def work(self) -> float:
+        """Work that the process has counted."""
+        return sum(one.value for one in self.samples.samples if one.name in _WORK)
+
+
+def derive_scrape_evidence(
+    files: Sequence[SavedScrapes], setup: Setup, chosen: ProfileChoice | None = None
+) -> ScrapeEvidence:
+    """Return the facts of scrapes in any order; without a chosen profile it is recognised.
+
+    Raises:
+        NothingToAnalyseError: they are of a program without controllers.
+    """
+    scrapes = [
+        _timed(scrape, file.written if scrape is file.scrapes[-1] else None)
+        for file in files
+        for scrape in file.scrapes
+    ]
+    notes = [note for file in files for note in file.notes]
+    where = ", ".join(file.name for file in files)
+    process = _one_process(scrapes)
+    if len(process) < len(scrapes):
+        notes.append(
+            ReadNote(where=where, message=f"scrapes left out of another process: {len(scrapes) - len(process)}")
+        )
+    first, last = process[0], process[-1]
+    since_start = first.work == last.work
+    shortest, longest = _length(None if since_start else first, last)
+    is_timed = 0.0 < longest <= _TIMED * shortest
+    seconds = (shortest + longest) / 2.0 if is_timed else _NOMINAL_SECONDS
+    store = _store([last] if since_start else process, seconds, where)
+    observed = Observations(store, LogDigest(), ObjectTimeline(), setup, TraceBuilder(), chosen=chosen)
+    reject_other_program(observed.seen, where)
+    span = Span(since_start=since_start, is_timed=is_timed)
+    facts = facts_of_signals(observed.signals(Window(0.0, seconds)), span)
+    notes.append(ReadNote(where=where, message=_about(span, seconds)))
+    exact, average = (_settings(facts), facts) if since_start else (facts, Facts())
+    return ScrapeEvidence(where, exact, average, observed.choice, tuple(notes))
+
+
+def _timed(scrape: PastedScrape, written: float | None) -> _Scrape:
+    """Find the time of a scrape: by its HTTP header, or by the process's clock and the file's time."""
+    if scrape.answered is not None:
+        return _Scrape(scrape, scrape.answered, scrape.answered)
+    collected, started = scrape.value(LAST_GC) or 0.0, scrape.value(_START)
+    earliest, latest = float("-inf"), float("inf")
+    if started is not None and collected > started:
+        earliest, latest = collected, collected + _GC_PAUSE_SECONDS
+    elif started is not None:
+        earliest = started
+    if written is not None and earliest <= written <= latest:
+        # A copied file may have a much later time; the process's clock shows that.
+        return _Scrape(scrape, written, written)
+    return _Scrape(scrape, earliest, latest)
+
+
+def _one_process(scrapes: list[_Scrape]) -> list[_Scrape]:
+    """Return the scrapes of the process with the most work, in order: its counters only grow."""
+    by_start: dict[float | None, list[_Scrape]] = {}
+    for one in scrapes:
+        by_start.setdefault(one.started, []).append(one)
+    return sorted(max(by_start.values(), key=lambda group: max(one.work for one in group)), key=lambda one: one.work)
+
+
+def _length(first: _Scrape | None, last: _Scrape) -> tuple[float, float]:
+    """Return the least and the largest possible duration up to the last scrape, in seconds."""
+    if first is None:
+        begin = last.started
+        return (0.0, float("inf")) if begin is None else (max(0.0, last.earliest - begin), last.latest - begin)
+    return max(0.0, last.earliest - first.latest), last.latest - first.earliest
+
+
+def _store(scrapes: Sequence[_Scrape], seconds: float, origin: str) -> SeriesStore:
+    """Make series over one window; with a single scrape all counters begin at zero."""
+    single = len(scrapes) == 1
+    times = [seconds] if single else [seconds * at / (len(scrapes) - 1) for at in range(len(scrapes))]
+    found: dict[tuple[str, tuple[tuple[str, str], ...]], Series] = {}
+    if single:
+        # An artificial scrape at the start of the process.
+        begin = found[_START, (("instance", ""),)] = Series(_START, {"instance": ""})
+        begin.times.append(0.0)
+        begin.values.append(0.0)
+    for time, scrape in zip(times, scrapes, strict=True):
+        for name, labels, value in scrape.samples.samples:
+            series = found.setdefault((name, labels), Series(name, dict(labels)))
+            series.times.append(time)
+            series.values.append(0.0 if name == _START else value)
+    return SeriesStore(found.values(), origin=origin)
+
+
+def _settings(facts: Facts) -> Facts:
+    """Return what a single scrape shows exactly: settings and current values."""
+    keep = msgspec.structs.replace
+    process = facts.process
+    return Facts(
+        operator=facts.operator,
+        controllers={
+            name: ControllerFacts(max_concurrent_reconciles=one.max_concurrent_reconciles)
+            for name, one in facts.controllers.items()
+        },
+        client=ClientFacts(qps=facts.client.qps, burst=facts.client.burst),
+        process=keep(process, cpu_cores=None, cpu_throttled_ratio=None),
+        demand=facts.demand,
+    )
+
+
+def _about(span: Span, seconds: float) -> str:
+    """Say which time the figures are about, and how to get better ones."""
+    if not span.since_start:
+        return (
+            f"figures are of the {format_value(seconds, 'seconds')} between the first scrape and the last"
+            if span.is_timed
+            else "how long it was from the first scrape to the last is not known, so no rate is: "
+            "scrape with `curl --include`, which prints the time"
+        )
+    length = "its whole life, of unknown length (`curl --include` prints the time)"
+    if span.is_timed:
+        length = f"the {format_value(seconds, 'seconds')} since the process started"
+    return (
+        f"one scrape: totals are averages over {length}, gauges are of now; "
+        "a second scrape a minute later says what is going on now: give both files"
+    )
+
+
+_Part = TypeVar("_Part", bound=msgspec.Struct)
+
+_BUSIER: Final = 2.0
+"""Ratio of present to average busy workers from which the average does not describe the present."""
+_MOST_BUSIER: Final = 10.0
+_RATES: Final = ("per_second", "cpu_cores", "in_flight")
+
+
+def facts_of_signals(signals: OperatorSignals, span: Span) -> Facts:
+    """Return the facts of one window, without unknown figures.
+
+    Gauges of a single scrape describe the present, totals since the start an average. If workers are much busier now
+    than on average, average waits are omitted and rates are scaled to the present number of busy workers. Rates are
+    omitted too if workers were hardly ever busy, since most of the totals is then not their work.
+    """
+    is_busier = span.since_start and any(map(_is_busier_now, signals.controllers))
+    factor = _busier(signals) if is_busier else 1.0
+    rates = factor if span.is_timed and factor <= _MOST_BUSIER else None
+    qps, burst = signals.settings.qps.value, signals.settings.burst.value
+    return Facts(
+        operator=OperatorFacts(
+            version=signals.settings.version,
+            queue=signals.queue,  # type: ignore[arg-type]
+        ),
+        controllers={one.controller: _controller(one, span, rates, is_busier=is_busier) for one in signals.controllers},
+        client=_kept(ClientFacts, {**_client(signals.client), "qps": qps, "burst": burst}, rates),
+        process=_kept(ProcessFacts, _process(signals.process, span), rates),
+        demand=DemandFacts(
+            objects={kind: round(one.value) for kind, one in signals.demand.objects.items() if one.value is not None}
+        ),
+    )
+
+
+def _is_busier_now(one: ControllerSignals) -> bool:
+    """Whether keys wait and many more workers are busy now than on average."""
+    busy, now = one.busy_workers_mean.or_else(0.0), one.active_workers_peak.or_else(0.0)
+    return one.backlog_mean.at_least(1.0) and one.busy_workers_mean.known and now > _BUSIER * busy
+
+
+def _busier(signals: OperatorSignals) -> float:
+    """Return the ratio of present to average busy workers."""
+    before = sum(one.busy_workers_mean.or_else(0.0) for one in signals.controllers)
+    return sum(one.active_workers_peak.or_else(0.0) for one in signals.controllers) / before if before else math.inf
+
+
+def _controller(one: ControllerSignals, span: Span, rates: float | None, *, is_busier: bool) -> ControllerFacts:
+    count = one.reconciles.value
+    active: Signal | None = one.busy_workers_mean
+    if is_busier or rates is None or not one.busy_workers_mean.known:
+        # One sample of the gauge stands for the mean only while keys wait, or if no key was ever taken.
+        active = one.active_workers_peak if is_busier or one.depth_mean.at_least(1.0) or count == 0.0 else None
+        if active is not None and not is_busier:
+            rates = None  # with workers of one moment, a mean rate would give a wrong time of a reconcile
+    wait = None if is_busier else one.queue_wait_seconds_mean
+    errors = one.error_ratio_net if one.error_ratio_net.known else one.error_ratio
+    work = one.work_seconds_mean if one.work_seconds_mean.known else one.reconcile_seconds_mean
+    facts = _kept(
+        ControllerFacts,
+        {
+            "counted_reconciles": None if count is None else round(count),
+            "max_concurrent_reconciles": one.max_concurrent_reconciles,
+            "active_workers_mean": active,
+            "depth_mean": one.depth_mean,
+            "depth_max": None if span.since_start else one.depth_peak,
+            "depth_by_priority": {
+                priority.priority: priority.mean.value
+                for priority in one.depth_by_priority
+                if priority.mean.value is not None
+            },
+            "depth_trend_per_second": None if span.since_start else one.depth_trend_per_second,
+            "adds_per_second": None if is_busier else one.adds_per_second,
+            "reconciles_per_second": one.reconciles_per_second,
+            "queue_wait_seconds_mean": wait,
+            "reconcile_seconds_mean": work,
+            "reconcile_seconds_p99": one.reconcile_seconds_p99,
+            "longest_running_seconds": one.longest_running_seconds,
+            "error_ratio": errors,
+            "terminal_error_ratio": one.terminal_error_ratio,
+            "requeue_after_ratio": one.requeue_after_ratio,
+            "retries_per_second": one.delayed_adds_per_second,
+        },
+        rates,
+    )
+    return msgspec.structs.replace(facts, reconciles_per_second=0.0) if count == 0.0 else facts
+
+
+def _client(client: ClientSignals) -> dict[str, Any]:
+    codes = client.requests_per_second_by_code.items()
+    return {
+        "requests_per_second": client.requests_per_second,
+        "requests_per_second_by_code": {code: one.value for code, one in codes if one.value is not None},
+        "write_requests_per_second": client.write_requests_per_second,
+        "limiter_wait_seconds_mean": client.limiter_wait_seconds_mean,
+        "limited_share": client.limited_share,
+        "request_seconds_mean": client.request_seconds_mean,
+        "conflict_ratio": client.conflict_ratio,
+        "in_flight": client.in_flight,
+    }
+
+
+def _process(process: ProcessSignals, span: Span) -> dict[str, Any]:
+    return {
+        "cpu_cores": process.cpu_cores,
+        "cpu_limit_cores": process.cpu_limit_cores,
+        "cpu_throttled_ratio": process.cpu_throttled_ratio,
+        "memory_bytes": process.memory_bytes,
+        "memory_limit_bytes": process.memory_limit_bytes,
+        "restarts": None if span.since_start or process.restarts.value is None else round(process.restarts.value),
+        "leader": None if process.leader.value is None else process.leader.value > 0.5,
+    }
+
+
+def _kept(kind: type[_Part], values: dict[str, Any], rates: float | None) -> _Part:
+    """Return a part of the facts from known values; rates are scaled by ``rates``, or omitted for None."""
+    known: dict[str, Any] = {
+        name: value.value if isinstance(value, Signal) else value for name, value in values.items()
+    }
+    for name in [name for name in known if any(part in name for part in _RATES)]:
+        value = known.pop(name)
+        if rates is None or value is None:
+            continue
+        known[name] = (
+            {code: rates * one for code, one in value.items()} if isinstance(value, dict) else rates * float(value)
+        )
+    return msgspec.convert({name: value for name, value in known.items() if value is not None}, kind)

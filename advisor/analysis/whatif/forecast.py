@@ -1,0 +1,255 @@
+"""Forecasts of many settings on one load."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from operator import gt
+from random import Random
+from typing import Any
+
+from advisor.analysis.engines.base import Engine
+from advisor.analysis.inputs.loading import Progress, ignore_progress
+from advisor.analysis.whatif.scenario import Scenario
+from advisor.model.formatting import format_value
+from advisor.model.results.whatif import (
+    BestSettings,
+    CalibratedParameter,
+    Interval,
+    LoadSummary,
+    PointSummary,
+    SettingsCell,
+    WhatIf,
+)
+from advisor.model.signal import Unit
+from advisor.simulator.forecast import (
+    AXES,
+    Cell,
+    Forecast,
+    ForecastTask,
+    Grid,
+    GridAxes,
+    RunCache,
+    forecast,
+    get_size,
+    grid_tasks,
+)
+from advisor.simulator.parameters import OperatorSettings
+from advisor.simulator.run_result import RunResult
+from advisor.simulator.workload import Workload
+
+
+class GridForecaster:
+    """Forecasts the tasks of one grid, with the results of single forecasts in fewer runs."""
+
+    def __init__(self) -> None:
+        self._cache = RunCache()
+
+    def __call__(self, task: ForecastTask) -> Forecast:
+        """Run one forecast."""
+        return forecast(task, Random, self._cache)
+
+
+def forecast_weight(task: ForecastTask) -> float:
+    """Return the number of simulations that a forecast takes."""
+    return 1.0 + task.draws
+
+
+_MAIN = "raycluster"
+_TO_BE_SHORT = ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean")
+"""Times to minimise; a short limiter wait alone may only mean another bottleneck."""
+_EXPLAINED = 0.7
+"""Minimum share of measured CPU time that the model must explain without a warning."""
+
+_NEAR = 1.25
+"""Margin around an interval for the noise of equal runs (docs/validation/fidelity.md#noise-of-equal-runs)."""
+_NO_TIME_SECONDS = 0.2
+"""Differences between shorter times are noise."""
+
+
+@dataclass(frozen=True, slots=True)
+class ForecastRequest:
+    """Settings to forecast, and how."""
+
+    axes: GridAxes
+    draws: int  # simulations for each interval; 0 for no intervals
+    seed: int
+    wait_target_seconds: float
+
+
+class WhatIfInterruptedError(KeyboardInterrupt):
+    """Ctrl-C during the forecasts; `finished` has those made before."""
+
+    def __init__(self, finished: WhatIf) -> None:
+        super().__init__()
+        self.finished = finished
+
+
+def forecast_settings(
+    scenario: Scenario, request: ForecastRequest, engine: Engine, progress: Progress = ignore_progress
+) -> WhatIf:
+    """Forecast each combination of settings.
+
+    Raises:
+        ValueError: a setting is invalid, or there are too many combinations.
+        WhatIfInterruptedError: Ctrl-C, with the finished forecasts; KeyboardInterrupt if none has finished.
+        AdvisorError: the engine failed.
+    """
+    tasks = grid_tasks(
+        request.axes,
+        scenario.workload,
+        scenario.settings,
+        scenario.calibration,
+        draws=request.draws,
+        seed=request.seed,
+    )
+    finished: dict[int, Forecast] = {}
+    progress(f"forecast 1 of {len(tasks)}")
+    running = engine.run(
+        GridForecaster(),
+        tasks,
+        lambda done, of: progress(f"forecast {min(done + 1, of)} of {of}"),
+        weigh=forecast_weight,
+    )
+    try:
+        for place, found in running:
+            finished[place] = found  # what is finished stays when the next one is interrupted
+    except KeyboardInterrupt:
+        if not finished:
+            raise
+        raise WhatIfInterruptedError(_result(scenario, request, tasks, finished)) from None
+    return _result(scenario, request, tasks, finished)
+
+
+def _result(
+    scenario: Scenario, request: ForecastRequest, tasks: list[ForecastTask], finished: Mapping[int, Forecast]
+) -> WhatIf:
+    cpu_scale = _cpu_scale(scenario, finished.get(0))
+    grid = Grid.from_forecasts(tasks, {place: _list_doubts(one, cpu_scale) for place, one in finished.items()})
+    places = {id(cell): index for index, cell in enumerate(grid.cells)}
+    smallest = _find_smallest(scenario, grid, request.wait_target_seconds)
+    best = ((quantity, grid.best(quantity)) for quantity in _TO_BE_SHORT)
+    calibration = scenario.calibration
+    return WhatIf(
+        load=_load(scenario.name, scenario.workload),
+        points=tuple(PointSummary(name=one.name, **_get_axes(one.settings)) for one in scenario.points),
+        parameters=tuple(
+            CalibratedParameter(name=one.name, value=one.value, low=one.low, high=one.high, origin=one.origin)
+            for one in calibration.parameters
+        ),
+        measured=scenario.measured,
+        cells=tuple(_cell(one, cpu_scale, has_draws=request.draws > 0) for one in grid.cells),
+        wait_target_seconds=request.wait_target_seconds,
+        smallest=None if smallest is None else places[id(smallest)],
+        best=tuple(
+            BestSettings(quantity=quantity, cell=places[id(cell)]) for quantity, cell in best if cell is not None
+        ),
+        draws=request.draws,
+        seed=request.seed,
+        cells_wanted=grid.wanted,
+        notes=(*scenario.notes, *_notes(scenario, request, grid, cpu_scale)),
+    )
+
+
+def _find_smallest(scenario: Scenario, grid: Grid, target_seconds: float) -> Cell | None:
+    """Return the smallest settings that meet the target; none up to those that were measured to miss it."""
+    waits = (measured.value for measured in scenario.measured if measured.quantity == "queue_wait_seconds_mean")
+    if grid.now is not None and next(waits, 0.0) > target_seconds:
+        now = get_size(grid.now.settings)
+        larger = (cell for cell in grid.cells if any(map(gt, get_size(cell.settings), now)))
+        grid = replace(grid, cells=tuple(larger))
+    return grid.smallest(target_seconds)
+
+
+def _get_axes(settings: OperatorSettings) -> dict[str, Any]:
+    return {axis: getattr(settings, axis) for axis in AXES}
+
+
+def _load(name: str, workload: Workload) -> LoadSummary:
+    times = [one.at_seconds for one in workload.arrivals]
+    return LoadSummary(
+        name=name,
+        existing=len(workload.existing),
+        created=len(workload.arrivals),
+        pods=sum(1 + one.workers for one in workload.arrivals),
+        arrival_seconds=max(times) - min(times) if times else 0.0,
+        scalings=len(workload.scalings),
+        deletions=len(workload.deletions),
+        restarts=len(workload.restarts),
+        duration_seconds=workload.duration_seconds,
+    )
+
+
+def _cell(cell: Cell, cpu_scale: float, *, has_draws: bool) -> SettingsCell:
+    bounded = tuple(
+        Interval(
+            quantity=one.quantity,
+            unit=Unit.SECONDS,
+            value=one.value,
+            low=one.low if has_draws else None,
+            high=one.high if has_draws else None,
+        )
+        for one in cell.forecast.estimates
+    )
+    return SettingsCell(
+        **_get_axes(cell.settings),
+        is_now=cell.is_now,
+        is_beyond=cell.is_beyond,
+        is_complete=cell.is_complete,
+        assumes_capacity=cell.forecast.assumes_capacity,
+        no_gain=cell.no_gain,
+        estimates=() if cell.forecast.is_unknown else (*bounded, *_rates(cell.forecast.result, cpu_scale)),
+    )
+
+
+def _rates(result: RunResult, cpu_scale: float) -> Iterator[Interval]:
+    """Return the estimates that have no interval."""
+    main = result.controller(_MAIN)
+    if main is not None:
+        yield Interval(quantity="utilisation", unit=Unit.RATIO, value=main.utilisation)
+    if result.run_seconds > 0:
+        cores = result.cpu_seconds * cpu_scale / result.run_seconds
+        yield Interval(quantity="cpu_cores", unit=Unit.CORES, value=cores)
+        requests = sum(one.requests for one in result.requests)
+        yield Interval(quantity="requests_per_second", unit=Unit.PER_SECOND, value=requests / result.run_seconds)
+
+
+def _cpu_scale(scenario: Scenario, now: Forecast | None) -> float:
+    """Return the factor from modelled to measured CPU time under the current settings."""
+    measured = next((one.value for one in scenario.measured if one.quantity == "cpu_cores"), None)
+    if measured is None or now is None or not now.result.cpu_seconds:
+        return 1.0
+    return measured * now.result.run_seconds / now.result.cpu_seconds
+
+
+def _list_doubts(one: Forecast, cpu_scale: float) -> Forecast:
+    """Mark a forecast as extrapolated if it needs more CPU than its limit."""
+    limit, result = one.settings.cpu_limit_cores, one.result
+    if limit is None or result.cpu_seconds * cpu_scale <= limit * result.run_seconds:
+        return one
+    return replace(one, is_beyond=True)
+
+
+def _notes(scenario: Scenario, request: ForecastRequest, grid: Grid, cpu_scale: float) -> Iterator[str]:
+    if request.axes.cpu_limit_cores and cpu_scale * _EXPLAINED > 1.0:
+        yield (
+            f"the model explains {1.0 / cpu_scale:.0%} of the measured CPU time, so a CPU limit slows the operator "
+            "more than shown; a forecast that needs more CPU than its limit counts as a guess"
+        )
+    yield from _count_missing(scenario, grid)
+    undone = sum(not cell.is_complete for cell in grid.cells)
+    if undone:
+        yield (
+            f"in {undone} of {len(grid.cells)} combinations some clusters were not ready when the simulation ended: "
+            "their means leave out the slowest clusters"
+        )
+
+
+def _count_missing(scenario: Scenario, grid: Grid) -> Iterator[str]:
+    """Note each quantity whose modelled value differs from the measured one."""
+    for one in scenario.measured:
+        estimate = None if grid.now is None else grid.now.forecast.estimate(one.quantity)
+        if estimate is None or max(estimate.value, one.value) < _NO_TIME_SECONDS:
+            continue
+        if not estimate.low / _NEAR <= one.value <= estimate.high * _NEAR:
+            got, real = (format_value(value, one.unit) for value in (estimate.value, one.value))
+            name = one.quantity.removesuffix("_seconds_mean").removesuffix("_seconds").replace("_", " ")
+            yield f"for the settings in force the model's {name} is {got}, but {real} was measured: use it with care"

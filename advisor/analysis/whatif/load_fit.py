@@ -1,0 +1,445 @@
+"""Reconstruction of a load from rates and means, without records of single objects.
+
+A batch that the facts describe is taken as it is. Otherwise the load is clusters of one size, created at an even pace.
+Their number follows from the observed growth or, without it, from the number of reconciles; their size from the number
+of API requests; and the pace from the queue wait. Missing figures are never guessed: then there is no load.
+"""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from random import Random
+from typing import Final, NamedTuple
+
+import msgspec
+
+from advisor.analysis.inputs.loading import LoadedInput
+from advisor.analysis.operating_points import MeasuredPoint, require_kuberay
+from advisor.analysis.options import Options
+from advisor.diagnosis.case import Case
+from advisor.errors import NothingToAnalyseError
+from advisor.model.formatting import format_value
+from advisor.model.signal import Window
+from advisor.model.signals import ControllerSignals, Episode, EpisodeKind
+from advisor.signals.operator_signals import OperatorSignals
+from advisor.simulator.fitting.numerics import solve
+from advisor.simulator.fitting.operating_point import MeasuredFigures, OperatingPoint, get_settings
+from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.run_result import RunResult
+from advisor.simulator.simulation import simulate
+from advisor.simulator.workload import Arrival, Existing, Workload
+
+
+@dataclass(frozen=True, slots=True)
+class FigureLabels:
+    """Names of figures in the terms of one kind of source."""
+
+    subject: str  # start of the error message that lists missing figures
+    hint: str  # how to provide the missing figures
+    workers: str
+    qps: str
+    api_seconds: str
+    calls_of_item: str  # API requests for one object of a batch
+    reconciles: str
+    reconcile_seconds: str
+    calls: str
+    or_batch: str  # alternative to the previous three figures
+    has_episodes: bool  # whether the figures describe one load episode of several
+
+    def note(self, workload: Workload, start_seconds: float, seconds: float) -> str:
+        """Describe how the load was reconstructed, for the result's notes."""
+        if not self.has_episodes:
+            return f"load and times follow from the facts file's rates and means: {_describe_workload(workload)}"
+        start, length = format_value(start_seconds, "seconds"), format_value(seconds, "seconds")
+        return (
+            "no single object was seen, so the load is reconstructed from rates and means of the load episode that "
+            f"lost most time (from {start}, {length} long): {_describe_workload(workload)}"
+        )
+
+
+def _describe_workload(workload: Workload) -> str:
+    arrivals = workload.arrivals
+    if not arrivals:
+        return "nothing is created"
+    seconds = arrivals[-1].at_seconds
+    pace = f"at an even pace over {format_value(seconds, 'seconds')}" if seconds else "all at the same time"
+    clusters = "1 cluster" if len(arrivals) == 1 else f"{len(arrivals)} clusters"
+    size = arrivals[0].workers
+    return f"{clusters} with {size} worker{'' if size == 1 else 's'}{' each' if len(arrivals) > 1 else ''}, {pace}"
+
+
+FACTS_LABELS = FigureLabels(
+    subject="the facts carry",
+    hint="add these facts, describe the load with --workload, or record the operator",
+    workers="controllers.raycluster.max_concurrent_reconciles",
+    qps="client.qps or operator.version",
+    api_seconds="client.request_seconds_mean with client.limiter_wait_seconds_mean below it",
+    calls_of_item="demand.api_calls_per_item",
+    reconciles="controllers.raycluster.reconciles_per_second",
+    reconcile_seconds="controllers.raycluster.reconcile_seconds_mean",
+    calls="controllers.raycluster.api_calls_per_reconcile",
+    or_batch=" (or demand.items_in_burst with demand.api_calls_per_item)",
+    has_episodes=False,
+)
+
+SAMPLES_LABELS = FigureLabels(
+    subject="the samples carry",
+    hint="give settings that no metric shows with --version and --args; for the rest, scrape the operator "
+    "itself while clusters are created, record it with --objects, or describe the load with --workload",
+    workers="workers of raycluster (controller_runtime_max_concurrent_reconciles)",
+    qps="QPS (no metric shows it: give --version and --args)",
+    api_seconds="time of a request (rest_client_request_duration_seconds, or workqueue_work_duration_seconds and "
+    "rest_client_requests_total)",
+    calls_of_item="requests of an item",
+    reconciles="reconciles of raycluster (controller_runtime_reconcile_total)",
+    reconcile_seconds="time of a reconcile (controller_runtime_reconcile_time_seconds)",
+    calls="requests of a reconcile (rest_client_requests_total, or rest_client_request_duration_seconds)",
+    or_batch="",
+    has_episodes=True,
+)
+
+_MAIN: Final = "raycluster"
+
+
+class ObservedRates(msgspec.Struct, frozen=True, kw_only=True):
+    """Rates and means of one load episode."""
+
+    signals: OperatorSignals
+    window: Window
+    start_seconds: float  # start of the episode, from the start of the observation
+    grown: int  # increase in the number of RayClusters; 0 if unknown
+    # Whether the figures come from a facts file, which states no duration.
+    is_from_facts: bool = msgspec.field(name="is_told")
+
+    @property
+    def words(self) -> FigureLabels:
+        """Return the labels for the source of the figures."""
+        return FACTS_LABELS if self.is_from_facts else SAMPLES_LABELS
+
+
+def observe_rates(name: str, loaded: LoadedInput) -> ObservedRates:
+    """Collect the rates and means of the busiest load episode; runs no simulation.
+
+    Raises:
+        NothingToAnalyseError: the operator is not KubeRay, was idle, or required figures are missing.
+    """
+    require_kuberay(name, loaded)
+    episode = _busiest(loaded)
+    if episode is None:
+        raise NothingToAnalyseError(
+            "the operator was idle while it was observed, or busy for moments only, so there is no load to run",
+            where=name,
+            hint="observe it while clusters are created, and for longer, or describe the load with --workload",
+        )
+    signals, start, grown = loaded.observed.signals(episode.window), loaded.info.window.start, 0
+    if start < episode.window.start:
+        before = loaded.observed.signals(Window(start, episode.window.start))
+        grown = max(0, count_objects(signals) - count_objects(before))
+    seen = ObservedRates(
+        signals=signals,
+        window=episode.window,
+        start_seconds=episode.window.start - start,
+        grown=grown,
+        is_from_facts=loaded.observed.scrapes is None,
+    )
+    check_figures(name, signals, seen.words)
+    return seen
+
+
+def check_figures(name: str, signals: OperatorSignals, words: FigureLabels) -> tuple[ControllerSignals, float]:
+    """Return the RayCluster controller and request time if all required figures exist.
+
+    Raises:
+        NothingToAnalyseError: required figures are missing.
+    """
+    main, api_seconds = signals.controller(_MAIN), get_api_seconds(signals)
+    lacking = list(_find_missing(signals, main, api_seconds, words))
+    if lacking or api_seconds is None or main is None:
+        raise NothingToAnalyseError(
+            f"{words.subject} no load that could be run: missing {', '.join(lacking)}", where=name, hint=words.hint
+        )
+    return main, api_seconds
+
+
+def get_settings_in_force(signals: OperatorSignals) -> OperatorSettings:
+    """Return the operator's current settings, preferring the controller's reported concurrency."""
+    main = signals.controller(_MAIN)
+    workers = None if main is None else main.max_concurrent_reconciles.value or main.configured_concurrency.value
+    found = get_settings(signals)
+    return found if workers is None else replace(found, concurrency=int(workers))
+
+
+def get_api_seconds(signals: OperatorSignals) -> float | None:
+    """Return the mean API request time without the client's rate limiter."""
+    client = signals.client
+    known = (client.write_api_seconds_mean, client.api_seconds_mean, client.inferred_write_seconds_mean)
+    return next((one.value for one in known if one.known), None) or None
+
+
+def _is_limiter_hidden(signals: OperatorSignals) -> bool:
+    """Return whether a request's time follows from busy workers alone, and requests are fast enough to be limited.
+
+    Each kind has its own token bucket, so at less than QPS over all kinds none of them can run empty for long.
+    """
+    client, qps = signals.client, signals.settings.qps.value
+    is_inferred = not client.write_api_seconds_mean.known and not client.api_seconds_mean.known
+    return is_inferred and qps is not None and qps > 0.0 and client.requests_per_second.at_least(qps)
+
+
+def _find_missing(
+    signals: OperatorSignals, main: ControllerSignals | None, api_seconds: float | None, words: FigureLabels
+) -> Iterator[str]:
+    if main is None or not (main.max_concurrent_reconciles.known or main.configured_concurrency.known):
+        yield words.workers
+    if not signals.settings.qps.known:
+        yield words.qps
+    if api_seconds is None:
+        yield words.api_seconds
+    elif _is_limiter_hidden(signals):
+        yield "the client limiter's wait, which may be most of the time of a request (KubeRay shows it from 1.7 on)"
+    if signals.demand.items_in_burst.known:
+        if not signals.demand.api_calls_per_item.known:
+            yield words.calls_of_item
+        return
+    needed = {
+        words.reconciles: main is not None and main.reconciles_per_second.value,
+        words.reconcile_seconds: main is not None and main.reconcile_seconds_mean.value,
+        words.calls: main is not None and get_calls_per_reconcile(signals, main),
+    }
+    found = [name for name, value in needed.items() if not value]
+    if found:
+        yield from (*found[:-1], f"{found[-1]}{words.or_batch}")
+
+
+def get_calls_per_reconcile(signals: OperatorSignals, main: ControllerSignals) -> float | None:
+    """Return API requests per reconcile.
+
+    If no source states it, reconcile time divided by request time (with limiter wait) estimates it. The operator's
+    writes per reconcile are an upper bound, because they include events and lease renewals.
+    """
+    if main.api_calls_per_reconcile.known:
+        return main.api_calls_per_reconcile.value
+    client, rate = signals.client, main.reconciles_per_second.value
+    writes, request = client.write_requests_per_second.value, client.write_api_seconds_mean.value
+    found = []
+    if writes is not None and rate:
+        found.append(writes / rate)
+    if request and main.reconcile_seconds_mean.value is not None:
+        found.append(main.reconcile_seconds_mean.value / (request + client.limiter_wait_seconds_mean.or_else(0.0)))
+    return min(found, default=None)
+
+
+def _busiest(loaded: LoadedInput) -> Episode | None:
+    options, observed = Options(), loaded.observed
+    whole = observed.signals(loaded.info.window)
+
+    def lost_seconds(episode: Episode) -> float:
+        signals = observed.signals(episode.window)
+        case = Case(signals=signals, whole=whole, episode=episode, scrapes=None, thresholds=options.thresholds)
+        return case.lost_seconds
+
+    loads = [one for one in observed.episodes(options.cut_rules) if one.kind is EpisodeKind.LOAD]
+    return max(loads, key=lost_seconds, default=None)
+
+
+def count_objects(signals: OperatorSignals) -> int:
+    """Return the number of RayClusters."""
+    found = signals.demand.objects.get(_MAIN)
+    return 0 if found is None else int(found.or_else(0.0))
+
+
+_VERBS = ("POST", "PUT", "PATCH", "DELETE")
+_LONGEST_SECONDS = 3600.0
+_FACTS_RECONCILES = 600.0
+"""Reconciles to simulate for a facts file, which states no duration."""
+_MOST_RECONCILES = 3000.0
+_MOST_OBJECTS = 5000
+_MOST_WORKERS = 5000
+_FIXED_REQUESTS = 4.0
+"""API requests of a cluster without worker Pods: service, head Pod and two status updates."""
+_RESYNC_SECONDS = 300.0
+_LEAST_RECONCILE_SECONDS = 0.001
+_MOST_GROWN = 3.0
+"""With more clusters than this multiple of the growth, some were deleted meanwhile."""
+_ROUNDS = 2
+
+
+class FittedPoint(NamedTuple):
+    """An operating point, with a note on how it was reconstructed from rates; "" if it was measured."""
+
+    loaded: MeasuredPoint
+    note: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class _Rates:
+    """Figures of the RayCluster controller that determine the load."""
+
+    seconds: float
+    reconciles: float
+    requests: float
+    reconcile_seconds: float
+    api_seconds: float
+    wait_seconds: float | None
+    objects: int
+    objects_are_old: bool
+    grown: int
+    resync_seconds: float
+
+
+def fit_point_to_input(name: str, loaded: LoadedInput) -> FittedPoint:
+    """Reconstruct the operating point of the load episode that lost most time."""
+    return fit_point_to_rates(name, observe_rates(name, loaded))
+
+
+def fit_point_to_rates(name: str, seen: ObservedRates) -> FittedPoint:
+    """Find the operating point that reproduces observed rates, by simulation."""
+    words, seconds = seen.words, seen.window.seconds
+    point = fit_point(name, seen.signals, None if seen.is_from_facts else seconds, words, grown=seen.grown)
+    return FittedPoint(MeasuredPoint(point, seen.window), words.note(point.workload, seen.start_seconds, seconds))
+
+
+def fit_point(
+    name: str, signals: OperatorSignals, seconds: float | None, words: FigureLabels, *, grown: int = 0
+) -> OperatingPoint:
+    """Find an operating point that reproduces rates and means.
+
+    `seconds` is how long they were observed, None if unknown; `grown` the increase in the number of clusters, 0 if
+    unknown.
+    """
+    main, api_seconds = check_figures(name, signals, words)
+    settings = get_settings_in_force(signals)
+    if signals.demand.items_in_burst.known:
+        workload = _batch(signals)
+        measured = replace(_measure(signals, api_seconds), makespan_seconds=signals.demand.drain_seconds.value)
+        return OperatingPoint(name, settings, workload, measured, workload.tail_seconds)
+    rates = _rates(signals, main, seconds, api_seconds, grown)
+    workload = _Shape(rates, settings).workload()
+    busy = _times(main.busy_workers_mean.value, rates.seconds)
+    measured = replace(
+        _measure(signals, api_seconds),
+        busy_worker_seconds=rates.reconciles * rates.reconcile_seconds if busy is None else busy,
+        reconciles=rates.reconciles,
+        conflicts=_times(signals.client.conflicts_per_second.value, rates.seconds),
+        cpu_seconds=_times(signals.process.cpu_cores.value, rates.seconds),
+    )
+    return OperatingPoint(name, settings, workload, measured, workload.tail_seconds)
+
+
+def _rates(
+    signals: OperatorSignals, main: ControllerSignals, seconds: float | None, api_seconds: float, grown: int
+) -> _Rates:
+    rate = main.reconciles_per_second.or_else(1.0)
+    most = (_FACTS_RECONCILES if seconds is None else _MOST_RECONCILES) / rate
+    taken = min(_LONGEST_SECONDS, most, most if seconds is None else seconds)
+    return _Rates(
+        seconds=taken,
+        reconciles=rate * taken,
+        requests=rate * taken * (get_calls_per_reconcile(signals, main) or 0.0),
+        reconcile_seconds=main.reconcile_seconds_mean.or_else(0.0),
+        api_seconds=api_seconds,
+        wait_seconds=main.queue_wait_seconds_mean.value,
+        objects=min(_MOST_OBJECTS, count_objects(signals)),
+        objects_are_old=seconds is None,
+        grown=round(grown * taken / (seconds or taken)),
+        resync_seconds=signals.demand.resync_seconds.value or _RESYNC_SECONDS,
+    )
+
+
+def _measure(signals: OperatorSignals, api_seconds: float) -> MeasuredFigures:
+    client, main = signals.client, signals.controller(_MAIN)
+    by_verb = tuple((one.verb, one.api_seconds_mean.value) for one in client.verbs if one.api_seconds_mean.value)
+    if not by_verb and (client.write_api_seconds_mean.known or client.api_seconds_mean.known):
+        by_verb = (("POST", api_seconds),)
+    return MeasuredFigures(
+        queue_wait_seconds_mean=None if main is None else main.queue_wait_seconds_mean.value,
+        limiter_wait_seconds_mean=None if signals.settings.limiter_off else client.limiter_wait_seconds_mean.value,
+        api_seconds_by_verb=by_verb,
+        write_seconds=api_seconds,
+        conflict_ratio=client.conflict_ratio.value,
+        throttled_ratio=client.too_many_requests_ratio.value,
+    )
+
+
+def _times(per_second: float | None, seconds: float) -> float | None:
+    return None if per_second is None else per_second * seconds
+
+
+def _batch(signals: OperatorSignals) -> Workload:
+    """Build a batch of clusters, sized by their API requests."""
+    demand = signals.demand
+    count = min(_MOST_OBJECTS, max(1, round(demand.items_in_burst.or_else(0.0))))
+    workers = _workers(demand.api_calls_per_item.or_else(0.0) - _FIXED_REQUESTS)
+    return Workload(arrivals=tuple(Arrival(0.0, f"batch/cluster-{index}", workers) for index in range(count)))
+
+
+class _Shape:
+    """Fits number, size and pace of the clusters by simulation."""
+
+    def __init__(self, rates: _Rates, settings: OperatorSettings) -> None:
+        self._rates = rates
+        self._settings = settings
+        calls = rates.requests / rates.reconciles
+        rest = rates.reconcile_seconds - calls * rates.api_seconds
+        self._world = WorldParameters(
+            request_seconds=dict.fromkeys(_VERBS, rates.api_seconds),
+            reconcile_seconds=max(_LEAST_RECONCILE_SECONDS, rest),
+        )
+
+    def workload(self) -> Workload:
+        """Return the load that reproduces the figures."""
+        rates = self._rates
+        standing = rates.objects / rates.resync_seconds * rates.seconds if rates.objects_are_old else 0.0
+        if rates.reconciles <= standing:
+            return self._with(0, rates.seconds)
+        most = min(float(_MOST_OBJECTS), rates.requests / _FIXED_REQUESTS)
+        count, seconds = 1, rates.seconds
+        for _ in range(_ROUNDS):
+            count = self._count(seconds, most)
+            seconds = self._seconds(count)
+        return self._with(count, seconds)
+
+    def _count(self, seconds: float, most: float) -> int:
+        """Return the number of created clusters, from their growth where plausible."""
+        rates = self._rates
+        count = round(_solve(lambda some: self._reconciles(some, seconds), rates.reconciles, 1.0, most))
+        return rates.grown if 0 < count <= _MOST_GROWN * rates.grown else count
+
+    def _seconds(self, count: int) -> float:
+        """Return the creation time span that reproduces the measured queue wait."""
+        rates = self._rates
+        if rates.wait_seconds is None:
+            return rates.seconds
+        return rates.seconds - _solve(
+            lambda earlier: self._wait(count, rates.seconds - earlier), rates.wait_seconds, 0.0, rates.seconds
+        )
+
+    def _reconciles(self, count: float, seconds: float) -> float:
+        main = self._run(round(count), seconds).controller(_MAIN)
+        return 0.0 if main is None else float(sum(main.reconciles.values()))
+
+    def _wait(self, count: int, seconds: float) -> float:
+        main = self._run(count, seconds).controller(_MAIN)
+        return 0.0 if main is None else main.queue_wait_seconds_mean or 0.0
+
+    def _run(self, count: int, seconds: float) -> RunResult:
+        return simulate(self._with(count, seconds), self._settings, self._world, Random(1))
+
+    def _with(self, count: int, seconds: float) -> Workload:
+        rates = self._rates
+        size = _workers(rates.requests / count - _FIXED_REQUESTS) if count else 0
+        old = rates.objects if rates.objects_are_old else max(0, rates.objects - count)
+        return Workload(
+            existing=tuple(Existing(f"standing/cluster-{index}", size) for index in range(old)),
+            arrivals=tuple(Arrival(index * seconds / count, f"new/cluster-{index}", size) for index in range(count)),
+            duration_seconds=None if count else rates.seconds,
+            tail_seconds=0.0,
+        )
+
+
+def _solve(figure: Callable[[float], float], wanted: float, low: float, high: float) -> float:
+    """Find where an increasing function reaches a value, at least the lower bound."""
+    return low if figure(low) >= wanted else solve(figure, wanted, low, high)
+
+
+def _workers(requests: float) -> int:
+    return min(_MOST_WORKERS, max(0, round(requests)))

@@ -1,0 +1,194 @@
+"""Scenarios (load, settings, calibrated world), and snapshots to rebuild them from."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from random import Random
+from typing import Final
+
+import msgspec
+
+from advisor.analysis.inputs.loading import LoadedInput, Progress, ignore_progress
+from advisor.analysis.operating_points import (
+    get_operating_point,
+    list_further_measurements,
+    list_measured_values,
+)
+from advisor.analysis.whatif.load_fit import (
+    FittedPoint,
+    ObservedRates,
+    fit_point_to_input,
+    fit_point_to_rates,
+    get_settings_in_force,
+    observe_rates,
+)
+from advisor.errors import InputError
+from advisor.model.results.whatif import MeasuredValue
+from advisor.model.signal import Window
+from advisor.simulator.fitting.calibration import Calibration, Parameter, calibrate
+from advisor.simulator.fitting.operating_point import OperatingPoint
+from advisor.simulator.forecast import make_forecast_task
+from advisor.simulator.parameters import OperatorSettings, WorldParameters
+from advisor.simulator.workload import Workload
+from advisor.sources.files.workload_file import WorkloadFile
+
+_MAIN = "raycluster"
+_NOTHING_CALIBRATED = 10**9
+
+
+@dataclass(frozen=True, slots=True)
+class Scenario:
+    """A load with the current settings in a calibrated world."""
+
+    name: str
+    workload: Workload
+    settings: OperatorSettings
+    calibration: Calibration
+    points: tuple[OperatingPoint, ...] = ()
+    measured: tuple[MeasuredValue, ...] = ()  # values measured under the current settings
+    notes: tuple[str, ...] = ()  # limitations to show with the result
+
+
+def scenario_from_inputs(
+    inputs: Sequence[tuple[str, LoadedInput]], load: tuple[str, WorkloadFile] | None, progress: Progress
+) -> Scenario:
+    """Build a scenario from inputs, with the first one's load or another.
+
+    Without records of single objects the load is reconstructed from rates and means.
+
+    Raises:
+        NothingToAnalyseError: an input shows no load.
+    """
+    found = [
+        FittedPoint(get_operating_point(name, one)) if one.info.object_changes else fit_point_to_input(name, one)
+        for name, one in inputs
+    ]
+    points = tuple(one.point for one, _ in found)
+    noted = tuple(note if len(found) == 1 else f"{one.point.name}: {note}" for one, note in found if note)
+    if load is None:
+        source, window = inputs[0][1], found[0].loaded.window
+        further = () if source.info.kind == "facts" else list_further_measurements(source.observed.signals(window))
+        return scenario_from_points(points, (*list_measured_values(points[0]), *further), noted, progress)
+    calibration = _calibrate(points, progress)
+    first, notes = points[0], (*calibration.notes, *noted)
+    name, file = load
+    note = f"the load is that of {name}; settings, request and start-up times are those observed"
+    return Scenario(name, file.workload, first.settings, calibration, points, (), (*notes, note))
+
+
+def scenario_from_points(
+    points: Sequence[OperatingPoint], measured: tuple[MeasuredValue, ...], notes: tuple[str, ...], progress: Progress
+) -> Scenario:
+    """Build a scenario from operating points, with the load and the measured values of the first one."""
+    calibration = _calibrate(points, progress)
+    first = points[0]
+    workload = make_forecast_task(first, calibration, 0).workload
+    notes = (*calibration.notes, *notes)
+    return Scenario(first.name, workload, first.settings, calibration, tuple(points), measured, notes)
+
+
+def _calibrate(points: Sequence[OperatingPoint], progress: Progress) -> Calibration:
+    progress(f"calibrating on {', '.join(one.name for one in points)}")
+    return calibrate(points, Random)
+
+
+def scenario_from_workload(name: str, file: WorkloadFile) -> Scenario:
+    """Build a scenario from a workload file, with the times it states."""
+    note = "request and start-up times are those of the workload file, not measured"
+    return Scenario(name, file.workload, file.settings, _list_stated(name, file.world), notes=(note,))
+
+
+def _list_stated(name: str, world: WorldParameters) -> Calibration:
+    """Build a calibration from stated values, without bounds."""
+    values = {
+        "request_seconds": world.request_seconds["POST"],
+        "server_work_seconds": world.server_work_seconds,
+        "reconcile_seconds": world.reconcile_seconds,
+        "pod_starters": float(world.pod_starters),
+        "watch_share": world.watch_share,
+    }
+    return Calibration(
+        world=world,
+        parameters=tuple(Parameter(key, value, value, value, f"stated ({name})") for key, value in values.items()),
+        points=(),
+        fewest_workers=1,
+        most_workers=_NOTHING_CALIBRATED,
+        look_on_seconds=0.0,
+        notes=(),
+    )
+
+
+_FORM: Final = 1
+
+
+class WhatIfSnapshot(msgspec.Struct, frozen=True, kw_only=True):
+    """Load, settings and measured values of an operator; has `point` or `rates`."""
+
+    name: str
+    window: Window
+    point: OperatingPoint | None  # the operating point, if single objects were recorded
+    rates: ObservedRates | None  # rates and means, if no single objects were recorded
+    beside: tuple[MeasuredValue, ...]  # measured values that the operating point does not hold
+    form: int = _FORM  # version of this document format
+
+    @property
+    def settings(self) -> OperatorSettings:
+        """Return the settings that were in force."""
+        if self.point is not None:
+            return self.point.settings
+        assert self.rates is not None
+        return get_settings_in_force(self.rates.signals)
+
+
+_SNAPSHOT: Final = msgspec.json.Decoder(WhatIfSnapshot)
+
+
+def take_snapshot(name: str, loaded: LoadedInput) -> WhatIfSnapshot:
+    """Extract what a later what-if run needs from an analysed input.
+
+    Raises:
+        NothingToAnalyseError: the operator was idle, or required figures are missing.
+    """
+    if loaded.info.object_changes:
+        found = get_operating_point(name, loaded)
+        signals = loaded.observed.signals(found.window)
+        return WhatIfSnapshot(
+            name=name, window=found.window, point=found.point, rates=None, beside=list_further_measurements(signals)
+        )
+    seen = observe_rates(name, loaded)
+    beside = () if seen.is_from_facts else list_further_measurements(seen.signals)
+    return WhatIfSnapshot(name=name, window=seen.window, point=None, rates=seen, beside=beside)
+
+
+def scenario_from_snapshot(snapshot: WhatIfSnapshot, progress: Progress = ignore_progress) -> "Scenario":
+    """Build a scenario from a snapshot.
+
+    Raises:
+        NothingToAnalyseError: required figures are missing.
+    """
+    point, notes = snapshot.point, tuple[str, ...]()
+    if point is None:
+        assert snapshot.rates is not None
+        progress("reconstructing the load from rates and means")
+        fitted = fit_point_to_rates(snapshot.name, snapshot.rates)
+        point, notes = fitted.loaded.point, (fitted.note,)
+    return scenario_from_points((point,), (*list_measured_values(point), *snapshot.beside), notes, progress)
+
+
+def encode_snapshot(snapshot: WhatIfSnapshot) -> bytes:
+    """Encode a snapshot as JSON."""
+    return msgspec.json.encode(snapshot)
+
+
+def decode_snapshot(document: bytes) -> WhatIfSnapshot:
+    """Decode a snapshot.
+
+    Raises:
+        InputError: the document is damaged, or of another program version.
+    """
+    try:
+        found = _SNAPSHOT.decode(document)
+    except msgspec.MsgspecError as error:
+        raise InputError(f"the stored load cannot be read: {error}", where="history") from error
+    if found.form != _FORM:
+        raise InputError("the stored load is of another version; the next analysis replaces it", where="history")
+    return found

@@ -1,0 +1,53 @@
+"""A sizing as a document."""
+
+from advisor.analysis.whatif.sizing import Range, SizedSettings, Sizing
+from advisor.model.formatting import format_value
+from advisor.report.document_model import Bullets, Document, Headline, Section, Table
+
+
+def make_sizing_document(sizing: Sizing) -> Document:
+    """Build the settings for a planned load, and what the operator needs for it."""
+    blocks = [
+        Table("Settings", ("", "workers", "QPS", "burst", "all ready after", "API requests"), _rows(sizing)),
+        Table("Resources", ("the operator needs", "", "source"), _needs(sizing)),
+        Bullets(sizing.notes),
+    ]
+    return Document(Headline(_describe_load(sizing)), [Section("", [block]) for block in blocks])
+
+
+def format_makespan(settings: SizedSettings) -> str:
+    """Return the time until all clusters are ready."""
+    seconds = settings.makespan_seconds
+    return "more than a week" if seconds is None else format_value(seconds, "seconds")
+
+
+def format_range(needed: Range, unit: str) -> str:
+    """Return both bounds with their unit."""
+    return f"{format_value(needed.low, unit)} to {format_value(needed.high, unit)}"
+
+
+def _describe_load(sizing: Sizing) -> str:
+    clusters = f"{sizing.clusters:,} RayCluster{'' if sizing.clusters == 1 else 's'}"
+    workers = f"{sizing.workers} worker{'' if sizing.workers == 1 else 's'}"
+    return f"{clusters} with {workers} each, {sizing.per_second:g} created a second"
+
+
+def _rows(sizing: Sizing) -> list[tuple[str, ...]]:
+    return [
+        (
+            name,
+            str(settings.concurrency),
+            f"{settings.qps:g}",
+            str(settings.burst),
+            format_makespan(settings),
+            format_value(settings.requests_per_second, "per_second"),
+        )
+        for name, settings in (("KubeRay's defaults", sizing.defaults), ("advised", sizing.advised))
+    ]
+
+
+def _needs(sizing: Sizing) -> list[tuple[str, str, str]]:
+    return [
+        ("CPU", format_range(sizing.cpu_cores, "cores"), sizing.cpu_cores.origin),
+        ("memory", format_range(sizing.memory_bytes, "bytes"), sizing.memory_bytes.origin),
+    ]

@@ -1,0 +1,222 @@
+"""Wording that all forms of a what-if result share."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from advisor.model.formatting import describe_quantity, format_value
+from advisor.model.results.whatif import Interval, MeasuredValue, SettingsCell, WhatIf
+from advisor.model.signal import Unit
+
+INTERVAL_NOTE = "Values are means; parentheses hold the 80 % interval."
+MARKS = {
+    ">": "the settings in force, in the model",
+    "*": "the smallest settings that meet the wait target",
+    "=": "an increase that gains less than 5 %: the next smaller value does as well",
+    "!": "some clusters were not ready when the simulation ended: means leave out the slowest",
+    "?": "a guess: outside the calibrated range, or above the CPU limit",
+}
+"""Marks of table rows, with their meaning."""
+
+_COLUMNS = (
+    ("makespan_seconds", "makespan"),
+    ("ready_seconds_mean", "ready"),
+    ("queue_wait_seconds_mean", "queue wait"),
+    ("limiter_wait_seconds_mean", "limiter wait"),
+    ("utilisation", "busy"),
+    ("cpu_cores", "cores"),
+    ("requests_per_second", "API/s"),
+)
+_NOTHING = "-"
+_SIZES = ((120.0, 60.0), (1.0, 1.0), (1e-3, 1e-3))
+"""Smallest value in seconds for each unit, and the unit's length; microseconds below."""
+
+
+class Row(NamedTuple):
+    """One table row; `cell` is None for the measured values."""
+
+    cell: SettingsCell | None
+    mark: str
+    cells: tuple[str, ...]
+
+
+def summarise_result(result: WhatIf) -> str:
+    """Summarise in one sentence which settings to choose."""
+    target = format_value(result.wait_target_seconds, Unit.SECONDS)
+    now = describe_now(result, "queue_wait_seconds_mean")
+    today = f", now {now}" if now else ""
+    if result.smallest is None:
+        best = next((one.cell for one in result.best if one.quantity == "queue_wait_seconds_mean"), None)
+        least = (
+            ""
+            if best is None
+            else f"; the least is {_wait(result.cells[best])} with {describe_settings(result.cells[best])}"
+        )
+        # Settings meet the target only if the upper end of their interval does.
+        return f"None of the settings is sure to keep the mean queue wait within {target}{today}{least}."
+    cell = result.cells[result.smallest]
+    if cell.is_now:
+        return f"The settings in force keep the mean queue wait within {target}: {now}."
+    guess = ", as far as a guess beyond the calibrated range can tell" if cell.is_beyond else ""
+    return (
+        f"The smallest settings that keep the mean queue wait within {target} are {describe_settings(cell)}: "
+        f"{_wait(cell)}{today}{guess}."
+    )
+
+
+def describe_now(result: WhatIf, quantity: str) -> str:
+    """Describe a quantity with the settings in force: as measured, else as modelled; "" if it is neither."""
+    if (measured := result.get_measured(quantity)) is not None:
+        return format_value(measured.value, measured.unit)
+    estimate = None if result.now is None else result.now.estimate(quantity)
+    return "" if estimate is None else f"{format_interval(estimate)} in the model"
+
+
+def _wait(cell: SettingsCell | None) -> str:
+    wait = None if cell is None else cell.estimate("queue_wait_seconds_mean")
+    return "" if wait is None else format_interval(wait)
+
+
+def describe_settings(cell: SettingsCell) -> str:
+    """Describe settings in words."""
+    bucket = "no limiter" if cell.qps < 0 else f"QPS {cell.qps:g} with burst {cell.burst}"
+    limit = "" if cell.cpu_limit_cores is None else f" and {cell.cpu_limit_cores:g} cores"
+    return f"{format_workers(cell.concurrency)}, {bucket}{limit}"
+
+
+def format_workers(count: int) -> str:
+    """Format a number of workers."""
+    return f"{count} worker{'' if count == 1 else 's'}"
+
+
+def format_qps(qps: float) -> str:
+    """Format a QPS value."""
+    return "no limiter" if qps < 0 else f"QPS {qps:g}"
+
+
+def describe_load(result: WhatIf) -> str:
+    """Describe the load in one line."""
+    load = result.load
+    parts = []
+    if load.existing:
+        parts.append(f"{load.existing:,} existing")
+    if load.created:
+        over = (
+            f" over {format_value(load.arrival_seconds, Unit.SECONDS)}"
+            if load.arrival_seconds > 0
+            else " at the same time"
+        )
+        parts.append(f"{load.created:,} created{over} with {load.pods:,} Pods")
+    restarts = "restart" if load.restarts == 1 else "restarts"
+    for count, name in ((load.scalings, "scaled"), (load.deletions, "deleted"), (load.restarts, restarts)):
+        if count:
+            parts.append(f"{count:,} {name}")
+    if load.duration_seconds is not None:
+        parts.append(f"{format_value(load.duration_seconds, Unit.SECONDS)} long")
+    return f"load of {load.name}: {', '.join(parts) or 'nothing'}"
+
+
+def describe_calibration(result: WhatIf) -> str:
+    """Describe the calibration in one line."""
+    points = [f"{one.name} ({format_workers(one.concurrency)}, {format_qps(one.qps)})" for one in result.points]
+    return f"calibrated on {', '.join(points)}" if points else "not calibrated: times are those of the workload file"
+
+
+def describe_unfinished(result: WhatIf) -> str:
+    """Describe how far an interrupted run got; "" if complete."""
+    if result.is_complete:
+        return ""
+    return f"Interrupted: {len(result.cells)} of {result.cells_wanted} combinations are finished."
+
+
+def describe_best_settings(result: WhatIf) -> Iterator[str]:
+    """Describe the best settings for each quantity."""
+    for one in result.best:
+        cell = result.cells[one.cell]
+        estimate = cell.estimate(one.quantity)
+        if estimate is not None:
+            yield f"{describe_quantity(one.quantity)}: {format_interval(estimate)} with {describe_settings(cell)}"
+
+
+def _shows_limits(result: WhatIf) -> bool:
+    return any(one.cpu_limit_cores is not None for one in result.cells)
+
+
+def make_heads(result: WhatIf) -> tuple[str, ...]:
+    """Return the column headings, without that of the marks."""
+    limits = ("limit",) if _shows_limits(result) else ()
+    return ("workers", "QPS", "burst", *limits, *(title for _, title in _COLUMNS))
+
+
+def make_rows(result: WhatIf) -> Iterator[Row]:
+    """Yield a row for each cell, and one for the measured values."""
+    limits = _shows_limits(result)
+    for index, cell in enumerate(result.cells):
+        limit = _NOTHING if cell.cpu_limit_cores is None else f"{cell.cpu_limit_cores:g}"
+        settings = (
+            str(cell.concurrency),
+            _qps(cell.qps),
+            _NOTHING if cell.qps < 0 else str(cell.burst),
+            *((limit,) if limits else ()),
+        )
+        values = (cell.estimate(name) for name, _ in _COLUMNS)
+        cells = (*settings, *(_NOTHING if one is None else _cell_text(one) for one in values))
+        yield Row(cell, _mark(result, index), cells)
+        if cell.is_now and result.measured:
+            known = {one.quantity: _cell_text(one) for one in result.measured}
+            blank = ("",) * (len(settings) - 1)
+            yield Row(None, "", ("measured", *blank, *(known.get(name, _NOTHING) for name, _ in _COLUMNS)))
+
+
+def _cell_text(one: Interval | MeasuredValue) -> str:
+    """Format a value; column headings state the unit of cores and rates."""
+    if one.unit in (Unit.CORES, Unit.PER_SECOND):
+        return f"{one.value:.2g}" if one.value < 1.0 else format_value(one.value, Unit.COUNT)
+    return format_interval(one) if isinstance(one, Interval) else format_value(one.value, one.unit)
+
+
+def _mark(result: WhatIf, index: int) -> str:
+    cell = result.cells[index]
+    marks = (
+        (">", cell.is_now),
+        ("*", index == result.smallest),
+        ("=", bool(cell.no_gain)),
+        ("!", not cell.is_complete),
+        ("?", cell.is_beyond),
+    )
+    return "".join(mark for mark, holds in marks if holds)
+
+
+def make_legend(result: WhatIf) -> Iterator[tuple[str, str]]:
+    """Return the marks in use, with their meaning."""
+    used = "".join(_mark(result, index) for index in range(len(result.cells)))
+    return ((mark, text) for mark, text in MARKS.items() if mark in used)
+
+
+def make_parameter_rows(result: WhatIf) -> Iterator[tuple[str, str, str, str, str]]:
+    """Yield name, value, bounds and origin of each model parameter."""
+    for one in result.parameters:
+        unit = Unit.SECONDS if one.name.endswith("_seconds") else Unit.COUNT
+        value, low, high = (format_value(value, unit) for value in (one.value, one.low, one.high))
+        yield one.name.replace("_", " "), value, low, high, one.origin
+
+
+def format_interval(one: Interval) -> str:
+    """Format a value with its interval, such as ``9.9 s (8.1-11.8)``."""
+    text = format_value(one.value, one.unit)
+    if one.low is None or one.high is None or one.low == one.high:
+        return text
+    if one.value == 0.0:
+        return f"{text} (up to {format_value(one.high, one.unit)})"
+    if one.unit != Unit.SECONDS:
+        return f"{text} ({format_value(one.low, one.unit)}-{format_value(one.high, one.unit)})"
+    size = next((size for least, size in _SIZES if one.value >= least), 1e-6)
+    return f"{text} ({_short(one.low / size)}-{_short(one.high / size)})"
+
+
+def _short(value: float) -> str:
+    """Round to two digits."""
+    return f"{float(f'{value:.2g}'):g}"
+
+
+def _qps(value: float) -> str:
+    return "off" if value < 0 else f"{value:g}"

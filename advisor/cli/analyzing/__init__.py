@@ -1,0 +1,1 @@
+"""Commands that read an operator or its objects."""

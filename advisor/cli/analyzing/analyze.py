@@ -1,0 +1,156 @@
+"""The command ``analyze``: reads an input and prints a report."""
+
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import click
+
+from advisor.analysis import Options, make_report, override
+from advisor.analysis.inputs.source_opening import open_source
+from advisor.cli.analyzing.first_answer import FirstAnswerPrinter
+from advisor.cli.entry import FOUND
+from advisor.cli.options.fleet_options import FleetOptions, fleet_options
+from advisor.cli.options.input_options import StderrReporter, input_options, require_input
+from advisor.cli.options.option_types import option_group, output_option
+from advisor.cli.output import delayed_progress, show_document
+from advisor.model.finding import Severity
+from advisor.model.inputs.policy import Policy
+from advisor.model.report import Report
+from advisor.report.documents.report import make_report_document
+from advisor.report.renderers import FORMS, render
+from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
+
+
+@dataclass(frozen=True, slots=True)
+class ReportOutput:
+    """Form and file of a report; standard output if there is no file."""
+
+    form: str
+    file: Path | None
+    verbose: bool
+
+    def show(self, report: Report) -> None:
+        """Write or print the report: text is styled on a terminal, plain elsewhere."""
+        if self.file is not None and self.file.is_dir():
+            raise click.UsageError(f"--out: {self.file} is a folder; name a file in it.")
+        document, as_json = partial(make_report_document, report), partial(render, report, "json")
+        show_document(self.form, document, as_json, verbose=self.verbose, file=self.file)
+
+
+def _take_output(values: dict[str, Any]) -> ReportOutput:
+    """Build the output of a report."""
+    form, file, verbose = (values.pop(name) for name in ("form", "file", "verbose"))
+    if file is not None and not file.absolute().parent.is_dir():
+        raise click.UsageError(f"--out: there is no folder {file.absolute().parent}.")
+    # With many operators the folder gets a file for each.
+    if file is not None and file.is_dir() and values.get("fleet") is None:
+        raise click.UsageError(f"--out: {file} is a directory.")
+    return ReportOutput(form, file, verbose)
+
+
+output_options = option_group(
+    "output",
+    (
+        output_option("Format of the report.", "text", *FORMS, argument="form"),
+        click.option(
+            "--out",
+            "file",
+            type=click.Path(path_type=Path),
+            metavar="FILE",
+            help="Write the report to a file atomically, instead of standard output; a folder for many.",
+        ),
+        click.option("--verbose", "-v", is_flag=True, help="Show where each figure comes from, and what is not known."),
+    ),
+    _take_output,
+)
+"""Adds the argument ``output``; inside of ``fleet_options``."""
+
+
+@click.command()
+@input_options
+@fleet_options
+@output_options
+@click.option(
+    "--explain-queries", is_flag=True, help="Print the queries to --prometheus with their cost, and send none."
+)
+@click.option(
+    "--set",
+    "assignments",
+    multiple=True,
+    metavar="SECTION.NAME=VALUE",
+    help="Change a threshold, a bound of the advice or a cut rule, e.g. thresholds.wait_target_seconds=10.",
+)
+@click.option(
+    "--cautious", is_flag=True, help="Advise a small step for one bottleneck, instead of all settings together."
+)
+@click.option(
+    "--fail-on",
+    type=click.Choice([Severity.WARNING.value, Severity.CRITICAL.value]),
+    help="Exit with code 1 if the verdict has a finding of this severity or above.",
+)
+@click.option(
+    "--write-patch",
+    "patched",
+    type=click.Path(path_type=Path),
+    metavar="PATH",
+    help="Write the advised settings into this values file, chart, kustomization, manifest, helmfile or Terraform "
+    "file, and print a summary for the commit instead of the report; --out saves the report.",
+)
+def analyze(
+    *,
+    given: SourceSpec,
+    fleet: FleetOptions | None,
+    output: ReportOutput,
+    explain_queries: bool,
+    assignments: tuple[str, ...],
+    cautious: bool,
+    fail_on: str | None,
+    patched: Path | None,
+) -> int:
+    """Analyse one or many operators, and print findings and advice.
+
+    Each FILE is recognised by its content: a recording, a scrape, a log or facts. - is standard input.
+    """
+    if explain_queries:
+        if not isinstance(given.live, PrometheusSpec):
+            raise click.UsageError("--explain-queries belongs to --prometheus URL.")
+        from advisor.cli.options import prometheus_request
+
+        click.echo(prometheus_request.explain_queries(given.live), nl=False)
+        return 0
+    options = override(Options(policy=Policy(cautious=cautious)), assignments)
+    if patched is not None:
+        _check_patched(patched, output, is_fleet=fleet is not None)
+    if fleet is not None:
+        from advisor.cli.analyzing.fleet_command import FleetRequest, list_entries, run_fleet
+
+        return run_fleet(FleetRequest(list_entries(fleet, given), output.file, output.form, options, fleet, fail_on))
+    require_input(given)
+    answer = FirstAnswerPrinter(options, isinstance(given.live, KubernetesSpec) and given.live.seconds is None)
+    with delayed_progress("reading") as progress:
+        loaded = open_source(given, StderrReporter(progress), answer=answer)
+        report = make_report(loaded, options)
+    if patched is None or output.file is not None:
+        output.show(report)
+    if patched is not None:
+        from advisor.cli.analyzing.write_patch import write_patch
+
+        saved = output.file if output.form == "json" else None
+        click.echo(write_patch(patched, report, loaded.args, given, saved, loaded.placement), nl=False)
+    least = -1 if fail_on is None else Severity(fail_on).rank
+    return FOUND if any(finding.severity.rank <= least for finding in report.findings) else 0
+
+
+def _check_patched(path: Path, output: ReportOutput, *, is_fleet: bool) -> None:
+    """Reject a wrong use of --write-patch before minutes of observing."""
+    from advisor.cli.analyzing.write_patch import open_checkout
+
+    if is_fleet:
+        raise click.UsageError("--write-patch changes the files of one operator; select one.")
+    if output.file is None and output.form not in ("text", "markdown"):
+        raise click.UsageError(f"--write-patch prints a summary; give --out FILE for the report as {output.form}.")
+    if output.file is not None and output.file.resolve() == path.resolve():
+        raise click.UsageError(f"--out would overwrite {path}, the file of --write-patch.")
+    open_checkout(path)

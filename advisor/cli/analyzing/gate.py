@@ -1,0 +1,57 @@
+"""The command ``gate``: are an operator's figures within allowed ranges?"""
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import click
+
+from advisor.analysis import Options
+from advisor.analysis.inputs.loading import Progress
+from advisor.cli.analyzing.compare import WORSE, load_report
+from advisor.cli.options.option_types import output_option
+from advisor.cli.output import delayed_progress, show_document
+from advisor.model.inputs.source_data import Setup
+from advisor.model.report import Report
+
+_PATH = click.Path(path_type=Path)
+
+
+@click.command()
+@click.argument("allowed", type=_PATH)
+@click.argument("measured", type=_PATH, required=False)
+@click.option("--workload", type=_PATH, metavar="FILE", help="Run a workload file in the simulator instead.")
+@output_option("Format of the result.", "text", "json", "markdown")
+def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output: str) -> int:
+    """Check an operator's figures against allowed ranges, for a pipeline.
+
+    ALLOWED is a YAML file with a range for each figure. MEASURED is a recording's folder, an OpenMetrics file, a facts
+    file or a report as JSON. The exit code is 1 if a figure is outside its range or not known.
+    """
+    if (measured is None) == (workload is None):
+        raise click.UsageError("Give either MEASURED or --workload FILE.")
+    from advisor.analysis.comparing.gate import check_ranges
+    from advisor.report.documents.gate import make_gate_document
+    from advisor.report.rendering.json_report import format_json
+    from advisor.sources.files.allowed_ranges import read_allowed_ranges
+
+    ranges = read_allowed_ranges(allowed)
+    with delayed_progress("reading") as progress:
+        if workload is not None:
+            report = _simulate(workload, progress)
+        else:
+            assert measured is not None
+            report = load_report(measured, Options(), progress, Setup())
+    checked = check_ranges(report, ranges)
+    show_document(output, lambda: make_gate_document(checked), lambda: format_json(checked))
+    return 0 if all(one.is_allowed for one in checked) else WORSE
+
+
+def _simulate(path: Path, progress: Progress) -> Report:
+    """Run a workload file, and analyse its recording."""
+    from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
+    from advisor.sources.files.workload_file import read_workload
+
+    file = read_workload(path)
+    with TemporaryDirectory(prefix="kuberay-advisor-") as folder:
+        record_simulation(file, Path(folder), RecordingPlan(), progress)
+        return load_report(Path(folder), Options(), progress, Setup())

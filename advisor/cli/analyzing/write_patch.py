@@ -1,0 +1,85 @@
+"""``analyze --write-patch``: reads and writes the files of a checkout."""
+
+import os
+import shlex
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+
+import click
+
+from advisor.cli.inject import read_manifest
+from advisor.errors import SettingsError
+from advisor.manifests.settings.checkout import Checkout
+from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
+from advisor.model.report import Report
+from advisor.report.atomic_write import write_whole
+from advisor.report.documents.patch_summary import render_patch_summary
+from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
+
+
+def open_checkout(path: Path) -> Checkout:
+    """Read the file to change."""
+    return Checkout(path.as_posix(), _read_text, _list_folder)
+
+
+def _read_text(name: str) -> str | None:
+    return read_manifest(Path(name))[0] if os.path.isfile(name) else None
+
+
+def _list_folder(name: str) -> list[str]:
+    try:
+        return [entry.name for entry in Path(name).iterdir()]
+    except (OSError, ValueError):
+        return []
+
+
+def write_patch(
+    path: Path,
+    report: Report,
+    args: tuple[str, ...],
+    given: SourceSpec,
+    saved: Path | None,
+    placement: Placement = UNKNOWN_PLACEMENT,
+) -> str:
+    """Write the advice into the checkout and return the summary; ``saved`` is the report as JSON, if there is one."""
+    if not report.settings.is_kuberay:
+        raise SettingsError(
+            "only files of KubeRay can be changed, and the input is not recognised as KubeRay's",
+            where="--write-patch",
+            hint="apply the patches of the report by hand, or give --profile kuberay",
+        )
+    checkout = open_checkout(path)
+    edits = checkout.apply(report.advice, report.settings.version, args, placement)
+    for name, text in checkout.changed_texts.items():
+        write_whole(Path(name), text)
+    return render_patch_summary(report, edits, [f"kuberay-advisor {one}" for one in _list_checks(report, given, saved)])
+
+
+def _list_checks(report: Report, given: SourceSpec, saved: Path | None) -> Iterator[str]:
+    """Yield the commands that compare the operator before and after the change."""
+    files = [file.path for file in given.files if file.form != "log"]
+    before = saved or (files[0] if len(files) == 1 and given.live is None and files[0].exists() else None)
+    analyze = " ".join(("analyze", *_list_input_words(report, given), "--output json"))
+    if isinstance(given.live, PrometheusSpec):
+        # Prometheus still has the samples when a pipeline's files are gone.
+        before, until = None, datetime.fromtimestamp(report.source.window.end, UTC)
+        yield f"{analyze} --out before.json --until {until:%Y-%m-%dT%H:%M:%SZ}"
+    elif before is None:
+        yield f"{analyze} --out before.json  # before the rollout"
+    yield f"{analyze} --out after.json"
+    yield f"compare {shlex.quote(str(before or 'before.json'))} after.json --fail-on-worse"
+
+
+def _list_input_words(report: Report, given: SourceSpec) -> Iterator[str]:
+    """Yield the options that read the same operator again; in place of files, the cluster."""
+    live = given.live or KubernetesSpec()
+    if isinstance(live, PrometheusSpec):
+        yield f'--prometheus "$PROMETHEUS_URL" --last {report.source.window.seconds:.0f}s'
+    else:
+        yield "--kubernetes" if isinstance(live, KubernetesSpec) else f'--{live.kind} "$URL"'
+    # The summary is published, so it has no addresses and no credentials.
+    context = click.get_current_context()
+    for option in context.command.params:
+        if option.name in live.selectors and (value := context.params[option.name]):
+            yield from (f"{option.opts[0]} {shlex.quote(one)}" for one in (value if option.multiple else [value]))

@@ -1,0 +1,54 @@
+"""The command ``backtest``: compares predictions with recorded outcomes."""
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from advisor.analysis.inputs.loading import Progress
+from advisor.cli.options.option_types import output_option
+from advisor.cli.output import delayed_progress, show_document
+
+if TYPE_CHECKING:
+    from advisor.simulator.fitting.operating_point import OperatingPoint
+
+_PATH = click.Path(path_type=Path)
+
+
+@click.command()
+@click.argument("targets", nargs=-1, required=True, type=_PATH, metavar="DIR...")
+@click.option(
+    "--calibrate",
+    "calibration",
+    multiple=True,
+    required=True,
+    type=_PATH,
+    metavar="DIR",
+    help="A recording to calibrate on; one option for each.",
+)
+@click.option("--draws", type=click.IntRange(1, 1000), default=16, show_default=True, help="Runs for each interval.")
+@output_option("Format of the result.", "text", "json", "markdown")
+def backtest(targets: tuple[Path, ...], calibration: tuple[Path, ...], draws: int, output: str) -> None:
+    """Predict recordings whose outcome is known, and show how far the predictions are off.
+
+    The simulator is calibrated on the recordings after --calibrate. Of each DIR only the settings and the demand are
+    used: which clusters of which size were created when.
+    """
+    from advisor.analysis.operating_points import backtest as rows_of
+    from advisor.report.documents.backtest import make_backtest_document
+    from advisor.report.rendering.json_report import format_json
+
+    with delayed_progress("reading") as progress:
+        calibrated_on = [_point(path, progress) for path in calibration]
+        points = [_point(path, progress) for path in targets]
+        rows = list(rows_of(calibrated_on, points, draws=draws, progress=progress))
+    show_document(output, lambda: make_backtest_document(rows), lambda: format_json(rows))
+
+
+def _point(path: Path, progress: Progress) -> "OperatingPoint":
+    from advisor.analysis.inputs.loading import load_source
+    from advisor.analysis.operating_points import get_operating_point
+    from advisor.sources.recordings.recording import RecordingSource
+
+    progress(f"reading {path.name}")
+    return get_operating_point(path.resolve().name, load_source(RecordingSource(path))).point

@@ -1,0 +1,234 @@
+"""The command ``whatif``: predicts what other settings would do to a load."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, fields
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+import click
+
+from advisor.analysis.inputs.loading import Progress
+from advisor.analysis.inputs.source_opening import open_source
+from advisor.analysis.options import Options
+from advisor.cli.entry import INTERRUPTED
+from advisor.cli.options.input_options import StderrReporter, override_options, scrape_options
+from advisor.cli.options.option_types import NumberRange, option_group, output_option
+from advisor.cli.output import delayed_progress, show_document
+from advisor.model.inputs.source_data import Setup
+from advisor.sources.forms import FileSpec
+from advisor.sources.specs import ScrapeSpec, SourceSpec
+
+if TYPE_CHECKING:
+    from advisor.analysis.inputs.loading import LoadedInput
+    from advisor.analysis.whatif.scenario import Scenario
+
+_PATH = click.Path(path_type=Path)
+_FIRST_SEED = 1
+
+
+@dataclass(frozen=True, slots=True)
+class WhatIfInputs:
+    """Where load and request times come from."""
+
+    recordings: tuple[Path, ...]
+    scrape: ScrapeSpec | None
+    workload: Path | None
+    facts: Path | None
+    overrides: Setup
+
+    def __post_init__(self) -> None:
+        """Check that the inputs can be combined."""
+        ways_in = sum((bool(self.recordings), self.scrape is not None, self.facts is not None))
+        if ways_in > 1 or (self.facts is not None and self.workload is not None) or not (ways_in or self.workload):
+            raise click.UsageError(
+                "Give --recording PATH, --scrape URL or --facts FILE; or --workload FILE, alone or with one of the "
+                "first two."
+            )
+        if self.overrides.is_stated and len(self.recordings) + (self.scrape is not None) != 1:
+            raise click.UsageError("--version and --args belong to --scrape or to a single --recording.")
+
+    def load_scenario(self, progress: Progress) -> tuple["Scenario", int]:
+        """Return the scenario to forecast, and its seed."""
+        from advisor.analysis.whatif.scenario import scenario_from_inputs, scenario_from_workload
+
+        named = None
+        if self.workload is not None:
+            from advisor.sources.files.workload_file import read_workload
+
+            progress("reading the workload")
+            named = (self.workload.name, read_workload(self.workload))
+        seed = _FIRST_SEED if named is None else named[1].seed
+        loaded = self._load(progress)
+        if named is not None and not loaded:
+            return scenario_from_workload(*named), seed
+        return scenario_from_inputs(loaded, named, progress), seed
+
+    def _load(self, progress: Progress) -> list[tuple[str, "LoadedInput"]]:
+        """Read the observed or stated operators, each with a name."""
+        if self.facts is not None:
+            facts = SourceSpec(None, (FileSpec(self.facts, "facts"),), self.overrides)
+            return [(self.facts.name, open_source(facts, StderrReporter(progress)))]
+        if self.scrape is not None:
+            from advisor.sources.net.endpoint import Endpoint
+
+            loaded = open_source(SourceSpec(self.scrape, (), self.overrides), StderrReporter(progress))
+            return [(Endpoint.parse(self.scrape.urls[0]).url, loaded)]
+        from advisor.analysis.inputs.loading import load_source
+        from advisor.sources.recordings.recording import RecordingSource
+
+        recordings = []
+        for path in self.recordings:
+            progress(f"reading {path.name}")
+            recordings.append((path.resolve().name, load_source(RecordingSource(path), overrides=self.overrides)))
+        return recordings
+
+
+def _take_inputs(values: dict[str, Any]) -> WhatIfInputs:
+    return WhatIfInputs(**{field.name: values.pop(field.name) for field in fields(WhatIfInputs)})
+
+
+whatif_inputs = option_group(
+    "inputs",
+    (
+        click.option(
+            "--recording",
+            "recordings",
+            type=_PATH,
+            multiple=True,
+            metavar="PATH",
+            help="A recording to calibrate on; the load of the first one is tried. Two with different concurrency "
+            "are best.",
+        ),
+        scrape_options,
+        override_options,
+        click.option(
+            "--workload",
+            type=_PATH,
+            metavar="FILE",
+            help="A workload file: a load to try, and a world if nothing is observed.",
+        ),
+        click.option("--facts", type=_PATH, metavar="FILE", help="A facts file with a batch, or with rates and means."),
+    ),
+    _take_inputs,
+)
+"""Adds the argument ``inputs``."""
+
+_Value = TypeVar("_Value")
+_SHORTEST_TARGET = 0.001
+_ENGINES = ("local", "ray")
+"""As in advisor.analysis.engines.base, which is not imported to list the commands."""
+
+
+class _List(click.ParamType[tuple[_Value, ...]], Generic[_Value]):
+    """Comma-separated values."""
+
+    name = "list"
+
+    def __init__(self, one: Callable[[str], _Value], what: str) -> None:
+        self._one = one
+        self._what = what
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[_Value, ...]:
+        """Return the values in the given order."""
+        if isinstance(value, tuple):
+            return value
+        try:
+            return tuple(self._one(part.strip()) for part in str(value).split(","))
+        except (ValueError, OverflowError):
+            self.fail(f"{value!r} is no list of {self._what}", param, ctx)
+
+
+def _qps(text: str) -> float:
+    return -1.0 if text == "off" else _finite(text)
+
+
+def _limit(text: str) -> float | None:
+    return None if text == "off" else _finite(text)
+
+
+def _finite(text: str) -> float:
+    value = float(text)
+    if not 0.0 < value < 1e9:  # more than any client or machine has
+        raise ValueError(text)
+    return value
+
+
+@click.command()
+@whatif_inputs
+@click.option(
+    "--concurrency",
+    type=_List(int, "whole numbers such as 1,2,4"),
+    default="1,2,4,8,16",
+    show_default=True,
+    help="Workers to try.",
+)
+@click.option(
+    "--qps",
+    type=_List(_qps, "rates such as 20,100,off"),
+    default="20,50,100,200,off",
+    show_default=True,
+    help="QPS to try; off is no limiter.",
+)
+@click.option("--burst", type=_List(int, "whole numbers such as 50,200"), help="Bursts.  [default: twice the QPS]")
+@click.option("--cpu", type=_List(_limit, "cores such as 0.5,1,off"), help="CPU limits.  [default: the one set]")
+@click.option("--draws", type=click.IntRange(0, 1000), default=12, show_default=True, help="Runs for each interval.")
+@click.option("--seed", type=click.IntRange(0, 2**31), help="Random seed.  [default: the workload's, or 1]")
+@click.option(
+    "--wait-target",
+    type=NumberRange(_SHORTEST_TARGET, 1e6),
+    default=Options().thresholds.wait_target_seconds,
+    show_default=True,
+    metavar="SECONDS",
+    help="Mean queue wait that is good enough.",
+)
+@click.option("--engine", type=click.Choice(_ENGINES), default="local", show_default=True, help="Where forecasts run.")
+@click.option("--workers", type=click.IntRange(1, 1024), help="Forecasts at a time.  [default: as many as cores]")
+@output_option("Format of the result.", "text", "json", "markdown", "html", argument="form")
+@click.option(
+    "--out",
+    "file",
+    type=click.Path(dir_okay=False, path_type=Path),
+    metavar="FILE",
+    help="Write the result to a file atomically, instead of standard output.",
+)
+@click.option("--verbose", "-v", is_flag=True, help="Show the model's parameters.")
+def whatif(
+    *,
+    inputs: WhatIfInputs,
+    form: str,
+    file: Path | None,
+    verbose: bool,
+    **options: Any,
+) -> int:
+    """Predict what other settings would do to the same load, with a model of the operator.
+
+    The model is calibrated on recordings or on what a scrape shows, or takes load and times from a workload or facts
+    file; a recording with --objects is best. Every combination of the settings is tried, along with the current ones.
+    Ctrl-C shows what is finished.
+    """
+    if file is not None and not file.absolute().parent.is_dir():
+        raise click.UsageError(f"--out: there is no folder {file.absolute().parent}.")
+    from advisor.analysis.engines.base import get_engine
+    from advisor.analysis.whatif.forecast import ForecastRequest, WhatIfInterruptedError, forecast_settings
+    from advisor.simulator.forecast import GridAxes
+
+    runner = get_engine(options["engine"], workers=options["workers"])
+    axes = GridAxes(options["concurrency"], options["qps"], options["burst"] or (), options["cpu"] or ())
+    code = 0
+    with delayed_progress("reading") as progress:
+        scenario, own_seed = inputs.load_scenario(progress)
+        seed = own_seed if options["seed"] is None else options["seed"]
+        request = ForecastRequest(axes, options["draws"], seed, options["wait_target"])
+        try:
+            result = forecast_settings(scenario, request, runner, progress)
+        except ValueError as error:
+            raise click.UsageError(f"{error}.") from error
+        except WhatIfInterruptedError as error:
+            result, code = error.finished, INTERRUPTED
+    from advisor.analysis.whatif.rendering import make_whatif_document
+    from advisor.report.rendering.json_report import format_json
+
+    show_document(form, lambda: make_whatif_document(result), lambda: format_json(result), verbose=verbose, file=file)
+    if code == INTERRUPTED:
+        click.echo("interrupted", err=True)
+    return code

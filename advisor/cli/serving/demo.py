@@ -1,0 +1,152 @@
+"""The command ``demo``: runs the service with simulated operators that have faults."""
+
+import socket
+import threading
+import time
+from typing import TYPE_CHECKING
+
+import click
+
+from advisor.cli.options.option_types import Duration
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from advisor.cli.serving.live_demo import LiveDemo
+    from advisor.service.demo.story import Judgement, Story
+
+_HOST = "127.0.0.1"
+_PORT = 8095
+_TICK_SECONDS = 0.1
+_CHECK_START = 1_767_225_600.0
+"""2026-01-01 00:00 UTC; any time will do, since it is not shown."""
+_WRONG = 1
+
+
+@click.command()
+@click.option(
+    "--listen-port",
+    "port",
+    type=click.IntRange(0, 65535),
+    help=f"Port to serve at; {_PORT} by default, or a free one where that is taken.",
+)
+@click.option("--open", "opens", is_flag=True, help="Show it in a browser.")
+@click.option("--for", "seconds", type=Duration(), metavar="DURATION", help="How long to run; by default until Ctrl-C.")
+@click.option("--check", is_flag=True, help="Run all faults in virtual time, check the findings, and exit.")
+def demo(*, port: int | None, opens: bool, seconds: float | None, check: bool) -> int:
+    """Watch a simulated operator with a hundred RayClusters go through a series of faults in a browser.
+
+    Nothing else is needed, nothing leaves this machine, and nothing stays behind: the history is kept in memory. With
+    --check, exit code 1 says that a finding was not the expected one.
+    """
+    if check:
+        for option, is_given in (
+            ("--listen-port", port is not None),
+            ("--open", opens),
+            ("--for", seconds is not None),
+        ):
+            if is_given:
+                raise click.UsageError(f"{option} does not belong to --check.")
+        return _check()
+    return _run(port, opens=opens, seconds=seconds)
+
+
+def _check() -> int:
+    from advisor.cli.serving.live_demo import PastService, make_main_operator
+    from advisor.service.demo.demo_operator import WatchIntervals, replay_history
+    from advisor.service.demo.story import SeenFinding, Story, judge
+    from advisor.service.state.history import StoreSink
+    from advisor.service.state.notices import Notifier, NotifyRules
+    from advisor.service.store.store import Store
+
+    story, intervals, seen = Story(), WatchIntervals(), list[SeenFinding]()
+    end = _CHECK_START + story.seconds
+    with Store.open(None, now=_CHECK_START) as store:
+        service = PastService(
+            store,
+            StoreSink(store, Notifier(NotifyRules()), lambda _: None),
+            intervals,
+            lambda _, at, report: seen.append(SeenFinding.from_report(at - _CHECK_START, report)),
+        )
+        operator = make_main_operator(story, _CHECK_START, store, intervals)
+        operator.serve()
+        try:
+            replay_history(operator, service, intervals, _CHECK_START, lambda: end, threading.Event())
+        finally:
+            operator.end()
+    judged = judge(story, seen)
+    click.echo(_table(judged))
+    return 0 if all(one.is_right for one in judged) else _WRONG
+
+
+def _table(judged: "Sequence[Judgement]") -> str:
+    rows = [("chapter", "expected", "found", "after", "")]
+    for one in judged:
+        found = "no analysis" if one.found is None else one.found.value
+        after = "" if one.after_seconds is None else f"{one.after_seconds:.0f} s"
+        rows.append((one.chapter.name, one.chapter.expected.value, found, after, "right" if one.is_right else "WRONG"))
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    lines = ("  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)) for row in rows)
+    return "\n".join(line.rstrip() for line in lines)
+
+
+def _run(port: int | None, *, opens: bool, seconds: float | None) -> int:
+    from advisor.cli.entry import log_to_stderr
+    from advisor.cli.serving.live_demo import LiveDemo
+    from advisor.service.demo.demo_operator import WatchIntervals
+    from advisor.service.demo.story import Story
+    from advisor.sources.net.interruption import first_signal
+
+    log_to_stderr()
+    stop, story = threading.Event(), Story()
+    end = None if seconds is None else time.monotonic() + seconds
+    with first_signal(stop.set):
+        live = LiveDemo(_free_port() if port is None else port, story, WatchIntervals())
+        try:
+            click.echo(f"serving {live.address}; Ctrl-C ends it", err=True)
+            live.begin(stop)
+            if not stop.is_set():
+                _introduce(live, opens=opens)
+            _follow(live, story, stop, end)
+        finally:
+            live.end()
+    return 0
+
+
+def _free_port() -> int:
+    """Return the usual port, or 0 for any free one if it is taken."""
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            probe.bind((_HOST, _PORT))
+        except OSError:
+            return 0
+    return _PORT
+
+
+def _introduce(live: "LiveDemo", *, opens: bool) -> None:
+    from advisor.cli.serving.live_demo import MAIN
+
+    click.echo(
+        f"the last {live.seconds / 60:.0f} minutes are there; from now on two simulated operators are live\n"
+        f"  {live.address}  both of them, worst first\n"
+        f"  {live.address}operators/{MAIN}  what holds one of them back, what to set, and what became of it",
+        err=True,
+    )
+    if opens:
+        import webbrowser
+
+        if not webbrowser.open(live.address):
+            click.echo("no browser was found: open the address in one", err=True)
+
+
+def _follow(live: "LiveDemo", story: "Story", stop: threading.Event, end: float | None) -> None:
+    """Advance the demo with the clock and print each chapter, until stopped."""
+    shown = -1
+    while not stop.wait(_TICK_SECONDS) and (end is None or time.monotonic() < end):
+        live.tick()
+        number, chapter = story.at(live.seconds)
+        if number != shown:
+            shown = number
+            clock = time.strftime("%H:%M:%S")
+            click.echo(f"{clock} {chapter.name}: {chapter.title} Expect {chapter.expected.value}.", err=True)

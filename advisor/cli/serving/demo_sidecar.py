@@ -1,0 +1,148 @@
+"""A sidecar beside a simulated operator, which reads its log and objects on its time."""
+
+import threading
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from typing import Final
+
+import msgspec
+from prometheus_client.exposition import generate_latest
+
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, SeriesStore, Setup
+from advisor.model.signal import Window
+from advisor.model.start import PodStart
+from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
+from advisor.sidecar.embedded.replay_operator import ReplayOperator
+from advisor.sidecar.export.collected_data import CollectedData
+from advisor.sidecar.export.metrics_collector import SidecarCollector
+from advisor.sidecar.export.server import HeldData, ServedData, Server
+from advisor.sidecar.history_rings import condense_records
+from advisor.sidecar.log.log_reader import LogBatch
+from advisor.sidecar.shadow.observer import ObserverSettings
+from advisor.signals.samples.series_names import SIDECAR_SELECTION
+from advisor.simulator.queueing.informer import Change
+from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Writer
+from advisor.sources.kubernetes.objects.recorded_objects import RecordedObjects
+from advisor.sources.logs.operator_log import LogParser
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser
+
+_HOST: Final = "127.0.0.1"
+_OPERATOR: Final = "manager"
+"""Field manager of KubeRay's operator: the name of its program."""
+_OTHER_CLIENT: Final = "cost-exporter"
+_POD_STEPS: Final = {"scheduled": 0.1, "sandbox": 0.2, "started": 0.8, "ready": 1.0}
+"""Share of its start after which a simulated Pod has reached each step."""
+
+
+class DemoSidecar:
+    """A sidecar whose caller says when to read; it serves at a free port on loopback.
+
+    It holds as much of the past as a real one, and is the source of analyses before the operator is live.
+    """
+
+    def __init__(self, operator: DemoOperator, intervals: WatchIntervals) -> None:
+        self._operator = operator
+        self._data = CollectedData(ObserverSettings(), lambda: KINDS)
+        self._log, self._objects = LogParser(repeats=False), RecordedObjects(_make_ready)
+        self._lines = msgspec.json.Decoder(ObjectChange)
+        self._embedded = ReplayOperator(self._data.key_state)
+        self._writers = _Writers()
+        self._time = 0.0
+        self._stop = threading.Event()
+        self._held = self._data.held(lambda: intervals.scrape_seconds)
+        self._registry = SidecarCollector(lambda: self._data.view(self._time))
+        data = ServedData(registry=self._registry, held=self._held, is_alive=lambda: True, is_ready=lambda: True)
+        self._server = Server(_HOST, 0, data)
+        threading.Thread(target=self._server.run, args=(self._stop,), name="sidecar", daemon=True).start()
+
+    @property
+    def url(self) -> str:
+        """Its URL."""
+        return f"http://{_HOST}:{self._server.port}"
+
+    def read(self, time: float, exposition: Exposition | None = None) -> None:
+        """Read everything up to a Unix time, and a scrape if there is one."""
+        log, objects = self._operator.take_lines()
+        if log:
+            self._data.add_log_batch(LogBatch(condense_records(self._log.records(map(str.encode, log)))))
+        for line in map(self._lines.decode, objects):
+            change = self._objects.add(line)
+            if change is not None:
+                self._data.add_change(line.t, self._writers.add_writer(line.t, change))
+                self._embedded.add_change(line.t, change)
+        if exposition is not None:
+            self._data.add_scrape(time, exposition)
+        self._data.observer.advance(time)
+        self._embedded.advance(time)
+        self._time = time
+
+    def scrape(self) -> Exposition:
+        """Return what a service stores of a scrape of the sidecar."""
+        parser = ExpositionParser(SIDECAR_SELECTION, f"{_HOST}:{self._server.port}")
+        parser.feed(generate_latest(self._registry))
+        return parser.finish()
+
+    def source(self, _operator: str, _span: Window) -> "HeldSource":
+        """Return the last minutes as a source, without HTTP."""
+        return HeldSource(self._held)
+
+    def end(self) -> None:
+        """Stop serving."""
+        self._stop.set()
+
+
+def _make_ready(start: PodStart, time: float) -> PodStart:
+    """Play the kubelet, which the simulator lacks: divide the time until a Pod was ready."""
+    steps = {step: start.created + share * (time - start.created) for step, share in _POD_STEPS.items()}
+    return msgspec.structs.replace(PodStart(created=start.created, is_head=start.is_head, has_pull=True), **steps)
+
+
+class _Writers:
+    """Adds to updates of RayClusters who made them, which the lines of a recording do not have.
+
+    The operator writes the status. An update that leaves it as it was is an annotation of the other client.
+    """
+
+    def __init__(self) -> None:
+        self._annotations: dict[str, dict[str, str]] = {}
+
+    def add_writer(self, time: float, change: Change[ObservedObject]) -> Change[ObservedObject]:
+        """Return the change with the writer and its annotation."""
+        old, new = change.old, change.new
+        if old is None or new is None or new.kind != "RayCluster":
+            return change
+        before = after = self._annotations.get(new.key, {})
+        manager = _OPERATOR
+        if replace(old, resource_version=new.resource_version) == new:
+            manager = _OTHER_CLIENT
+            after = self._annotations[new.key] = {"cost": str(new.resource_version)}
+        writers = (Writer(manager, float(int(time))),)
+        return change._replace(
+            old=replace(old, annotations=before), new=replace(new, annotations=after, writers=writers)
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class HeldSource:
+    """What a sidecar holds, as a source."""
+
+    held: HeldData
+    kind: str = "sidecar"
+    notes: tuple[ReadNote, ...] = ()
+    log_lines: int = 0
+
+    def series(self, selection: Selection) -> SeriesStore:
+        """Return the samples of the operator, which the selection chose before."""
+        return SeriesStore(self.held.series(), origin="sidecar")
+
+    def log(self) -> Iterable[LogRecord]:
+        """Return the log records."""
+        return self.held.log()
+
+    def changes(self) -> Iterable[ObjectChange]:
+        """Return the object changes."""
+        return self.held.changes()
+
+    def setup(self) -> Setup:
+        """Return the time range."""
+        return self.held.setup()

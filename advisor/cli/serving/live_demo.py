@@ -1,0 +1,243 @@
+"""Runs simulated operators with the service, with a past in its history."""
+
+import gc
+import math
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+from advisor.analysis import Options
+from advisor.analysis.fleet import describe_failure
+from advisor.cli.serving.demo_sidecar import DemoSidecar
+from advisor.errors import AdvisorError
+from advisor.model.inputs.policy import Policy
+from advisor.model.report import Report
+from advisor.service.configuration.operators import OperatorSpec
+from advisor.service.configuration.settings import Config, load_config
+from advisor.service.demo.demo_operator import (
+    DemoOperator,
+    WatchIntervals,
+    make_quiet_operator,
+    make_story_operator,
+    replay_history,
+)
+from advisor.service.demo.story import CLOSING_CHAPTER, Story
+from advisor.service.scheduling.targets import AnalysisContext, OperatorTarget
+from advisor.service.server import Advisor
+from advisor.service.state.history import SampleHistory, StoreSink
+from advisor.service.store.store import Store
+from advisor.signals.samples.series_names import SELECTION
+from advisor.simulator.parameters import OperatorSettings
+from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.specs import ScrapeSpec, SidecarSpec
+
+MAIN, QUIET = "kuberay", "kuberay-staging"
+"""Names of the operator with faults, and of the one whose burst is over."""
+_TIMEOUT_SECONDS = 60.0
+_PAST_OPTIONS = Options(policy=Policy(most_simulated_pods=0))
+"""Simulated advice would take most of the time in which the past is played."""
+_PERIODS_BEFORE = 3.0
+"""Analyses of the closing chapter that are already in the past, so that its fault is found when the demo starts."""
+
+_QUIET_SECONDS = 300.0
+"""Length of the second operator's past, in which its burst has ended."""
+
+
+@dataclass(frozen=True, slots=True)
+class _At(Clock):
+    """A clock that always returns the same time."""
+
+    time: float
+
+    def wall(self) -> float:
+        """Return that time."""
+        return self.time
+
+
+def make_operator_spec(operator: DemoOperator, intervals: WatchIntervals) -> OperatorSpec:
+    """Return the service's configuration of an operator: address and settings."""
+    sidecar, interval = operator.sidecar, f"{intervals.scrape_seconds:g}s"
+    return OperatorSpec(
+        name=operator.name,
+        scrape=ScrapeSpec(urls=(operator.url,), interval=interval) if sidecar is None else None,
+        sidecar=None if sidecar is None else SidecarSpec(url=sidecar.url, interval=interval),
+        version=operator.version,
+        args=operator.args,
+    )
+
+
+class PastService:
+    """Scrapes and analyses operators at past times; calls `seen` with name, Unix time and report.
+
+    Each what-if snapshot replaces the one before, so they are taken only from a Unix time on. Before that, an
+    analysis is made only where `is_due` for the operator.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        sink: StoreSink,
+        intervals: WatchIntervals,
+        seen: Callable[[str, float, Report], None] = lambda _operator, _time, _report: None,
+        snapshots_since: float = math.inf,
+        *,
+        is_due: Callable[[DemoOperator], bool] = lambda _operator: True,
+    ) -> None:
+        self._store = store
+        self._history = SampleHistory(store)
+        self._sink = sink
+        self._intervals = intervals
+        self._last_seconds = _config(0, intervals).schedule.last_seconds
+        self._is_due = is_due
+        self._seen = seen
+        self._snapshots_since = snapshots_since
+
+    def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
+        """Store one scrape, or pass it to the operator's sidecar."""
+        if operator.sidecar is None:
+            self._history.keep(operator.name, time, exposition)
+        else:
+            operator.sidecar.read(time, exposition)
+
+    def analyse(self, operator: DemoOperator, time: float) -> None:
+        """Analyse an operator as of a Unix time, and store the result."""
+        snapshots = self._store if time >= self._snapshots_since else None
+        context = AnalysisContext(
+            _PAST_OPTIONS,
+            _TIMEOUT_SECONDS,
+            self._last_seconds,
+            clock=_At(time),
+            snapshots=snapshots,
+            get_settings=self._history.get_settings,
+        )
+        if operator.sidecar is not None:
+            self._history.keep(operator.name, time, operator.sidecar.scrape())
+        if snapshots is None and not self._is_due(operator):
+            return
+        history = operator.sidecar or self._history
+        target = OperatorTarget(make_operator_spec(operator, self._intervals), context, history)
+        try:
+            report = target.analyse(threading.Event())
+        except AdvisorError as error:
+            self._sink.failure(operator.name, time, describe_failure(error))
+            return
+        self._sink.report(operator.name, time, report)
+        self._seen(operator.name, time, report)
+
+
+def get_advised_settings(store: Store, operator: str) -> OperatorSettings | None:
+    """Return the settings that the last report advises, or None without a change."""
+    try:
+        last = store.latest(operator)
+    except AdvisorError:
+        return None
+    if last is None:
+        return None
+    knobs = [getattr(last.verdict, name) for name in ("concurrency", "qps", "burst")]
+    values = [one.current if one.value is None else one.value for one in knobs]
+    if None in values or values == [one.current for one in knobs]:
+        return None
+    concurrency, qps, burst = values
+    return OperatorSettings(concurrency=round(concurrency), qps=float(qps), burst=round(burst))
+
+
+def make_main_operator(story: Story, start: float, store: Store, intervals: WatchIntervals) -> DemoOperator:
+    """Make the operator that goes through the story and takes the service's advice, with a sidecar."""
+    operator = DemoOperator(MAIN, make_story_operator(story, start, lambda: get_advised_settings(store, MAIN)))
+    operator.sidecar = DemoSidecar(operator, intervals)
+    return operator
+
+
+class LiveDemo:
+    """The service with two simulated operators, on loopback and in memory."""
+
+    def __init__(self, port: int, story: Story, intervals: WatchIntervals) -> None:
+        self._intervals = intervals
+        self._story = story
+        self._config = _config(port, intervals)
+        self._advisor = Advisor(self._config)
+        now = time.time()
+        start = now - story.get_begin(story.get_number(CLOSING_CHAPTER)) - _PERIODS_BEFORE * intervals.analysis_seconds
+        self._main = make_main_operator(story, start, self._advisor.store, intervals)
+        # The short past last, since the other operator is not scraped while it is played.
+        self._starts = {
+            self._main: start,
+            DemoOperator(QUIET, make_quiet_operator(now - _QUIET_SECONDS)): now - _QUIET_SECONDS,
+        }
+        self._operators = tuple(self._starts)
+        self._scraped = now
+        self._applied_specs: tuple[OperatorSpec, ...] = ()
+
+    @property
+    def address(self) -> str:
+        """Address of the pages."""
+        return self._advisor.address
+
+    @property
+    def seconds(self) -> float:
+        """Seconds since the begin of the story."""
+        return self._main.seconds
+
+    def begin(self, stop: threading.Event) -> None:
+        """Start the service, play the past, then follow the clock."""
+        self._advisor.start()
+        for operator in self._operators:
+            operator.serve()
+        recently = time.time() - self._intervals.analysis_seconds
+        service = PastService(
+            self._advisor.store, self._advisor.sink, self._intervals, snapshots_since=recently, is_due=self._is_due
+        )
+        # Collections would take a tenth of the time, and find little.
+        gc.disable()
+        try:
+            for operator, start in self._starts.items():
+                replay_history(operator, service, self._intervals, start, time.time, stop)
+        finally:
+            gc.enable()
+        if stop.is_set():
+            return
+        for operator, start in self._starts.items():
+            operator.play(time.time() - start)
+            operator.go_live()
+        self.tick()
+
+    def _is_due(self, operator: DemoOperator) -> bool:
+        """Whether to analyse at this time of the past; every analysis would take twice as long to start."""
+        return operator is not self._main or self._story.is_decisive(self.seconds, self._intervals.analysis_seconds)
+
+    def tick(self) -> None:
+        """Advance the operators to the present, and pass changed settings to the service.
+
+        QPS and Burst are in no series, so the service gets them by a reload of its configuration, as in a real one.
+        """
+        for operator in self._operators:
+            operator.catch_up()
+            self._read_sidecar(operator)
+        specs = tuple(make_operator_spec(operator, self._intervals) for operator in self._operators)
+        if specs != self._applied_specs:
+            self._applied_specs = specs
+            self._advisor.apply(replace(self._config, operators=specs))
+
+    def _read_sidecar(self, operator: DemoOperator) -> None:
+        """Let the operator's sidecar read what is new, with a scrape at each interval."""
+        if operator.sidecar is None:
+            return
+        now, exposition = time.time(), None
+        if now - self._scraped >= self._intervals.scrape_seconds:
+            self._scraped, exposition = now, operator.answer(SELECTION)
+        operator.sidecar.read(now, exposition)
+
+    def end(self) -> None:
+        """Stop the service first, or it would report failed scrapes."""
+        self._advisor.stop()
+        for operator in self._operators:
+            operator.end()
+
+
+def _config(port: int, intervals: WatchIntervals) -> Config:
+    """Return the service's configuration, without file and environment."""
+    config = load_config(None, {}, {"listen.port": port})
+    schedule = replace(config.schedule, interval_seconds=intervals.analysis_seconds, jitter_ratio=0.0)
+    return replace(config, store=replace(config.store, path=None), schedule=schedule)

@@ -1,0 +1,165 @@
+"""The command ``sidecar``: runs the sidecar in an operator's Pod."""
+
+import functools
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from advisor.cli.entry import log_to_stderr
+from advisor.cli.options.option_types import Address, Duration
+
+if TYPE_CHECKING:
+    from queue import SimpleQueue
+
+    from advisor.sidecar.settings import Settings
+
+_LAST_SECONDS = 1.7
+"""Time to stop after a signal; then the process exits in any case."""
+_FILE = click.Path(path_type=Path)
+_option = functools.partial(click.option, show_default=True)
+
+
+@click.command(context_settings={"auto_envvar_prefix": "KUBERAY_ADVISOR_SIDECAR"})
+@_option(
+    "--operator-metrics", default="http://127.0.0.1:8080/metrics", metavar="URL", help="The operator's own metrics."
+)
+@_option("--scrape-interval", type=Duration(), default="5s", metavar="DURATION", help="Time between scrapes.")
+@_option(
+    "--operator-cpu-limit",
+    type=click.FloatRange(0.0, 1024.0, min_open=True),
+    default=0.1,
+    metavar="CORES",
+    help="The operator's CPU limit; scrapes take at most 10 % of it, and are rarer where they would take more.",
+)
+@_option("--log-file", type=_FILE, metavar="PATH", help="Follow the operator's log file.")
+@_option("--log-stdin", is_flag=True, help="Read the operator's log from standard input.")
+@_option(
+    "--log-pod",
+    is_flag=False,
+    flag_value="",
+    metavar="[POD]",
+    help="Follow the log of a Pod, given as NAMESPACE/NAME or NAMESPACE/LABEL=VALUE; without a value, of the operator "
+    "that KubeRay's chart installs in this namespace.",
+)
+@_option(
+    "--operator-pod",
+    metavar="POD",
+    help="The operator's Pod, whose restarts are watched; given as for --log-pod.  [default: that of --log-pod, or "
+    "with --log-file this Pod]",
+)
+@_option("--from-start", is_flag=True, help="Also read the existing lines of the log.")
+@_option("--watch/--no-watch", default=True, help="Watch Ray objects, their Pods and Events, for queues and reasons.")
+@_option("--namespace", multiple=True, metavar="NAME", help="Watch this namespace only; may be repeated.")
+@_option("--kubeconfig", type=_FILE, metavar="FILE", help="How to reach the API server from outside a Pod.")
+@_option(
+    "--qps",
+    type=click.FloatRange(0.0, 10_000.0, min_open=True),
+    default=10.0,
+    help="Requests a second to the API server, by kind.",
+)
+@_option("--burst", type=click.IntRange(1, 10_000), default=20, help="Burst of those requests.")
+@_option(
+    "--reconcile-concurrency", type=click.IntRange(1, 100), default=1, help="Workers of each of its own controllers."
+)
+@_option("--keys", type=click.IntRange(0, 200), default=20, help="How many keys have series of their own.")
+@_option(
+    "--cpu-budget",
+    type=click.FloatRange(0.0, 64.0, min_open=True),
+    default=0.05,
+    metavar="CORES",
+    help="Average CPU limit; when it is reached, reading the log is delayed.",
+)
+@_option(
+    "--memory-limit",
+    type=click.IntRange(32, 65_536),
+    default=128,
+    metavar="MIB",
+    help="Memory use at which it keeps less history.",
+)
+@_option(
+    "--listen",
+    type=Address("0.0.0.0", "0.0.0.0:8090 or [::]:8090"),  # noqa: S104 - as documented
+    default="0.0.0.0:8090",
+    metavar="ADDRESS",
+    help="Address to listen on.",
+)
+@_option("--max-series", type=click.IntRange(50, 100_000), default=500, help="Maximum number of exported series.")
+def sidecar(**requested: Any) -> int:
+    """Watch a KubeRay operator: queue waits by priority, load by key, peaks; on /metrics, and for analyze --sidecar.
+
+    It changes nothing in the cluster. Each option can be given as KUBERAY_ADVISOR_SIDECAR_NAME in the environment, such
+    as KUBERAY_ADVISOR_SIDECAR_LOG_FILE. SIGTERM or Ctrl-C ends it.
+    """
+    # Before other imports: the first process of a container gets no signal that it does not handle.
+    with _listen_for_stop() as stop_requested:
+        log_to_stderr()
+        try:
+            settings = _settings(requested)
+        except ValueError as error:
+            raise click.UsageError(f"{error}.") from error
+        from advisor.sidecar.process import run
+        from advisor.sidecar.sidecar_service import assemble_sidecar
+
+        return run(settings, stop_requested, assemble_sidecar)
+
+
+@contextmanager
+def _listen_for_stop() -> Iterator["SimpleQueue[None]"]:
+    """Yield a queue that gets an item at the first signal, and exit soon after it."""
+    import os
+    import threading
+    import time
+    from queue import SimpleQueue
+
+    from advisor.sources.net.interruption import first_signal
+
+    requested: SimpleQueue[None] = SimpleQueue()
+    ends: SimpleQueue[bool] = SimpleQueue()
+
+    def stop() -> None:
+        requested.put(None)
+        ends.put(True)
+
+    def end_at_last() -> None:
+        if ends.get():
+            time.sleep(_LAST_SECONDS)
+            os._exit(0)
+
+    # Started now, since a signal may interrupt the start of another thread.
+    threading.Thread(target=end_at_last, name="end", daemon=True).start()
+    try:
+        with first_signal(stop):
+            yield requested
+    finally:
+        ends.put(False)
+
+
+def _settings(requested: dict[str, Any]) -> "Settings":
+    from advisor.sidecar.settings import LogPod, Settings
+
+    host, port = requested["listen"]
+    return Settings(
+        operator_metrics=requested["operator_metrics"],
+        scrape_interval_seconds=requested["scrape_interval"],
+        operator_cpu_limit_cores=requested["operator_cpu_limit"],
+        log_file=requested["log_file"],
+        log_stdin=requested["log_stdin"],
+        log_pod=None if requested["log_pod"] is None else LogPod.parse(requested["log_pod"]),
+        operator_pod=None if requested["operator_pod"] is None else LogPod.parse(requested["operator_pod"]),
+        from_start=requested["from_start"],
+        watch=requested["watch"],
+        namespaces=requested["namespace"],
+        kubeconfig=requested["kubeconfig"],
+        qps=requested["qps"],
+        burst=requested["burst"],
+        reconcile_concurrency=requested["reconcile_concurrency"],
+        keys=requested["keys"],
+        cpu_budget_cores=requested["cpu_budget"],
+        memory_limit_bytes=requested["memory_limit"] << 20,
+        host=host,
+        port=port,
+        most_series=requested["max_series"],
+    )

@@ -1,0 +1,296 @@
+"""Patches and values that apply the advice; this program never applies them.
+
+Arguments are inserted in front, never appended: KubeRay's chart can end the arguments with an empty one, and Go's flag
+parser stops there. A present argument is replaced in its place, since the last one wins. Resources use a strategic
+merge, which works with and without present limits. A JSON patch first tests that the Deployment is unchanged.
+"""
+
+import json
+import re
+import shlex
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first
+from advisor.knowledge.command_line import effective_flags, flag_values
+from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS
+from advisor.knowledge.profile import Profile
+from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
+from advisor.model.advice import Advice, Patch
+from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
+
+_MEBIBYTE = 1024.0**2
+_CONTAINER = "/spec/template/spec/containers/0"
+_ARGS = f"{_CONTAINER}/args"
+_WORDS = {"concurrency": "reconcile workers", "qps": "QPS", "burst": "Burst"}
+_PLAIN_NAME = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z][a-z0-9.-]*")
+
+
+@dataclass(frozen=True, slots=True)
+class _Deployment:
+    """The Deployment to patch: its command line, if known, and the place of each present flag in it.
+
+    A place is the index of the flag's argument, and whether the value is in the same argument.
+    """
+
+    placement: Placement
+    name: str
+    container: str
+    args: tuple[str, ...]
+    places: Mapping[str, tuple[int, bool]]
+
+
+def render_patches(
+    advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT
+) -> tuple[Patch, ...]:
+    """Return KubeRay patches for every advised value; ``args`` is empty if unknown."""
+    changes = _advised_changes(advice)
+    if not changes:
+        return ()
+    version = lookup_or_oldest(version_text)
+    if version is None:
+        chart = _name_charts(changes, args)
+    else:
+        chart = f"{version.series} or newer" if version_text == f"{version.series}+" else version.series
+    patches = _kuberay_patches(changes, version or latest(), chart, without_program(args), placement)
+    return tuple(_with_caveat(patch, changes, version) for patch in patches)
+
+
+def _with_caveat(patch: Patch, changes: Mapping[str, float], version: KubeRayVersion | None) -> Patch:
+    """Say in the title of a patch with flags what the release or its chart lacks."""
+    title = patch.title
+    if patch.kind not in ("arguments", "kustomize"):
+        return patch
+    if version is None and changes.keys() & {"qps", "burst"}:
+        title += f"; KubeRay before {FIRST_CHART_WITH_VALUES.series} does not start with --qps or --burst"
+    elif version is not None and not version.helm_value_paths and "concurrency" in changes:
+        title += f"; chart {version.series} has no value for the flag, so a Helm release needs a post-renderer"
+    return Patch(kind=patch.kind, title=title, text=patch.text)
+
+
+def _name_charts(changes: Mapping[str, float], args: tuple[str, ...]) -> str:
+    """Name the charts that read the values, for an operator of an unknown release."""
+    if not changes.keys() & FLAGS.keys():
+        return "of any release"
+    first = FIRST_CHART_WITH_VALUES
+    if "config" in flag_values(without_program(args)):
+        first = next(version for version in VERSIONS if version.configuration_file_carries_settings)
+    return f"{first.series} or newer; older charts ignore all but resources"
+
+
+def render_upgrade_patches(advice: Advice) -> tuple[Patch, ...]:
+    """Return the chart's values for after the upgrade; the present arguments say nothing about those of then."""
+    chart = f"{FIRST_CHART_WITH_VALUES.series} or newer, with the upgrade"
+    changes = _advised_changes(advice.after_upgrade())
+    patches = _kuberay_patches(changes, FIRST_CHART_WITH_VALUES, chart, (), UNKNOWN_PLACEMENT)
+    return tuple(patch for patch in patches if patch.kind == "helm-values")
+
+
+def format_helm_values(values: Mapping[str, str]) -> str:
+    """Return YAML for values by chart path, such as ``a.b``."""
+    return "".join(f"{line}\n" for line in _nested_values(values))
+
+
+def _advised_changes(advice: Advice) -> dict[str, float]:
+    """Return the values to set, by setting."""
+    return {name: knob.value for name, knob in advice.knobs() if knob.moves and knob.value is not None}
+
+
+def format_advised_values(advice: Advice) -> dict[str, str]:
+    """Return the values to set as a manifest has them, by setting."""
+    changes = _advised_changes(advice).items()
+    return {name: _plain(value) if name in FLAGS else _limits({name: value})[0][1] for name, value in changes}
+
+
+def without_program(args: tuple[str, ...]) -> tuple[str, ...]:
+    """Return a command line without the program's name."""
+    return args[1:] if args and not args[0].startswith("-") else args
+
+
+def _kuberay_patches(
+    changes: dict[str, float], version: KubeRayVersion, chart: str, args: tuple[str, ...], placement: Placement
+) -> Iterator[Patch]:
+    settings = [(name, value) for name, value in changes.items() if name in FLAGS]
+    limits = _limits(changes)
+    present = list(effective_flags(args))
+    configured = any(name == "config" for _, name, _ in present)
+    paths = dict(version.helm_value_paths)
+    is_hidden = args[:1] == ("",) and has_feature_gates_first(version)
+    if is_hidden or (configured and not version.configuration_file_carries_settings):
+        paths = {}
+    lines = _nested_values(
+        {paths[name]: f"{value:.1f}" if name == "qps" else _plain(value) for name, value in settings if name in paths}
+    )
+    if limits:
+        lines += ["resources:", "  limits:", *(f"    {name}: {text}" for name, text in limits)]
+    if lines:
+        text = "".join(f"{line}\n" for line in lines)
+        yield Patch(kind="helm-values", title=f"values for the kuberay-operator chart {chart}", text=text)
+    if settings and configured:
+        yield Patch(
+            kind="configuration",
+            title="fields of the operator's Configuration file; flags are ignored while it is used",
+            text="".join(f"{CONFIGURATION_FIELDS[name]}: {_plain(value)}\n" for name, value in settings),
+        )
+        settings = []
+    # An operator does not start with a flag that it lacks.
+    flags = [(FLAGS[name], _plain(value)) for name, value in settings if name == "concurrency" or version.has_qps_flags]
+    places = {f"--{name}": (index, joined) for index, name, joined in present}
+    if flags and not args:
+        title = "arguments of the operator; the present ones are not known: replace them, or insert these in front"
+        yield _arguments(flags, title)
+        flags = []
+    names = (placement.deployment or CONTAINER_NAME, placement.container or CONTAINER_NAME)
+    yield from _deployment_patches(_Deployment(placement, *names, args, places), flags, limits)
+
+
+def profile_patches(
+    advice: Advice, profile: Profile, args: tuple[str, ...], subject: str, placement: Placement = UNKNOWN_PLACEMENT
+) -> tuple[Patch, ...]:
+    """Return patches of any operator; ``subject`` is the controller that gets other workers, "" for all."""
+    return tuple(_profile_patches(_advised_changes(advice), profile, without_program(args), subject, placement))
+
+
+def _profile_patches(
+    changes: dict[str, float], profile: Profile, args: tuple[str, ...], subject: str, placement: Placement
+) -> Iterator[Patch]:
+    """Yield patches for every known way to set a value, then text for the rest."""
+    settings = [(name, profile.knob(name), _plain(changes[name])) for name in _WORDS if name in changes]
+    limits, title = _limits(changes), profile.title
+    values = {knob.helm_value: value for _, knob, value in settings if knob.helm_value}
+    if values:
+        yield Patch(kind="helm-values", title=f"values for the chart of {title}", text=format_helm_values(values))
+    flags = [(flag, value) for _, knob, value in settings if (flag := knob.flag_for(subject)) is not None]
+    deployment = None
+    deployment_name, container = placement.deployment or profile.deployment, placement.container or profile.container
+    if deployment_name and container:
+        places = {flag: place for flag, _ in flags if (place := _place(args, flag)) is not None}
+        deployment = _Deployment(placement, deployment_name, container, args, places)
+    if flags and not (args and deployment):
+        known = "replace the present ones" if args else "the present ones are not known: replace them"
+        yield _arguments(flags, f"arguments of {title}; {known}")
+    if deployment is not None:
+        yield from _deployment_patches(deployment, flags if args else [], limits)
+    fields = [f"{knob.field}: {value}\n" for _, knob, value in settings if knob.field and not knob.flag_for(subject)]
+    if fields:
+        yield Patch(kind="configuration", title=f"fields of {title}'s configuration file", text="".join(fields))
+    variables = [f"{knob.variable}={value}\n" for _, knob, value in settings if knob.variable]
+    if variables:
+        yield Patch(kind="environment", title=f"environment variables of {title}", text="".join(variables))
+    words = [
+        f"{_WORDS[name]}{f' of {subject}' if name == 'concurrency' and subject else ''}: {value}"
+        f"{f' ({knob.words})' if knob.words else ''}\n"
+        for name, knob, value in settings
+        if not (knob.flag_for(subject) or knob.helm_value or knob.field or knob.variable)
+    ]
+    if deployment is None:
+        words += [f"{name} limit of its container: {text}\n" for name, text in limits]
+    if words:
+        yield Patch(kind="words", title="settings without a known flag or chart value", text="".join(words))
+
+
+def _place(args: tuple[str, ...], flag: str) -> tuple[int, bool] | None:
+    """Return the last argument that is the flag, and whether it contains the value; None if absent."""
+    found = None
+    for index, word in enumerate(args):
+        name, joined, _ = word.partition("=")
+        if name in (flag, flag[1:]) and (joined or index + 1 < len(args)):
+            found = (index, bool(joined))
+    return found
+
+
+def _plain(value: float) -> str:
+    """Format a figure for flags and files."""
+    return f"{value:.0f}" if value == int(value) else f"{value:g}"
+
+
+def _nested_values(values: Mapping[str, str]) -> list[str]:
+    """Return YAML lines for values by chart path, such as ``a.b``."""
+    lines, below = [], dict[str, dict[str, str]]()
+    for path, text in values.items():
+        head, dot, rest = path.partition(".")
+        if dot:
+            below.setdefault(head, {})[rest] = text
+        else:
+            lines.append(f"{head}: {text}")
+    for head, inner in below.items():
+        lines += [f"{head}:", *(f"  {line}" for line in _nested_values(inner))]
+    return lines
+
+
+def _limits(changes: dict[str, float]) -> list[tuple[str, str]]:
+    """Return the changed container limits as Kubernetes quantities."""
+    limits = []
+    if "cpu_cores" in changes:
+        limits.append(("cpu", f"{changes['cpu_cores'] * 1000:.0f}m"))
+    if "memory_bytes" in changes:
+        limits.append(("memory", f"{changes['memory_bytes'] / _MEBIBYTE:.0f}Mi"))
+    return limits
+
+
+def _arguments(flags: list[tuple[str, str]], title: str) -> Patch:
+    return Patch(kind="arguments", title=title, text="".join(f"{flag}={value}\n" for flag, value in flags))
+
+
+def _deployment_patches(
+    deployment: _Deployment, flags: list[tuple[str, str]], limits: list[tuple[str, str]]
+) -> Iterator[Patch]:
+    """Yield patches of arguments and limits, and a kustomization with both."""
+    words = ("--namespace", deployment.placement.namespace or "NAMESPACE", "patch", "deployment", deployment.name)
+    command = f"{deployment.placement.kubectl} {shlex.join(words)}"
+    yaml_name, yaml_container = _quote_for_yaml(deployment.name), _quote_for_yaml(deployment.container)
+    patches = []
+    if flags:
+        operations = list(_argument_operations(deployment, flags))
+        lines = ",\n".join(f"  {json.dumps(operation)}" for operation in operations)
+        inline = f"{command} --type=json --patch {shlex.quote(json.dumps(operations, separators=(',', ':')))}"
+        title = f"{command} --type=json --patch-file FILE"
+        patches.append(Patch(kind="deployment-args", title=title, text=f"[\n{lines}\n]\n", command=inline))
+    if limits:
+        text = (
+            f"apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: {yaml_name}\n"
+            f"spec:\n  template:\n    spec:\n      containers:\n"
+            f"        - name: {yaml_container}\n          resources:\n            limits:\n"
+        ) + "".join(f"              {name}: {quantity}\n" for name, quantity in limits)
+        title = f"{command} --type=strategic --patch-file FILE"
+        container = {"name": deployment.container, "resources": {"limits": dict(limits)}}
+        merged = json.dumps({"spec": {"template": {"spec": {"containers": [container]}}}}, separators=(",", ":"))
+        inline = f"{command} --type=strategic --patch {shlex.quote(merged)}"
+        patches.append(Patch(kind="deployment-resources", title=title, text=text, command=inline))
+    yield from patches
+    if patches:
+        text = "patches:\n"
+        for patch in patches:
+            body = "".join(f"      {line}\n" for line in patch.text.splitlines())
+            text += f"  - target:\n      kind: Deployment\n      name: {yaml_name}\n    patch: |-\n{body}"
+        yield Patch(kind="kustomize", title="kustomization.yaml", text=text)
+
+
+def _quote_for_yaml(name: str) -> str:
+    """Return a name that YAML reads as this text, not as a number or a truth value."""
+    return name if _PLAIN_NAME.fullmatch(name) else json.dumps(name)
+
+
+def list_argument_operations(
+    flags: list[tuple[str, str]], args: tuple[str, ...], container: str
+) -> Iterator[dict[str, str]]:
+    """Yield the JSON patch that gives KubeRay's flags these values; ``args`` are the present arguments."""
+    places = {f"--{name}": (index, joined) for index, name, joined in effective_flags(args)}
+    return _argument_operations(_Deployment(UNKNOWN_PLACEMENT, CONTAINER_NAME, container, args, places), flags)
+
+
+def _argument_operations(deployment: _Deployment, flags: list[tuple[str, str]]) -> Iterator[dict[str, str]]:
+    """Yield tests, replacements, then insertions, which change the later indexes."""
+    yield {"op": "test", "path": f"{_CONTAINER}/name", "value": deployment.container}
+    insertions = []
+    for flag, value in flags:
+        if flag not in deployment.places:
+            insertions.append(f"{flag}={value}")
+            continue
+        index, joined = deployment.places[flag]
+        where = index if joined else index + 1
+        written = deployment.args[index].partition("=")[0]
+        yield {"op": "test", "path": f"{_ARGS}/{where}", "value": deployment.args[where]}
+        yield {"op": "replace", "path": f"{_ARGS}/{where}", "value": f"{written}={value}" if joined else value}
+    for argument in reversed(insertions):
+        yield {"op": "add", "path": f"{_ARGS}/0", "value": argument}

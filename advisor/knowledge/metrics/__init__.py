@@ -1,0 +1,1 @@
+"""The series that the advisor reads, and what each means."""

@@ -1,0 +1,253 @@
+"""Additions to a manifest, and the record by which they are removed.
+
+Each addition goes into a list or mapping. A missing one is created, and the record says so: removing the addition
+removes it too. For one that was null the record keeps how that was written.
+"""
+
+import copy
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from advisor.errors import InputFormatError
+from advisor.manifests.inject.operator import Manifest
+from advisor.manifests.inject.options import ANNOTATION
+from advisor.manifests.text_editor import Editor, get_child, get_scalar
+from advisor.manifests.yaml_tree import Alias, Mapping, Node, Scalar, Sequence, Value
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+_WRITE_OUT: Final = "write it out where it stands, without a reference"
+
+
+@dataclass(frozen=True, slots=True)
+class Addition:
+    """One item of a list, or one key of a mapping."""
+
+    parent: Mapping
+    path: tuple[str, ...]
+    item: Value = None  # what goes into a list, None for a mapping
+    entry: tuple[str, Value] | None = None  # what goes into a mapping, None for a list
+    front: bool = False
+
+    def wrap(self, below: int) -> Value:
+        """Return the value for a missing key: the addition alone, ``below`` keys further down."""
+        value: Value = [self.item] if self.entry is None else {self.entry[0]: self.entry[1]}
+        for key in reversed(self.path[len(self.path) - below :] if below else ()):
+            value = {key: value}
+        return value
+
+
+@dataclass(slots=True)
+class Traces:
+    """Created lists and mappings, and the former text of those that were null."""
+
+    created: list[str] = field(default_factory=list)
+    was: dict[str, str] = field(default_factory=dict)
+
+
+def add_addition(editor: Editor, addition: Addition, traces: Traces, aliased: frozenset[str]) -> None:
+    """Add an item or key, and record which parents were created."""
+    node: Node = addition.parent
+    parent = addition.parent
+    for index, key in enumerate(addition.path):
+        assert isinstance(node, Mapping)
+        parent, value = node, get_child(node, key)
+        below = len(addition.path) - index - 1
+        if value is None:
+            editor.add_entry(node, key, addition.wrap(below))
+            traces.created.append(key)
+            return
+        if isinstance(value, Scalar) and value.null:
+            editor.replace_null(value, addition.wrap(below), compact=editor.compact(node))
+            traces.was[key] = editor.raw(value)
+            return
+        _refuse(value, Mapping if below or addition.entry is not None else Sequence, key, aliased)
+        node = value
+    if isinstance(node, Sequence):
+        editor.add_item(node, addition.item, front=addition.front, compact=editor.compact(parent))
+    elif isinstance(node, Mapping) and addition.entry is not None:
+        editor.add_entry(node, *addition.entry)
+
+
+def _refuse(value: Node, kind: type[Mapping | Sequence], key: str, aliased: frozenset[str]) -> None:
+    line = value.line
+    if isinstance(value, Alias):
+        raise InputFormatError(f"{key} in line {line} is a reference to another place", hint=_WRITE_OUT)
+    if not isinstance(value, kind):
+        expected_kind = "mapping" if kind is Mapping else "list"
+        raise InputFormatError(
+            f"{key} in line {line} is no {expected_kind}", hint="Kubernetes would reject this manifest"
+        )
+    if value.anchor in aliased:
+        message = f"something refers to {key} in line {line} from elsewhere, and would change with it"
+        raise InputFormatError(message, hint=_WRITE_OUT)
+
+
+def remove_addition(
+    editor: Editor,
+    parent: Mapping,
+    path: tuple[str, ...],
+    wanted: "Callable[[Node, Node | None], bool]",
+    traces: Traces,
+) -> bool:
+    """Remove an addition and the parents created for it; return whether it was present.
+
+    ``wanted`` gets an item and None, or a key and its value, and returns whether that is the addition.
+    """
+    levels: list[tuple[Mapping, str]] = []
+    node: Node | None = parent
+    for key in path:
+        if not isinstance(node, Mapping):
+            return False
+        levels.append((node, key))
+        node = get_child(node, key)
+    pairs = _pairs(node)
+    index = next((place for place, pair in enumerate(pairs) if wanted(*pair)), None)
+    if index is None or node is None:
+        return False
+    _cut(editor, levels, node, index, traces)
+    return True
+
+
+def _pairs(node: Node | None) -> list[tuple[Node, Node | None]]:
+    if isinstance(node, Sequence):
+        return [(item, None) for item in node.items]
+    return list(node.entries) if isinstance(node, Mapping) else []
+
+
+def _cut(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: int, traces: Traces) -> None:
+    """Cut the item, or its topmost created parent that would be empty.
+
+    Parents that the manifest had stay, written as empty braces or brackets.
+    """
+    for depth in range(len(levels) - 1, -1, -1) if len(_pairs(node)) == 1 else ():
+        mapping, key = levels[depth]
+        made_above = any(above in traces.created or above in traces.was for _, above in levels[:depth])
+        if key in traces.was:
+            editor.restore(mapping, key, traces.was[key])
+            return
+        if key in traces.created or (made_above and len(mapping.entries) > 1):
+            _drop(editor, levels, depth)
+            return
+        if not made_above:
+            break
+    _drop_last(editor, levels, node, index)
+
+
+def _drop(editor: Editor, levels: list[tuple[Mapping, str]], depth: int) -> None:
+    """Cut a key; a block mapping without other keys becomes ``{}``."""
+    mapping, key = levels[depth]
+    if depth and len(mapping.entries) == 1 and not mapping.flow:
+        editor.restore(*levels[depth - 1], "{}")
+    else:
+        editor.cut_entry(mapping, key)
+
+
+def _drop_last(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: int) -> None:
+    """Cut an item or key; a block without others becomes ``[]`` or ``{}``."""
+    if isinstance(node, Sequence | Mapping) and not node.flow and len(_pairs(node)) == 1:
+        editor.restore(*levels[-1], "[]" if isinstance(node, Sequence) else "{}")
+    elif isinstance(node, Sequence):
+        editor.cut_item(node, index)
+    elif isinstance(node, Mapping):
+        name = node.entries[index][0]
+        editor.cut_entry(node, name.value if isinstance(name, Scalar) else "")
+
+
+def make_expected_content(before: object, places: list[tuple[tuple[str | int, ...], Addition]]) -> object:
+    """Return the content that a document must have after the additions.
+
+    Each place is the path to the parent of an addition. Contents are as by :func:`~advisor.manifests.yaml_tree.get_value`.
+    """
+    after = copy.deepcopy(before)
+    for place, addition in places:
+        node: object = after
+        for step in place:
+            node = _down(node, step)
+        for index, key in enumerate(addition.path):
+            assert isinstance(node, dict)
+            name = _name(key)
+            value = node.get(name)
+            if value is None or (isinstance(value, tuple) and value[0] == "tag:yaml.org,2002:null"):
+                node[name] = make_plain(addition.wrap(len(addition.path) - index - 1))
+                break
+            node = value
+        else:
+            _put(node, addition)
+    return after
+
+
+def _put(node: object, addition: Addition) -> None:
+    if isinstance(node, list):
+        node.insert(0 if addition.front else len(node), make_plain(addition.item))
+    elif isinstance(node, dict) and addition.entry is not None:
+        node[_name(addition.entry[0])] = make_plain(addition.entry[1])
+
+
+def _down(node: object, step: str | int) -> object:
+    if isinstance(node, list) and isinstance(step, int):
+        return node[step]
+    assert isinstance(node, dict)
+    return node[_name(str(step))]
+
+
+def _name(key: str) -> str:
+    return repr(("tag:yaml.org,2002:str", key))
+
+
+def make_plain(value: Value) -> object:
+    """Convert a value to the form of :func:`~advisor.manifests.yaml_tree.get_value`."""
+    match value:
+        case dict():
+            return {_name(key): make_plain(item) for key, item in value.items()}
+        case list():
+            return [make_plain(item) for item in value]
+        case bool():
+            return "tag:yaml.org,2002:bool", str(value).lower()
+        case int() | float():
+            return f"tag:yaml.org,2002:{type(value).__name__}", str(value)
+        case None:
+            return "tag:yaml.org,2002:null", "null"
+        case str():
+            return "tag:yaml.org,2002:str", value
+
+
+_VERSION = 1
+
+
+class Record(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """What one injection added."""
+
+    version: int
+    container: str
+    list: str  # which of the Pod's lists has the sidecar
+    volume: str = ""
+    mount: str = ""
+    argument: str = ""
+    config: str = ""  # name and key of the ConfigMap that got the log's path
+    path: str = ""
+    created: tuple[str, ...] = ()  # lists and mappings that were missing
+    was: dict[str, str] = {}  # text of the lists and mappings that were null
+
+
+def encode(record: Record) -> str:
+    """Return the record as JSON on one line."""
+    return msgspec.json.encode(record).decode()
+
+
+def read_record(deployment: Manifest) -> Record | None:
+    """Return the record of a Deployment, or None; refuse one that is damaged."""
+    text = get_scalar(deployment.node, "spec", "template", "metadata", "annotations", ANNOTATION)
+    if text is None:
+        return None
+    hint = "remove the sidecar with the release that added it, or by hand"
+    try:
+        record = msgspec.json.decode(text, type=Record)
+    except msgspec.DecodeError as error:
+        raise InputFormatError(f"the annotation {ANNOTATION} is damaged: {error}", hint=hint) from error
+    if record.version != _VERSION:
+        raise InputFormatError(f"another release wrote the annotation {ANNOTATION}", hint=hint)
+    return record

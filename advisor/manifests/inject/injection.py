@@ -1,0 +1,381 @@
+"""Adds the sidecar to a stream of manifests, and removes it again.
+
+Each result is checked before it is returned: it must hold the input and the additions and nothing else, and removing
+the additions must restore the input, character by character.
+"""
+
+import posixpath
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Final, TypeAlias
+
+from advisor.errors import InputFormatError, SettingsError
+from advisor.manifests.inject.additions import (
+    Addition,
+    Record,
+    Traces,
+    add_addition,
+    encode,
+    make_expected_content,
+    read_record,
+    remove_addition,
+)
+from advisor.manifests.inject.container import PORT_NAME, container, metrics_port
+from advisor.manifests.inject.log_plan import LogPlan, add_log_file, get_configuration, plan_log, remove_log_file
+from advisor.manifests.inject.operator import (
+    FoundOperator,
+    Manifest,
+    Stream,
+    Workload,
+    find_container,
+    find_operator,
+    list_containers,
+    read_workload,
+)
+from advisor.manifests.inject.options import ANNOTATION, SIDECAR_NAME, Options
+from advisor.manifests.text_editor import Editor, get_child, get_descendant, get_scalar
+from advisor.manifests.yaml_tree import Mapping, Node, Scalar, Sequence, Value, get_value
+
+_UNSAFE = "is written in a form in which the sidecar cannot be added and removed safely"
+_POD: Final = ("spec", "template", "spec")
+_POD_PATH, _ANNOTATIONS = "spec.template.spec", "spec.template.metadata.annotations"
+_Place: TypeAlias = tuple[tuple[str | int, ...], Addition]
+_PLAIN = "rewrite the operator's Deployment, for example with kubectl create --dry-run=client --output yaml"
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """One change of a manifest, with its reason."""
+
+    where: str
+    what: str
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
+class InjectionResult:
+    """The result of an injection or a removal."""
+
+    text: str  # the new stream; the input itself if nothing changes
+    title: str
+    changed: bool  # whether the content changed, not only its form
+    changes: tuple[Change, ...]
+    warnings: tuple[str, ...]
+
+
+def inject(text: str, options: Options) -> InjectionResult:
+    """Add the sidecar, replacing one from an earlier injection; errors name what the manifests lack."""
+    given = Stream.read(text)
+    found = find_operator(list(given.manifests), options)
+    record = read_record(found.deployment)
+    base, missed = _without(given, found, record)
+    if missed:
+        raise InputFormatError(f"{missed}, which is not in the input", hint="add it to the input")
+    found = find_operator(list(base.manifests), options)
+    _refuse_strangers(found, options)
+    workload = read_workload(found)
+    plan = plan_log(found, workload, list(base.manifests), options)
+    result, entry = _with(base, found, workload, plan, options)
+    taken, _ = _without(result, find_operator(list(result.manifests), options), entry)
+    if taken.text != base.text:
+        raise InputFormatError(f"the Deployment {found.deployment.title} {_UNSAFE}", hint=_PLAIN)
+    changed = not _same(given, result)
+    return InjectionResult(
+        text=result.text if changed else text,
+        title=found.deployment.title,
+        changed=changed,
+        changes=added_changes(entry, plan, workload, options),
+        warnings=plan.warnings,
+    )
+
+
+def remove(text: str, options: Options) -> InjectionResult:
+    """Remove what `inject` added; errors are the same."""
+    given = Stream.read(text)
+    found = find_operator(list(given.manifests), options)
+    record = read_record(found.deployment)
+    if record is None:
+        return InjectionResult(text, found.deployment.title, changed=False, changes=(), warnings=())
+    result, missed = _without(given, found, record)
+    left = find_operator(list(result.manifests), options).deployment
+    if read_record(left) is not None or SIDECAR_NAME in _names(left):
+        raise InputFormatError(f"the Deployment {left.title} {_UNSAFE}", hint=_PLAIN)
+    warnings = (f"{missed}, which is not in the input and keeps it",) if missed else ()
+    return InjectionResult(result.text, left.title, changed=True, changes=removed_changes(record), warnings=warnings)
+
+
+def _refuse_strangers(found: FoundOperator, options: Options) -> None:
+    """Raise SettingsError if the Pod already uses the sidecar's name or port."""
+    deployment = found.deployment
+    if SIDECAR_NAME in _names(deployment):
+        raise SettingsError(
+            f"the Deployment {deployment.title} has a container {SIDECAR_NAME} that this command did not add",
+            hint="remove it where it was added, such as in a kustomize component",
+        )
+    for each in _list_all_containers(deployment):
+        ports = get_descendant(each, "ports")
+        for port in ports.items if isinstance(ports, Sequence) else ():
+            number = get_scalar(port, "containerPort")
+            name = get_scalar(port, "name")
+            if number == str(options.port) or name == PORT_NAME:
+                raise SettingsError(
+                    f"the Deployment {deployment.title} already uses port {number} ({name}), which the sidecar needs",
+                    hint="choose another with --port" if name != PORT_NAME else "rename it",
+                )
+
+
+def _list_all_containers(deployment: Manifest) -> list[Mapping]:
+    return [*list_containers(deployment), *list_containers(deployment, "initContainers")]
+
+
+def _names(deployment: Manifest) -> list[str | None]:
+    return [get_scalar(each, "name") for each in _list_all_containers(deployment)]
+
+
+def _with(
+    base: Stream, found: FoundOperator, workload: Workload, plan: LogPlan, options: Options
+) -> tuple[Stream, Record]:
+    """Return the stream with the sidecar, and its record."""
+    deployment, configuration = found.deployment, plan.configuration
+    template = deployment.get("spec", "template")
+    assert isinstance(template, Mapping)
+    places = _places(found, plan, options, _sidecar(workload, plan, options))
+    editors = _Editors(base)
+    editor, traces, aliased = editors.get(deployment.piece), Traces(), base.find_aliases(deployment.piece)
+    editor.step, editor.dash = _indents(found, editor)
+    # Tried on a scratch copy first, since the annotation's text records what is created for it.
+    add_addition(Editor(editor.text), _make_annotation(template, ""), traces, aliased)
+    for _, addition in places:
+        add_addition(editor, addition, traces, aliased)
+    record = _record(found, plan, options, traces)
+    places.append((_POD[:2], _make_annotation(template, encode(record))))
+    add_addition(editor, places[-1][1], Traces(), aliased)
+    wanted = {
+        deployment.piece: make_expected_content(
+            _values(base, deployment.piece), [(deployment.path + place, each) for place, each in places]
+        )
+    }
+    if configuration is not None and plan.configure:
+        where = configuration.manifest
+        file = add_log_file(editors.get(where.piece), configuration, plan.log.path)
+        wanted.setdefault(where.piece, _values(base, where.piece))
+        wanted[where.piece] = make_expected_content(
+            wanted[where.piece], [((*where.path, "data"), Addition(where.node, (), entry=(configuration.key, file)))]
+        )
+    result = base.replace(editors.results())
+    if any(_values(result, piece) != value for piece, value in wanted.items()):
+        raise InputFormatError(f"the Deployment {deployment.title} {_UNSAFE}", hint=_PLAIN)
+    return result, record
+
+
+def _make_annotation(template: Mapping, text: str) -> Addition:
+    return Addition(template, ("metadata", "annotations"), entry=(ANNOTATION, text))
+
+
+def _sidecar(workload: Workload, plan: LogPlan, options: Options) -> Value:
+    """Build the sidecar's container."""
+    configuration = plan.configuration
+    metrics = metrics_port(workload, None if configuration is None else configuration.field("metricsAddr"))
+    if metrics is not None and metrics[1] == options.port:
+        raise SettingsError(f"the operator's metrics use port {options.port}", hint="choose another with --port")
+    watched = workload.flag("watch-namespace") if configuration is None else configuration.field("watchNamespace")
+    namespaces = tuple(name for word in (watched or "").split(",") if (name := word.strip()))
+    return container(options, workload, plan.log, metrics, namespaces)
+
+
+def _places(found: FoundOperator, plan: LogPlan, options: Options, sidecar: Value) -> list[_Place]:
+    """List the additions to the Pod, each with its path in the Deployment."""
+    own, pod = (*_POD, "containers", found.index), found.deployment.pod()
+    places: list[_Place] = []
+    if plan.argument:
+        places.append((own, Addition(found.container, ("args",), item=plan.argument, front=True)))
+    if plan.mount:
+        mount: Value = {"name": plan.log.mount.volume, "mountPath": plan.mount}
+        places.append((own, Addition(found.container, ("volumeMounts",), item=mount)))
+    places.append((_POD, Addition(pod, (_list(options),), item=sidecar)))
+    if plan.volume:
+        places.append((_POD, Addition(pod, ("volumes",), item={"name": plan.volume, "emptyDir": {}})))
+    return places
+
+
+def _list(options: Options) -> str:
+    return "initContainers" if options.native else "containers"
+
+
+def _record(found: FoundOperator, plan: LogPlan, options: Options, traces: Traces) -> Record:
+    configuration = plan.configuration
+    return Record(
+        version=1,
+        container=get_scalar(found.container, "name") or "",
+        list=_list(options),
+        volume=plan.volume,
+        mount=plan.mount,
+        argument=plan.argument,
+        config=configuration.title if configuration is not None and plan.configure else "",
+        path=plan.log.path if plan.configure else "",
+        created=tuple(sorted(traces.created)),
+        was=traces.was,
+    )
+
+
+def _values(stream: Stream, piece: int) -> object:
+    return [get_value(document) for document in stream.documents[piece]]
+
+
+def _same(one: Stream, other: Stream) -> bool:
+    """Whether two streams have the same content."""
+    return one.documents.keys() == other.documents.keys() and all(
+        one.pieces[piece] == other.pieces[piece] or _values(one, piece) == _values(other, piece)
+        for piece in one.documents
+    )
+
+
+class _Editors:
+    """An editor for each changed piece of a stream."""
+
+    def __init__(self, stream: Stream) -> None:
+        self._stream = stream
+        self._editors: dict[int, Editor] = {}
+
+    def get(self, piece: int) -> Editor:
+        """Return the editor of a piece."""
+        return self._editors.setdefault(piece, Editor(self._stream.pieces[piece]))
+
+    def results(self) -> dict[int, str]:
+        """Return the new text of each piece."""
+        return {piece: editor.result() for piece, editor in self._editors.items()}
+
+
+def _indents(found: FoundOperator, editor: Editor) -> tuple[int, int]:
+    """Return the indentation of mappings and lists in the operator's Pod."""
+    text, pod = editor.text, found.deployment.pod()
+    names = {name.value: name for name, _ in pod.entries if isinstance(name, Scalar)}
+    key, outer = names["containers"], found.deployment.get("spec", "template")
+    outer_name = outer.entries[0][0] if isinstance(outer, Mapping) else key
+
+    def column(offset: int) -> int:
+        start = max(text.rfind("\n", 0, offset), text.rfind("\r", 0, offset)) + 1
+        line = text[start:offset]
+        return len(line) if not line.strip(" ") else len(line) - len(line.lstrip(" "))
+
+    step = column(key.start) - column(outer_name.start)
+    containers = get_child(pod, "containers")
+    dash = 0
+    if isinstance(containers, Sequence) and not containers.flow:
+        dash = column(containers.items[0].start) - column(key.start)
+    return (step if 1 < step <= 8 else 2), max(dash, 0)  # as wide as anybody writes
+
+
+def _without(stream: Stream, found: FoundOperator, record: Record | None) -> tuple[Stream, str]:
+    """Return the stream without the recorded additions, and what could not be removed."""
+    if record is None:
+        return stream, ""
+    deployment = found.deployment
+    editors = _Editors(stream)
+    editor = editors.get(deployment.piece)
+    traces = Traces(list(record.created), record.was)
+    operator = find_container(deployment, record.container).container
+    template, pod = deployment.get("spec", "template"), deployment.pod()
+    assert isinstance(template, Mapping)
+
+    def named(name: str, key: str = "name") -> Callable[[Node, Node | None], bool]:
+        """Match a mapping by one of its fields, or a scalar or key by its text."""
+        return lambda node, _: get_scalar(node, *filter(None, [key])) == name
+
+    remove_addition(editor, template, ("metadata", "annotations"), named(ANNOTATION, ""), traces)
+    remove_addition(editor, pod, (record.list,), named(SIDECAR_NAME), traces)
+    if record.volume:
+        remove_addition(editor, pod, ("volumes",), named(record.volume), traces)
+    if record.mount:
+        remove_addition(editor, operator, ("volumeMounts",), named(record.mount, "mountPath"), traces)
+    if record.argument:
+        remove_addition(editor, operator, ("args",), named(record.argument, ""), traces)
+    missed = ""
+    if record.config:
+        name, _, key = record.config.partition("/")
+        configuration = get_configuration(name, key, deployment, list(stream.manifests))
+        there = configuration is not None and remove_log_file(
+            editors.get(configuration.manifest.piece), configuration, record.path
+        )
+        missed = "" if there else f"logFile: {record.path} was added to the ConfigMap {record.config}"
+    return stream.replace(editors.results()), missed
+
+
+def added_changes(record: Record, plan: LogPlan, workload: Workload, options: Options) -> tuple[Change, ...]:
+    """Describe what was added."""
+    return (*_for_the_sidecar(record, plan, workload, options), *_for_the_log(record, plan.log.path), _ANNOTATED)
+
+
+_ANNOTATED: Final = Change(_ANNOTATIONS, ANNOTATION, "records what was added, so that --remove finds it")
+
+
+def _for_the_sidecar(record: Record, plan: LogPlan, workload: Workload, options: Options) -> Iterator[Change]:
+    place = f"{_POD_PATH}.{record.list}"
+    kind = "a sidecar that Kubernetes starts first" if options.native else "a container"
+    yield Change(
+        place,
+        f"{kind}, {SIDECAR_NAME}, of {options.image}",
+        "without probes, as one that fails would make the operator's Pod not ready or end the container; requests "
+        "are its limits, so that the Pod's class of service stays what it is",
+    )
+    yield Change(
+        plan.log.path,
+        f"is read through the volume {plan.log.mount.volume}, mounted read-only",
+        "the file is not sampled as standard output is, and the sidecar cannot change it",
+    )
+    own = {"runAsUser": workload.user, "runAsGroup": workload.group}
+    who = " and ".join(f"{key} {value}" for key, value in own.items() if value)
+    if who:
+        yield Change(place, f"{who} as in the operator's container", "the log file has mode 0600")
+    else:
+        yield Change(
+            place,
+            "no user of its own",
+            "the log file has mode 0600: both images have user 65532, and what the Pod, or OpenShift for its "
+            "namespace, sets counts for both",
+        )
+
+
+def _for_the_log(record: Record, path: str) -> Iterator[Change]:
+    if record.volume:
+        yield Change(
+            f"{_POD_PATH}.volumes",
+            f"an emptyDir, {record.volume}, without a size limit",
+            "KubeRay keeps up to 11 files of 500 MB, and a limit below 5.5 GB ends in eviction; the node's disk "
+            "has to have as much",
+        )
+    if record.mount:
+        yield Change(
+            f"{record.container}.volumeMounts", record.mount, "the operator writes its log there, where both see it"
+        )
+    if record.argument:
+        yield Change(
+            f"{record.container}.args",
+            f"{record.argument}, in front",
+            "it writes no log file yet; behind the others it could be lost, as Go stops at an empty argument",
+        )
+    if record.config:
+        yield Change(
+            f"ConfigMap {record.config}", f"logFile: {record.path}", "with --config the operator ignores its flags"
+        )
+    if record.argument or record.config:
+        yield Change(
+            "cleaner",
+            f"logging.baseDir: {posixpath.dirname(path)} and logging.fileName: {posixpath.basename(path)} among the "
+            "values of KubeRay's chart",
+            "then the chart makes the volume and the log by itself, and only the container is put in",
+        )
+
+
+def removed_changes(record: Record) -> tuple[Change, ...]:
+    """Describe what was removed."""
+    why = "was put in by this command"
+    places = [
+        (f"{_POD_PATH}.{record.list}", SIDECAR_NAME),
+        (f"{_POD_PATH}.volumes", record.volume),
+        (f"{record.container}.volumeMounts", record.mount),
+        (f"{record.container}.args", record.argument),
+        (f"ConfigMap {record.config}", f"logFile: {record.path}" if record.config else ""),
+        (_ANNOTATIONS, ANNOTATION),
+    ]
+    return tuple(Change(where, what, why) for where, what in places if what)

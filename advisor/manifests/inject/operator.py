@@ -1,0 +1,388 @@
+"""Finds the operator's Deployment in a stream of manifests, and reads its container."""
+
+import posixpath
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Final, Self
+
+from advisor.errors import InputFormatError, NothingToAnalyseError, SettingsError
+from advisor.knowledge.command_line import flag_values
+from advisor.knowledge.defaults import CONTAINER_NAME, OPERATOR_IMAGE
+from advisor.manifests.inject.options import SIDECAR_NAME, Options
+from advisor.manifests.text_editor import get_descendant, get_scalar
+from advisor.manifests.yaml_tree import (
+    Alias,
+    Mapping,
+    Node,
+    Scalar,
+    Sequence,
+    check_yaml,
+    parse_yaml,
+    split_documents,
+)
+
+_OURS: Final = re.compile(
+    r"""\bkind["']?\s*:\s*(?:[&!]\S+\s+)*["']?(?:Deployment|ConfigMap|[A-Za-z]*List)\b""",
+)
+"""Pieces worth parsing; a CRD has thousands of lines."""
+_MARK: Final = "\ufeff"
+
+
+_NAME, _COMPONENT = "app.kubernetes.io/name", "app.kubernetes.io/component"
+
+
+@dataclass(frozen=True, slots=True)
+class Manifest:
+    """One Kubernetes object in the stream."""
+
+    piece: int  # index in Stream.pieces
+    path: tuple[str | int, ...]  # index of the document, then keys and indexes
+    node: Mapping
+
+    @property
+    def kind(self) -> str | None:
+        """The object's kind."""
+        return get_scalar(self.peek("kind"))
+
+    @property
+    def name(self) -> str | None:
+        """The object's name."""
+        return get_scalar(self.peek("metadata", "name"))
+
+    @property
+    def namespace(self) -> str | None:
+        """The object's namespace, None if unset."""
+        return get_scalar(self.peek("metadata", "namespace"))
+
+    @property
+    def title(self) -> str:
+        """Namespace and name."""
+        return f"{self.namespace}/{self.name}" if self.namespace else str(self.name)
+
+    def get(self, *keys: str) -> Node | None:
+        """Return a descendant, see :func:`get_descendant`."""
+        return get_descendant(self.node, *keys)
+
+    def peek(self, *keys: str) -> Node | None:
+        """Return a descendant, None also for YAML that the injection rejects."""
+        try:
+            return self.get(*keys)
+        except InputFormatError:
+            return None
+
+    def pod(self) -> Mapping:
+        """Return the spec of the Pod template."""
+        spec = self.get("spec", "template", "spec")
+        if not isinstance(spec, Mapping):
+            raise InputFormatError(f"the Deployment {self.title} has no spec.template.spec")
+        return spec
+
+
+@dataclass(frozen=True, slots=True)
+class FoundOperator:
+    """The operator's Deployment, container, and the container's index."""
+
+    deployment: Manifest
+    container: Mapping
+    index: int
+
+
+def list_objects(piece: int, documents: list[Node]) -> Iterator[Manifest]:
+    """Return the objects of one piece, including those in lists."""
+    for number, document in enumerate(documents):
+        if not isinstance(document, Mapping):
+            continue
+        whole = Manifest(piece, (number,), document)
+        items = whole.peek("items")
+        if isinstance(items, Sequence) and (whole.kind or "").endswith("List"):
+            for index, item in enumerate(items.items):
+                if isinstance(item, Mapping):
+                    yield Manifest(piece, (number, "items", index), item)
+        else:
+            yield whole
+
+
+@dataclass(frozen=True, slots=True)
+class Stream:
+    """A stream of manifests."""
+
+    pieces: tuple[str, ...]  # the text, cut before each ``---``; the last piece ends with a line end
+    manifests: tuple[Manifest, ...]  # the objects of pieces that may matter
+    documents: dict[int, list[Node]]
+    mark: str
+    ended: bool  # whether the input ended with a line end
+
+    @classmethod
+    def read(cls, text: str) -> Self:
+        """Parse a stream."""
+        mark = _MARK if text.startswith(_MARK) else ""
+        body = text.removeprefix(_MARK)
+        check_yaml(body)
+        ended = body.endswith(("\n", "\r"))
+        return cls._parse(split_documents(body if ended else f"{body}\n"), mark, {}, ended=ended)
+
+    def replace(self, texts: dict[int, str]) -> Self:
+        """Return the stream with some pieces replaced."""
+        for text in texts.values():
+            check_yaml(text)
+        cut = [texts.get(index, piece) for index, piece in enumerate(self.pieces)]
+        known = {index: nodes for index, nodes in self.documents.items() if index not in texts}
+        return self._parse(cut, self.mark, known, ended=self.ended)
+
+    @property
+    def text(self) -> str:
+        """The text of the whole stream."""
+        body = "".join(self.pieces)
+        return self.mark + (body if self.ended else body[:-1])
+
+    @classmethod
+    def _parse(cls, cut: list[str], mark: str, known: dict[int, list[Node]], *, ended: bool) -> Self:
+        documents = {
+            index: known[index] if index in known else parse_yaml(piece)
+            for index, piece in enumerate(cut)
+            if _OURS.search(piece)
+        }
+        found = [each for index, nodes in documents.items() for each in list_objects(index, nodes)]
+        return cls(tuple(cut), tuple(found), documents, mark, ended)
+
+    def find_aliases(self, piece: int) -> frozenset[str]:
+        """Return the anchors of a piece that have aliases."""
+        return frozenset(name for document in self.documents[piece] for name in _aliases(document))
+
+
+def _aliases(node: Node) -> set[str]:
+    match node:
+        case Alias(name=name):
+            return {name}
+        case Sequence(items=items):
+            return set().union(*map(_aliases, items))
+        case Mapping(entries=entries):
+            return set().union(*(_aliases(each) for pair in entries for each in pair))
+        case Scalar():
+            return set()
+
+
+def find_operator(manifests: list[Manifest], options: Options) -> FoundOperator:
+    """Find the operator."""
+    deployments = [each for each in manifests if each.kind == "Deployment"]
+    if options.name is None and options.namespace is None:
+        candidates = [each for each in deployments if _is_kuberay(each)]
+    elif options.name is None:
+        candidates = [each for each in deployments if each.namespace == options.namespace and _is_kuberay(each)]
+    else:
+        candidates = [
+            each for each in deployments if each.name == options.name and options.namespace in (None, each.namespace)
+        ]
+    if not candidates:
+        raise NothingToAnalyseError(_none(deployments, options), hint=_NONE_HINT)
+    if len(candidates) > 1:
+        names = ", ".join(each.title for each in candidates)
+        raise SettingsError(
+            f"{len(candidates)} Deployments may be the operator: {names}", hint="select one with --name and --namespace"
+        )
+    return find_container(candidates[0], options.container)
+
+
+_NONE_HINT: Final = (
+    "the operator is recognised by the labels of KubeRay's chart or kustomize install, or by its container's name or "
+    "image; select another Deployment with --name"
+)
+
+
+def _none(deployments: list[Manifest], options: Options) -> str:
+    wanted = "/".join(word for word in (options.namespace, options.name) if word)
+    what = f"no Deployment {wanted} is in the input" if wanted else "no KubeRay operator's Deployment is in the input"
+    others = ", ".join(each.title for each in deployments)
+    return f"{what}; there are {others}" if others else f"{what}, nor any other"
+
+
+def find_container(deployment: Manifest, name: str | None) -> FoundOperator:
+    """Find the operator's container."""
+    containers = list_containers(deployment)
+    own = [(index, each) for index, each in enumerate(containers) if get_scalar(each, "name") != SIDECAR_NAME]
+    tests: tuple[Callable[[Mapping], bool], ...] = (
+        lambda each: get_scalar(each, "name") == (name or CONTAINER_NAME),
+        lambda each: name is None and _has_image(each),
+        lambda _: name is None and len(own) == 1,
+    )
+    for is_it in tests:
+        hits = [(index, each) for index, each in own if is_it(each)]
+        if len(hits) == 1:
+            return FoundOperator(deployment, hits[0][1], hits[0][0])
+        if hits:
+            break
+    names = ", ".join(str(get_scalar(each, "name")) for _, each in own)
+    what = f"has no container {name}" if name else "has no container that is clearly the operator"
+    raise SettingsError(
+        f"the Deployment {deployment.title} {what}; there are {names}", hint="select it with --container"
+    )
+
+
+def list_containers(deployment: Manifest, key: str = "containers") -> list[Mapping]:
+    """Return the containers of a Deployment's Pod."""
+    containers = get_descendant(deployment.pod(), key)
+    if containers is None and key != "containers":
+        return []
+    items = containers.items if isinstance(containers, Sequence) else ()
+    found = [item for item in items if isinstance(item, Mapping)]
+    if not found and key == "containers":
+        raise InputFormatError(
+            f"the Deployment {deployment.title} has no containers",
+            where=f"line {deployment.node.line}",
+        )
+    if len(found) != len(items):
+        raise InputFormatError(f"a container of the Deployment {deployment.title} is no mapping")
+    return found
+
+
+def _is_kuberay(deployment: Manifest) -> bool:
+    labels = [deployment.peek("metadata", "labels"), deployment.peek("spec", "template", "metadata", "labels")]
+    for each in labels:
+        if not isinstance(each, Mapping):
+            continue
+        pairs = {get_scalar(key): get_scalar(value) for key, value in each.entries}
+        if pairs.get(_NAME) == CONTAINER_NAME or pairs.get(_COMPONENT) == CONTAINER_NAME:
+            return True
+    containers = deployment.peek("spec", "template", "spec", "containers")
+    items = containers.items if isinstance(containers, Sequence) else ()
+    return any(
+        isinstance(item, Mapping) and (get_scalar(item, "name") == CONTAINER_NAME or _has_image(item)) for item in items
+    )
+
+
+def _has_image(container: Mapping) -> bool:
+    return OPERATOR_IMAGE.fullmatch(get_scalar(container, "image") or "") is not None
+
+
+_SHELLS: Final = frozenset({"sh", "ash", "bash", "dash", "busybox"})
+
+
+@dataclass(frozen=True, slots=True)
+class Mount:
+    """A volume mount of the operator's container."""
+
+    volume: str
+    path: str
+    sub_path: str | None = None
+    sub_path_expression: str | None = None
+    read_only: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Volume:
+    """A volume of the Pod; ``kind`` is its source, such as ``emptyDir``."""
+
+    name: str
+    kind: str
+    size_limit: str | None = None
+    config_map: str | None = None
+    keys: tuple[tuple[str, str], ...] = ()  # key and path of each mounted item of a ConfigMap; empty for all
+
+
+@dataclass(frozen=True, slots=True)
+class Workload:
+    """The operator's container, with the settings of its Pod."""
+
+    flags: dict[str, str]
+    mounts: tuple[Mount, ...]
+    volumes: tuple[Volume, ...]
+    cpu_limit: str | None
+    storage_limit: str | None
+    user: str | None
+    group: str | None  # like the user, of the container itself: those of the Pod apply to the sidecar anyway
+    root: bool  # whether it runs as root
+    host_network: bool
+
+    def flag(self, name: str) -> str | None:
+        """Return the last value of a flag, None if missing or empty."""
+        return self.flags.get(name) or None
+
+    def volume(self, name: str) -> Volume | None:
+        """Return a volume by its name."""
+        return next((each for each in self.volumes if each.name == name), None)
+
+
+def read_workload(found: FoundOperator) -> Workload:
+    """Read the operator's container."""
+    container, pod = found.container, found.deployment.pod()
+    own, common = "securityContext", get_descendant(pod, "securityContext")
+    user = get_scalar(container, own, "runAsUser")
+    return Workload(
+        flags=_flags(_words(container, "command"), _words(container, "args")),
+        mounts=tuple(_mounts(container)),
+        volumes=tuple(_volumes(pod)),
+        cpu_limit=get_scalar(container, "resources", "limits", "cpu"),
+        storage_limit=get_scalar(container, "resources", "limits", "ephemeral-storage"),
+        user=user,
+        group=get_scalar(container, own, "runAsGroup"),
+        root=(user or get_scalar(common, "runAsUser")) == "0",
+        host_network=get_scalar(pod, "hostNetwork") == "true",
+    )
+
+
+def _words(container: Mapping, key: str) -> list[str]:
+    node = get_descendant(container, key)
+    items = node.items if isinstance(node, Sequence) else ()
+    words = [item.value for item in items if isinstance(item, Scalar)]
+    if len(words) != len(items) or (node is not None and not isinstance(node, Sequence | Scalar)):
+        raise InputFormatError(f"{key} of the operator's container is not a list of strings")
+    return words
+
+
+def is_started_indirectly(command: tuple[str, ...]) -> bool:
+    """Whether a container's command is a shell or another program that starts the operator."""
+    through = bool(command[1:]) and (not command[1].startswith("-") or command[1] == "--")
+    return through or (bool(command) and posixpath.basename(command[0]) in _SHELLS)
+
+
+def _flags(command: list[str], args: list[str]) -> dict[str, str]:
+    if is_started_indirectly(tuple(command)):
+        raise SettingsError(
+            f"the operator is started through {' '.join(command[:2])}, which may not pass arguments on",
+            hint="start it directly, or add the sidecar by hand: `kuberay-advisor docs install what-inject-changes`",
+        )
+    return flag_values((*command[1:], *args))
+
+
+def _mounts(container: Mapping) -> Iterator[Mount]:
+    node = get_descendant(container, "volumeMounts")
+    for item in node.items if isinstance(node, Sequence) else ():
+        name, path = (get_scalar(item, key) for key in ("name", "mountPath"))
+        if name is None or path is None:
+            raise InputFormatError("a volume mount of the operator's container lacks its name or path")
+        yield Mount(
+            name,
+            posixpath.normpath(path),
+            get_scalar(item, "subPath"),
+            get_scalar(item, "subPathExpr"),
+            get_scalar(item, "readOnly") == "true",
+        )
+
+
+def _volumes(pod: Mapping) -> Iterator[Volume]:
+    node = get_descendant(pod, "volumes")
+    for item in node.items if isinstance(node, Sequence) else ():
+        name = get_scalar(item, "name")
+        if name is None or not isinstance(item, Mapping):
+            raise InputFormatError("a volume of the operator's Pod has no name")
+        kinds = [key.value for key, _ in item.entries if isinstance(key, Scalar) and key.value != "name"]
+        listed = get_descendant(item, "configMap", "items")
+        keys = [
+            tuple(get_scalar(each, key) or "" for key in ("key", "path"))
+            for each in (listed.items if isinstance(listed, Sequence) else ())
+        ]
+        yield Volume(
+            name,
+            kinds[0] if kinds else "emptyDir",
+            get_scalar(item, "emptyDir", "sizeLimit"),
+            get_scalar(item, "configMap", "name"),
+            tuple((key, path) for key, path in keys),
+        )
+
+
+def find_mount(path: str, mounts: tuple[Mount, ...]) -> Mount | None:
+    """Return the deepest mount that contains a path."""
+    clean = posixpath.normpath(path)
+    around = [each for each in mounts if re.match(re.escape(each.path.rstrip("/")) + "(?:/|$)", clean)]
+    return max(around, key=lambda each: len(each.path), default=None)

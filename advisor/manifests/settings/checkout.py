@@ -1,0 +1,198 @@
+"""Applies advice to the texts of a checkout: all of it, or none."""
+
+import math
+import posixpath
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Final
+
+from advisor.diagnosis.advice.patches import format_advised_values, without_program
+from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, NothingToAnalyseError, SettingsError
+from advisor.manifests.inject.options import parse_cores
+from advisor.manifests.settings.files import Files
+from advisor.manifests.settings.helm.gitops import YAML_SUFFIXES, list_releases
+from advisor.manifests.settings.helm.release import Release, YamlLayer
+from advisor.manifests.settings.helm.terraform import list_terraform_releases
+from advisor.manifests.settings.helm.terraform_variables import TERRAFORM_SUFFIXES, resolve_template_pin
+from advisor.manifests.settings.helm.values import find_values_release, is_template, make_template_release
+from advisor.manifests.settings.kustomization import find_kustomization_slot, find_release_slot
+from advisor.manifests.settings.kustomize_build import KUSTOMIZATION_NAMES, BuiltOperator, is_kustomization
+from advisor.manifests.settings.manifests import (
+    find_configuration_slot,
+    find_configurations,
+    find_container,
+    find_deployment_slot,
+    list_objects,
+)
+from advisor.manifests.settings.request import PatchRequest
+from advisor.manifests.settings.slots import Slot
+from advisor.manifests.settings.yaml_file import YamlFile
+from advisor.model.advice import Advice, Direction, KnobAdvice
+from advisor.model.inputs.placement import UNKNOWN_PLACEMENT, Placement
+
+_FindSlot = Callable[[str], Slot]
+"""Returns the slot of a setting in the files as they are now."""
+_FOLDER_ENTRIES: Final = (*KUSTOMIZATION_NAMES, "Chart.yaml", "helmfile.yaml", "helmfile.yaml.gotmpl")
+_INSTALLER_DEPTH: Final = 2
+"""The file that uses a values file is searched beside it and one folder up."""
+
+
+@dataclass(frozen=True, slots=True)
+class SettingEdit:
+    """One advised setting in the files."""
+
+    setting: str
+    where: str
+    before: str | None  # None if the files did not set it
+    after: str | None  # None if the files already go as far as the advice
+    note: str = ""
+
+
+class Checkout:
+    """The file that installs an operator, and those that it refers to.
+
+    ``read_text`` returns the text of a path, None if it is not a file. ``list_folder`` returns the names in a folder.
+
+    Raises:
+        AdvisorError: the file is missing or malformed, or does not have exactly one operator.
+    """
+
+    def __init__(
+        self,
+        path: str,
+        read_text: Callable[[str], str | None],
+        list_folder: Callable[[str], Iterable[str]] = lambda _: (),
+    ) -> None:
+        self._files = Files(read_text, list_folder)
+        request = PatchRequest({}, None, (), UNKNOWN_PLACEMENT)
+        self._name = _choose_file(self._files, posixpath.normpath(path), request)
+        _recognise(self._files, self._name, request)
+
+    @property
+    def changed_texts(self) -> dict[str, str]:
+        """The new text of each changed file."""
+        return self._files.changed_texts
+
+    def apply(
+        self, advice: Advice, version_text: str | None, args: tuple[str, ...], placement: Placement = UNKNOWN_PLACEMENT
+    ) -> list[SettingEdit]:
+        """Change the texts; ``args`` is the running operator's command line, empty if unknown."""
+        request, edits = PatchRequest(format_advised_values(advice), version_text, without_program(args), placement), []
+        for setting, text in request.values.items():
+            slot = _recognise(self._files, self._name, request)(setting)
+            if _is_reached(slot, text, getattr(advice, setting)):
+                edits.append(SettingEdit(setting, str(slot.place), slot.present, None, slot.note))
+                continue
+            slot.write(text)
+            written = _recognise(self._files, self._name, request)(setting)
+            if parse_cores(written.present or "") != parse_cores(text):
+                raise SettingsError(
+                    f"a new value of {setting} would have no effect here", where=str(slot.place), hint="set it by hand"
+                )
+            edits.append(SettingEdit(setting, str(slot.place), slot.present, written.present, slot.note))
+        return edits
+
+
+def _choose_file(files: Files, path: str, request: PatchRequest) -> str:
+    """Return the file that a path stands for: itself, the main file of a folder, or the values of a Chart.yaml."""
+    candidates = (posixpath.normpath(posixpath.join(path, name)) for name in ("", *_FOLDER_ENTRIES))
+    name = next((candidate for candidate in candidates if files.read(candidate) is not None), None)
+    if name is not None:
+        folder, base = posixpath.split(name)
+        return posixpath.join(folder, "values.yaml") if base == "Chart.yaml" else name
+    names = [
+        name for name in files.search(path, TERRAFORM_SUFFIXES, "ray") if list_terraform_releases(files, name, request)
+    ]
+    if len(names) > 1:
+        raise SettingsError(f"has {len(names)} operators", where=path, hint=f"name one of {', '.join(names)}")
+    if not names:
+        raise InputNotFoundError(
+            "is neither a file nor a folder with a kustomization, a chart, a helmfile or Terraform's release",
+            where=path,
+        )
+    return names[0]
+
+
+def _recognise(files: Files, name: str, request: PatchRequest) -> _FindSlot:
+    """Return the function that finds slots in this kind of file."""
+    found = _list_operators(files, name, request)
+    if not found:
+        raise NothingToAnalyseError(
+            "has no settings of a KubeRay operator",
+            where=name,
+            hint="name the file with its chart's values, kustomization, Deployment, HelmRelease, Application, "
+            "helmfile release or helm_release",
+        )
+    if len(found) > 1:
+        raise SettingsError(f"has {len(found)} operators", where=name, hint="give each a file of its own")
+    return found[0]
+
+
+def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_FindSlot]:
+    def in_release(release: Release) -> _FindSlot:
+        chart = replace(release.chart, pin=resolve_template_pin(files, name, release.chart.pin))
+        return partial(find_release_slot, replace(release, chart=chart), files, request=request)
+
+    if name.endswith(TERRAFORM_SUFFIXES):
+        return list(map(in_release, list_terraform_releases(files, name, request)))
+    try:
+        file = files.open_or_create_yaml(name)
+    except InputFormatError:
+        if not is_template(name, text := files.read(name) or ""):
+            raise
+        return [in_release(make_template_release(name, text, request))]
+    if is_kustomization(file):
+        return [partial(find_kustomization_slot, file, files, request=request)]
+    objects = list_objects(file)
+    found: list[_FindSlot] = []
+    for item in objects:
+        if find_container(item):
+            found.append(partial(find_deployment_slot, item, objects, request=request))
+        elif releases := list_releases(files, item):
+            found += map(in_release, releases)
+        elif release := find_values_release(files, item):
+            found.append(in_release(_with_installer(files, file, release, request)))
+    return found or [partial(find_configuration_slot, place) for place in find_configurations(objects)]
+
+
+def _with_installer(files: Files, file: YamlFile, release: Release, request: PatchRequest) -> Release:
+    """Return the release of a values file with the chart that a file near it installs with these values."""
+    if release.chart.pin or release.chart.templates:
+        return release
+    found: list[Release] = []
+    for folder in files.list_folders_above(file.name, _INSTALLER_DEPTH):
+        for name in files.search(folder, (*YAML_SUFFIXES, *TERRAFORM_SUFFIXES), "ray", posixpath.basename(file.name)):
+            with suppress(AdvisorError):
+                found += _list_users(files, name, file, request)
+    if len({user.chart.pin and user.chart.pin.text for user in found}) != 1:
+        return release
+    return replace(release, chart=found[0].chart, name=found[0].name, installer=found[0].installer)
+
+
+def _list_users(files: Files, name: str, values: YamlFile, request: PatchRequest) -> Iterator[Release]:
+    """Yield the releases in a file that use a values file."""
+    if name.endswith(TERRAFORM_SUFFIXES):
+        releases = list_terraform_releases(files, name, request)
+    elif is_kustomization(file := files.open_or_create_yaml(name)):
+        operator = BuiltOperator(files)
+        operator.read(file)
+        releases = [] if operator.release is None else [replace(operator.release, installer=name)]
+    else:
+        releases = [release for item in list_objects(file) for release in list_releases(files, item)]
+    for release in releases:
+        if any(isinstance(layer, YamlLayer) and layer.place.file is values for layer in release.layers):
+            yield replace(release, installer=name) if release.post_renderer else release
+
+
+def _is_reached(slot: Slot, text: str, knob: KnobAdvice) -> bool:
+    """Whether the file goes as far as the advice: a change that is not rolled out yet must not be undone."""
+    if slot.present is None:
+        return False
+    present, advised = (math.inf if one.startswith("-") else parse_cores(one) for one in (slot.present, text))
+    if present is None or advised is None:
+        raise SettingsError(
+            f"{slot.present!r} is not a number", where=str(slot.place), hint=f"set {text} where this value comes from"
+        )
+    return present >= advised if knob.direction is Direction.RAISE else present <= advised

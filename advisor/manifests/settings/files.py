@@ -1,0 +1,87 @@
+"""The texts of a checkout, each read once."""
+
+import posixpath
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Final
+
+from advisor.errors import InputError
+from advisor.manifests.settings.yaml_file import YamlFile
+
+MAX_SEARCHED_FILES: Final = 200
+"""For each folder that is searched for files that refer to another one."""
+
+
+@dataclass(slots=True)
+class TextFile:
+    """A file that is not YAML, with all changes."""
+
+    name: str
+    text: str
+
+
+class Files:
+    """Opens files by path; the same path gives the same object, so that changes add up.
+
+    ``read_text`` returns the text of a path, None if it is not a file. ``list_folder`` returns the names in a folder.
+    """
+
+    def __init__(self, read_text: Callable[[str], str | None], list_folder: Callable[[str], Iterable[str]]) -> None:
+        self._read_text, self._list_folder = read_text, list_folder
+        self._originals: dict[str, str | None] = {}
+        self._yaml_files: dict[str, YamlFile] = {}
+        self._text_files: dict[str, TextFile] = {}
+
+    @property
+    def changed_texts(self) -> dict[str, str]:
+        """The new text of each changed file."""
+        opened = [(name, file.text) for files in (self._yaml_files, self._text_files) for name, file in files.items()]
+        return {name: text for name, text in opened if text != (self._originals[name] or "")}
+
+    def read(self, path: str) -> str | None:
+        """Return a file's text before any change; None if there is no such file."""
+        name = posixpath.normpath(path)
+        if name not in self._originals:
+            self._originals[name] = self._read_text(name)
+        return self._originals[name]
+
+    def open_yaml(self, path: str) -> YamlFile | None:
+        """Return a YAML file; None if there is no such file."""
+        return None if self.read(path) is None else self.open_or_create_yaml(path)
+
+    def open_or_create_yaml(self, path: str) -> YamlFile:
+        """Return a YAML file, which is empty if it does not exist yet."""
+        name = posixpath.normpath(path)
+        if name not in self._yaml_files:
+            self._yaml_files[name] = YamlFile(name, self.read(name) or "")
+        return self._yaml_files[name]
+
+    def open_text(self, path: str) -> TextFile:
+        """Return a file of any other kind."""
+        name = posixpath.normpath(path)
+        return self._text_files.setdefault(name, TextFile(name, self.read(name) or ""))
+
+    def search(self, folder: str, suffixes: tuple[str, ...], *words: str) -> Iterator[str]:
+        """Yield the paths of a folder's readable files that contain all the words."""
+        names = sorted(name for name in self._list_folder(posixpath.normpath(folder)) if name.endswith(suffixes))
+        for name in names[:MAX_SEARCHED_FILES]:
+            path, text = posixpath.normpath(posixpath.join(folder, name)), None
+            with suppress(InputError):
+                text = self.read(path)
+            if text is not None and all(word in text for word in words):
+                yield path
+
+    def list_folders_above(self, path: str, count: int) -> Iterator[str]:
+        """Yield a file's folder and those above it, at most ``count``, and none outside its Git repository."""
+        folder = posixpath.dirname(path) or "."
+        for _ in range(count):
+            yield folder
+            if ".git" in self._list_folder(folder):
+                return
+            folder = posixpath.normpath(posixpath.join(folder, ".."))
+
+
+def resolve_path(file_name: str, path: object) -> str:
+    """Return a path that a file states relative to its own folder."""
+    return posixpath.normpath(posixpath.join(posixpath.dirname(file_name), str(path)))

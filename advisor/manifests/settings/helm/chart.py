@@ -1,0 +1,90 @@
+"""Which values a release's chart reads.
+
+The templates of a copy in the checkout decide, then the pinned version. Without either, the chart is taken to have the
+version of its image, or else of the operator that was analysed.
+"""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Final
+
+from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES, has_feature_gates_first, list_chart_versions
+from advisor.knowledge.defaults import FLAGS
+from advisor.knowledge.versions import VERSIONS, KubeRayVersion, latest, lookup_or_oldest
+from advisor.manifests.settings.helm.release import Release
+from advisor.manifests.settings.request import PatchRequest, Pin, make_image_pin
+from advisor.manifests.settings.slots import LIMITS
+
+VALUE_NAMES: Final[Mapping[str, str]] = dict(latest().helm_value_paths) | {
+    setting: f"resources.limits.{key}" for setting, key in LIMITS.items()
+}
+"""The value for each setting in the newest chart."""
+_GATES_BEFORE_FLAGS: Final = re.compile(r"(?s)featureGates.*--enable-leader-election")
+
+
+@dataclass(frozen=True, slots=True)
+class Chart:
+    """What is known of a release's chart."""
+
+    title: str
+    where: str  # what the knowledge comes from
+    version: KubeRayVersion | None
+    value_names: Mapping[str, str]  # by setting, of the values that it reads
+    configures_settings: bool  # whether its configuration file has these values too
+    operator: Pin | None = None  # the release of the operator that it installs
+    starts_with_empty_argument: bool = False  # Go reads no flag after it
+    note: str = ""
+
+
+def identify_chart(release: Release, request: PatchRequest) -> Chart:
+    """Return what the files and the analysed operator show of a release's chart."""
+    tag, pin = release.get("image", "tag"), release.chart.pin
+    image = make_image_pin(tag, f"image.tag for {release.where}")
+    if release.chart.templates:
+        # Between releases, KubeRay's repository has kept old versions in Chart.yaml.
+        chart = replace(_read_templates(release.chart.templates), operator=image)
+        is_first = bool(_GATES_BEFORE_FLAGS.search(release.chart.templates[chart.where]))
+    else:
+        chart = replace(_choose_version(release, image, request), operator=image if tag else pin)
+        is_first = chart.version is not None and has_feature_gates_first(chart.version)
+    is_empty = release.lacks_feature_gates or request.running_args[:1] == ("",)
+    return replace(chart, starts_with_empty_argument=is_first and is_empty)
+
+
+def _choose_version(release: Release, image: Pin | None, request: PatchRequest) -> Chart:
+    pin, running = release.chart.pin, lookup_or_oldest(request.running_version)
+    if pin is not None and pin.version is not None and not (pin.is_default and running is not None):
+        return _make_chart(pin.version, f"chart {pin.text}", pin.where)
+    allowed = (list_chart_versions(pin.text) if pin is not None and not pin.is_default else ()) or VERSIONS
+    if image is not None and image.version is not None and image.version in allowed:
+        return _make_chart(image.version, f"chart {image.version.series} (judged by image.tag)", release.where)
+    if running is not None and running in allowed:
+        return _make_chart(running, f"chart {running.series} (judged by the analysed operator)", release.where)
+    if pin is not None and len({bool(version.helm_value_paths) for version in allowed}) == 1:
+        return _make_chart(allowed[-1], f"chart {pin.text}", pin.where)
+    stated = "The files pin no version of the chart" if pin is None else f"{pin.text} is no single version of the chart"
+    note = (
+        f"{stated}. Only charts {FIRST_CHART_WITH_VALUES.series} and later read {VALUE_NAMES['concurrency']} and "
+        f"kubeClient; helm list --all-namespaces shows yours."
+    )
+    return replace(_make_chart(latest(), "the chart", release.where), version=None, note=note)
+
+
+def _make_chart(version: KubeRayVersion, title: str, where: str) -> Chart:
+    names = {setting: VALUE_NAMES[setting] for setting in LIMITS} | dict(version.helm_value_paths)
+    return Chart(title, where, version, names, version.configuration_file_carries_settings)
+
+
+def _read_templates(templates: Mapping[str, str]) -> Chart:
+    """Find the value that each flag gets, also in a copy that was changed."""
+    text = "".join(templates.values())
+    names = {setting: VALUE_NAMES[setting] for setting in LIMITS if ".Values.resources" in text}
+    for setting, flag in FLAGS.items():
+        if found := re.search(rf"{flag}(?:=|\"? *(?:-?}}}})?\r?\n)[^\n]*?\.Values\.([\w.]+)", text):
+            names[setting] = found[1]
+        elif f".Values.{VALUE_NAMES[setting]}" in text:
+            names[setting] = VALUE_NAMES[setting]
+    configures = any("config.ray.io" in part and VALUE_NAMES["concurrency"] in part for part in templates.values())
+    where = next((path for path, part in templates.items() if "kind: Deployment" in part), next(iter(templates)))
+    return Chart("this copy of the chart", where, None, names, configures)

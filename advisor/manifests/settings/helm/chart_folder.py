@@ -1,0 +1,79 @@
+"""Charts in the checkout: a copy of the operator's chart, or an umbrella chart that depends on it."""
+
+import posixpath
+import re
+from dataclasses import replace
+from typing import Final
+
+from advisor.errors import SettingsError
+from advisor.knowledge.charts import CHART
+from advisor.manifests.settings.files import Files
+from advisor.manifests.settings.helm.release import ChartSource, YamlLayer
+from advisor.manifests.settings.request import make_pin
+from advisor.manifests.settings.yaml_file import Place
+
+_OPERATOR_TEMPLATE: Final = re.compile(r"(?s)(?=.*kuberay).*(?:- /manager\b|\.Values\.operatorComm?and\b)")
+_MAX_DEPTH: Final = 6
+"""Folders between a file and the root of its repository, to which Argo CD's and Flux's paths are relative."""
+
+
+def read_chart_folder(files: Files, folder: str) -> ChartSource | None:
+    """Return the operator's chart in a folder; None if the folder has no chart, or one without the operator."""
+    chart = _open(files, folder, "Chart.yaml")
+    if chart is None:
+        return None
+    source = _read_dependency(files, folder, chart) or _read_copy(files, folder)
+    if source is None and (copy := _read_copy(files, posixpath.join(folder, "charts", CHART))):
+        source = replace(copy, key=(CHART,))
+    values = _open(files, folder, "values.yaml")
+    if source is None or values is None:
+        return source
+    return replace(source, defaults=(YamlLayer(values, is_writable=False),))
+
+
+def find_chart_in_repository(files: Files, file_name: str, path: object) -> ChartSource | None:
+    """Return the operator's chart at a path from the root of the repository that a file is in."""
+    if not path:
+        return None
+    folders = (posixpath.join(root, str(path)) for root in files.list_folders_above(file_name, _MAX_DEPTH))
+    return next(filter(None, (read_chart_folder(files, folder) for folder in folders)), None)
+
+
+def _read_dependency(files: Files, folder: str, chart: Place) -> ChartSource | None:
+    found = _list_dependencies(chart) or _list_dependencies(_open(files, folder, "requirements.yaml"))
+    if not found:
+        return None
+    if len(found) > 1:
+        raise SettingsError(f"has {len(found)} operators", where=found[0].file.name, hint="set the values by hand")
+    (dependency,) = found
+    name, repository = str(dependency.get("alias") or CHART), str(dependency.get("repository"))
+    local = repository.removeprefix("file://") if repository.startswith("file://") else f"charts/{CHART}"
+    if copy := _read_copy(files, posixpath.join(folder, local)):
+        return replace(copy, key=(name,), name=name)
+    pin = make_pin(dependency.get("version"), dependency.at("version"))
+    if pin is None or pin.version is None:  # a range, which the lock file resolves
+        for locked in _list_dependencies(_open(files, folder, "Chart.lock")):
+            pin = make_pin(locked.get("version"), locked.at("version"))
+    return ChartSource(pin, (name,), name)
+
+
+def _list_dependencies(chart: Place | None) -> list[Place]:
+    return [] if chart is None else [item for item in chart.list_items("dependencies") if item.get("name") == CHART]
+
+
+def _read_copy(files: Files, folder: str) -> ChartSource | None:
+    chart = _open(files, folder, "Chart.yaml")
+    if chart is None:
+        return None
+    paths = files.search(posixpath.join(folder, "templates"), (".yaml", ".yml", ".tpl"))
+    templates = {path: files.read(path) or "" for path in paths}
+    if chart.get("name") == CHART:
+        return ChartSource(make_pin(chart.get("version"), chart.at("version")), templates=templates)
+    if _OPERATOR_TEMPLATE.match("".join(templates.values())):
+        return ChartSource(name=str(chart.get("name")), templates=templates)
+    return None
+
+
+def _open(files: Files, folder: str, name: str) -> Place | None:
+    file = files.open_yaml(posixpath.join(folder, name))
+    return None if file is None else file.list_documents()[0]

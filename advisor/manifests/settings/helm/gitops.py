@@ -1,0 +1,222 @@
+"""Releases in the YAML of Argo CD, Flux, k3s and helmfile."""
+
+import posixpath
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from advisor.errors import InputError, InputFormatError
+from advisor.knowledge.charts import CHART
+from advisor.manifests.settings.files import Files, resolve_path
+from advisor.manifests.settings.helm.chart_folder import find_chart_in_repository, read_chart_folder
+from advisor.manifests.settings.helm.release import (
+    ChartSource,
+    Layer,
+    NamedLayer,
+    PostRenderer,
+    Release,
+    ValuePath,
+    YamlLayer,
+    is_operator_chart,
+    make_named_layer,
+)
+from advisor.manifests.settings.manifests import list_objects
+from advisor.manifests.settings.request import Pin, make_pin
+from advisor.manifests.settings.slots import Slot, make_field_slot
+from advisor.manifests.settings.yaml_file import Place
+from advisor.manifests.text_editor import block_lines
+from advisor.manifests.yaml_tree import Value
+
+YAML_SUFFIXES: Final = (".yaml", ".yml")
+_REPOSITORY_DEPTH: Final = 6
+
+
+def list_releases(files: Files, document: Place) -> list[Release]:
+    """Return the operator's releases that a document describes."""
+    kind = document.get("kind")
+    read = _READERS.get(str(kind)) if kind else _read_helmfile
+    return [] if read is None else list(read(files, document))
+
+
+def _pin(place: Place) -> Pin | None:
+    return make_pin(place.value, place)
+
+
+def _read_git_chart(files: Files, path: Place, address: object, revision: Place) -> ChartSource | None:
+    """Return the chart at a path of a Git repository; only KubeRay's own tags are versions of the chart."""
+    if chart := find_chart_in_repository(files, path.file.name, path.value):
+        return chart
+    is_upstream = "kuberay" in str(address).rstrip("/").rpartition("/")[2]
+    return ChartSource(_pin(revision) if is_upstream else None) if is_operator_chart(path.value) else None
+
+
+def _read_argo(files: Files, document: Place) -> Iterator[Release]:
+    spec = document.at("spec", "template", "spec") if document.get("kind") == "ApplicationSet" else document.at("spec")
+    for source in spec.list_items("sources") or [spec.at("source")]:
+        chart, path = None, str(source.get("path")).rstrip("/")
+        if is_operator_chart(source.get("chart") or source.get("repoURL")) and path in ("None", "."):
+            chart = ChartSource(_pin(source.at("targetRevision")))
+        elif path.endswith(f"helm-chart/{CHART}"):
+            chart = _read_git_chart(files, source.at("path"), source.get("repoURL"), source.at("targetRevision"))
+        else:  # other folders of the chart's name may hold anything
+            chart = find_chart_in_repository(files, source.file.name, source.get("path"))
+        if chart is not None:
+            name = source.get("helm", "releaseName") or document.get("metadata", "name")
+            yield replace(_make_argo_release(files, source, chart), name=str(name))
+
+
+def _make_argo_release(files: Files, source: Place, chart: ChartSource) -> Release:
+    """Parameters win over ``valuesObject``, which replaces the text ``values``; both win over files."""
+    helm = source.at("helm")
+    inline = helm.at("values", None) if helm.get("values") and not helm.get("valuesObject") else helm.at("valuesObject")
+    before, parameters = _list_argo_files(files, source), make_named_layer(helm.list_items("parameters"))
+
+    def add_parameter(path: ValuePath) -> Slot:
+        place = helm.at("parameters")
+        return Slot(place, None, lambda text: place.add({"name": ".".join(path), "value": text}))
+
+    try:
+        is_mapping = isinstance(inline.value, dict | None)
+    except InputFormatError:  # a template of an ApplicationSet
+        is_mapping = False
+    if not is_mapping:
+        return Release(str(source), chart, (*before, parameters), add_parameter)
+    return Release(str(source), chart, (*before, YamlLayer(inline), parameters), YamlLayer(inline).add)
+
+
+def _list_argo_files(files: Files, source: Place) -> Iterator[Layer]:
+    """Yield the values files that are in the checkout. They are only read: the Application may mean others."""
+    for entry in source.list_items("helm", "valueFiles"):
+        name = str(entry.value)
+        path = name.partition("/")[2] if name.startswith("$") else posixpath.join(str(source.get("path")), name)
+        for root in files.list_folders_above(source.file.name, _REPOSITORY_DEPTH):
+            with suppress(InputError):
+                if file := files.open_yaml(posixpath.join(root, path)):
+                    yield YamlLayer(file.list_documents()[0], is_writable=False)
+                    break
+
+
+def _read_flux(files: Files, document: Place) -> Iterator[Release]:
+    spec = document.at("spec")
+    chart = _find_flux_chart(files, spec)
+    if chart is None:
+        return
+    renderers = spec.list_items("postRenderers")
+
+    def add_patch(name: str, operations: Value) -> None:
+        # The chart has one Deployment, whose name may come from values that are not in the file.
+        target: Value = {"kind": "Deployment", "name": name} if chart.key else {"kind": "Deployment"}
+        patch: Value = {"target": target, "patch": "\n".join(block_lines(operations, 2, 2))}
+        if renderers and list(renderers[-1].get("kustomize") or ()) == ["patches"]:
+            renderers[-1].at("kustomize", "patches").add(patch)
+        else:
+            spec.at("postRenderers").add({"kustomize": {"patches": [patch]}})
+
+    patches = tuple(renderer.at("kustomize") for renderer in renderers)
+    values = YamlLayer(spec.at("values"))
+    references = {str(item.get("targetPath")): _make_reference_slot(item) for item in spec.list_items("valuesFrom")}
+    usual_name = "-".join(map(str, filter(None, (spec.get("targetNamespace"), document.get("metadata", "name")))))
+    name = str(spec.get("releaseName") or usual_name)
+    post_renderer = PostRenderer(spec.at("postRenderers"), patches, add_patch)
+    yield Release(str(spec), chart, (values, NamedLayer(references)), values.add, name, post_renderer)
+
+
+def _make_reference_slot(reference: Place) -> Slot:
+    """Return the slot of a value from a ConfigMap or Secret, which wins over the inline values."""
+    return Slot(reference, f"{reference.get('kind')} {reference.get('name')}", reference.set)
+
+
+def _find_flux_chart(files: Files, spec: Place) -> ChartSource | None:
+    template = spec.at("chart", "spec")
+    if spec.get("chartRef"):
+        source = _find_flux_source(files, spec.at("chartRef"))
+        if source is None:
+            return ChartSource() if is_operator_chart(spec.get("chartRef", "name")) else None
+        if source.get("kind") != "HelmChart":
+            return ChartSource(_pin(_get_revision(source))) if is_operator_chart(source.get("spec", "url")) else None
+        template = source.at("spec")
+    if template.get("sourceRef", "kind") in ("GitRepository", "Bucket"):
+        source = _find_flux_source(files, template.at("sourceRef")) or template.at("sourceRef")
+        return _read_git_chart(files, template.at("chart"), source.get("spec", "url"), _get_revision(source))
+    return ChartSource(_pin(template.at("version"))) if is_operator_chart(template.get("chart")) else None
+
+
+def _get_revision(source: Place) -> Place:
+    return source.at("spec", "ref", "semver" if source.get("spec", "ref", "semver") else "tag")
+
+
+def _find_flux_source(files: Files, reference: Place) -> Place | None:
+    """Return the object that a reference names, from the same file or one beside it."""
+    kind, name, own = str(reference.get("kind")), str(reference.get("name")), reference.file.name
+    for path in (own, *files.search(posixpath.dirname(own), YAML_SUFFIXES, kind, name)):
+        with suppress(InputError):
+            for item in list_objects(files.open_or_create_yaml(path)):
+                if (item.get("kind"), item.get("metadata", "name")) == (kind, name):
+                    return item
+    return None
+
+
+def _read_k3s(_: Files, document: Place) -> Iterator[Release]:
+    spec = document.at("spec")
+    if not (str(document.get("apiVersion")).startswith("helm.cattle.io/") and is_operator_chart(spec.get("chart"))):
+        return
+    given = spec.get("set") if isinstance(spec.get("set"), dict) else {}
+    named = NamedLayer({name: make_field_slot(spec.at("set", name)) for name in given})
+
+    def add_value(path: ValuePath) -> Slot:
+        place = spec.at("set", ".".join(path))
+        return Slot(place, None, place.set)
+
+    chart, layers = ChartSource(_pin(spec.at("version"))), (YamlLayer(spec.at("valuesContent", None)), named)
+    yield Release(str(spec), chart, layers, add_value, str(document.get("metadata", "name")))
+
+
+def _read_helmfile(files: Files, document: Place) -> Iterator[Release]:
+    for entry in document.list_items("releases"):
+        chart = read_chart_folder(files, resolve_path(entry.file.name, entry.get("chart")))
+        if chart is None and is_operator_chart(entry.get("chart")):
+            chart = ChartSource(_pin(entry.at("version")))
+        if chart is not None:
+            yield _make_helmfile_release(files, entry, chart)
+
+
+def _make_helmfile_release(files: Files, entry: Place, chart: ChartSource) -> Release:
+    """``set`` wins over ``values``; values are changed in place unless a later template may override them."""
+    layers: list[YamlLayer] = []
+    for item in entry.list_items("values"):
+        place = item if isinstance(item.value, dict) else _open_plain_values(files, item)
+        if place is None:
+            layers = [replace(layer, is_writable=False) for layer in layers]
+        else:
+            layers.append(YamlLayer(place))
+
+    def add_value(path: ValuePath) -> Slot:
+        if layers and layers[-1].is_writable:
+            return layers[-1].add(path)
+        place = entry.at("set")
+        return Slot(place, None, lambda text: place.add({"name": ".".join(path), "value": text}))
+
+    def add_patch(name: str, operations: Value) -> None:
+        target: Value = {"group": "apps", "version": "v1", "kind": "Deployment", "name": name}
+        entry.at("jsonPatches").add({"target": target, "patch": operations})
+
+    post_renderer = PostRenderer(
+        entry.at("jsonPatches"), (entry,), add_patch, "helmfile needs kustomize for this patch."
+    )
+    named = make_named_layer(entry.list_items("set"))
+    return Release(str(entry), chart, (*layers, named), add_value, str(entry.get("name")), post_renderer)
+
+
+def _open_plain_values(files: Files, item: Place) -> Place | None:
+    path = resolve_path(item.file.name, item.value)
+    file = files.open_yaml(path) if path.endswith(YAML_SUFFIXES) else None
+    return None if file is None else file.list_documents()[0]
+
+
+_READERS: Final[Mapping[str, Callable[[Files, Place], Iterator[Release]]]] = {
+    "Application": _read_argo,
+    "ApplicationSet": _read_argo,
+    "HelmRelease": _read_flux,
+    "HelmChart": _read_k3s,
+}

@@ -1,0 +1,80 @@
+"""Errors for advice that cannot be written, with the shortest ways to apply it."""
+
+import json
+import shlex
+from collections.abc import Iterator
+from textwrap import indent
+
+from advisor.diagnosis.advice.patches import format_helm_values, list_argument_operations
+from advisor.errors import SettingsError
+from advisor.knowledge.charts import FIRST_CHART_WITH_VALUES
+from advisor.knowledge.defaults import FLAGS
+from advisor.manifests.settings.helm.chart import VALUE_NAMES, Chart
+from advisor.manifests.settings.helm.release import Release, ValuePath
+from advisor.manifests.settings.request import PatchRequest
+
+_ARGUMENT_LIST = "$argList := list"
+
+
+def list_advised_values(request: PatchRequest, key: ValuePath = ()) -> dict[str, str]:
+    """Return all advised values by their dotted names in the chart."""
+    return {".".join((*key, VALUE_NAMES[setting])): text for setting, text in request.values.items()}
+
+
+def make_unread_value_error(
+    release: Release, chart: Chart, setting: str, request: PatchRequest, note: str
+) -> SettingsError:
+    """Return the error for a value that the chart does not read."""
+    ways = [f"{number}. {way}" for number, way in enumerate(_list_ways(release, chart, request), 1)]
+    return SettingsError(
+        f"{chart.title} does not read {VALUE_NAMES[setting]}, so nothing was written",
+        where=chart.where,
+        hint="\n".join(filter(None, ["any one of these takes effect:", *ways, note])),
+    )
+
+
+def _list_ways(release: Release, chart: Chart, request: PatchRequest) -> Iterator[str]:
+    flags = [(FLAGS[setting], text) for setting, text in request.values.items() if setting in FLAGS]
+    limits = {name: text for name, text in list_advised_values(request, release.chart.key).items() if "limits" in name}
+    rest = f"\n   Also set these values:{_format_block(format_helm_values(limits))}" if limits else ""
+    if release.installer:
+        yield f"Give --write-patch {release.installer}, which can patch the rendered chart."
+    if flags and _ARGUMENT_LIST in release.chart.templates.get(chart.where, ""):
+        lines = "\n".join(f'{{{{- $argList = append $argList "{flag}={text}" -}}}}' for flag, text in flags)
+        yield f"In {chart.where}, add below the line with {_ARGUMENT_LIST}:{_format_block(lines)}{rest}"
+    values = format_helm_values(list_advised_values(request, release.chart.key))
+    yield f"{_describe_upgrade(chart)} Then run this command again, or set:{_format_block(values)}"
+    if flags:
+        command = _format_block(_format_kubectl_patch(release, flags, request))
+        yield (
+            f"Patch the Deployment. The next helm upgrade or sync undoes that, unless a post-renderer or a "
+            f"kustomization has the same patch:{command}{rest}"
+        )
+
+
+def _describe_upgrade(chart: Chart) -> str:
+    target, present = FIRST_CHART_WITH_VALUES, chart.version
+    text = f"Upgrade the chart and its CRDs to {target.series} or later"
+    if present is None or present.has_qps_flags:
+        return f"{text}."
+    now = f"it is fixed at {present.default_qps:g} now" if present.default_qps > 0 else "there is no limit now"
+    return f"{text}, where QPS is {target.default_qps:g} and can be set; {now}."
+
+
+def _format_kubectl_patch(release: Release, flags: list[tuple[str, str]], request: PatchRequest) -> str:
+    placement = request.placement
+    operations = list(list_argument_operations(flags, request.running_args, placement.container or release.chart.name))
+    name = placement.deployment or release.deployment_name
+    words = ("--namespace", placement.namespace or "NAMESPACE", "patch", "deployment", name, "--type=json", "--patch")
+    return f"{placement.kubectl} {shlex.join(words)} \\\n  {shlex.quote(json.dumps(operations))}"
+
+
+def make_template_error(where: str, text: str) -> SettingsError:
+    """Return the error for a file that only its own tool can evaluate, with the text to add."""
+    return SettingsError(
+        "cannot be changed here, so nothing was written", where=where, hint=f"add there:{_format_block(text)}"
+    )
+
+
+def _format_block(text: str) -> str:
+    return "\n" + indent(text.rstrip("\n"), " " * 5)

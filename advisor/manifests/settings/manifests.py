@@ -1,0 +1,102 @@
+"""Settings in manifests: the operator's container, and its configuration file."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from advisor.errors import SettingsError
+from advisor.knowledge.defaults import CONFIGURATION_FIELDS, CONTAINER_NAME, FLAGS, OPERATOR_IMAGE
+from advisor.manifests.inject.operator import is_started_indirectly
+from advisor.manifests.settings.request import PatchRequest, check_operator, make_image_pin
+from advisor.manifests.settings.slots import LIMITS, RESTART, Slot, find_flag_slot, make_field_slot, read_words
+from advisor.manifests.settings.yaml_file import Place, YamlFile
+
+CONTAINERS: Final = ("spec", "template", "spec", "containers")
+_CONFIGURATION_GROUP: Final = "config.ray.io/"
+_SIDECAR_FLAG: Final = "--operator-cpu-limit"
+
+
+def list_objects(file: YamlFile) -> list[Place]:
+    """Return the documents of a file, with the items of lists in place of the lists."""
+    return [one for document in file.list_documents() for one in document.list_items("items") or [document]]
+
+
+def find_container(deployment: Place) -> Place | None:
+    """Return the operator's container, by its name or image; None in any other object."""
+    containers = deployment.list_items(*CONTAINERS) if deployment.get("kind") == "Deployment" else []
+    found = [one for one in containers if one.get("name") == CONTAINER_NAME]
+    found += [one for one in containers if OPERATOR_IMAGE.fullmatch(str(one.get("image")))]
+    return found[0] if found else None
+
+
+def list_command_flags(container: Place) -> list[Place]:
+    """Return the words after the program in a container's ``command``."""
+    command = container.list_items("command")
+    if is_started_indirectly(read_words(command)):
+        raise SettingsError(
+            f"the operator is started through {command[0].value}, which may not pass arguments on",
+            where=str(container),
+            hint="start it directly, or set the flag by hand",
+        )
+    return command[1:]
+
+
+def find_configurations(objects: Sequence[Place]) -> list[Place]:
+    """Return the operator's configuration files, alone or in ConfigMaps."""
+    places = list(objects)
+    for one in objects:
+        if one.get("kind") == "ConfigMap" and isinstance(data := one.get("data"), dict):
+            places += [one.at("data", key, None) for key, text in data.items() if _CONFIGURATION_GROUP in str(text)]
+    return [one for one in places if str(one.get("apiVersion")).startswith(_CONFIGURATION_GROUP)]
+
+
+def find_configuration_slot(configuration: Place, setting: str) -> Slot:
+    """Return a setting's slot in the configuration file."""
+    if setting in LIMITS:
+        raise SettingsError(
+            f"the {LIMITS[setting]} limit is not set in the operator's configuration file",
+            where=str(configuration),
+            hint="name the file with the operator's Deployment",
+        )
+    return make_field_slot(configuration.at(CONFIGURATION_FIELDS[setting]), RESTART)
+
+
+def find_deployment_slot(deployment: Place, objects: Sequence[Place], setting: str, request: PatchRequest) -> Slot:
+    """Return a setting's slot in the operator's Deployment, or in its ConfigMap among the objects."""
+    container = find_container(deployment)
+    assert container is not None
+    note = check_operator(make_image_pin(container.get("image"), container.at("image")), setting, request)
+    return _find_container_slot(deployment, container, objects, setting).with_notes(note)
+
+
+def _find_container_slot(deployment: Place, container: Place, objects: Sequence[Place], setting: str) -> Slot:
+    if setting in LIMITS:
+        slot = make_field_slot(container.at("resources", "limits", LIMITS[setting]))
+        if setting == "cpu_cores" and _SIDECAR_FLAG in str(deployment.get(*CONTAINERS)):
+            return replace(slot, note=f"The sidecar's {_SIDECAR_FLAG} still has the old limit: run inject again.")
+        return slot
+    arguments, args = [*list_command_flags(container), *container.list_items("args")], container.at("args")
+    if find_flag_slot(arguments, "--config"):
+        volumes = [one.get("configMap", "name") for one in deployment.list_items(*CONTAINERS[:-1], "volumes")]
+        found = find_configurations([one for one in objects if one.get("metadata", "name") in volumes])
+        if len(found) != 1:
+            raise make_ignored_flags_error(container)
+        return find_configuration_slot(found[0], setting)
+    if not (args.value or container.get("command") or deployment.get("spec", "selector")):
+        raise SettingsError(
+            "this is a patch without args, and new ones would replace all arguments of the operator",
+            where=str(container),
+            hint="name the kustomization that uses it",
+        )
+    # In front: the chart's arguments can end with an empty one, after which Go reads no flags.
+    flag = FLAGS[setting]
+    return find_flag_slot(arguments, flag) or Slot(args, None, lambda text: args.add(f"{flag}={text}", front=True))
+
+
+def make_ignored_flags_error(place: Place) -> SettingsError:
+    """Return the error for an operator whose configuration file is elsewhere."""
+    return SettingsError(
+        "the operator is started with --config and ignores its flags",
+        where=str(place),
+        hint="name its configuration file, the file with that ConfigMap, or the chart's values",
+    )

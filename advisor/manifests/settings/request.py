@@ -1,0 +1,71 @@
+"""What is to be written, and which release of KubeRay the files install."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from advisor.errors import SettingsError
+from advisor.knowledge.charts import list_chart_versions
+from advisor.knowledge.defaults import FLAGS
+from advisor.knowledge.versions import KubeRayVersion, find_qps_upgrade, lookup_or_oldest
+from advisor.model.inputs.placement import Placement
+
+
+@dataclass(frozen=True, slots=True)
+class PatchRequest:
+    """The advised values by setting, and what is known of the operator that was analysed."""
+
+    values: Mapping[str, str]
+    running_version: str | None
+    running_args: tuple[str, ...]  # without the program; empty if unknown
+    placement: Placement
+
+
+@dataclass(frozen=True, slots=True)
+class Pin:
+    """A version or range of versions in a file; ``is_default`` if whoever uses the file may override it."""
+
+    text: str
+    where: str
+    is_default: bool = False
+
+    @property
+    def version(self) -> KubeRayVersion | None:
+        """The release, if the text allows only one series."""
+        allowed = list_chart_versions(self.text)
+        return allowed[-1] if len({version.series for version in allowed}) == 1 else None
+
+
+def make_pin(value: object, where: object) -> Pin | None:
+    """Return the pin of a field's value; None if the field is missing."""
+    return None if value in (None, "") else Pin(str(value).strip(), str(where))
+
+
+def make_image_pin(image: object, where: object) -> Pin | None:
+    """Return the pin of an image's tag; None unless that is a release."""
+    pin = Pin(str(image).partition("@")[0].rpartition(":")[2], str(where))
+    return pin if pin.version else None
+
+
+def check_operator(pin: Pin | None, setting: str, request: PatchRequest) -> str:
+    """Return a note if the files install another release than the one that was analysed.
+
+    Raises:
+        SettingsError: the release in the files lacks the setting.
+    """
+    running = lookup_or_oldest(request.running_version)
+    if pin is None or pin.version is None or (pin.is_default and running is not None):
+        return ""
+    if setting in FLAGS and setting != "concurrency" and (target := find_qps_upgrade(pin.version.series)):
+        raise SettingsError(
+            f"KubeRay {pin.text} has no {FLAGS[setting]}, and would not start with it",
+            where=pin.where,
+            hint=f"upgrade to {target.series} or later, or name the files of the operator that was analysed",
+        )
+    if running is None or running.series == pin.version.series:
+        return ""
+    if str(request.running_version).endswith("+") and pin.version.first_release > running.first_release:
+        return ""
+    return (
+        f"The files install KubeRay {pin.text} ({pin.where}), but the analysed operator is {request.running_version}: "
+        f"check that they are its files, and rolled out."
+    )

@@ -1,0 +1,233 @@
+"""Raw input of all sources: samples, log records and object changes.
+
+The types are the same for every source, so the signals need only one implementation.
+"""
+
+import enum
+from array import array
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+import msgspec
+
+from advisor.model.inputs.placement import Installer
+from advisor.model.reason import Statement
+from advisor.model.signal import Window
+from advisor.model.start import PodStart
+
+
+@dataclass(frozen=True, slots=True)
+class Series:
+    """Samples of one series in ascending order of time, which is in Unix seconds."""
+
+    name: str
+    labels: dict[str, str]
+    times: "array[float]" = field(default_factory=lambda: array("d"))
+    values: "array[float]" = field(default_factory=lambda: array("d"))
+
+    def index_at(self, time: float) -> int:
+        """Return the index of the last sample at or before ``time``, or -1."""
+        return bisect_right(self.times, time) - 1
+
+    def __len__(self) -> int:
+        """Number of samples."""
+        return len(self.times)
+
+
+class SeriesStore:
+    """Series by name. ``origin`` is their source, for the origin of every signal."""
+
+    __slots__ = ("_by_name", "origin")
+
+    def __init__(self, series: Iterable[Series] = (), *, origin: str = "") -> None:
+        self.origin = origin
+        self._by_name: dict[str, list[Series]] = {}
+        for added in series:
+            self._by_name.setdefault(added.name, []).append(added)
+
+    def get(self, name: str) -> tuple[Series, ...]:
+        """Return all series of one name, in the order of arrival."""
+        return tuple(self._by_name.get(name, ()))
+
+    def names(self) -> frozenset[str]:
+        """Names that have at least one series."""
+        return frozenset(self._by_name)
+
+    def __iter__(self) -> Iterator[Series]:
+        """Every series."""
+        for group in self._by_name.values():
+            yield from group
+
+    def window(self) -> Window | None:
+        """Return the time from the first to the last sample; None without samples."""
+        filled = [series.times for series in self if len(series)]
+        return Window(min(times[0] for times in filled), max(times[-1] for times in filled)) if filled else None
+
+    def sample_count(self) -> int:
+        """Number of samples over all series."""
+        return sum(len(series) for series in self)
+
+
+class SeriesAlias(NamedTuple):
+    """The usual name of a series that a program exposes under another one."""
+
+    name: str
+    labels: Mapping[str, str]  # the usual name of each label that has another one
+    values: Mapping[str, str]  # the usual values of those labels
+
+    def rename_labels(self, labels: Mapping[str, str]) -> dict[str, str]:
+        """Return the labels with their usual names and values."""
+        kept = {label: value for label, value in labels.items() if label not in self.labels}
+        renamed = {self.labels[label]: value for label, value in labels.items() if label in self.labels}
+        return {label: self.values.get(value, value) for label, value in renamed.items()} | kept
+
+
+PROGRAM_SERIES: Final = "kuberay_advisor_scraped_program_info"
+"""Added to a scrape of another program than KubeRay: its label ``series`` names one of that program's own series."""
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """The samples that a source has to read.
+
+    ``names`` are read unchanged. ``aggregated`` maps names of series that exist for each object to the labels to keep;
+    values of the same time are summed over all others, so that ten thousand objects stay one series.
+    ``find_alias`` gives the usual name of a series, and ``find_typical_name`` the label of `PROGRAM_SERIES`.
+    """
+
+    names: frozenset[str]
+    aggregated: dict[str, tuple[str, ...]]
+    find_alias: Callable[[str], SeriesAlias | None] | None = None
+    find_typical_name: Callable[[frozenset[str]], str | None] | None = None
+
+    def resolve(self, name: str) -> SeriesAlias | None:
+        """Return the name and labels under which a series is read; None if it is not selected."""
+        if name in self.names or name in self.aggregated or (name == PROGRAM_SERIES and self.find_typical_name):
+            return SeriesAlias(name, {}, {})
+        alias = None if self.find_alias is None else self.find_alias(name)
+        return alias if alias is not None and alias.name in self.names else None
+
+
+class Subject(enum.StrEnum):
+    """What a log line reports, as far as a signal needs it."""
+
+    LINE = "line"
+    START = "start"
+    END = "end"
+    ERROR = "error"
+    CONFLICT = "conflict"
+    POD_CREATED = "pod_created"
+    POD_DELETED = "pod_deleted"
+    THROTTLED = "throttled"
+    EXPECTATION = "expectation"
+    LAST_LINE = "last_line"
+    SOURCE_STARTED = "source_started"
+    WORKERS_STARTED = "workers_started"
+    LEADER_ACQUIRED = "leader_acquired"
+    LEADER_LOST = "leader_lost"
+    FAILURE = "failure"  # an error outside of any reconcile
+
+
+class LogRecord(msgspec.Struct, frozen=True, kw_only=True):
+    """One parsed line of the operator's log.
+
+    ``controller`` is the label of the metrics, "" for lines of no controller. ``delay_seconds`` is a throttling wait or
+    a requeue delay, by subject. ``detail`` is the error text, the URL, the worker group or the number of workers; for
+    an end without a delay, whether the key is requeued with backoff.
+    """
+
+    time: float
+    subject: Subject
+    controller: str = ""
+    namespace: str = ""
+    name: str = ""
+    reconcile_id: str = ""
+    delay_seconds: float | None = None
+    detail: str = ""
+    exact: bool = False  # whether the line is one of the verbose exact start and end markers
+
+
+class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """What a Ray object or a Workload says about the steps of its start; times are Unix seconds.
+
+    ``cluster`` is the RayCluster that a RayJob's or RayService's status names; during an upgrade, the new one.
+    ``work_state`` is Ray's status of a RayJob's job, or of a RayService's first application that does not run.
+    ``reached_at`` is when a Workload was admitted, a RayCluster was first ready, a RayJob's job began to run, or a
+    RayService last became ready.
+    """
+
+    cluster: str = ""
+    is_cluster_selected: bool = False  # by spec.clusterSelector, so that the operator does not create it
+    is_upgrading: bool = False
+    is_suspended: bool = False  # by its spec; the status lags behind
+    queue: str = ""
+    other_manager: str = ""  # spec.managedBy, unless that is KubeRay
+    submission_mode: str = ""
+    workers: int | None = None  # worker Pods that a RayCluster's spec asks for
+    work_state: str = ""
+    work_message: str = ""
+    written_at: float | None = None
+    reached_at: float | None = None
+    cluster_ready_at: float | None = None  # from a RayJob's copy of its RayCluster's status, which outlives that
+
+
+class ObjectChange(msgspec.Struct, frozen=True, kw_only=True):
+    """One observed change of one object; ``event`` is ADDED, MODIFIED, DELETED or EXISTING."""
+
+    t: float
+    event: str
+    kind: str
+    namespace: str
+    name: str
+    state: str | None = None
+    desired: int | None = None
+    ready_workers: int | None = None
+    generation: int | None = None
+    observed: int | None = None
+    phase: str | None = None
+    ready: bool | None = None
+    cluster: str | None = None
+    node_type: str | None = None
+    pod_start: PodStart | None = None
+    created_at: float | None = None
+    """Unix time at which the object was created."""
+    owner: str | None = None
+    """``Kind/name`` of the Ray object that owns a RayCluster or a Workload."""
+    statements: tuple[Statement, ...] = ()
+    """Everything that is stated about the object at this time, its Warning Events included."""
+    details: RayDetails | msgspec.UnsetType = msgspec.UNSET
+
+
+class Setup(msgspec.Struct, frozen=True, kw_only=True):
+    """Stated version, arguments and time range of an operator.
+
+    ``profile`` is a profile's name or file. ``configuration`` has the numbers of its configuration file by field, None
+    if that was not read. ``namespace``, ``deployment`` and ``container`` say where it runs. ``has_live_log``: the log
+    was read from the operator with the samples, and belongs to them even if its last line is older.
+    """
+
+    version: str | None = None
+    args: tuple[str, ...] = ()
+    start: float | None = None
+    end: float | None = None
+    profile: str | None = None
+    configuration: dict[str, float] | None = None
+    namespace: str | None = None
+    deployment: str | None = None
+    container: str | None = None
+    installer: Installer | None = None
+    has_live_log: bool = False
+
+    @property
+    def is_stated(self) -> bool:
+        """Whether a version or arguments are stated."""
+        return self.version is not None or bool(self.args)
+
+
+class ReadNote(msgspec.Struct, frozen=True, kw_only=True):
+    """A part of the input that was skipped or looked wrong."""
+
+    where: str
+    message: str

@@ -1,0 +1,1 @@
+"""Results of the commands beside ``analyze``; each is a JSON contract."""

@@ -1,0 +1,122 @@
+"""Texts and table cells that all forms of a comparison share."""
+
+from collections.abc import Iterator, Sequence
+
+from advisor.model.formatting import describe_quantity, format_change, format_setting, format_value
+from advisor.model.results.comparison import (
+    Comparison,
+    LoadMeasure,
+    PredictionCheck,
+    PredictionResult,
+    Quantity,
+    SettingChange,
+    Side,
+    Trend,
+)
+from advisor.model.signal import Unit
+
+_UNKNOWN = "unknown"
+LOAD_HEADS = ("load", "before", "after", "")
+SETTING_HEADS = ("setting", "before", "after")
+CHECK_HEADS = ("quantity", "low", "high", "measured", "")
+_ALIKE = {True: "alike", False: "too different", None: "not judged"}
+RESULTS = {
+    PredictionResult.INSIDE: "inside",
+    PredictionResult.BELOW: "below the interval",
+    PredictionResult.ABOVE: "above the interval",
+    PredictionResult.NOT_CHECKED: "not checked",
+}
+
+
+def comparison_title(comparison: Comparison) -> str:
+    """Say what is compared, and the outcome."""
+    operator = "KubeRay" if comparison.after.is_kuberay else comparison.after.operator
+    return f"{operator} operator before and after: {comparison.outcome.value}"
+
+
+def side_lines(comparison: Comparison) -> Iterator[tuple[str, str]]:
+    """Return both sides with their titles."""
+    yield "before", _side(comparison.before)
+    yield "after", _side(comparison.after)
+
+
+def _side(side: Side) -> str:
+    version = f" {side.version}" if side.version else ""
+    episode = f"{side.episode.value} period of {format_value(side.episode_seconds, Unit.SECONDS)}"
+    return f"{side.operator} operator{version}, {episode}, {side.severity.value} {side.primary.value}"
+
+
+def make_lists(comparison: Comparison) -> Iterator[tuple[str, Sequence[str]]]:
+    """Return the lists of lines that are not empty, with their titles."""
+    parts = (("Why", comparison.reasons), ("What it cost", comparison.costs), ("Worth knowing", comparison.notes))
+    return ((head, lines) for head, lines in parts if lines)
+
+
+def setting_rows(settings: Sequence[SettingChange], *, verbose: bool) -> list[tuple[str, ...]]:
+    """Return the changed settings, or all."""
+    return [
+        (one.name, _setting_value(one.name, one.before), _setting_value(one.name, one.after))
+        for one in settings
+        if verbose or one.changed
+    ]
+
+
+def _setting_value(name: str, value: float | str | None) -> str:
+    return value if isinstance(value, str) else format_setting(name, value, _UNKNOWN)
+
+
+def format_figure(value: float | None, unit: str) -> str:
+    """Format a figure with its unit."""
+    return _UNKNOWN if value is None else format_value(value, unit)
+
+
+def load_cells(measure: LoadMeasure) -> tuple[str, ...]:
+    """Return the cells below ``LOAD_HEADS``."""
+    ends = (format_figure(one, measure.unit) for one in (measure.before, measure.after))
+    return (measure.title, *ends, _ALIKE[measure.alike])
+
+
+def select_quantities(quantities: Sequence[Quantity]) -> list[Quantity]:
+    """Return the quantities that at least one side knows."""
+    return [one for one in quantities if one.before is not None or one.after is not None]
+
+
+def quantity_rows(quantities: Sequence[Quantity], *, verbose: bool) -> tuple[tuple[str, ...], list[tuple[str, ...]]]:
+    """Return heads and cells; the change at equal load only if the loads differ."""
+    shown = select_quantities(quantities)
+    pairs = [tuple(_change(ratio) for ratio in (one.ratio, one.normalised_ratio)) for one in shown]
+    loaded = any(normalised and normalised != change for change, normalised in pairs)
+    heads = ("quantity", "before", "after", "change", *(("at equal load",) if loaded else ()), "")
+    rows = []
+    for one, (change, normalised) in zip(shown, pairs, strict=True):
+        name = f"* {one.title}" if one.decides else one.title
+        ends = (format_figure(one.before, one.unit), format_figure(one.after, one.unit))
+        trend = "not judged" if one.trend is Trend.UNKNOWN else one.trend.value
+        chance = (f"chance up to {_change(1.0 + one.tolerance)}",) if verbose else ()
+        rows.append((name, *ends, change, *((normalised,) if loaded else ()), trend, *chance))
+    return (*heads, "") if verbose else heads, rows
+
+
+def _change(ratio: float | None) -> str:
+    return "" if ratio is None else format_change(ratio)
+
+
+def prediction_check_cells(check: PredictionCheck) -> tuple[str, ...]:
+    """Return the cells below ``CHECK_HEADS``."""
+    figures = (format_figure(one, check.unit) for one in (check.low, check.high, check.measured))
+    return (describe_quantity(check.quantity), *figures, RESULTS[check.result])
+
+
+def unchecked_lines(checks: Sequence[PredictionCheck]) -> list[str]:
+    """Yield each reason why predictions were not checked, once."""
+    names: dict[str, list[str]] = {}
+    for one in checks:
+        if one.result is PredictionResult.NOT_CHECKED:
+            names.setdefault(one.reason, []).append(describe_quantity(one.quantity))
+    return [f"not checked: {', '.join(listed)} ({reason})" for reason, listed in names.items()]
+
+
+def unknown_lines(quantities: Sequence[Quantity], *, verbose: bool) -> list[str]:
+    """Yield the quantities that one side lacks, or with ``verbose`` both, and why."""
+    one_sided = {one.name for one in select_quantities(quantities)}
+    return [f"{one.title}: {one.missing}" for one in quantities if one.missing and (verbose or one.name in one_sided)]

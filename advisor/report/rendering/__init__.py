@@ -1,0 +1,1 @@
+"""Documents as text, Markdown and HTML, and results as JSON."""

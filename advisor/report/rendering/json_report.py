@@ -1,0 +1,61 @@
+"""Reports, comparisons and fleet summaries as JSON, with their schemas."""
+
+import msgspec
+
+from advisor.model.chain import ChainReport
+from advisor.model.report import Report
+from advisor.model.results.comparison import Comparison
+from advisor.model.results.fleet import SCHEMA, Fleet
+
+_NO_TIMELINE = b'\n  "timeline": null'
+
+
+def render_json(report: Report) -> str:
+    """Render the report as indented JSON, with one line for each series of the timeline."""
+    text = msgspec.json.format(msgspec.json.encode(msgspec.structs.replace(report, timeline=None)), indent=2)
+    if report.timeline is not None:
+        series = b",\n      ".join(map(msgspec.json.encode, report.timeline.series))
+        bounds = msgspec.json.encode(report.timeline.bounds)
+        timeline = b'{\n    "bounds": %b,\n    "series": [\n      %b\n    ]\n  }' % (bounds, series)
+        # No JSON string contains a line break, so this matches in one place only.
+        text = text.replace(_NO_TIMELINE, _NO_TIMELINE.removesuffix(b"null") + timeline)
+    return text.decode() + "\n"
+
+
+def _schema(title: str, kind: type) -> dict[str, object]:
+    return {"$schema": "https://json-schema.org/draft/2020-12/schema", "title": title, **msgspec.json.schema(kind)}
+
+
+def report_schema() -> dict[str, object]:
+    """Return the JSON Schema of reports."""
+    return _schema("kuberay-advisor/report/v1", Report)
+
+
+def format_json(value: object) -> str:
+    """Render a value as indented JSON."""
+    return msgspec.json.format(msgspec.json.encode(value), indent=2).decode() + "\n"
+
+
+def why_schema() -> dict[str, object]:
+    """Return the JSON Schema of the answers of ``why``."""
+    return _schema("kuberay-advisor/why/v1", ChainReport)
+
+
+def comparison_schema() -> dict[str, object]:
+    """Return the JSON Schema of comparisons."""
+    return _schema("kuberay-advisor/comparison/v1", Comparison)
+
+
+def render_fleet_json(fleet: Fleet) -> str:
+    """Render the summary as JSON with one line for each operator, so that line tools can compare two."""
+    text = msgspec.json.format(msgspec.json.encode(msgspec.structs.replace(fleet, operators=())), indent=2)
+    operators = b",\n    ".join(map(msgspec.json.encode, fleet.operators))
+    # No JSON string contains a line break, so this matches in one place only.
+    if fleet.operators:
+        text = text.replace(b'\n  "operators": []', b'\n  "operators": [\n    ' + operators + b"\n  ]", 1)
+    return text.decode() + "\n"
+
+
+def fleet_schema() -> dict[str, object]:
+    """Return the JSON Schema of summaries."""
+    return _schema(SCHEMA, Fleet)

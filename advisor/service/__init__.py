@@ -1,0 +1,1 @@
+"""The advisor service: its history, schedule, pages, tools for agents and demo."""

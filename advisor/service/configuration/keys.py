@@ -1,0 +1,274 @@
+"""All settings of the service except operators, with their parsers."""
+
+import math
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from ipaddress import ip_network
+from pathlib import Path
+from typing import Final
+
+from advisor.model.finding import Severity
+from advisor.service.store.retention import Retention
+from advisor.sources.text.log_time import parse_duration
+
+Parser = Callable[[object], object]
+"""Parses a value from TOML, the environment or a flag; its ValueError states what is allowed."""
+
+_HOST: Final = r"[0-9A-Za-z.:_-]+"
+_LONGEST_TEXT: Final = 4096
+
+
+def text_parser(allowed: str, pattern: str = "(.+)") -> Callable[[object], str]:
+    """Return a parser of one line without outer spaces; the first group of the pattern counts."""
+
+    def read(given: object) -> str:
+        if not isinstance(given, str) or not given.isprintable() or len(given) > _LONGEST_TEXT:
+            raise ValueError(allowed)
+        found = re.fullmatch(pattern, given.strip())
+        if found is None:
+            raise ValueError(allowed)
+        return found[1]
+
+    return read
+
+
+def list_parser(allowed: str, read_one: Callable[[object], str]) -> Parser:
+    """Return a parser of lists, or of texts with commas."""
+
+    def read(given: object) -> tuple[str, ...]:
+        if isinstance(given, str):
+            given = [part for part in given.split(",") if part.strip()]
+        if not isinstance(given, Sequence):
+            raise ValueError(allowed)
+        try:
+            return tuple(dict.fromkeys(map(read_one, given)))
+        except ValueError:
+            raise ValueError(allowed) from None
+
+    return read
+
+
+_parse_text: Final = text_parser("a path")
+
+
+def parse_path(given: object) -> Path:
+    """Parse a path; the caller resolves relative ones."""
+    return given if isinstance(given, Path) else Path(_parse_text(given))
+
+
+def count_parser(least: int, most: int) -> Parser:
+    """Return a parser of whole numbers within bounds."""
+    allowed = f"a whole number from {least} to {most}"
+
+    def read(given: object) -> int:
+        if isinstance(given, str) and re.fullmatch(r"\d{1,12}", given.strip()):
+            given = int(given)
+        if isinstance(given, bool) or not isinstance(given, int) or not least <= given <= most:
+            raise ValueError(allowed)
+        return given
+
+    return read
+
+
+def ratio_parser(most: float) -> Parser:
+    """Return a parser of numbers from 0 to `most`."""
+    allowed = f"a number from 0 to {most:g}"
+
+    def read(given: object) -> float:
+        try:
+            number = float(given) if isinstance(given, str) else given
+        except ValueError:
+            raise ValueError(allowed) from None
+        if isinstance(number, bool) or not isinstance(number, int | float) or not 0.0 <= number <= most:
+            raise ValueError(allowed)
+        return float(number)
+
+    return read
+
+
+def duration_parser(least_seconds: float, most_seconds: float) -> Parser:
+    """Return a parser of durations such as 5m; a number needs a unit."""
+    bounds = f"{format_duration(least_seconds)} to {format_duration(most_seconds)}"
+    allowed = f"a duration from {bounds}, such as 90s, 5m, 1h30m or 7d"
+
+    def read(given: object) -> float:
+        if not isinstance(given, str):
+            raise ValueError(allowed)
+        try:
+            seconds = parse_duration(given.strip())
+        except ValueError:
+            seconds = math.nan
+        if not least_seconds <= seconds <= most_seconds:
+            raise ValueError(allowed)
+        return seconds
+
+    return read
+
+
+def format_duration(seconds: float) -> str:
+    """Format a duration, such as 5m."""
+    for unit, size in (("d", _DAY), ("h", _HOUR), ("m", 60.0)):
+        if seconds >= size and seconds % size == 0.0:
+            return f"{seconds / size:g}{unit}"
+    return f"{seconds:g}s"
+
+
+PREFIX: Final = "KUBERAY_ADVISOR_"
+"""Prefix of the service's environment variables."""
+OPERATORS: Final = "operators"
+_HOUR: Final = 3600.0
+_DAY: Final = 86400.0
+
+
+@dataclass(frozen=True, slots=True)
+class SettingKey:
+    """One setting; a relative path starts at the config file's folder."""
+
+    name: str
+    default: object
+    read: Parser
+    about: str
+    unit: str = ""
+    """Ends the name of its field in the section's class."""
+    needs_restart: bool = False
+    """Whether a change needs a restart instead of a reload."""
+
+    @property
+    def section(self) -> str:
+        """Return its table in the config file."""
+        return self.name.partition(".")[0]
+
+    @property
+    def field(self) -> str:
+        """Return its field in the section's class."""
+        return self.name.partition(".")[2].removeprefix("keep_") + self.unit
+
+    @property
+    def variable(self) -> str:
+        """Return its environment variable."""
+        return PREFIX + self.name.upper().replace(".", "_")
+
+    @property
+    def flag(self) -> str:
+        """Return its command-line flag."""
+        return "--" + self.name.replace(".", "-").replace("_", "-")
+
+
+def _duration(name: str, default: float, least: float, most: float, about: str, **more: bool) -> SettingKey:
+    return SettingKey(name, default, duration_parser(least, most), about, "_seconds", **more)
+
+
+def _file(name: str, about: str) -> SettingKey:
+    return SettingKey(name, None, parse_path, f"{about}; changes take effect immediately")
+
+
+_USUAL: Final = Retention()
+_SEVERITIES: Final = tuple(one.value for one in Severity)
+
+KEYS: Final = (
+    SettingKey(
+        "listen.host",
+        "127.0.0.1",
+        text_parser("a host name or an address, without a port", rf"\[?({_HOST})\]?"),
+        "address to listen on; by default only this machine can connect",
+        needs_restart=True,
+    ),
+    SettingKey(
+        "listen.port", 8095, count_parser(0, 65535), "port to listen on; 0 chooses a free one", needs_restart=True
+    ),
+    SettingKey(
+        "listen.allowed_hosts",
+        (),
+        list_parser("a list of host names without ports", text_parser("", rf"((?:\*\.)?\[?{_HOST}\]?)")),
+        "host names in URLs of the service, besides localhost and `listen.host`; `*.` matches any subdomain",
+    ),
+    _file("login.token_file", "file with the token that clients must send"),
+    SettingKey(
+        "login.proxy_header",
+        None,
+        text_parser("the name of an HTTP header", r"([!#$%&'*+.^_`|~0-9A-Za-z-]+)"),
+        "header in which a reverse proxy names the user",
+    ),
+    SettingKey(
+        "login.proxy_trusted",
+        (),
+        list_parser(
+            "a list of addresses or networks, such as 10.0.0.0/8", lambda one: str(ip_network(_parse_text(one)))
+        ),
+        "addresses of that proxy; its header, and the path prefix in X-Forwarded-Prefix, are ignored from others",
+    ),
+    SettingKey(
+        "store.path", Path("kuberay-advisor.db"), parse_path, "path of the history database", needs_restart=True
+    ),
+    _duration(
+        "store.keep_each_report",
+        _USUAL.each_report_seconds,
+        _HOUR,
+        180 * _DAY,
+        "how long all reports are kept; later only the last of each hour, and those with a new verdict",
+    ),
+    _duration("store.keep_reports", _USUAL.reports_seconds, _HOUR, 180 * _DAY, "how long reports are kept at all"),
+    _duration("store.keep_failures", _USUAL.failures_seconds, _HOUR, 180 * _DAY, "how long failed analyses are kept"),
+    _duration(
+        "store.keep_changes", _USUAL.changes_seconds, _HOUR, 3650 * _DAY, "how long changes of settings are kept"
+    ),
+    _duration("store.keep_samples", _USUAL.samples_seconds, _HOUR, 180 * _DAY, "how long scraped samples are kept"),
+    _duration("schedule.interval", 300.0, 1.0, 7 * _DAY, "time between two analyses of an operator"),
+    SettingKey(
+        "schedule.jitter",
+        0.1,
+        ratio_parser(0.5),
+        "random part of the interval, so that analyses do not all start at the same time",
+        "_ratio",
+    ),
+    _duration("schedule.timeout", 120.0, 1.0, _DAY, "time limit of one analysis, without scraping"),
+    _duration("schedule.last", _HOUR, 60.0, 90 * _DAY, "time range of an analysis, unless the operator has its own"),
+    _duration(
+        "schedule.longest_pause",
+        _HOUR,
+        1.0,
+        7 * _DAY,
+        "longest pause after failures; each pause is twice the one before",
+    ),
+    SettingKey("schedule.at_a_time", 4, count_parser(1, 256), "maximum number of analyses at the same time"),
+    SettingKey(
+        "whatif.at_a_time",
+        1,
+        count_parser(0, 64),
+        "maximum number of what-if runs at the same time; 0 disables them",
+        needs_restart=True,
+    ),
+    _duration(
+        "whatif.timeout",
+        30.0,
+        1.0,
+        600.0,
+        "time limit of one what-if run; finished forecasts are shown",
+        needs_restart=True,
+    ),
+    SettingKey(
+        "whatif.per_minute",
+        6,
+        count_parser(1, 1000),
+        "what-if runs that each user may start per minute",
+        needs_restart=True,
+    ),
+    _file("notify.webhook_url_file", "file with the URL that receives notices as JSON"),
+    _file("notify.slack_url_file", "file with the URL of a Slack-compatible webhook"),
+    SettingKey(
+        "notify.service_url",
+        None,
+        text_parser("a URL that starts with http:// or https://", r"(https?://[^\s?#]+)"),
+        "URL at which readers of notices reach the service; by default the address that it listens on",
+    ),
+    SettingKey(
+        "notify.severities",
+        (Severity.CRITICAL.value,),
+        list_parser(f"a list of {', '.join(_SEVERITIES)}", text_parser("", f"({'|'.join(_SEVERITIES)})")),
+        "severities of findings that need a notice",
+    ),
+    _duration("notify.cooldown", 6 * _HOUR, 1.0, 30 * _DAY, "minimum time between two notices of the same new finding"),
+)
+"""All settings, in the order of the documentation."""
+SECTIONS: Final = tuple(dict.fromkeys(key.section for key in KEYS))

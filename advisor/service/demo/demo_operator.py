@@ -1,0 +1,300 @@
+"""The simulated operators of the demo: their load, their metrics endpoint and their replayed history."""
+
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from itertools import count
+from typing import Final, Protocol
+
+from advisor.analysis.inputs.loading import Source
+from advisor.analysis.inputs.simulated_operator import (
+    LiveOperator,
+    get_version,
+    make_arguments,
+    make_operator,
+    scrape_operator,
+)
+from advisor.model.inputs.source_data import Selection
+from advisor.model.signal import Window
+from advisor.service.demo.story import FULL_NAMESPACE, PAST_BURST, START, Chapter, Story
+from advisor.signals.samples.series_names import SELECTION
+from advisor.simulator.metrics import Family, SimulatedOperator
+from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
+from advisor.simulator.simulation import Simulation
+from advisor.simulator.workload import Arrival, Deletion, Existing, Restart, Slowdown, Workload, Writer
+from advisor.sources.files.workload_file import WorkloadFile
+from advisor.sources.metrics.exposition_parser import Exposition
+from advisor.sources.metrics.operator_server import Feed, OperatorServer
+
+_HOST = "127.0.0.1"
+_UNSEEN = ("--qps=", "--burst=")
+EXISTING_CLUSTERS: Final = 100
+"""Number of permanent RayClusters."""
+_WORKERS: Final = 4
+"""Worker Pods of each RayCluster."""
+_TEAMS: Final = ("team-a", "team-b", "team-c", "team-d")
+_WORLD: Final = WorldParameters(
+    request_seconds={"POST": 0.06, "PUT": 0.05, "PATCH": 0.05, "DELETE": 0.03},
+    request_spread=(0.5, 0.7, 0.9, 1.0, 1.1, 1.3, 1.5),
+    watch_lag_seconds=0.001,
+    reconcile_seconds=0.004,
+    pod_start_seconds=1.0,
+    pod_start_spread=(0.9, 1.0, 1.1),
+    request_cpu_seconds=0.0005,
+    event_cpu_seconds=0.0001,
+    faults=Faults(pod_refused_ratio=1.0, pod_refused_namespace=FULL_NAMESPACE),
+)
+_QUIET_STANDING: Final = 20
+_LIFE_SECONDS: Final = 30.0
+"""Lifetime of the other RayClusters."""
+_WRITTEN: Final = "team-a/standing-0"
+"""The RayCluster that another client writes to."""
+_DOWN_SECONDS: Final = 2.0
+_SEED: Final = 10
+_SECOND_NS: Final = 1_000_000_000
+_FOREVER_SECONDS: Final = 1e9
+AdvisedSettings = Callable[[], OperatorSettings | None]
+"""Returns the settings that the last report advises, None without advice."""
+
+
+class Sidecar(Protocol):
+    """Reads the log and the objects of the operator beside it."""
+
+    @property
+    def url(self) -> str:
+        """Its URL."""
+        ...
+
+    def read(self, time: float, exposition: Exposition | None = None) -> None:
+        """Read everything up to a Unix time, and a scrape if there is one."""
+        ...
+
+    def scrape(self) -> Exposition:
+        """Return what a service stores of a scrape of the sidecar."""
+        ...
+
+    def source(self, operator: str, span: Window) -> Source:
+        """Return what it has read in the last minutes."""
+        ...
+
+    def end(self) -> None:
+        """Stop its HTTP server."""
+        ...
+
+
+class DemoOperator:
+    """A simulated operator with a metrics endpoint, which is empty until it is live.
+
+    With a sidecar, the service watches it through that.
+    """
+
+    def __init__(self, name: str, operator: SimulatedOperator) -> None:
+        self.name = name
+        self.log = Feed(0)
+        self.objects = Feed(0)
+        self._operator = operator
+        self._args: tuple[str, ...] = ()
+        self.sidecar: Sidecar | None = None
+        self._live: LiveOperator | None = None
+        self._read = (0, 0)
+        self._server: OperatorServer | None = None
+
+    @property
+    def seconds(self) -> float:
+        """Virtual time of its run."""
+        return self._operator.simulation.engine.now_ns / 1e9
+
+    @property
+    def version(self) -> str:
+        """Its KubeRay version."""
+        return get_version(self._operator.simulation.settings)
+
+    @property
+    def args(self) -> tuple[str, ...]:
+        """Arguments that no metric has: QPS and burst. While it is down, those of its last process."""
+        if self._operator.is_up:
+            given = make_arguments(self._operator.simulation.settings)
+            self._args = tuple(one for one in given if one.startswith(_UNSEEN))
+        return self._args
+
+    @property
+    def url(self) -> str:
+        """Its URL."""
+        assert self._server is not None
+        return self._server.url
+
+    def serve(self) -> None:
+        """Listen on a free port on loopback."""
+        self._server = OperatorServer(_HOST, 0, self)
+
+    def play(self, to_seconds: float) -> None:
+        """Run up to a virtual time without waiting."""
+        self._operator.live(round(to_seconds * 1e9))
+
+    def answer(self, selection: Selection) -> Exposition | None:
+        """Return the result of a scrape now, None while it is down."""
+        instance = self.url.rpartition("/")[2]
+        if self._live is not None:
+            return self._live.scrape(selection, instance)
+        return scrape_operator(self._operator, selection, instance) if self._operator.is_up else None
+
+    def take_lines(self) -> tuple[list[str], list[str]]:
+        """Return the log lines and the object changes since the last call."""
+        if self._live is not None:
+            (log, log_end), (objects, objects_end) = map(Feed.read, (self.log, self.objects), self._read)
+            self._read = (log_end, objects_end)
+            return log, objects
+        watcher = self._operator.watcher
+        log, objects = watcher.log.lines.copy(), watcher.objects.lines.copy()
+        watcher.log.lines.clear()
+        watcher.objects.lines.clear()
+        return log, objects
+
+    def go_live(self) -> None:
+        """Continue in real time from now on."""
+        self._live = LiveOperator(self._operator)
+        self.log, self.objects = self._live.log, self._live.objects
+
+    def catch_up(self) -> None:
+        """Run up to the present, if it is live."""
+        if self._live is not None:
+            self._live.catch_up()
+
+    def metrics(self) -> Sequence[Family]:
+        """Return its current metrics; none while it is down or not live yet."""
+        return () if self._live is None else self._live.metrics()
+
+    def container_metrics(self) -> Sequence[Family]:
+        """Return no container metrics."""
+        return ()
+
+    def end(self) -> None:
+        """Stop its HTTP server, and that of its sidecar."""
+        if self._server is not None:
+            self._server.end()
+        if self.sidecar is not None:
+            self.sidecar.end()
+
+
+@dataclass(frozen=True, slots=True)
+class WatchIntervals:
+    """Intervals of scrapes and analyses; the window of an analysis is the service's usual one."""
+
+    scrape_seconds: float = 3.0
+    analysis_seconds: float = 15.0
+
+
+class Observer(Protocol):
+    """Stores and analyses scrapes as the service does."""
+
+    def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
+        """Store a scrape with a Unix time."""
+        ...
+
+    def analyse(self, operator: DemoOperator, time: float) -> None:
+        """Analyse an operator at a Unix time."""
+        ...
+
+
+def replay_history(
+    operator: DemoOperator,
+    observer: Observer,
+    intervals: WatchIntervals,
+    start: float,
+    until: Callable[[], float],
+    stop: threading.Event,
+) -> None:
+    """Replay an operator's history up to a time that can grow meanwhile, or until stopped."""
+    each = round(intervals.analysis_seconds / intervals.scrape_seconds)
+    for step in count():
+        time = start + step * intervals.scrape_seconds
+        if stop.is_set() or time > until():
+            return
+        operator.play(time - start)
+        answer = operator.answer(SELECTION)
+        if answer is not None:
+            observer.keep(operator, time, answer)
+        # Halfway between two times at which chapters can begin.
+        if step > each and step % each == each // 2:
+            observer.analyse(operator, time)
+
+
+def make_story_operator(story: Story, start: float, advised: AdvisedSettings) -> SimulatedOperator:
+    """Make an operator that goes through a story repeatedly, from a Unix time on."""
+    operator = _operator(EXISTING_CLUSTERS, story.chapters[0].settings or START, start, keeps_lines=True)
+    _StoryWorkload(story, operator.simulation, advised)
+    return operator
+
+
+def make_quiet_operator(start: float) -> SimulatedOperator:
+    """Make an operator with little load, apart from one short burst."""
+    operator = _operator(_QUIET_STANDING, START, start)
+    _StoryWorkload(Story(PAST_BURST), operator.simulation, lambda: None)
+    return operator
+
+
+def _operator(
+    standing: int, settings: OperatorSettings, start: float, *, keeps_lines: bool = False
+) -> SimulatedOperator:
+    existing = tuple(
+        Existing(f"{_TEAMS[number % len(_TEAMS)]}/standing-{number}", _WORKERS) for number in range(standing)
+    )
+    workload = Workload(existing=existing, limit_seconds=_FOREVER_SECONDS)
+    return make_operator(WorkloadFile(workload, _WORLD, settings, _SEED), start, keeps_lines=keeps_lines)
+
+
+class _StoryWorkload:
+    """Adds the load of each chapter when it begins."""
+
+    def __init__(self, story: Story, simulation: Simulation, advised: AdvisedSettings) -> None:
+        self._story = story
+        self._simulation = simulation
+        self._advised = advised
+        self._created = 0
+        simulation.engine.at(0, self._begin, 0)
+
+    def _begin(self, number: int) -> None:
+        chapter = self._story.chapters[number % len(self._story.chapters)]
+        begin, end = self._story.get_begin(number), self._story.get_begin(number + 1)
+        fault = begin + chapter.pause_seconds
+        teams = (FULL_NAMESPACE,) if chapter.is_over_quota else _TEAMS
+        arrivals = self._arrivals(chapter.clusters_per_second, teams, fault, end)
+        deletions = [
+            Deletion(end if chapter.is_over_quota else arrival.at_seconds + _LIFE_SECONDS, arrival.key)
+            for arrival in arrivals
+        ]
+        writer = Writer((_WRITTEN,), chapter.writes_per_second, fault, end)
+        settings = self._settings(chapter)
+        slowdown = Slowdown(chapter.slow_factor, fault, end)
+        self._simulation.plan(
+            Workload(
+                arrivals=tuple(arrivals),
+                deletions=tuple(deletions),
+                restarts=() if settings is None else (Restart(begin, _DOWN_SECONDS, settings),),
+                writers=(writer,) if chapter.writes_per_second else (),
+                slowdowns=() if chapter.slow_factor == 1.0 else (slowdown,),
+            )
+        )
+        self._simulation.engine.at(round(end * _SECOND_NS), self._begin, number + 1)
+
+    def _settings(self, chapter: Chapter) -> OperatorSettings | None:
+        """Return the settings for a restart, None if nothing would change."""
+        now = self._simulation.settings
+        wanted, advice = chapter.settings, self._advised() if chapter.advised else None
+        if wanted is not None and advice is not None:
+            wanted = replace(wanted, **{name: getattr(advice, name) for name in chapter.advised})
+        if wanted is None or (wanted.concurrency, wanted.qps, wanted.burst) == (now.concurrency, now.qps, now.burst):
+            return None
+        return wanted
+
+    def _arrivals(self, clusters_per_second: float, teams: Sequence[str], begin: float, end: float) -> list[Arrival]:
+        number = round((end - begin) * clusters_per_second)
+        first, self._created = self._created, self._created + number
+        return [
+            Arrival(
+                begin + place / clusters_per_second,
+                f"{teams[(first + place) % len(teams)]}/class-{first + place}",
+                _WORKERS,
+            )
+            for place in range(number)
+        ]

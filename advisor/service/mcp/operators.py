@@ -1,0 +1,81 @@
+"""What the tools need of the configured operators, wherever their data is."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, ClassVar, Final, Protocol
+
+from advisor.errors import AdvisorError
+from advisor.model.chain import ChainReport
+from advisor.model.report import Report
+from advisor.model.results.comparison import Comparison
+from advisor.model.results.fleet import FleetVerdict
+from advisor.model.results.whatif import WhatIf
+
+if TYPE_CHECKING:
+    from advisor.sources.kubernetes.chain_reader import ChainQuery
+
+ReadChains = Callable[["ChainQuery"], ChainReport]
+
+WAIT_SECONDS: Final = 45.0
+"""Longest wait of a call for a result; many clients give up after a minute."""
+MOST_LISTED: Final = 20
+
+
+class ToolCallError(AdvisorError):
+    """A call without an answer. Foreign text in its message is quoted already."""
+
+    exit_code: ClassVar[int] = 3
+
+
+@dataclass(frozen=True, slots=True)
+class OperatorState:
+    """The last verdict on an operator; `problem` is why it is missing or out of date."""
+
+    name: str
+    verdict: FleetVerdict | None
+    problem: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class LatestReport:
+    """An operator's last report; `problem` is why it is out of date."""
+
+    report: Report
+    age_seconds: float
+    problem: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class LastChange:
+    """What is compared, or why nothing is; `reports` have the names that the comparison uses."""
+
+    description: str
+    comparison: Comparison | None = None
+    reports: tuple[Report, ...] = ()
+
+
+class Operators(Protocol):
+    """The configured operators. Methods take names of `list_names`, and raise an AdvisorError."""
+
+    read_chains: ReadChains | None
+    """Reads Ray objects from the configured cluster; None if the input is no cluster."""
+
+    def list_names(self) -> Sequence[str]:
+        """Return all names."""
+        ...
+
+    def list_states(self, names: Sequence[str]) -> Sequence[OperatorState]:
+        """Return the states of these operators, or of the first `MOST_LISTED` if each needs an analysis."""
+        ...
+
+    def get_report(self, name: str, *, refresh: bool = False) -> LatestReport:
+        """Return the last report."""
+        ...
+
+    def forecast(self, name: str, settings: Mapping[str, str]) -> WhatIf:
+        """Simulate the load with other settings, given as for `parse_candidate`."""
+        ...
+
+    def get_last_change(self, name: str, changed_at: float | None) -> LastChange:
+        """Compare before and after the last change, or the one at a Unix time."""
+        ...

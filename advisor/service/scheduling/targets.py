@@ -1,0 +1,298 @@
+"""Turns configured operators into targets and scrapers.
+
+An analysis keeps a core busy and needs memory. In a process of its own it does not slow pages down, and can be killed
+at its time limit. Only samples that the service has stored itself are analysed in this process.
+"""
+
+import logging
+import threading
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from dataclasses import dataclass, replace
+from queue import Empty, SimpleQueue
+from typing import Final, NamedTuple, Protocol
+
+from advisor.analysis import LoadedInput, Options, load_source, make_report
+from advisor.analysis.engines.base import TaskOutcome
+from advisor.analysis.engines.local import LocalEngine
+from advisor.analysis.inputs.fleet_sources import find_entries, get_observation_seconds
+from advisor.analysis.inputs.loading import Source
+from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory, start_at_last_rollout
+from advisor.analysis.inputs.source_opening import open_source
+from advisor.analysis.whatif.scenario import encode_snapshot, take_snapshot
+from advisor.errors import AdvisorError, InputNotFoundError, NothingToAnalyseError
+from advisor.model.report import Report
+from advisor.model.signal import Window
+from advisor.report.report_wording import format_utc
+from advisor.service.configuration.operators import OperatorSpec
+from advisor.service.configuration.settings import ScheduleSettings
+from advisor.service.scheduling.background_scraper import BackgroundScraper, ScrapeSelection
+from advisor.service.scheduling.scheduler import Target
+from advisor.service.state.history import SampleHistory
+from advisor.service.state.service_state import find_outages
+from advisor.service.store.errors import StoreWriteError
+from advisor.service.store.store import Store
+from advisor.signals.samples.series_names import SIDECAR_SELECTION
+from advisor.sources.fleet_file import make_scrape_access, scrape_plan
+from advisor.sources.metrics.scraping import Clock
+from advisor.sources.recordings.sidecar import get_metrics_url, parse_sidecar_url
+from advisor.sources.specs import ScrapeSpec, SidecarSpec
+from advisor.sources.text.log_time import parse_duration
+
+_LOG: Final = logging.getLogger("advisor.service.web.targets")
+_LOOK_SECONDS: Final = 0.2
+_GRACE_SECONDS: Final = 5.0
+"""Allowance for the start and end of a worker process."""
+_RETRY_SECONDS: Final = 30.0
+"""Pause after a failed analysis that puts no load on another system."""
+_MOST_SIDECAR_SAMPLES: Final = 500
+"""Samples stored per scrape; the default series limit of a sidecar."""
+
+
+@dataclass(frozen=True, slots=True)
+class AnalysisTask:
+    """One analysis of the time up to `now`; can be pickled for another process."""
+
+    spec: OperatorSpec
+    now: float
+    options: Options
+    settings: SettingsHistory = NO_HISTORY
+
+
+class AnalysisResult(NamedTuple):
+    """A report, and a what-if snapshot or the reason why there is none."""
+
+    report: Report
+    snapshot: bytes | None
+    missing: str = ""
+
+
+RunAnalysis = Callable[[AnalysisTask, float, threading.Event], AnalysisResult]
+"""Runs a task with a time limit in seconds, until the event is set."""
+
+
+def analyse_task(task: AnalysisTask) -> AnalysisResult:
+    """Analyse one operator from its own source."""
+    return _analyse(open_source(task.spec.to_source(), now=task.now), task)
+
+
+def _analyse(loaded: LoadedInput, task: AnalysisTask, *, with_snapshot: bool = True) -> AnalysisResult:
+    spec, loaded = task.spec, start_at_last_rollout(loaded, task.settings, task.options.thresholds.fewest_scrapes)
+    # The configured name is unique; the name in the source often is not.
+    report = make_report(replace(loaded, operator=spec.name), task.options)
+    if not with_snapshot:
+        return AnalysisResult(report, None)
+    try:
+        return AnalysisResult(report, encode_snapshot(take_snapshot(spec.name, loaded)))
+    except NothingToAnalyseError as error:
+        return AnalysisResult(report, None, error.message)
+
+
+def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) -> AnalysisResult:
+    """Run a task in its own process, and kill it at the time limit.
+
+    An AdvisorError says why there is no result: the task raised it or was stopped, or its process died or took too
+    long.
+    """
+    outcomes: SimpleQueue[TaskOutcome[AnalysisResult]] = SimpleQueue()
+
+    def attempt() -> None:
+        try:
+            with closing(LocalEngine(1).attempt(analyse_task, [task], [seconds])) as found:
+                for _, outcome in found:
+                    outcomes.put(outcome)
+        except Exception as error:  # noqa: BLE001 - raised in the waiting thread
+            outcomes.put(TaskOutcome(error=error))
+
+    # A waiting engine cannot be stopped, so it waits in a daemon thread. An abandoned one ends at its time limit or
+    # with the service.
+    threading.Thread(target=attempt, name=f"engine {task.spec.name}", daemon=True).start()
+    while not stop.is_set():
+        try:
+            return outcomes.get(timeout=_LOOK_SECONDS).get()
+        except Empty:
+            continue
+    raise AdvisorError("stopped", where=task.spec.name)
+
+
+@dataclass(frozen=True, slots=True)
+class AnalysisContext:
+    """Parameters that all analyses of a service share.
+
+    `timeout_seconds` does not include scraping. `last_seconds` is the time range of stored samples. What-if snapshots
+    are dropped without a store for them.
+    """
+
+    options: Options
+    timeout_seconds: float
+    last_seconds: float
+    run: RunAnalysis = run_in_process
+    clock: Clock = Clock()  # noqa: RUF009 - it has no state
+    snapshots: Store | None = None
+    get_settings: Callable[[str], SettingsHistory] = lambda _operator: NO_HISTORY
+
+
+class SourceHistory(Protocol):
+    """Has what was read of operators in the past."""
+
+    def source(self, operator: str, span: Window) -> Source:
+        """Return what was read of an operator in a time range."""
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class OperatorTarget:
+    """Target that is analysed from its own source, or from samples in `history`.
+
+    Samples of an operator that does not answer any more are not analysed again: that is a failure.
+    """
+
+    spec: OperatorSpec
+    context: AnalysisContext
+    history: SourceHistory | None = None
+    scrapes: tuple[BackgroundScraper, ...] = ()
+    """What fills `history`."""
+
+    @property
+    def name(self) -> str:
+        """Return the name of the operator."""
+        return self.spec.name
+
+    @property
+    def _seconds(self) -> float:
+        observing = 0.0 if self.spec.sidecar is not None else get_observation_seconds(self.spec.entry())
+        return self.context.timeout_seconds + observing
+
+    @property
+    def limit_seconds(self) -> float:
+        """Return the time limit of one analysis, with process start."""
+        return self.context.timeout_seconds if self.history is not None else self._seconds + _GRACE_SECONDS
+
+    @property
+    def retry_seconds(self) -> float | None:
+        """Return a short pause if an analysis reads only the service's own store."""
+        return None if self.history is None else _RETRY_SECONDS
+
+    def analyse(self, stop: threading.Event) -> Report:
+        """Analyse the operator, and store a snapshot for what-if runs."""
+        context, now = self.context, self.context.clock.wall()
+        for outage in find_outages(one.state for one in self.scrapes).values():
+            since = "" if outage.last_success is None else f" since {format_utc(outage.last_success)} UTC"
+            raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
+        task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name))
+        if self.history is None:
+            found = context.run(task, self._seconds, stop)
+        else:
+            source = self.history.source(self.name, Window(now - context.last_seconds, now))
+            loaded = load_source(source, overrides=self.spec.to_source().overrides)
+            found = _analyse(loaded, task, with_snapshot=context.snapshots is not None)
+        if context.snapshots is not None:
+            try:
+                context.snapshots.set_whatif_snapshot(self.name, now, found.snapshot, found.missing)
+            except StoreWriteError as error:
+                _LOG.debug("%s: the what-if snapshot was not stored: %s", self.name, error)
+        return found.report
+
+
+@dataclass(frozen=True, slots=True)
+class StoreDiscovery:
+    """Finds all operators in one Prometheus; its name prefixes theirs."""
+
+    spec: OperatorSpec
+    context: AnalysisContext
+
+    @property
+    def name(self) -> str:
+        """Return the configured name, which prefixes the names of the operators."""
+        return self.spec.name
+
+    @property
+    def limit_seconds(self) -> float:
+        """Return the time limit of one search."""
+        return self.context.timeout_seconds
+
+    @property
+    def retry_seconds(self) -> None:
+        """Return no pause of its own after failures."""
+        return
+
+    def analyse(self, stop: threading.Event) -> tuple[Target, ...]:
+        """Return the operators with samples in the time range."""
+        store = self.spec.fleet
+        assert store is not None
+        entries = find_entries(store, self.spec.to_source().overrides, self.context.clock.wall())
+        return tuple(
+            OperatorTarget(
+                OperatorSpec(
+                    name=f"{self.name}/{entry.name}",
+                    prometheus=entry.prometheus,
+                    version=entry.version,
+                    args=entry.args,
+                    profile=entry.profile,
+                ),
+                self.context,
+            )
+            for entry in entries
+        )
+
+
+class WatchPlan(NamedTuple):
+    """Everything that runs for the configured operators; each scraper needs a thread."""
+
+    targets: tuple[Target, ...]
+    scrapes: tuple[BackgroundScraper, ...]
+
+
+def make_watch_plan(
+    operators: Sequence[OperatorSpec],
+    schedule: ScheduleSettings,
+    options: Options,
+    *,
+    history: SampleHistory | None = None,
+    run: RunAnalysis = run_in_process,
+    clock: Clock | None = None,
+    snapshots: Store | None = None,
+) -> WatchPlan:
+    """Create targets and scrapers for the configured operators.
+
+    Without `history`, each analysis scrapes for the operator's ``for`` time. A missing CA file raises an
+    InputNotFoundError.
+    """
+    clock = clock or Clock()
+    context = AnalysisContext(options, schedule.timeout_seconds, schedule.last_seconds, run, clock, snapshots)
+    if history is not None:
+        context = replace(context, get_settings=history.get_settings)
+    targets: list[Target] = []
+    scrapes: list[BackgroundScraper] = []
+    for spec in operators:
+        if spec.fleet is not None:
+            targets.append(StoreDiscovery(spec, context))
+        elif spec.scrape is not None and history is not None:
+            own = _scrapes(spec.name, spec.scrape, history, clock)
+            targets.append(OperatorTarget(spec, context, history, own))
+            scrapes.extend(own)
+        else:
+            targets.append(OperatorTarget(spec, context))
+            if spec.sidecar is not None and history is not None:
+                scrapes.append(_sidecar_scrape(spec.name, spec.sidecar, history, clock))
+    return WatchPlan(tuple(targets), tuple(scrapes))
+
+
+def _scrapes(operator: str, spec: ScrapeSpec, history: SampleHistory, clock: Clock) -> tuple[BackgroundScraper, ...]:
+    endpoints, plan = scrape_plan(spec)
+    access = make_scrape_access(spec)
+    return tuple(
+        BackgroundScraper(operator, one, access, plan.interval, history=history, clock=clock) for one in endpoints
+    )
+
+
+def _sidecar_scrape(operator: str, spec: SidecarSpec, history: SampleHistory, clock: Clock) -> BackgroundScraper:
+    return BackgroundScraper(
+        operator,
+        get_metrics_url(parse_sidecar_url(spec.url)),
+        make_scrape_access(spec),
+        parse_duration(spec.interval),
+        history=history,
+        clock=clock,
+        wanted=ScrapeSelection(SIDECAR_SELECTION, _MOST_SIDECAR_SAMPLES),
+    )

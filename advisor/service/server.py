@@ -1,0 +1,324 @@
+"""The running service: joins configuration, store, scheduler, pages and HTTP server."""
+
+import logging
+import math
+import random
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from errno import EADDRINUSE
+from http import HTTPStatus
+from pathlib import Path
+from typing import Any, Final
+
+from flask import Flask, Response
+from waitress.server import create_server
+from werkzeug.exceptions import HTTPException
+
+from advisor.analysis import Options
+from advisor.analysis.comparing.setting_changes import ChangeRules
+from advisor.analysis.whatif.job_queue import JobQueueRules
+from advisor.analysis.whatif.runner import RunLimits, WhatIfRunner
+from advisor.errors import OutputError
+from advisor.service.configuration.settings import Config, WhatIfSettings
+from advisor.service.scheduling.scheduler import Scheduler
+from advisor.service.scheduling.targets import WatchPlan, make_watch_plan
+from advisor.service.state.history import SampleHistory, StoreSink, load_sent_notices
+from advisor.service.state.lost_operators import LostOperators
+from advisor.service.state.notices import Notice, Notifier
+from advisor.service.state.service_state import HealthIssue, Service
+from advisor.service.store.errors import StoreReadError, StoreWriteError
+from advisor.service.store.store import Store
+from advisor.service.web import api, mcp_endpoint, metrics, pages
+from advisor.service.web.page_layout import HEALTH_ISSUES, make_error_response
+from advisor.service.web.security import Access, protect, serve_below_prefix
+from advisor.service.webhook import Webhook, WebhookSettings, make_webhooks
+from advisor.sources.metrics.scraping import Clock
+
+_LOG: Final = logging.getLogger("advisor.service.web.assembly")
+_MOST_BYTES: Final = 65_536
+"""Maximum size of a request body; forms are small."""
+_THREADS: Final = 8
+_MOST_CONNECTIONS: Final = 500
+"""A slow client occupies a connection but no thread."""
+_PRUNE_SECONDS: Final = 300.0
+_CONTACT_SECONDS: Final = 30.0
+"""Longest time between two searches for lost operators."""
+_STALE_INTERVALS: Final = 3.0
+"""A report older than this many analysis intervals is stale."""
+_STOP_SECONDS: Final = 2.0
+_ALL_ADDRESSES: Final = ("0.0.0.0", "::", "*")  # noqa: S104 - only compared
+_IMPOSSIBLE: Final = "\0"
+"""No HTTP header can contain this character."""
+
+
+class Advisor:
+    """The whole service.
+
+    Raises an OutputError if the address is in use or the history cannot be written, and an InputError if a file that
+    the configuration names cannot be read.
+    """
+
+    def __init__(self, config: Config, clock: Clock | None = None) -> None:
+        self._clock = clock or Clock()
+        self._stop = threading.Event()
+        self.store = Store.open(config.store.path, now=self._clock.wall(), retention=config.store)
+        self._notifier = Notifier(config.notify, load_sent_notices(self.store))
+        self.sink = StoreSink(self.store, self._notifier, self._notify)
+        self._scheduler = Scheduler(config.schedule, self.sink, random.random, self._clock)
+        self._history = SampleHistory(self.store)
+        self._whatifs = _whatifs(config.whatif)
+        self._kinds: dict[str, str] = {}
+        self._webhooks: dict[WebhookSettings, Webhook] = {}
+        self._scraping = threading.Event()
+        self._stale_seconds = math.inf
+        self._access = _make_access(config, config.listen.host)
+        self._watched = WatchPlan((), ())
+        service = Service(
+            self.store,
+            self._scheduler.states,
+            self._clock.wall,
+            lambda name: self._kinds.get(name, "prometheus"),
+            self._explain_not_stored,
+            lambda: self._stale_seconds,
+            self.list_issues,
+            whatif_runner=self._whatifs,
+            change_rules=lambda: self.sink.changes.rules,
+            scrapes=lambda: tuple(one.state for one in self._watched.scrapes),
+        )
+        self._lost = LostOperators(service)
+        self._schedule = config.schedule
+        app = create_app(service, lambda: self._access)
+        self._host = config.listen.host
+        self._server = _create_server(app, config.listen.host, config.listen.port)
+        self._port = self._server.effective_port
+        self.apply(config)
+
+    @property
+    def address(self) -> str:
+        """Return its URL."""
+        return f"http://{self._server.effective_host}:{self._server.effective_port}/"
+
+    def start(self) -> None:
+        """Start all threads."""
+        self._scheduler.start()
+        if self._whatifs is not None:
+            self._whatifs.start()
+        for name, body in (("server", self._serve), ("pruning", self._prune), ("contact", self._follow_contact)):
+            threading.Thread(target=body, name=name, daemon=True).start()
+
+    def apply(self, config: Config) -> None:
+        """Apply a new configuration, except address and store path.
+
+        Operators that stay keep their state, and waiting notices go to the new webhook of the same kind. If a
+        configured file cannot be read, nothing changes.
+        """
+        found = make_watch_plan(
+            config.operators,
+            config.schedule,
+            Options(),
+            history=self._history,
+            snapshots=self.store,
+            clock=self._clock,
+        )
+        self._access = _make_access(config, self._host)
+        self.store.retention = config.store
+        self._notifier.rules = config.notify
+        self._notifier.service_url = config.notify.service_url or f"http://{_get_link_host(self._host)}:{self._port}"
+        self._schedule = config.schedule
+        self._stale_seconds = _STALE_INTERVALS * config.schedule.interval_seconds
+        self._replace_webhooks(make_webhooks(config.notify))
+        # With short analysis intervals changes settle sooner.
+        self.sink.changes.rules = ChangeRules(
+            settle_seconds=min(ChangeRules().settle_seconds, config.schedule.interval_seconds)
+        )
+        self._kinds = {one.name: one.kind for one in config.operators}
+        self._scheduler.replace(found.targets, config.schedule)
+        self._scraping.set()
+        self._watched = found
+        self._scraping = until = threading.Event()
+        for one in found.scrapes:
+            threading.Thread(target=one.run, args=(until,), name=f"scrape {one.name}", daemon=True).start()
+
+    def stop(self) -> None:
+        """Stop everything within a few seconds."""
+        self._stop.set()
+        self._scraping.set()
+        # Request threads first: one that still responds when the sockets close would wait forever.
+        self._server.task_dispatcher.shutdown(timeout=_STOP_SECONDS)
+        self._server.close()
+        if self._whatifs is not None:
+            self._whatifs.stop(_STOP_SECONDS)
+        self._scheduler.stop(_STOP_SECONDS)
+        for webhook in self._webhooks.values():
+            webhook.stop(_STOP_SECONDS)
+        self.store.close()
+
+    def list_issues(self) -> tuple[HealthIssue, ...]:
+        """Return the current problems other than failed analyses."""
+        return (*self._list_store_issues(), *self._list_run_issues())
+
+    def _list_store_issues(self) -> Iterator[HealthIssue]:
+        if self.store.problem:
+            yield HealthIssue("", self.store.problem, is_grave=True)
+        not_kept = {**self._history.not_kept, **self.sink.not_kept}
+        if not_kept:
+            error = list(not_kept.values())[-1]
+            yield HealthIssue("", f"New results of {len(not_kept)} operator(s) are not stored: {error}", is_grave=True)
+        for operator, error in sorted(not_kept.items()):
+            yield HealthIssue(operator, f"The last result was not stored: {error}")
+        for operator, count in sorted(self.store.unreadable.count_by_operator().items()):
+            rows = "1 row of the history is" if count == 1 else f"{count} rows of the history are"
+            yield HealthIssue(operator, f"{rows} damaged or of another version, and not shown; see the service's log")
+
+    def _list_run_issues(self) -> Iterator[HealthIssue]:
+        for one in self._watched.scrapes:
+            if error := one.health():
+                hint = f"; {one.state.hint}" if one.state.hint else ""
+                yield HealthIssue(one.operator, f"The last {one.name} failed: {error}{hint}")
+        for state in self._scheduler.states():
+            if state.hangs:
+                yield HealthIssue(state.name, "The analysis exceeded its time limit and is still running")
+        for webhook in self._webhooks.values():
+            figures = webhook.figures
+            if figures.last_error or figures.lost:
+                note = f"{figures.last_error or 'works again'}; {figures.waiting} waiting, {figures.lost} lost"
+                yield HealthIssue("", f"Notices to {webhook.name}: {note}")
+
+    def _replace_webhooks(self, wanted: Sequence[WebhookSettings]) -> None:
+        """Replace changed webhooks, and pass their waiting notices on."""
+        before, after = dict(self._webhooks), {}
+        for one in wanted:
+            known = before.pop(one, None)
+            after[one] = known or Webhook(one, random.random, self._clock)
+            if known is None:
+                after[one].start()
+        self._webhooks = after
+        for settings, webhook in before.items():
+            webhook.stop(_STOP_SECONDS)
+            left = webhook.rest()
+            for following in after.values():
+                if following.name == settings.name:
+                    following.send(left)
+
+    def _explain_not_stored(self, operator: str) -> str:
+        """Return why no samples are stored, unless one replica's are."""
+        problems = [one.health() for one in self._watched.scrapes if one.operator == operator]
+        return problems[0] if problems and all(problems) else ""
+
+    def _notify(self, notices: Sequence[Notice]) -> None:
+        for webhook in self._webhooks.values():
+            webhook.send(notices)
+
+    def _serve(self) -> None:
+        try:
+            self._server.run()
+        except OSError:
+            # Another thread closes the sockets at the end, while this one waits for them.
+            if not self._stop.is_set():
+                raise
+
+    def _follow_contact(self) -> None:
+        """Send notices about operators that have been unknown for longer than one analysis interval."""
+        while not self._stop.wait(min(_CONTACT_SECONDS, self._schedule.interval_seconds)):
+            patience_seconds = self._schedule.interval_seconds * (1.0 + self._schedule.jitter_ratio)
+            try:
+                for operator, outdated in self._lost.check(patience_seconds).items():
+                    self.sink.contact(operator, self._clock.wall(), outdated)
+            except StoreReadError as error:
+                _LOG.debug("lost operators could not be found: %s", error)
+
+    def _prune(self) -> None:
+        # Without a first pause, so that the store knows the time and can detect later jumps of the clock.
+        pause = 0.0
+        while not self._stop.wait(pause):
+            pause = _PRUNE_SECONDS
+            try:
+                self.store.prune(self._clock.wall())
+                self.sink.forget()
+            except (StoreReadError, StoreWriteError) as error:
+                _LOG.warning("old history could not be deleted: %s", error)
+
+
+def _get_link_host(host: str) -> str:
+    """Return the host for links; one that listens everywhere is reached through a port-forward."""
+    return "localhost" if host in _ALL_ADDRESSES else f"[{host}]" if ":" in host else host
+
+
+def _whatifs(settings: WhatIfSettings) -> WhatIfRunner | None:
+    """Create the runner of what-if runs; None if they are disabled."""
+    if not settings.at_a_time:
+        return None
+    effort = RunLimits(seconds=settings.timeout_seconds)
+    rules = JobQueueRules(at_a_time=settings.at_a_time, limit_seconds=WhatIfRunner.limit_seconds(effort), most_kept=128)
+    return WhatIfRunner(rules, effort, per_minute=settings.per_minute)
+
+
+def _make_access(config: Config, host: str) -> Access:
+    """Return who may send requests; the token file is read for each one."""
+    login = config.login
+    file = login.token_file
+    return Access(
+        hosts=(*config.listen.allowed_hosts, host),
+        token=(lambda: None) if file is None else (lambda: _token(file)),
+        user_header=login.proxy_header or "",
+        proxies=login.proxy_trusted,
+    )
+
+
+def _token(file: Path) -> str:
+    """Return the token in a file, or an impossible one if it is missing or empty."""
+    try:
+        return file.read_text(encoding="utf-8").strip() or _IMPOSSIBLE
+    except OSError:
+        return _IMPOSSIBLE
+
+
+def _create_server(app: Any, host: str, port: int) -> Any:
+    try:
+        return create_server(
+            app,
+            host=host,
+            port=port,
+            threads=_THREADS,
+            ident=None,
+            connection_limit=_MOST_CONNECTIONS,
+            asyncore_use_poll=True,
+        )
+    except (OSError, ValueError) as error:
+        # waitress raises ValueError only for an unknown host name.
+        what = error.strerror or error if isinstance(error, OSError) else "the host name is unknown"
+        hint = "choose another --listen-port" if getattr(error, "errno", 0) == EADDRINUSE else "choose another address"
+        raise OutputError(f"cannot listen on this address: {what}", where=f"{host}:{port}", hint=hint) from error
+
+
+def create_app(service: Service, access: Access | Callable[[], Access]) -> Flask:
+    """Create the application; `access`, if a function, is called for each request."""
+    app = Flask("advisor.service.web", static_folder=None, template_folder=None)
+    app.extensions[HEALTH_ISSUES] = service.health_issues
+    app.config["MAX_CONTENT_LENGTH"] = _MOST_BYTES
+    get_access = (lambda: access) if isinstance(access, Access) else access
+    protect(app, get_access)
+    application: Any = serve_below_prefix(app.wsgi_app, get_access)
+    app.wsgi_app = application  # type: ignore[method-assign]
+    app.register_blueprint(pages.create_pages(service))
+    app.register_blueprint(api.create_api(service))
+    app.register_blueprint(mcp_endpoint.create_mcp(service))
+    app.register_blueprint(metrics.create_metrics(service))
+
+    @app.errorhandler(HTTPException)
+    def refused(error: HTTPException) -> Response:
+        status = HTTPStatus(error.code or HTTPStatus.INTERNAL_SERVER_ERROR)
+        text = (error.description or status.phrase).rstrip(".")
+        return make_error_response(status, text[:1].lower() + text[1:])
+
+    @app.errorhandler(StoreReadError)
+    def unreadable(error: StoreReadError) -> Response:
+        _LOG.warning("%s", error)
+        return make_error_response(HTTPStatus.INTERNAL_SERVER_ERROR, f"the stored history cannot be read: {error}")
+
+    @app.errorhandler(Exception)
+    def failed(error: Exception) -> Response:
+        _LOG.error("a request failed", exc_info=error)
+        return make_error_response(HTTPStatus.INTERNAL_SERVER_ERROR, "the service has a fault; its log has the details")
+
+    return app

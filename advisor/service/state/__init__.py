@@ -1,0 +1,1 @@
+"""What the service knows of its operators, now and over time."""

@@ -1,0 +1,79 @@
+"""Whether an operator's last report still shows its present state."""
+
+import enum
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from advisor.model.finding import Severity
+from advisor.service.state.service_state import Service, find_outages
+from advisor.service.store.records import OperatorStatus
+
+
+class Health(enum.StrEnum):
+    """An operator's state at one time, the worst first."""
+
+    CRITICAL = "critical"
+    WARNING = "warning"
+    UNKNOWN = "unknown"
+    OK = "ok"
+
+    @classmethod
+    def from_severity(cls, severity: Severity | None) -> "Health":
+        """Return the state that a severity stands for."""
+        return cls.UNKNOWN if severity is None else cls.OK if severity is Severity.INFO else cls(severity.value)
+
+    @property
+    def label(self) -> str:
+        """Its name for people."""
+        return "OK" if self is Health.OK else self.value
+
+
+class Outdated(NamedTuple):
+    """Why a report is out of date, and what to do."""
+
+    reason: str
+    hint: str
+
+    def __str__(self) -> str:
+        return f"{self.reason}; {self.hint}"
+
+
+def get_data_age_seconds(status: OperatorStatus, now: float) -> float | None:
+    """Return the age of the newest report's data; None without a report."""
+    row = status.report
+    if row is None:
+        return None
+    until = row.verdict.data_until
+    return now - (row.time if until is None else until)
+
+
+def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Mapping[str, Outdated]:
+    """Return the operators whose last report is out of date, each with the reason."""
+    now, limit_seconds, outages = service.clock(), service.stale_after(), find_outages(service.scrapes())
+    watched = {one.name for one in service.targets()}
+    reasons = {}
+    for one in statuses:
+        age_seconds = get_data_age_seconds(one, now)
+        if age_seconds is None:
+            continue
+        if one.operator in outages:
+            outage = outages[one.operator]
+            reasons[one.operator] = Outdated(f"no data since, {outage.error}", f"from {outage.url}: {outage.hint}")
+        elif age_seconds > limit_seconds:
+            why = "the last analysis failed" if one.failure is not None else "the source has no newer data"
+            if watched and one.operator not in watched:
+                why = "it is not watched any more, or under another name"
+            reasons[one.operator] = Outdated(why, "the page Data has the state of the source")
+    return reasons
+
+
+def get_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
+    """Return an operator's present state: what is over does not count."""
+    row = None if is_outdated else status.report
+    return Health.from_severity(None if row is None else row.verdict.severity_now)
+
+
+def get_health_by_operator(service: Service, statuses: Sequence[OperatorStatus]) -> dict[str, Health]:
+    """Return the present state of each operator."""
+    outdated = explain_outdated(service, statuses)
+    return {status.operator: get_health(status, is_outdated=status.operator in outdated) for status in statuses}

@@ -1,0 +1,204 @@
+"""Connects analyses to the store: stored samples as a source, and results."""
+
+import logging
+import threading
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Final
+
+import msgspec
+
+from advisor.analysis.comparing.setting_changes import ChangeRules
+from advisor.analysis.fleet import summarise_report
+from advisor.analysis.inputs.rollouts import NO_HISTORY, SettingsHistory
+from advisor.model.finding import FindingCode
+from advisor.model.inputs.source_data import (
+    PROGRAM_SERIES,
+    LogRecord,
+    ObjectChange,
+    ReadNote,
+    Selection,
+    SeriesStore,
+    Setup,
+)
+from advisor.model.report import Report
+from advisor.model.results.fleet import FleetFailure
+from advisor.model.signal import Window
+from advisor.report.rendering.json_report import render_json
+from advisor.service.state.change_log import ChangeLog
+from advisor.service.state.freshness import Outdated
+from advisor.service.state.notices import Notice, Notifier, SentNotice
+from advisor.service.store.errors import StoreReadError, StoreWriteError
+from advisor.service.store.store import Store
+from advisor.sources.metrics.exposition_parser import Exposition
+
+_LOG: Final = logging.getLogger(__name__)
+
+
+class StoredSource:
+    """Stored samples of one operator; has no log or objects."""
+
+    kind = "history"
+    log_lines = 0
+
+    def __init__(self, store: Store, operator: str, span: Window) -> None:
+        self._store = store
+        self._operator = operator
+        self._span = span
+        self.notes: Sequence[ReadNote] = ()
+
+    def series(self, selection: Selection) -> SeriesStore:
+        """Return the selected samples."""
+        wanted = selection.names | selection.aggregated.keys() | {PROGRAM_SERIES}
+        found = self._store.series(self._operator, self._span)
+        return SeriesStore((one for one in found if one.name in wanted), origin=f"history of {self._operator}")
+
+    def log(self) -> Iterable[LogRecord]:
+        """Return no log records."""
+        return ()
+
+    def changes(self) -> Iterable[ObjectChange]:
+        """Return no object changes."""
+        return ()
+
+    def setup(self) -> Setup:
+        """Return an empty setup."""
+        return Setup()
+
+
+class SampleHistory:
+    """Stores scraped samples and reads them back."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        self.not_kept: dict[str, str] = {}
+        """Last storage error by operator, until a scrape is stored again."""
+
+    def keep(self, operator: str, time: float, exposition: Exposition) -> None:
+        """Store a scrape, or raise a StoreWriteError."""
+        samples = ((sample.name, sample.labels, sample.value) for sample in exposition.samples)
+        try:
+            self._store.add_samples(operator, time, samples)
+        except StoreWriteError as error:
+            self.not_kept[operator] = str(error)
+            raise
+        self.not_kept.pop(operator, None)
+
+    def source(self, operator: str, span: Window) -> StoredSource:
+        """Return an operator's samples as a source."""
+        return StoredSource(self._store, operator, span)
+
+    def get_settings(self, operator: str) -> SettingsHistory:
+        """Return what earlier reports show of an operator's settings; nothing if they cannot be read."""
+        try:
+            last, changes = self._store.latest(operator), self._store.changes(operator, limit=1)
+        except StoreReadError:
+            return NO_HISTORY
+        knobs = () if last is None else last.verdict.knobs()
+        values = {name: knob.current for name, knob in knobs if knob.current is not None}
+        return SettingsHistory(values, changes[0].time if changes else None)
+
+
+class StoreSink:
+    """Stores reports and failures, tracks changes, and sends notices; logs storage errors."""
+
+    def __init__(self, store: Store, notifier: Notifier, send: Callable[[Sequence[Notice]], None]) -> None:
+        self._store = store
+        self._notifier = notifier
+        self._send = send
+        self._lock = threading.Lock()
+        self._notices = {name: _encode(sent) for name, sent in notifier.known.items()}
+        self.changes = ChangeLog(store, ChangeRules())
+        self.write_failures = 0
+        self.not_kept: dict[str, str] = {}
+        """Last storage error by operator, until a result is stored again."""
+
+    def report(self, operator: str, time: float, report: Report) -> None:
+        """Store a report and send its notices."""
+        self._keep(operator, time, report)
+        self._notify(operator, lambda: self._notifier.report(operator, time, report))
+
+    def contact(self, operator: str, time: float, outdated: Outdated | None) -> None:
+        """Send a notice if an operator is lost, or with None, if it is back."""
+        self._notify(operator, lambda: self._notifier.follow_contact(operator, time, outdated))
+
+    def _notify(self, operator: str, decide: Callable[[], Sequence[Notice]]) -> None:
+        with self._lock:
+            notices = decide()
+            sent = self._notifier.known.get(operator)
+            if notices:
+                self._send(notices)
+            # Stored after sending: a crash in between repeats a notice instead of losing it.
+            self._store_notices(operator, None if sent is None else _encode(sent))
+
+    def _keep(self, operator: str, time: float, report: Report) -> None:
+        """Store a report and track changes of settings."""
+        verdict = summarise_report(report)
+        try:
+            before = self._store.latest(operator)
+            number = self._store.add_report(operator, time, verdict, render_json(report).encode())
+        except (StoreReadError, StoreWriteError) as error:
+            self._count(operator, error)
+            return
+        self.not_kept.pop(operator, None)
+        if before is None:
+            return
+        try:
+            self.changes.follow(operator, time, number, report, (before, verdict))
+        except StoreWriteError as error:
+            self._count(operator, error)
+        except StoreReadError as error:
+            _LOG.warning("%s: its changes of settings cannot be tracked: %s", operator, error)
+
+    def failure(self, operator: str, time: float, failure: FleetFailure) -> None:
+        """Store a failed analysis."""
+        try:
+            self._store.add_failure(operator, time, failure)
+        except StoreWriteError as error:
+            self._count(operator, error)
+
+    def forget(self) -> None:
+        """Forget the notices of operators that the store no longer has."""
+        with self._lock:
+            gone = set(self._notifier.known).difference(self._store.operators())
+            self._notifier.forget(gone)
+            for name in gone:
+                self._notices.pop(name, None)
+
+    def _store_notices(self, operator: str, sent: bytes | None) -> None:
+        """Store the sent notices if they changed; a failure is retried next time."""
+        if sent == self._notices.get(operator):
+            return
+        try:
+            self._store.set_sent_notices(operator, sent)
+        except StoreWriteError as error:
+            self._count(operator, error)
+            return
+        if sent is None:
+            self._notices.pop(operator, None)
+        else:
+            self._notices[operator] = sent
+
+    def _count(self, operator: str, error: StoreReadError | StoreWriteError) -> None:
+        self.write_failures += 1
+        self.not_kept[operator] = str(error)
+        # Logs only at powers of two, so that a full disk does not fill the log.
+        if self.write_failures & (self.write_failures - 1) == 0:
+            _LOG.warning("%s: result not stored (%d storage errors so far): %s", operator, self.write_failures, error)
+
+
+_SENT: "msgspec.json.Decoder[dict[FindingCode, SentNotice]]" = msgspec.json.Decoder(dict[FindingCode, SentNotice])
+
+
+def _encode(sent: Mapping[FindingCode, SentNotice]) -> bytes:
+    return msgspec.json.encode(sent)
+
+
+def load_sent_notices(store: Store) -> dict[str, dict[FindingCode, SentNotice]]:
+    """Load the sent notices for a notifier; unreadable ones are skipped."""
+    known = {}
+    for operator, data in store.get_sent_notices().items():
+        try:
+            known[operator] = _SENT.decode(data)
+        except msgspec.MsgspecError as error:
+            _LOG.warning("%s: its sent notices cannot be read, so some may be sent again: %s", operator, error)
+    return known

@@ -1,0 +1,111 @@
+"""Histories of an operator's keys and priorities, computed from stored samples.
+
+Reading a week of samples takes up to a second. Results are cached for as long as a chart of them would not change.
+"""
+
+import threading
+from collections import OrderedDict
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field
+from typing import Any, Final, Generic, TypeVar
+
+from advisor.model.inputs.source_data import SeriesStore
+from advisor.model.load_history import KeyHistory, PriorityHistory
+from advisor.model.signal import Window
+from advisor.service.store.store import Store
+from advisor.signals.metrics.key_history import make_key_history
+from advisor.signals.metrics.priority_history import make_priority_history
+from advisor.signals.samples.series_names import KEY_NAMES, PRIORITY_NAMES, SELECTION
+
+Key = TypeVar("Key", bound=Hashable)
+Value = TypeVar("Value")
+_MOST: Final = 32
+SPANS: Final = {"1h": 3600.0, "6h": 6 * 3600.0, "24h": 86_400.0, "7d": 7 * 86_400.0}
+"""Time ranges in seconds, by name in the URL."""
+DEFAULT_SPAN: Final = "1h"
+_INTERVALS: Final = 240
+_LEAST_SECONDS: Final = 1.0
+_MOST_SECONDS: Final = 60.0
+_OWN_NAMES: Final = frozenset(
+    name
+    for name in SELECTION.names
+    if name.startswith(("workqueue_", "controller_runtime_active", "controller_runtime_max"))
+)
+"""Series of the operator itself that show its priorities."""
+
+
+@dataclass(slots=True)
+class _Place:
+    """One value with its expiry; locked while it is computed."""
+
+    lock: threading.Lock = field(default_factory=threading.Lock)
+    made: float = 0.0
+    seconds: float = 0.0
+    value: Any = None
+
+
+class TtlCache(Generic[Key, Value]):
+    """Caches the most recently used values; all expire if the clock goes back."""
+
+    def __init__(self, clock: Callable[[], float], most: int = _MOST) -> None:
+        self._clock = clock
+        self._most = most
+        self._places: OrderedDict[Key, _Place] = OrderedDict()
+        self._lock = threading.Lock()
+
+    def get(self, key: Key, make: Callable[[], tuple[Value, float]]) -> Value:
+        """Return a cached value; `make` computes it and returns its lifetime.
+
+        Other threads that request the same key wait. Exceptions of ``make`` are not cached.
+        """
+        with self._lock:
+            place = self._places.setdefault(key, _Place())
+            self._places.move_to_end(key)
+            while len(self._places) > self._most:
+                self._places.popitem(last=False)
+        with place.lock:
+            if not 0.0 <= self._clock() - place.made < place.seconds:
+                place.value, place.seconds = make()
+                place.made = self._clock()
+            value: Value = place.value
+            return value
+
+
+class LoadHistory:
+    """Computes and caches histories from one store."""
+
+    def __init__(self, store: Store, clock: Callable[[], float]) -> None:
+        self._store = store
+        self._clock = clock
+        self._keys: TtlCache[tuple[str, float], KeyHistory | None] = TtlCache(clock)
+        self._priorities: TtlCache[tuple[str, float], PriorityHistory | None] = TtlCache(clock)
+
+    def keys(self, operator: str, seconds: float) -> KeyHistory | None:
+        """Return the history of keys over a time range; None without samples."""
+
+        def make() -> tuple[KeyHistory | None, float]:
+            history = make_key_history(SeriesStore(self._store.series(operator, self._window(seconds), KEY_NAMES)))
+            return history, _good_for(history)
+
+        return self._keys.get((operator, seconds), make)
+
+    def priorities(self, operator: str, seconds: float) -> PriorityHistory | None:
+        """Return the history of priorities over a time range; None without samples."""
+
+        def make() -> tuple[PriorityHistory | None, float]:
+            window, names = self._window(seconds), PRIORITY_NAMES | _OWN_NAMES
+            found, largest = (read(operator, window, names) for read in (self._store.series, self._store.peaks))
+            history = make_priority_history(SeriesStore(found), SeriesStore(largest))
+            return history, _good_for(history)
+
+        return self._priorities.get((operator, seconds), make)
+
+    def _window(self, seconds: float) -> Window:
+        now = self._clock()
+        return Window(now - seconds, now)
+
+
+def _good_for(history: KeyHistory | PriorityHistory | None) -> float:
+    """Return how long to cache a history: one interval of its chart."""
+    seconds = 0.0 if history is None else history.window.seconds
+    return min(_MOST_SECONDS, max(_LEAST_SECONDS, seconds / _INTERVALS))

@@ -1,0 +1,221 @@
+"""Decides what needs a notice: findings that begin, get worse or end, and operators without data.
+
+A finding that keeps returning gets at most one new notice per cool-down unless it is worse than before, and a resolved
+notice only after a new one.
+"""
+
+import enum
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Final
+from urllib.parse import quote
+
+import msgspec
+from msgspec.structs import replace
+
+from advisor.diagnosis.engine import rule_for
+from advisor.model.finding import Finding, FindingCode, Severity
+from advisor.model.report import Report
+from advisor.service.state.freshness import Outdated
+from advisor.service.state.notice_wording import NoticeText, count_affected, describe_end, describe_finding
+
+_LOST: Final = FindingCode.INSUFFICIENT_DATA
+"""The code of notices about a lost operator; the finding of that code gets none."""
+_LOST_TITLE: Final = "The operator's state is unknown"
+_WORSE_FACTOR: Final = 2
+_MIN_MORE_OBJECTS: Final = 10
+"""A finding is worse if it holds up twice as many objects as in its last notice, and at least this many more."""
+
+
+class NoticeKind(enum.StrEnum):
+    """What happened."""
+
+    NEW = "new"
+    WORSE = "worse"
+    RESOLVED = "resolved"
+    PAST = "past"  # it began and ended between two analyses
+    LOST = "lost"
+
+
+class Notice(msgspec.Struct, frozen=True, kw_only=True):
+    """One notice; `time` is the Unix time of its report, and `link` the URL of the operator's page."""
+
+    operator: str
+    kind: NoticeKind
+    code: FindingCode
+    severity: Severity
+    title: str
+    summary: str
+    verdict: str
+    time: float
+    affected: str = ""
+    next_step: str = ""
+    link: str = ""
+
+
+class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
+    """What was last sent about a finding; times are Unix seconds.
+
+    `sent_at` is the time of the last new notice, which is open until a resolved notice follows. `ended_at` is that of
+    the last resolved or past notice.
+    """
+
+    sent_at: float | None = msgspec.field(name="told")
+    is_open: bool
+    severity: Severity
+    title: str
+    object_count: int | None = None
+    ended_at: float | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class NotifyRules:
+    """Severities that need a notice, and the least time between new ones."""
+
+    severities: Collection[str] = (Severity.CRITICAL,)
+    cooldown_seconds: float = 6 * 3600.0
+
+    def is_cooling(self, since: float | None, time: float) -> bool:
+        """Whether the cool-down after a notice still lasts."""
+        return since is not None and time - since < self.cooldown_seconds
+
+
+_Step = tuple[SentNotice | None, NoticeKind | None]
+"""What is known of a finding afterwards, and the notice to send."""
+
+
+def decide_notices(
+    known: Mapping[FindingCode, SentNotice], operator: str, time: float, report: Report, rules: NotifyRules
+) -> tuple[dict[FindingCode, SentNotice], tuple[Notice, ...]]:
+    """Return the state of notices after a report, and what to send. Too little data resolves nothing."""
+    findings = _by_code(report.findings)
+    is_blind = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in report.findings)
+    after: dict[FindingCode, SentNotice] = {}
+    notices: list[Notice] = []
+    for code in {**findings, **known}:
+        finding, sent = findings.get(code), _limit_times(known.get(code), time)
+        kind = None
+        if finding is not None and finding.until is None:
+            sent, kind = _follow_ongoing(sent, finding, count_affected(report, finding), time, rules)
+        elif code is not _LOST and not is_blind:
+            sent, kind = _follow_ended(sent, finding, time, rules)
+        if sent is None:
+            continue
+        after[code] = sent
+        if kind is not None:
+            is_displaced = kind is NoticeKind.RESOLVED and finding is not report.findings[0]
+            text = describe_end(report) if finding is None or is_displaced else describe_finding(report, finding)
+            notices.append(_make_notice(operator, kind, code, sent, text, time, report.verdict))
+    return after, tuple(notices)
+
+
+def _limit_times(sent: SentNotice | None, time: float) -> SentNotice | None:
+    """Keep a clock that was set back from extending a cool-down."""
+    if sent is None:
+        return None
+    sent_at, ended_at = (None if at is None else min(at, time) for at in (sent.sent_at, sent.ended_at))
+    return replace(sent, sent_at=sent_at, ended_at=ended_at)
+
+
+def _follow_ongoing(sent: SentNotice | None, finding: Finding, count: int, time: float, rules: NotifyRules) -> _Step:
+    if finding.severity not in rules.severities:
+        return sent, None
+    opened = SentNotice(sent_at=time, is_open=True, severity=finding.severity, title=finding.title, object_count=count)
+    if sent is None:
+        return opened, NoticeKind.NEW
+    before = sent.object_count
+    has_spread = before is not None and count >= max(_WORSE_FACTOR * before, before + _MIN_MORE_OBJECTS)
+    is_worse = finding.severity.rank < sent.severity.rank or has_spread
+    if sent.is_open:
+        return (opened, NoticeKind.WORSE) if is_worse else (sent, None)
+    return (opened, NoticeKind.NEW) if is_worse or not rules.is_cooling(sent.sent_at, time) else (sent, None)
+
+
+def _follow_ended(sent: SentNotice | None, finding: Finding | None, time: float, rules: NotifyRules) -> _Step:
+    """Follow a finding that is over; it is None once the report does not have it."""
+    if sent is not None and sent.is_open:
+        return replace(sent, is_open=False, ended_at=time), NoticeKind.RESOLVED
+    if finding is None or finding.until is None:
+        is_needed = sent is not None and rules.is_cooling(sent.ended_at if sent.sent_at is None else sent.sent_at, time)
+        return sent if is_needed else None, None
+    last = None if sent is None else sent.sent_at if sent.ended_at is None else sent.ended_at
+    if finding.severity not in rules.severities or rules.is_cooling(last, time) or finding.until <= (last or 0.0):
+        return sent, None
+    # Without `sent_at`: news of the past must not delay a notice of the next time that it happens.
+    past = SentNotice(sent_at=None, is_open=False, severity=finding.severity, title=finding.title, ended_at=time)
+    return past, NoticeKind.PAST
+
+
+def _make_notice(
+    operator: str, kind: NoticeKind, code: FindingCode, sent: SentNotice, text: NoticeText, time: float, verdict: str
+) -> Notice:
+    return Notice(
+        operator=operator,
+        kind=kind,
+        code=code,
+        severity=sent.severity,
+        title=sent.title,
+        summary=text.summary,
+        verdict=verdict,
+        time=time,
+        affected=text.affected,
+        next_step=text.next_step,
+    )
+
+
+def _by_code(findings: Iterable[Finding]) -> dict[FindingCode, Finding]:
+    """Return the findings that need attention by code, the most severe for each."""
+    found: dict[FindingCode, Finding] = {}
+    for finding in findings:
+        known = found.get(finding.code)
+        if rule_for(finding.code).needs_attention and (known is None or finding.severity.rank < known.severity.rank):
+            found[finding.code] = finding
+    return found
+
+
+@dataclass(slots=True)
+class Notifier:
+    """Decides notices and remembers sent ones by operator; links lead to `service_url`. Not thread-safe."""
+
+    rules: NotifyRules
+    known: dict[str, dict[FindingCode, SentNotice]] = field(default_factory=dict)
+    service_url: str = ""
+
+    def report(self, operator: str, time: float, report: Report) -> tuple[Notice, ...]:
+        """Return the notices to send after a report."""
+        after, notices = decide_notices(self.known.get(operator, {}), operator, time, report, self.rules)
+        self._remember(operator, after)
+        return tuple(map(self._add_link, notices))
+
+    def follow_contact(self, operator: str, time: float, outdated: Outdated | None) -> tuple[Notice, ...]:
+        """Return the notices to send when an operator has no current data, or with None, when it has."""
+        known = dict(self.known.get(operator, {}))
+        sent = _limit_times(known.pop(_LOST, None), time)
+        if outdated is None:
+            sent, kind = _follow_ended(sent, None, time, self.rules)
+            text = NoticeText("Its data arrive again.")
+        else:
+            kind, text = None, NoticeText(f"{_LOST_TITLE}: {outdated.reason}", next_step=outdated.hint)
+            is_known = sent is not None and (sent.is_open or self.rules.is_cooling(sent.sent_at, time))
+            if self.rules.severities and not is_known:
+                sent = SentNotice(sent_at=time, is_open=True, severity=Severity.CRITICAL, title=_LOST_TITLE)
+                kind = NoticeKind.LOST
+        self._remember(operator, known if sent is None else {**known, _LOST: sent})
+        if sent is None or kind is None:
+            return ()
+        return (self._add_link(_make_notice(operator, kind, _LOST, sent, text, time, text.summary)),)
+
+    def forget(self, operators: Iterable[str]) -> None:
+        """Forget the sent notices of removed operators."""
+        for operator in operators:
+            self.known.pop(operator, None)
+
+    def _remember(self, operator: str, sent: dict[FindingCode, SentNotice]) -> None:
+        if sent:
+            self.known[operator] = sent
+        else:
+            self.known.pop(operator, None)
+
+    def _add_link(self, notice: Notice) -> Notice:
+        root = self.service_url.rstrip("/")
+        return replace(notice, link=f"{root}/operators/{quote(notice.operator)}") if root else notice

@@ -1,0 +1,137 @@
+"""State of the service that pages and API read."""
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+import msgspec
+
+from advisor.analysis.comparing.setting_changes import ChangeRules
+from advisor.analysis.whatif.runner import WhatIfRunner
+from advisor.model.report import Report
+from advisor.model.results.fleet import FleetFailure
+from advisor.service.state.load_history import LoadHistory
+from advisor.service.store.errors import StoreReadError
+from advisor.service.store.records import ReportRow
+from advisor.service.store.store import Store
+
+_REPORT: "msgspec.json.Decoder[Report]" = msgspec.json.Decoder(Report)
+
+
+@dataclass(frozen=True, slots=True)
+class HealthIssue:
+    """A current problem of an operator, or of all (""); every page shows a grave one."""
+
+    operator: str
+    text: str
+    is_grave: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RunState:
+    """Schedule state of one target for pages and metrics; times are Unix seconds.
+
+    It `hangs` while an analysis over its time limit still runs. `failures` are consecutive, `failures_total` are those
+    since the service started.
+    """
+
+    name: str
+    next_due: float
+    running_since: float | None
+    hangs: bool
+    last_duration_seconds: float | None
+    failures: int
+    failures_total: int
+    last_failure: FleetFailure | None
+    last_success: float | None
+
+
+_DOWN_FAILURES: Final = 3
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScrapeState:
+    """Results of the scrapes of one address; times are Unix seconds.
+
+    `failures` are consecutive, `failures_total` those since the scraping started. `error` and `hint` are those of the
+    last scrape, "" if it succeeded.
+    """
+
+    operator: str
+    url: str
+    failures: int = 0
+    failures_total: int = 0
+    last_success: float | None = None
+    error: str = ""
+    hint: str = ""
+
+    @property
+    def is_down(self) -> bool:
+        """Whether more than a short restart of the operator is missed."""
+        return self.failures >= _DOWN_FAILURES or (self.failures > 0 and self.last_success is None)
+
+
+def find_outages(states: Iterable[ScrapeState]) -> dict[str, ScrapeState]:
+    """Return the operators of which no address answers, each with the one that answered last."""
+    by_operator: dict[str, list[ScrapeState]] = {}
+    for one in states:
+        by_operator.setdefault(one.operator, []).append(one)
+    return {
+        name: max(found, key=lambda one: one.last_success or 0.0)
+        for name, found in by_operator.items()
+        if all(one.is_down for one in found)
+    }
+
+
+@dataclass(frozen=True, slots=True)
+class Service:
+    """Everything that pages and API can read.
+
+    `kind` returns a target's source: prometheus, scrape or sidecar. `keeping` returns why an operator's samples are not
+    stored, "" if they are. `stale_after` is the age in seconds from which a report is stale.
+    """
+
+    store: Store
+    targets: Callable[[], Sequence[RunState]]
+    clock: Callable[[], float]
+    kind: Callable[[str], str] = lambda _: ""
+    keeping: Callable[[str], str] = lambda _: ""
+    stale_after: Callable[[], float] = lambda: 900.0
+    health_issues: Callable[[], Sequence[HealthIssue]] = tuple
+    whatif_runner: WhatIfRunner | None = None
+    change_rules: Callable[[], ChangeRules] = ChangeRules
+    scrapes: Callable[[], Sequence[ScrapeState]] = tuple
+    loads: LoadHistory = field(init=False, repr=False, compare=False)
+    """Histories of keys and priorities."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "loads", LoadHistory(self.store, self.clock))
+
+    def report(self, row: ReportRow) -> Report | None:
+        """Load the whole report of a row; None if it is gone. A damaged one raises a StoreReadError."""
+        document = self.store.document(row.id)
+        try:
+            return None if document is None else decode_report(document)
+        except msgspec.DecodeError as error:
+            raise StoreReadError(f"report {row.id} is damaged, or of another version: {error}") from error
+
+    def readable_report(self, row: ReportRow | None) -> Report | None:
+        """Load the whole report of a row; None if missing or damaged."""
+        if row is None:
+            return None
+        try:
+            return self.report(row)
+        except StoreReadError as error:
+            self.store.unreadable.add("documents", row.id, error, operator=row.operator)
+            return None
+
+    def latest_report(self, operator: str) -> tuple[ReportRow, Report] | None:
+        """Return an operator's last report with its row; None if missing or damaged."""
+        row = self.store.latest(operator)
+        report = self.readable_report(row)
+        return None if row is None or report is None else (row, report)
+
+
+def decode_report(document: bytes) -> Report:
+    """Decode a report from JSON."""
+    return _REPORT.decode(document)

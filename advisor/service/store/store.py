@@ -1,0 +1,284 @@
+"""History of the advisor service: reports, failures, changes of settings, samples.
+
+Any thread may call any method. Data that a method has added survives a kill of the process; reports, failures and
+changes also survive a loss of power.
+"""
+
+import sqlite3
+import threading
+import zlib
+from collections.abc import Container, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Self
+
+import msgspec
+
+from advisor.model.inputs.source_data import Series
+from advisor.model.results.fleet import FleetFailure, FleetVerdict
+from advisor.model.signal import Window
+from advisor.service.store import compression
+from advisor.service.store import reports as tables
+from advisor.service.store.database import Connections, open_database
+from advisor.service.store.errors import StoreReadError, UnreadableRows
+from advisor.service.store.records import ChangeRow, OperatorStatus, RecentVerdict, ReportRow, WhatIfSnapshotRow
+from advisor.service.store.reports import RowFilter
+from advisor.service.store.retention import Retention, get_trusted_time
+from advisor.service.store.samples import Samples
+
+
+class Store:
+    """One open history, as :meth:`open` returns it; a context manager.
+
+    Methods that add data raise a StoreWriteError if nothing was stored; those that return it, a StoreReadError if it
+    cannot be read. Times are Unix seconds, and limits of time are included. `problem` says what was wrong with the file
+    on opening.
+    """
+
+    def __init__(
+        self, connections: Connections, path: Path | None, problem: str | None, retention: Retention | None = None
+    ) -> None:
+        self.problem = problem
+        self.retention = retention or Retention()
+        self._connections = connections
+        self._path = path
+        self.unreadable = UnreadableRows()
+        self._samples = Samples(connections, self.unreadable)
+        self._pruning = threading.Lock()
+        self._statuses: tuple[int, tuple[OperatorStatus, ...]] = (-1, ())
+
+    @classmethod
+    def open(cls, path: Path | None, *, now: float, retention: Retention | None = None) -> "Store":
+        """Open or create a history, in memory without a path, or raise a StoreOpenError."""
+        opened = open_database(path, now=now)
+        return cls(opened.connections, path, opened.problem, retention)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Finish writing and close the file; later calls raise."""
+        self._connections.close()
+
+    def add_report(self, operator: str, time: float, verdict: FleetVerdict, document: bytes) -> int:
+        """Add a report with its document; return its id."""
+        with self._connections.write() as connection:
+            return tables.add_report(connection, _operator_id(connection, operator), time, verdict, document)
+
+    def document(self, report_id: int) -> bytes | None:
+        """Return the document of a report, None where there is none."""
+        with self._connections.read() as connection:
+            return tables.document(connection, report_id)
+
+    def row(self, report_id: int) -> ReportRow | None:
+        """Return the report with an id, None where there is none."""
+        with self._connections.read() as connection:
+            return tables.row(connection, report_id)
+
+    def latest(self, operator: str) -> ReportRow | None:
+        """Return the report that was added last."""
+        return next(iter(self.reports(operator, limit=1)), None)
+
+    def reports(
+        self,
+        operator: str,
+        *,
+        since: float | None = None,
+        until: float | None = None,
+        before_id: int | None = None,
+        limit: int = 100,
+    ) -> list[ReportRow]:
+        """Return reports of an operator, the last added first; `before_id` pages."""
+        between = RowFilter(since=since, until=until, before_id=before_id, limit=limit)
+        with self._connections.read() as connection:
+            return tables.reports(connection, operator, between, self.unreadable)
+
+    def report_times(self, operator: str) -> list[tuple[int, float]]:
+        """Return id and Unix time of an operator's reports, newest first."""
+        with self._connections.read() as connection:
+            return tables.report_times(connection, operator)
+
+    def add_failure(self, operator: str, time: float, failure: FleetFailure) -> None:
+        """Add a failed analysis."""
+        with self._connections.write() as connection:
+            operator_id = _operator_id(connection, operator)
+            connection.execute(
+                "INSERT INTO failures (operator_id, time, after_report, failure) VALUES (?1, ?2, "
+                "(SELECT coalesce(max(id), 0) FROM reports WHERE operator_id = ?1), ?3)",
+                (operator_id, time, msgspec.json.encode(failure)),
+            )
+
+    def statuses(self) -> list[OperatorStatus]:
+        """Return the status of each operator by name."""
+        # Read first, so that data added meanwhile invalidates the cache.
+        revision = self.revision
+        known = self._statuses
+        if revision is not None and known[0] == revision:
+            return list(known[1])
+        with self._connections.read() as connection:
+            found = tuple(tables.statuses(connection, self.unreadable))
+        if revision is not None:
+            self._statuses = (revision, found)
+        return list(found)
+
+    def status(self, operator: str) -> OperatorStatus | None:
+        """Return the status of one operator, None for an unknown one."""
+        with self._connections.read() as connection:
+            return next(iter(tables.statuses(connection, self.unreadable, operator)), None)
+
+    @property
+    def revision(self) -> int | None:
+        """Number that changes when anything but samples is added; None for a read-only file."""
+        return None if self._connections.writer is None else self._connections.revision
+
+    def recent_verdicts(self, operators: Sequence[str], *, limit: int) -> Mapping[str, Sequence[RecentVerdict]]:
+        """Return parts of the verdicts of operators' last reports, oldest first."""
+        with self._connections.read() as connection:
+            return tables.recent_verdicts(connection, operators, limit)
+
+    def get_sent_notices(self) -> Mapping[str, bytes]:
+        """Return the data of :meth:`set_sent_notices` by operator."""
+        query = "SELECT name, data FROM told JOIN operators ON operators.id = operator_id"
+        with self._connections.read() as connection:
+            return dict(connection.execute(query).fetchall())
+
+    def set_sent_notices(self, operator: str, data: bytes | None) -> None:
+        """Replace the data on notices sent about an operator; None deletes it."""
+        with self._connections.write() as connection:
+            operator_id = _operator_id(connection, operator)
+            connection.execute("DELETE FROM told WHERE operator_id = ?", (operator_id,))
+            if data is not None:
+                connection.execute("INSERT INTO told (operator_id, data) VALUES (?, ?)", (operator_id, data))
+
+    def operators(self) -> list[str]:
+        """Return the names of all stored operators in order."""
+        with self._connections.read() as connection:
+            return [name for (name,) in connection.execute("SELECT name FROM operators ORDER BY name")]
+
+    def add_samples(
+        self, operator: str, time: float, samples: Iterable[tuple[str, tuple[tuple[str, str], ...], float]]
+    ) -> None:
+        """Add one scrape: name, labels and value of each series."""
+        row = {(name, labels): value for name, labels, value in samples}
+        if not row:
+            return
+        with self._connections.write(durable=False) as connection:
+            self._samples.add(connection, _operator_id(connection, operator), time, row)
+
+    def series(self, operator: str, window: Window, names: Container[str] | None = None) -> list[Series]:
+        """Return a window's samples at the best stored resolution; all names for None."""
+        operator_id = self._find_operator_id(operator)
+        return [] if operator_id is None else self._samples.series(operator_id, window, names)
+
+    def sampled_until(self, operator: str) -> float | None:
+        """Return the Unix time of an operator's last scrape, None without any."""
+        operator_id = self._find_operator_id(operator)
+        return None if operator_id is None else self._samples.until(operator_id)
+
+    def peaks(self, operator: str, window: Window, names: Container[str] | None = None) -> list[Series]:
+        """Return gauges' largest values since the previous sample, thinned ones included: for charts, not for means."""
+        operator_id = self._find_operator_id(operator)
+        return [] if operator_id is None else self._samples.peaks(operator_id, window, names)
+
+    def add_change(self, operator: str, time: float, setting: str, before: float | None, after: float | None) -> int:
+        """Add an observed change of a setting; return its id."""
+        return self.add_changes(operator, time, ((setting, before, after),))
+
+    def add_changes(
+        self,
+        operator: str,
+        time: float,
+        settings: Iterable[tuple[str, float | None, float | None]],
+        predicted: bytes | None = None,
+    ) -> int:
+        """Add simultaneous changes (setting, before, after) and a document on their effect; return the first id."""
+        packed = None if predicted is None else compression.pack(predicted)
+        with self._connections.write() as connection:
+            operator_id = _operator_id(connection, operator)
+            return tables.add_changes(connection, operator_id, time, tuple(settings), packed)
+
+    def changes(
+        self, operator: str | None, *, since: float | None = None, before_id: int | None = None, limit: int = 100
+    ) -> list[ChangeRow]:
+        """Return changes of an operator's settings, or of all, the last added first."""
+        with self._connections.read() as connection:
+            between = RowFilter(since=since, before_id=before_id, limit=limit)
+            return tables.changes(connection, operator, between, self.unreadable)
+
+    def get_last_measured(self) -> list[tuple[str, bytes]]:
+        """Return each operator's name and its last measured effect of a change."""
+        with self._connections.read() as connection:
+            return tables.get_last_measured(connection)
+
+    def set_outcome(self, change_id: int, predicted: bytes | None, measured: bytes | None) -> bool:
+        """Store the effects of a change; None leaves one. Return whether it exists."""
+        packed = [None if one is None else compression.pack(one) for one in (predicted, measured)]
+        with self._connections.write() as connection:
+            cursor = connection.execute(
+                "UPDATE changes SET predicted = coalesce(?, predicted), measured = coalesce(?, measured) WHERE id = ?",
+                (*packed, change_id),
+            )
+            return cursor.rowcount > 0
+
+    def set_whatif_snapshot(self, operator: str, time: float, document: bytes | None, missing: str = "") -> None:
+        """Replace an operator's what-if snapshot; without one, only the reason why it is missing."""
+        data = None if document is None else compression.pack(document)
+        # The next analysis brings a new one, so it need not survive a loss of power.
+        with self._connections.write(durable=False) as connection:
+            connection.execute(
+                "INSERT INTO bases (operator_id, time, data, missing) VALUES (?1, ?2, ?3, ?4) "
+                "ON CONFLICT (operator_id) DO UPDATE SET time = coalesce(?2, time), data = coalesce(?3, data), "
+                "missing = ?4",
+                (_operator_id(connection, operator), None if data is None else time, data, missing),
+            )
+
+    def get_whatif_snapshot(self, operator: str) -> WhatIfSnapshotRow | None:
+        """Return an operator's snapshot for what-if runs, None before the first analysis."""
+        with self._connections.read() as connection:
+            found = connection.execute(
+                "SELECT time, data, missing FROM bases JOIN operators ON operators.id = operator_id WHERE name = ?",
+                (operator,),
+            ).fetchone()
+        if found is None:
+            return None
+        time, data, missing = found
+        try:
+            return WhatIfSnapshotRow(time, None if data is None else compression.unpack(data), missing)
+        except zlib.error as error:
+            raise StoreReadError(f"the what-if snapshot of {operator!r} is damaged") from error
+
+    def prune(self, now: float) -> None:
+        """Thin and delete old data, and free disk space; call it every few minutes."""
+        with self._pruning:
+            with self._connections.write(durable=False) as connection:
+                time = get_trusted_time(connection, now)
+            with self._connections.read() as connection:
+                operators = [one for (one,) in connection.execute("SELECT id FROM operators")]
+            for operator_id in operators:
+                self._samples.prune(operator_id, time, self.retention.samples_seconds)
+            with self._connections.write() as connection:
+                tables.prune(connection, time, self.retention)
+                self._samples.drop_unused_columns(connection)
+                self.unreadable.forget_deleted(connection)
+            self._connections.vacuum()
+
+    def size_bytes(self) -> int:
+        """Return the size of the history on disk or in memory."""
+        with self._connections.read() as connection:
+            (pages,) = connection.execute("PRAGMA page_count").fetchone()
+            (page_bytes,) = connection.execute("PRAGMA page_size").fetchone()
+        log = None if self._path is None else self._path.with_name(f"{self._path.name}-wal")
+        return int(pages * page_bytes + (log.stat().st_size if log is not None and log.is_file() else 0))
+
+    def _find_operator_id(self, operator: str) -> int | None:
+        with self._connections.read() as connection:
+            found = connection.execute("SELECT id FROM operators WHERE name = ?", (operator,)).fetchone()
+        return None if found is None else int(found[0])
+
+
+def _operator_id(connection: sqlite3.Connection, name: str) -> int:
+    connection.execute("INSERT OR IGNORE INTO operators (name) VALUES (?)", (name,))
+    (operator_id,) = connection.execute("SELECT id FROM operators WHERE name = ?", (name,)).fetchone()
+    return int(operator_id)

@@ -1,0 +1,1 @@
+"""Pages, API and metrics of the service."""

@@ -1,0 +1,194 @@
+"""JSON API under ``/api/v1``, described in ``openapi.json``.
+
+Lists are paged: ``next`` is the URL of the next page, null on the last one. Every response has an ETag.
+"""
+
+from http import HTTPStatus
+from importlib.resources import files
+from typing import Final
+
+import msgspec
+from flask import Blueprint, Response, abort, request, url_for
+
+from advisor.analysis.comparing.comparison import compare_reports
+from advisor.analysis.whatif.candidate_settings import InvalidCandidateError
+from advisor.analysis.whatif.runner import BusyError
+from advisor.diagnosis.findings import RULES
+from advisor.errors import NothingToAnalyseError
+from advisor.service.state.change_log import list_changes
+from advisor.service.state.service_state import Service
+from advisor.service.web.json_values import (
+    make_change_values,
+    make_key_values,
+    make_priority_values,
+    make_report_values,
+    make_status_list,
+    make_status_values,
+)
+from advisor.service.web.request_args import (
+    abort_unknown_report,
+    get_report_or_abort,
+    get_status_or_404,
+    get_time_range,
+    load_reports,
+)
+from advisor.service.web.whatif_requests import make_refusal, make_run_values, start_whatif
+
+_JSON: Final = "application/json"
+_MOST: Final = 500
+_USUAL: Final = 100
+
+
+def read_openapi() -> bytes:
+    """Return the OpenAPI document."""
+    return files("advisor.service.web").joinpath("openapi.json").read_bytes()
+
+
+def create_api(service: Service) -> Blueprint:
+    """Create the API's routes."""
+    api = Blueprint("api", __name__, url_prefix="/api/v1")
+    api.add_url_rule("/openapi.json", "description", lambda: _answer(read_openapi()))
+    api.add_url_rule("/operators", "operators", lambda: _operators(service))
+    api.add_url_rule("/operators/<path:name>/reports", "reports", lambda name: _reports(service, name))
+    api.add_url_rule("/operators/<path:name>/keys", "keys", lambda name: _keys(service, name))
+    api.add_url_rule("/operators/<path:name>/priorities", "priorities", lambda name: _priorities(service, name))
+    api.add_url_rule(
+        "/operators/<path:name>/what-if", "ask_whatif", lambda name: _start_whatif(service, name), methods=["POST"]
+    )
+    api.add_url_rule("/what-ifs/<run>", "whatif", lambda run: _whatif(service, run), methods=["GET", "DELETE"])
+    api.add_url_rule("/operators/<path:name>/changes", "changes", lambda name: _changes(service, name))
+    api.add_url_rule(
+        "/operators/<path:name>",
+        "operator",
+        lambda name: _encode(make_status_values(service, get_status_or_404(service, name))),
+    )
+    api.add_url_rule("/reports/<int:number>", "report", lambda number: _report(service, number))
+    api.add_url_rule("/compare", "compare", lambda: _compare(service))
+    api.add_url_rule("/findings", "findings", _findings)
+    return api
+
+
+def _operators(service: Service) -> Response:
+    limit, after = _limit(), request.args.get("after", "")
+    found = sorted((one for one in service.store.statuses() if one.operator > after), key=lambda one: one.operator)
+    page = found[:limit]
+    following = url_for("api.operators", limit=limit, after=page[-1].operator) if len(found) > limit else None
+    return _encode({"operators": make_status_list(service, page), "next": following})
+
+
+def _reports(service: Service, name: str) -> Response:
+    get_status_or_404(service, name)
+    limit = _limit()
+    rows = service.store.reports(name, before_id=_number("before"), limit=limit + 1)
+    page = rows[:limit]
+    following = url_for("api.reports", name=name, limit=limit, before=page[-1].id) if len(rows) > limit else None
+    return _encode({"reports": [make_report_values(one) for one in page], "next": following})
+
+
+def _keys(service: Service, name: str) -> Response:
+    get_status_or_404(service, name)
+    return _encode(make_key_values(service, name, get_time_range(), _limit()))
+
+
+def _priorities(service: Service, name: str) -> Response:
+    get_status_or_404(service, name)
+    return _encode(make_priority_values(service, name, get_time_range()))
+
+
+def _changes(service: Service, name: str) -> Response:
+    get_status_or_404(service, name)
+    limit, rules = _limit(), service.change_rules()
+    found = list_changes(service.store, name, service.clock(), rules, before_id=_number("before"), limit=limit + 1)
+    page = found[:limit]
+    following = url_for("api.changes", name=name, limit=limit, before=page[-1].id) if len(found) > limit else None
+    return _encode({"changes": [make_change_values(one) for one in page], "next": following})
+
+
+def _compare(service: Service) -> Response:
+    first, second = (get_report_or_abort(service.store, name, request.args.get(name, "")) for name in ("a", "b"))
+    before, after = load_reports(service, first, second)
+    comparison = compare_reports(before, after, service.change_rules().comparison)
+    return _encode({"before": make_report_values(first), "after": make_report_values(second), "comparison": comparison})
+
+
+def _report(service: Service, number: int) -> Response:
+    document = service.store.document(number)
+    if document is None:
+        abort_unknown_report(number)
+    return _answer(document)
+
+
+class _Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Settings to simulate; missing ones keep their current value."""
+
+    concurrency: int | msgspec.UnsetType = msgspec.UNSET
+    qps: float | msgspec.UnsetType = msgspec.UNSET
+    burst: int | msgspec.UnsetType = msgspec.UNSET
+    cpu_limit_cores: float | msgspec.UnsetType | None = msgspec.UNSET
+
+    def texts(self) -> dict[str, str]:
+        """Return the values as form fields."""
+        given = {"concurrency": self.concurrency, "qps": self.qps, "burst": self.burst, "cpu": self.cpu_limit_cores}
+        return {name: "off" if one is None else f"{one}" for name, one in given.items() if one is not msgspec.UNSET}
+
+
+def _start_whatif(service: Service, name: str) -> Response:
+    status = get_status_or_404(service, name)
+    if request.mimetype != _JSON:
+        abort(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"send the settings as {_JSON}")
+    try:
+        settings = msgspec.json.decode(request.get_data(), type=_Settings)
+    except msgspec.MsgspecError as error:
+        abort(HTTPStatus.BAD_REQUEST, f"the settings are not valid: {error}")
+    try:
+        run = start_whatif(service, status, settings.texts())
+    except (InvalidCandidateError, BusyError, NothingToAnalyseError) as error:
+        return make_refusal(error)
+    values = make_run_values(run)
+    response = Response(msgspec.json.encode(values), HTTPStatus.ACCEPTED, content_type=_JSON)
+    response.headers["Location"] = values["run"]
+    return response
+
+
+def _whatif(service: Service, run: str) -> Response:
+    found = None if service.whatif_runner is None else service.whatif_runner.get_run(run)
+    if service.whatif_runner is None or found is None:
+        abort(HTTPStatus.NOT_FOUND, "this what-if run is not stored any more; start it again")
+    if request.method == "DELETE":
+        service.whatif_runner.cancel(run)
+        return Response(status=HTTPStatus.NO_CONTENT)
+    return _encode(make_run_values(found))
+
+
+def _findings() -> Response:
+    note = [{"code": one.code.value, "title": one.title, "meaning": one.page.meaning} for one in RULES]
+    return _encode({"findings": note})
+
+
+def _limit() -> int:
+    limit = _number("limit")
+    if limit is None:
+        return _USUAL
+    if not 1 <= limit <= _MOST:
+        abort(HTTPStatus.BAD_REQUEST, f"limit must be 1 to {_MOST}, not {limit}")
+    return limit
+
+
+def _number(name: str) -> int | None:
+    text = request.args.get(name)
+    if text is None:
+        return None
+    if not text.isascii() or not text.isdigit():
+        abort(HTTPStatus.BAD_REQUEST, f"{name} must be a whole number, not {text!r}")
+    return int(text)
+
+
+def _encode(value: object) -> Response:
+    return _answer(msgspec.json.encode(value))
+
+
+def _answer(body: bytes) -> Response:
+    response = Response(body, content_type=_JSON)
+    response.add_etag()
+    response.make_conditional(request)
+    return response

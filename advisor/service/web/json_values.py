@@ -1,0 +1,82 @@
+"""JSON values that the API and the JSON export of pages share."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import msgspec
+from flask import url_for
+
+from advisor.service.state.change_log import Change
+from advisor.service.state.freshness import Outdated, explain_outdated, get_health
+from advisor.service.state.load_history import SPANS
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import OperatorStatus, ReportRow
+
+MOST_KEYS: Final = 20
+"""Maximum number of keys on a page."""
+
+
+def make_status_list(service: Service, statuses: Sequence[OperatorStatus]) -> list[Mapping[str, Any]]:
+    """Return name, last report and last failure and state of each operator, and why its report is out of date."""
+    outdated = explain_outdated(service, statuses)
+    return [_make_status_values(status, outdated.get(status.operator)) for status in statuses]
+
+
+def make_status_values(service: Service, status: OperatorStatus) -> Mapping[str, Any]:
+    """Return the same of one operator."""
+    return make_status_list(service, (status,))[0]
+
+
+def _make_status_values(status: OperatorStatus, outdated: Outdated | None) -> Mapping[str, Any]:
+    failure = status.failure
+    return {
+        "name": status.operator,
+        "state": get_health(status, is_outdated=outdated is not None).value,
+        "outdated": None if outdated is None else f"{outdated}",
+        "report": None if status.report is None else make_report_values(status.report),
+        "failure": None if failure is None else {"time": failure.time, **msgspec.to_builtins(failure.failure)},
+    }
+
+
+def make_report_values(row: ReportRow) -> Mapping[str, Any]:
+    """Return a report's summary with the URL of the whole report."""
+    verdict = msgspec.to_builtins(row.verdict)
+    return {"id": row.id, "time": row.time, "verdict": verdict, "report": url_for("api.report", number=row.id)}
+
+
+def make_key_values(service: Service, name: str, window: str, limit: int) -> dict[str, Any]:
+    """Return the history of an operator's top keys; `history` may be None."""
+    history = service.loads.keys(name, SPANS[window])
+    if history is not None and len(history.keys) > limit:
+        left_out = history.keys_left_out + len(history.keys) - limit
+        history = msgspec.structs.replace(history, keys=history.keys[:limit], keys_left_out=left_out)
+    return {**_make_source_values(service, name, window), "history": history}
+
+
+def make_priority_values(service: Service, name: str, window: str) -> dict[str, Any]:
+    """Return the history of an operator's priorities; `history` may be None."""
+    return {**_make_source_values(service, name, window), "history": service.loads.priorities(name, SPANS[window])}
+
+
+def _make_source_values(service: Service, name: str, window: str) -> dict[str, Any]:
+    """Return the operator's source and the state of its samples."""
+    return {
+        "operator": name,
+        "source": service.kind(name),
+        "window": window,
+        "sampled_until": service.store.sampled_until(name),
+        "problem": service.keeping(name),
+    }
+
+
+def make_change_values(change: Change) -> Mapping[str, Any]:
+    """Return a change of settings with prediction and measurement, if known."""
+    return {
+        "id": change.id,
+        "time": change.time,
+        "settings": [{"setting": one.setting, "before": one.before, "after": one.after} for one in change.settings],
+        "state": change.state.value,
+        "predicted": None if change.predicted is None else msgspec.to_builtins(change.predicted),
+        "measured": None if change.measured is None else msgspec.to_builtins(change.measured),
+        "next_change": change.following,
+    }

@@ -1,0 +1,270 @@
+"""Prometheus metrics of the service, and its health endpoints."""
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Final
+
+import msgspec
+from flask import Blueprint, Response, request
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
+from prometheus_client.exposition import choose_encoder
+from prometheus_client.metrics_core import Metric
+from prometheus_client.registry import Collector
+
+from advisor.analysis.comparing.setting_changes import error_ratio
+from advisor.model.advice import Direction
+from advisor.model.results.comparison import PredictionCheck, PredictionResult
+from advisor.model.results.fleet import FleetForecast, FleetVerdict
+from advisor.service.state.freshness import Health, get_health_by_operator
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import ReportRow
+
+_PLAIN: Final = "text/plain; charset=utf-8"
+_FAMILY: Final = re.compile(rb"(?P<head># HELP (?P<name>\S+).*\n# TYPE .*\n)(?P<lines>(?:[^#].*\n)*)")
+"""A metric family in either text format; sample lines never start with "#"."""
+_Encode = Callable[[Collector], bytes]
+_DIRECTIONS: Final = {Direction.RAISE: 1, Direction.KEEP: 0, Direction.LOWER: -1}
+
+
+class _Families(Collector):
+    """Adapts metric families to the encoders."""
+
+    def __init__(self, families: Iterable[Metric]) -> None:
+        self._families = families
+
+    def collect(self) -> Iterable[Metric]:
+        """Return the families."""
+        return self._families
+
+
+def _gauge(name: str, about: str, *labels: str) -> GaugeMetricFamily:
+    return GaugeMetricFamily(name, about, labels=("operator", *labels))
+
+
+def _families(service: Service, health: Mapping[str, Health]) -> Iterator[Metric]:
+    """Yield all metric families, without the samples that follow from a report; their names must not change."""
+    states = _gauge("kuberay_advisor_operator_state", "1 for the operator's present state, 0 for the others.", "state")
+    for operator, present in health.items():
+        for state in Health:
+            states.add_metric((operator, state.value), int(state is present))
+    yield states
+    *advice, until, success = _collect_advice(())
+    yield from advice
+    yield _errors(service.store.get_last_measured())
+    yield from (until, success)
+    took = _gauge("kuberay_advisor_analysis_duration_seconds", "Duration of the last analysis.", "source")
+    failing = _gauge(
+        "kuberay_advisor_analysis_failures_in_a_row",
+        "Failed analyses of the operator since the last successful one.",
+        "source",
+    )
+    errors = CounterMetricFamily(
+        "kuberay_advisor_analysis_errors",
+        "Failed analyses of the operator.",
+        labels=("operator", "source"),
+    )
+    for target in service.targets():
+        labels = (target.name, service.kind(target.name))
+        failing.add_metric(labels, target.failures)
+        errors.add_metric(labels, target.failures_total)
+        if target.last_duration_seconds is not None:
+            took.add_metric(labels, target.last_duration_seconds)
+    yield from (took, failing, errors)
+    yield from _collect_scrapes(service)
+
+
+def _collect_scrapes(service: Service) -> Iterator[Metric]:
+    failing = _gauge(
+        "kuberay_advisor_scrape_failures_in_a_row",
+        "Failed scrapes of the address since the last successful one.",
+        "url",
+    )
+    errors = CounterMetricFamily(
+        "kuberay_advisor_scrape_errors", "Failed scrapes of the address.", labels=("operator", "url")
+    )
+    for one in service.scrapes():
+        failing.add_metric((one.operator, one.url), one.failures)
+        errors.add_metric((one.operator, one.url), one.failures_total)
+    yield from (failing, errors)
+
+
+def _collect_advice(rows: Sequence[ReportRow], *, is_outdated: bool = False) -> Iterator[Metric]:
+    """Yield the metrics that follow from reports; whether the findings of outdated ones hold is unknown."""
+    verdicts = [(one.operator, one.verdict) for one in rows]
+    yield from _advice(verdicts)
+    yield from _findings([] if is_outdated else verdicts)
+    yield _forecasts(verdicts)
+    until = _gauge("kuberay_advisor_data_until_timestamp_seconds", "Time of the newest data in the last report.")
+    success = _gauge("kuberay_advisor_analysis_last_success_timestamp_seconds", "Time of the last successful analysis.")
+    for one in rows:
+        success.add_metric((one.operator,), one.time)
+        if one.verdict.data_until is not None:
+            until.add_metric((one.operator,), one.verdict.data_until)
+    yield from (until, success)
+
+
+def _advice(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
+    current = _gauge("kuberay_advisor_current", "Current value of the setting.", "setting")
+    advised = _gauge("kuberay_advisor_recommended", "Recommended value of the setting.", "setting")
+    direction = _gauge(
+        "kuberay_advisor_recommended_direction", "1: raise the setting, 0: keep it, -1: lower it.", "setting"
+    )
+    for operator, verdict in verdicts:
+        for setting, knob in verdict.knobs():
+            if knob.current is not None:
+                current.add_metric((operator, setting), knob.current)
+            if knob.value is not None:
+                advised.add_metric((operator, setting), knob.value)
+            if knob.direction in _DIRECTIONS:
+                direction.add_metric((operator, setting), _DIRECTIONS[knob.direction])
+    return iter((current, advised, direction))
+
+
+def _findings(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
+    labels = ("code", "severity")
+    found = _gauge("kuberay_advisor_finding", "Findings of the last report: 1 if ongoing, 0 if over.", *labels)
+    lost = _gauge(
+        "kuberay_advisor_finding_lost_time_ratio",
+        "Share of lost time that the finding explains, in the episode of the verdict.",
+        *labels,
+    )
+    ended = _gauge("kuberay_advisor_finding_end_timestamp_seconds", "Time by which the finding was over.", *labels)
+    for operator, verdict in verdicts:
+        if not verdict.findings:  # older versions stored only the first
+            found.add_metric((operator, verdict.finding.value, verdict.severity.value), 1)
+        for finding in verdict.findings:
+            values = (operator, finding.code.value, finding.severity.value)
+            found.add_metric(values, int(finding.until is None))
+            lost.add_metric(values, finding.lost_ratio)
+            if finding.until is not None:
+                ended.add_metric(values, finding.until)
+    return iter((found, lost, ended))
+
+
+def _forecasts(verdicts: list[tuple[str, FleetVerdict]]) -> Metric:
+    family = _gauge(
+        "kuberay_advisor_predicted_queue_wait_seconds",
+        "Forecast of the mean queue wait with the recommended settings; quantiles 0 and 1 are bounds.",
+        "quantile",
+    )
+    for operator, verdict in verdicts:
+        if verdict.queue_wait_forecast is not None:
+            for quantile, value in _quantiles(verdict.queue_wait_forecast):
+                family.add_metric((operator, quantile), value)
+    return family
+
+
+def _quantiles(forecast: FleetForecast) -> tuple[tuple[str, float], ...]:
+    """Return quantiles of a forecast: the 80 % interval, or bounds of the whole range."""
+    if forecast.simulated:
+        return ("0.1", forecast.low), ("0.5", forecast.then), ("0.9", forecast.high)
+    return ("0", forecast.low), ("1", forecast.high)
+
+
+class _ComparisonPart(msgspec.Struct, frozen=True):
+    """The fields of a stored comparison that metrics need."""
+
+    predictions: tuple[PredictionCheck, ...]
+
+
+class _MeasurementPart(msgspec.Struct, frozen=True):
+    """The fields of a stored measurement that metrics need."""
+
+    comparison: _ComparisonPart
+
+
+_MEASURED: Final = msgspec.json.Decoder(_MeasurementPart)
+
+
+def _errors(measured: Sequence[tuple[str, bytes]]) -> Metric:
+    family = _gauge(
+        "kuberay_advisor_prediction_error_ratio",
+        "Error of the prediction for the last measured change of settings: measured / predicted - 1.",
+        "quantity",
+    )
+    for operator, document in measured:
+        for one in _checks(document):
+            ratio = None if one.measured is None else error_ratio(one.then, one.measured)
+            if one.result is not PredictionResult.NOT_CHECKED and ratio is not None:
+                family.add_metric((operator, one.quantity), ratio)
+    return family
+
+
+def _checks(document: bytes) -> tuple[PredictionCheck, ...]:
+    """Decode the checked predictions; empty if the document has another version."""
+    try:
+        return _MEASURED.decode(document).comparison.predictions
+    except msgspec.DecodeError:
+        return ()
+
+
+class _EncodedFamilies:
+    """Metrics in one format; each report's lines are encoded only once."""
+
+    def __init__(self) -> None:
+        self._of: dict[str, tuple[tuple[int, bool], dict[bytes, bytes]]] = {}
+
+    def answer(self, service: Service, health: Mapping[str, Health], encode: _Encode) -> bytes:
+        """Return all families with all samples."""
+        pieces: dict[str, tuple[tuple[int, bool], dict[bytes, bytes]]] = {}
+        for status in service.store.statuses():
+            row = status.report
+            if row is None:
+                continue
+            known = self._of.get(row.operator)
+            is_outdated = health.get(row.operator) is Health.UNKNOWN
+            if known is None or known[0] != (row.id, is_outdated):
+                families = _FAMILY.finditer(encode(_Families(_collect_advice((row,), is_outdated=is_outdated))))
+                known = (row.id, is_outdated), {one["name"]: one["lines"] for one in families}
+            pieces[row.operator] = known
+        # Drops removed operators.
+        self._of = pieces
+
+        def filled(frame: re.Match[bytes]) -> bytes:
+            lines = (known.get(frame["name"], b"") for _, known in pieces.values())
+            return b"".join((frame["head"], *lines, frame["lines"]))
+
+        return _FAMILY.sub(filled, encode(_Families(_families(service, health))))
+
+
+class _AnswerCache:
+    """Caches the last response in each format until the state changes."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, tuple[object, bytes]] = {}
+        self._pieces: dict[str, _EncodedFamilies] = {}
+
+    def get(self, service: Service, kind: str, encode: _Encode) -> bytes:
+        """Return the cached response, or encode a new one."""
+        # Read before encoding, so that the next request sees a change that happens meanwhile.
+        scrapes = [(one.operator, one.url, one.failures, one.failures_total) for one in service.scrapes()]
+        revision, health = service.store.revision, get_health_by_operator(service, service.store.statuses())
+        state = (revision, service.targets(), service.health_issues(), scrapes, health)
+        known = self._known.get(kind)
+        if known is not None and state[0] is not None and known[0] == state:
+            return known[1]
+        body = self._pieces.setdefault(kind, _EncodedFamilies()).answer(service, health, encode)
+        self._known[kind] = (state, body)
+        return body
+
+
+def create_metrics(service: Service) -> Blueprint:
+    """Create the routes for metrics and health."""
+    routes = Blueprint("metrics", __name__)
+    known = _AnswerCache()
+
+    @routes.get("/metrics")
+    def metrics() -> Response:
+        encode, kind = choose_encoder(request.headers.get("Accept", ""))
+        return Response(known.get(service, kind, encode), content_type=kind)
+
+    @routes.get("/healthz")
+    def alive() -> Response:
+        return Response("ok\n", content_type=_PLAIN)
+
+    @routes.get("/readyz")
+    def ready() -> Response:
+        # Pages answer without a report too, and a first one needs other services.
+        return Response("ok\n", content_type=_PLAIN)
+
+    return routes

@@ -1,0 +1,285 @@
+"""Responses with pages, exported files, static files, and errors (for the API as RFC 9457)."""
+
+import hashlib
+import math
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from functools import cache
+from http import HTTPStatus
+from importlib.resources import files
+from typing import Final, NamedTuple
+from urllib.parse import quote, urlencode
+
+import msgspec
+from flask import Response, abort, current_app, request, url_for
+
+from advisor.report.rendering.html_document import Section, page, served_page, style_text
+from advisor.report.rendering.markdown_text import markup_to_markdown
+from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.report_wording import format_utc
+
+_TYPES: Final = {"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml"}
+_SHEET: Final = "style.css"
+_SOURCES: Final = {
+    _SHEET: "",
+    "live.js": "live.js",
+    "charts.js": "charts.js",
+    "uPlot.iife.min.js": "vendor/uplot/uPlot.iife.min.js",
+    "uPlot.min.css": "vendor/uplot/uPlot.min.css",
+    "favicon.svg": "favicon.svg",
+}
+"""Served files by name, with their path in ``static``; the style sheet is combined."""
+
+
+class Asset(NamedTuple):
+    """A static file with its content type and digest."""
+
+    text: str
+    content_type: str
+    digest: str
+
+
+@cache
+def find_asset(name: str) -> Asset | None:
+    """Return a static file by name, None if unknown."""
+    source = _SOURCES.get(name)
+    if source is None:
+        return None
+    text = _read(source) if source else read_style_sheet()
+    return Asset(text, _TYPES[name.rpartition(".")[2]], hashlib.sha256(text.encode()).hexdigest()[:12])
+
+
+@cache
+def read_style_sheet() -> str:
+    """Return the combined style sheet of all pages."""
+    return style_text(("style.css", "whatif.css", "comparison.css")) + _read("web.css")
+
+
+def _read(name: str) -> str:
+    return files("advisor.service.web").joinpath("static", name).read_text(encoding="utf-8")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class View:
+    """One page with at least one section.
+
+    `data` is the page's data for export, or a function that computes it; None for no export. `operator` selects the
+    navigation. While a page shows progress, it is reloaded every `refresh_seconds`.
+    """
+
+    title: str
+    header: Markup
+    sections: Sequence[Section]
+    data: object = field(default=None, compare=False)
+    operator: str = ""
+    skip: str = "Skip to the content"
+    status: HTTPStatus = HTTPStatus.OK
+    refresh_seconds: int = 0
+
+
+def make_time_element(unix_seconds: float) -> Markup:
+    """Format a time as UTC; scripts convert it to the browser's time zone."""
+    stamp = datetime.fromtimestamp(unix_seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return element("time", f"{format_utc(unix_seconds)} UTC", datetime=stamp)
+
+
+HTML_TYPE: Final = "text/html; charset=utf-8"
+HEALTH_ISSUES: Final = "kuberay-advisor-health-issues"
+"""Key in `app.extensions` of the function that returns current problems."""
+PROBLEM_TYPE: Final = "application/problem+json"
+_API: Final = "/api/"
+_EXPORT: Final = "export"
+"""Query parameter that selects a file format."""
+
+_SHEETS: Final = ("uPlot.min.css", "style.css")
+_SCRIPTS: Final = ("uPlot.iife.min.js", "charts.js", "live.js")
+_REFRESH_SECONDS: Final = 30
+"""Interval at which the script looks for changes."""
+_FORM_ELEMENT: Final = re.compile(r"<form\b.*?</form>", re.DOTALL)
+
+_PLACES: Final = (
+    ("pages.fleet", "Operators"),
+    ("pages.compare", "Compare"),
+    ("pages.findings", "Findings"),
+    ("pages.data", "Data"),
+    ("pages.about", "About"),
+)
+"""Pages in the main navigation."""
+_TABS: Final = (
+    ("pages.operator", "Report"),
+    ("pages.whatif", "What-if"),
+    ("pages.keys", "Keys"),
+    ("pages.priorities", "Priorities"),
+    ("pages.changes", "Changes"),
+    ("pages.operator_data", "Data"),
+)
+"""Pages in an operator's navigation."""
+
+
+def render_view(view: View) -> Response:
+    """Create the response for a page, as HTML or exported file."""
+    form = request.args.get(_EXPORT)
+    if form is not None and view.data is not None:
+        response = _export(view, form)
+    else:
+        response = Response(_render_page(view), status=view.status, content_type=HTML_TYPE)
+    if view.status is HTTPStatus.OK:
+        response.add_etag()
+        response.make_conditional(request)
+    return response
+
+
+def asset_address(name: str) -> str:
+    """Return the URL of a static file, which changes with its content."""
+    found = find_asset(name)
+    assert found is not None, name
+    return url_for("pages.asset", digest=found.digest, name=name)
+
+
+def _render_page(view: View) -> str:
+    head = [element("link", rel="stylesheet", href=asset_address(name)) for name in _SHEETS]
+    head.append(element("link", rel="icon", type="image/svg+xml", href=asset_address("favicon.svg")))
+    head += [element("script", src=asset_address(name), defer="") for name in _SCRIPTS]
+    if view.refresh_seconds:
+        again = element("meta", http_equiv="refresh", content=f"{view.refresh_seconds}")
+        head.append(element("noscript", again))
+    if view.status is HTTPStatus.OK and request.method == "GET":
+        # The script updates the page in place, and keeps opened details open.
+        content = f"{view.refresh_seconds or _REFRESH_SECONDS}"
+        goes_on = "" if view.refresh_seconds else None
+        head.append(element("meta", name="advisor-refresh", content=content, data_goes_on=goes_on))
+    return served_page(
+        _title(view),
+        blocks([*_alerts(), view.header]),
+        view.sections,
+        skip=view.skip,
+        head=head,
+        navigation=_navigation(view),
+        below=_below(view),
+    )
+
+
+def _list_warnings() -> list[str]:
+    """Return the problems that affect all pages."""
+    list_issues = current_app.extensions.get(HEALTH_ISSUES, tuple)
+    return [f"{one.text}." for one in list_issues() if one.is_grave]
+
+
+def _alerts() -> list[Markup]:
+    return [element("p", one, class_="stale", role="alert") for one in _list_warnings()]
+
+
+def _navigation(view: View) -> Markup:
+    places = [_place(endpoint, title, url_for(endpoint)) for endpoint, title in _PLACES]
+    parts = [element("nav", blocks(places), class_="places", aria_label="Pages")]
+    if view.operator:
+        tabs = [_place(endpoint, title, url_for(endpoint, name=view.operator)) for endpoint, title in _TABS]
+        parts.append(element("nav", blocks(tabs), class_="places tabs", aria_label="Pages of this operator"))
+    return blocks(parts)
+
+
+def _place(endpoint: str, title: str, address: str) -> Markup:
+    return element("a", title, href=address, aria_current="page" if request.endpoint == endpoint else None)
+
+
+def _below(view: View) -> Markup:
+    zone = element("span", "Times are UTC.", class_="zone")
+    note = element("p", zone, " Made by kuberay-advisor, which changed nothing.")
+    if view.data is None:
+        return note
+    links = [element("a", form.title, href=_address(name), rel="nofollow") for name, form in _FORMS.items()]
+    return blocks(
+        [element("nav", "This page as a file:", *links, class_="exports", aria_label="This page as a file"), note]
+    )
+
+
+def _address(form: str = "") -> str:
+    """Return the page's own URL, optionally as a file."""
+    arguments = [(name, value) for name, value in request.args.items(multi=True) if name != _EXPORT]
+    wanted = [*arguments, (_EXPORT, form)] if form else arguments
+    # Operator names in the path may hold any character.
+    return f"{quote(request.root_path.rstrip('/') + request.path)}{f'?{urlencode(wanted)}' if wanted else ''}"
+
+
+def _export(view: View, name: str) -> Response:
+    form = _FORMS.get(name)
+    if form is None:
+        abort(HTTPStatus.BAD_REQUEST, f"{_EXPORT} must be one of {', '.join(_FORMS)}, not {name!r}")
+    response = Response(form.write(view), status=view.status, content_type=form.content_type)
+    response.headers["Content-Disposition"] = f'attachment; filename="{_file_name(view)}.{form.ending}"'
+    return response
+
+
+def _permanent() -> str:
+    """Return the page's absolute URL."""
+    return f"{request.host_url.rstrip('/')}{_address()}"
+
+
+def _html(view: View) -> str:
+    origin = element("p", "From ", element("a", _permanent(), href=_permanent()), class_="source")
+    text = page(
+        _title(view), blocks([origin, *_alerts(), view.header]), view.sections, skip=view.skip, style=read_style_sheet()
+    )
+    # Forms need the server. Escaped text holds neither "<" nor quotation marks, so only real markup matches.
+    return _FORM_ELEMENT.sub("", text).replace(' href="/', f' href="{request.host_url}')
+
+
+def _markdown(view: View) -> str:
+    sections = [blocks([element("h2", one.title), one.content]) for one in view.sections]
+    return markup_to_markdown(
+        blocks([*_alerts(), view.header, *sections]), root=request.host_url.rstrip("/"), origin=_permanent()
+    )
+
+
+def _json(view: View) -> bytes:
+    data = view.data() if callable(view.data) else view.data
+    return msgspec.json.encode({"page": _permanent(), "title": view.title, "warnings": _list_warnings(), "data": data})
+
+
+def _title(view: View) -> str:
+    return f"{view.title} - kuberay-advisor"
+
+
+def _file_name(view: View) -> str:
+    """Return the page's title as a portable file name."""
+    kept = "".join(one if one.isascii() and one.isalnum() else "-" for one in view.title)
+    return "-".join(part for part in kept.split("-") if part)[:80] or "page"
+
+
+class _Form(NamedTuple):
+    """One file format."""
+
+    title: str
+    content_type: str
+    ending: str
+    write: Callable[[View], str | bytes]
+
+
+_FORMS: Final = {
+    "html": _Form("HTML", HTML_TYPE, "html", _html),
+    "markdown": _Form("Markdown", "text/markdown; charset=utf-8", "md", _markdown),
+    "json": _Form("JSON", "application/json", "json", _json),
+}
+
+
+def make_error_response(status: HTTPStatus, detail: str, *, retry_seconds: float | None = None) -> Response:
+    """Create an error response in the format of the requested path.
+
+    `detail` says what is wrong and what to do, without capital letter and full stop.
+    """
+    response = _problem(status, detail)
+    if retry_seconds is not None:
+        response.headers["Retry-After"] = f"{max(1, math.ceil(retry_seconds))}"
+    return response
+
+
+def _problem(status: HTTPStatus, detail: str) -> Response:
+    if request.path.startswith(_API) or request.path == "/mcp":
+        body = {"type": "about:blank", "title": status.phrase, "status": int(status), "detail": detail}
+        return Response(msgspec.json.encode(body), status=status, content_type=PROBLEM_TYPE)
+    sentence = f"{detail[:1].upper()}{detail[1:]}."
+    header = element("header", element("h1", status.phrase))
+    section = Section("detail", "What is wrong", element("p", sentence))
+    return render_view(View(title=status.phrase, header=header, sections=[section], status=status))

@@ -1,0 +1,49 @@
+"""Page that says what this service is, for readers who got a link."""
+
+from collections import Counter
+from typing import Final
+
+from flask import Blueprint, url_for
+
+from advisor.report.rendering.html_document import Section
+from advisor.report.rendering.markup import Markup, bullets, element
+from advisor.service.state.service_state import Service
+from advisor.service.web.page_layout import View, render_view
+
+_SOURCES: Final = {
+    "prometheus": "operators read from a Prometheus",
+    "scrape": "operators whose metrics this service scrapes",
+    "sidecar": "operators read from a sidecar beside them",
+}
+
+
+def register(routes: Blueprint, service: Service) -> None:
+    """``/about``."""
+    routes.add_url_rule("/about", "about", lambda: render_view(_about(service)))
+
+
+def _about(service: Service) -> View:
+    text = (
+        "This service finds out why KubeRay operators are slow, and which settings would help. It analyses each "
+        "operator every few minutes and keeps the reports. It only reads: it changes nothing in a cluster."
+    )
+    header = element("header", element("h1", "About this service"), element("p", text))
+    counts = Counter(service.kind(one.name) for one in service.targets())
+    origins = [f"{_SOURCES.get(kind, kind)}: {count}" for kind, count in sorted(counts.items())]
+    sections = [
+        Section("start", "Where to start", bullets(_list_pages())),
+        Section("sources", "Where the data come from", bullets(origins or ["No operator is configured yet."])),
+    ]
+    return View(title="About", header=header, sections=sections, data={"sources": counts})
+
+
+def _list_pages() -> list[Markup]:
+    rows = (
+        ("fleet", "Operators", "which operator has a problem, since when, and what to do"),
+        ("findings", "Findings", "what each finding means, and what would disprove it"),
+        ("data", "Data", "each source, when it is read next, and what failed"),
+        ("compare", "Compare", "two reports side by side, such as before and after a change"),
+    )
+    return [
+        element("span", element("a", title, href=url_for(f"pages.{name}")), f": {text}") for name, title, text in rows
+    ]

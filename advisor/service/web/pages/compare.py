@@ -1,0 +1,180 @@
+"""Page that compares two reports, of one operator or two."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from http import HTTPStatus
+from typing import Final, NamedTuple
+
+from flask import Blueprint, abort, request, url_for
+
+from advisor.analysis.comparing.comparison import compare_reports
+from advisor.report.documents.comparison import make_comparison_document
+from advisor.report.rendering.html_document import Section
+from advisor.report.rendering.html_renderer import render_header, render_sections
+from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.report.report_wording import format_utc
+from advisor.service.state.service_state import Service
+from advisor.service.store.errors import StoreReadError
+from advisor.service.store.records import ReportRow
+from advisor.service.web.json_values import make_report_values
+from advisor.service.web.page_layout import View, render_view
+from advisor.service.web.pages.components import link_report
+from advisor.service.web.request_args import find_report_before, get_report_or_abort, load_reports
+
+_HOUR: Final = 3600.0
+_DAY: Final = 86_400.0
+_SPANS: Final = ((_HOUR, "an hour ago"), (_DAY, "a day ago"), (7 * _DAY, "a week ago"))
+_EACH: Final = 12
+"""Number of newest reports in the list; of older ones it has one per hour or day."""
+_ABOUT: Final = "Better means that the report after does better than the one before, in proportion to its load."
+
+
+def register(routes: Blueprint, service: Service) -> None:
+    """``/compare``."""
+    routes.add_url_rule("/compare", "compare", lambda: render_view(_compare(service)))
+
+
+def earlier_links(service: Service, newest: ReportRow) -> list[Markup]:
+    """Link comparisons with the reports an hour, a day and a week ago."""
+    found = [(find_report_before(service.store, newest, span), text) for span, text in _SPANS]
+    return [
+        element("a", text, href=url_for("pages.compare", a=row.id, b=newest.id))
+        for row, text in found
+        if row is not None
+    ]
+
+
+class _Side(NamedTuple):
+    """One side of the comparison; `row` is None without a report."""
+
+    operator: str
+    row: ReportRow | None
+
+
+def _compare(service: Service) -> View:
+    names = [one.operator for one in service.store.statuses() if one.report is not None]
+    about = element("header", element("h1", "Compare"), element("p", _ABOUT))
+    if not names:
+        text = "No operator has been analysed yet. The first reports take about a minute."
+        sections = [Section("choose", "Choose", element("p", text, class_="empty"))]
+        return View(title="Compare", header=about, sections=sections, data={"reports": [], "comparison": None})
+    sides = _sides(service, names)
+    form = _form(service, names, sides)
+    first, second = (one.row for one in sides)
+    data: dict[str, object] = {
+        "reports": [make_report_values(one) for one in (first, second) if one is not None],
+        "comparison": None,
+    }
+    text = "This operator has only one report. Choose another operator, or wait for the next report."
+    reports = None
+    if first is not None and second is not None and first.id != second.id:
+        try:
+            reports = load_reports(service, first, second)
+        except StoreReadError as error:
+            text = f"A report cannot be read: {error}. Choose another one."
+    if first is None or second is None or reports is None:
+        sections = [Section("none", "Nothing to compare", element("p", text, class_="empty"))]
+        return View(title="Compare", header=blocks([about, form]), sections=sections, data=data)
+    comparison = compare_reports(*reports, service.change_rules().comparison)
+    titles = element("div", *_titles(first, second), role="region", aria_label="Compared reports")
+    document = make_comparison_document(comparison)
+    header = blocks([form, titles, render_header(document)])
+    return View(
+        title=f"{first.operator} at {format_utc(first.time)} and {second.operator} at {format_utc(second.time)}",
+        header=header,
+        sections=render_sections(document),
+        skip="Skip to the reasons",
+        data=data | {"comparison": comparison},
+        operator=first.operator if first.operator == second.operator else "",
+    )
+
+
+def _titles(first: ReportRow, second: ReportRow) -> Iterator[Markup]:
+    for name, row in (("Before: ", first), ("After: ", second)):
+        operator = element("a", row.operator, href=url_for("pages.operator", name=row.operator))
+        report = link_report(row)
+        yield element("p", name, operator, ", report of ", report, class_="source")
+    swapped = url_for("pages.compare", a=second.id, b=first.id)
+    yield element("p", element("a", "Swap before and after", href=swapped), class_="source")
+
+
+def _sides(service: Service, names: Sequence[str]) -> tuple[_Side, _Side]:
+    """Return the requested reports; by default an operator's latest ones."""
+    texts = {name: request.args.get(name, "") for name in ("a", "b")}
+    given = [get_report_or_abort(service.store, name, text) if text else None for name, text in texts.items()]
+    operators = [_operator(names, parameter, row) for parameter, row in zip(("from", "to"), given, strict=True)]
+    if request.args.get("to") is None and given[1] is None:
+        operators[1] = operators[0]
+    second = _choose(service, operators[1], given[1])
+    first = _choose(service, operators[0], given[0])
+    if first.row is not None and second.row is not None and first.row.id == second.row.id:
+        first = _Side(first.operator, _one_before(service, first.row))
+    return first, second
+
+
+def _operator(names: Sequence[str], parameter: str, row: ReportRow | None) -> str:
+    name = request.args.get(parameter)
+    if name is None:
+        return names[0] if row is None else row.operator
+    if name not in names:
+        abort(HTTPStatus.NOT_FOUND, f"there is no report of the operator {name!r}")
+    return name
+
+
+def _choose(service: Service, operator: str, row: ReportRow | None) -> _Side:
+    """Return the given report if it is the operator's, otherwise the newest."""
+    if row is not None and row.operator == operator:
+        return _Side(operator, row)
+    return _Side(operator, service.store.latest(operator))
+
+
+def _one_before(service: Service, row: ReportRow) -> ReportRow | None:
+    """Return the report from an hour before, otherwise the previous one."""
+    found = find_report_before(service.store, row, _HOUR)
+    if found is not None:
+        return found
+    earlier = [number for number, _ in service.store.report_times(row.operator) if number < row.id]
+    with suppress(StoreReadError):
+        return service.store.row(earlier[-1]) if earlier else None
+    return None
+
+
+def _form(service: Service, names: Sequence[str], sides: Sequence[_Side]) -> Markup:
+    fields = []
+    for side, operator, report, word in zip(sides, ("from", "to"), ("a", "b"), ("before", "after"), strict=True):
+        options = [_option(name, name, is_chosen=name == side.operator) for name in names]
+        fields.append(element("label", f"{word}: operator", element("select", blocks(options), name=operator)))
+        chosen = None if side.row is None else side.row.id
+        times = [
+            _option(f"{number}", f"{format_utc(time)} UTC", is_chosen=number == chosen)
+            for number, time in _select_times(service.store.report_times(side.operator), chosen)
+        ]
+        choices = blocks([_option("", "newest", is_chosen=False), *times])
+        fields.append(element("label", f"{word}: report", element("select", choices, name=report)))
+    note = element("p", "To list the reports of another operator, choose it and press Compare.", class_="about")
+    button = element("button", "Compare")
+    return element(
+        "form",
+        *fields,
+        button,
+        note,
+        class_="search",
+        method="get",
+        action=url_for("pages.compare"),
+        aria_label="Reports to compare",
+    )
+
+
+def _option(value: str, text: str, *, is_chosen: bool) -> Markup:
+    return element("option", text, value=value, selected="" if is_chosen else None)
+
+
+def _select_times(times: Sequence[tuple[int, float]], chosen: int | None) -> Iterator[tuple[int, float]]:
+    """Yield the newest reports, fewer of the older ones, and the chosen one."""
+    taken: set[tuple[float, int]] = set()
+    for place, (number, time) in enumerate(times):
+        step = _HOUR if times[0][1] - time < _DAY else _DAY
+        slot = (step, int(time // step))
+        if place < _EACH or slot not in taken or number == chosen:
+            taken.add(slot)
+            yield number, time

@@ -1,0 +1,165 @@
+"""Components that several pages use: time ranges, charts and formatted values."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from flask import request, url_for
+
+from advisor.model.finding import FindingCode
+from advisor.model.formatting import UNKNOWN, format_age, format_setting_change, format_value
+from advisor.model.load_history import KeyHistory, PriorityHistory
+from advisor.model.results.fleet import FleetVerdict
+from advisor.model.signal import Unit
+from advisor.report.charts import Chart, Line, draw_figure
+from advisor.report.rendering.markup import Markup, blocks, element, wrap_name
+from advisor.service.state.freshness import Health
+from advisor.service.state.load_history import SPANS
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import FailureRow, ReportRow
+from advisor.service.web.page_layout import make_time_element
+from advisor.service.web.request_args import abort_unknown_operator, get_time_range
+
+
+def format_setting_changes(verdict: FleetVerdict) -> Iterator[str]:
+    """Yield the recommended changes of settings."""
+    return (format_setting_change(name, knob.current, knob.value) for name, knob in verdict.knobs() if knob.moves)
+
+
+def make_health_badge(health: Health) -> Markup:
+    """Render an operator's state."""
+    return element("span", health.label, class_=f"badge {'info' if health is Health.OK else health.value}")
+
+
+def link_report(row: ReportRow) -> Markup:
+    """Link a report by its time."""
+    return element("a", make_time_element(row.time), href=url_for("pages.report", number=row.id))
+
+
+def link_finding(code: FindingCode) -> Markup:
+    """Link the page of a finding."""
+    return element("a", code.value, href=url_for("pages.finding", code=code.value))
+
+
+def describe_failure(row: FailureRow) -> Markup:
+    """Explain why the last analysis failed, and what to do."""
+    failure = row.failure
+    parts = (make_time_element(row.time), f": {failure.error}", f" ({failure.where})" if failure.where else None)
+    hint = element("p", failure.hint, class_="about") if failure.hint else None
+    return blocks([element("p", "The last analysis failed at ", *parts, class_="stale"), hint])
+
+
+_STYLES: Final = ("first", "second", "third", "fourth")
+"""CSS classes of a chart's lines, which also differ in their strokes."""
+_WORDS: Final = {"1h": "hour", "6h": "6 hours", "24h": "24 hours", "7d": "7 days"}
+_LEAST_STALE_SECONDS: Final = 120.0
+_STALE_SCRAPES: Final = 4.0
+"""Missed scrapes after which the data are out of date."""
+
+
+class Span(NamedTuple):
+    """Time range of a page."""
+
+    name: str
+    seconds: float
+
+    @property
+    def words(self) -> str:
+        """Return the range in words, for use after "the"."""
+        return f"last {_WORDS[self.name]}"
+
+
+def get_span() -> Span:
+    """Return the requested time range."""
+    name = get_time_range()
+    return Span(name, SPANS[name])
+
+
+def abort_if_unknown(service: Service, operator: str) -> None:
+    """Abort the request if an operator is neither stored nor watched."""
+    if operator not in service.store.operators() and all(one.name != operator for one in service.targets()):
+        abort_unknown_operator(operator)
+
+
+def make_history_header(
+    heading: Markup,
+    service: Service,
+    operator: str,
+    span: Span,
+    history: KeyHistory | PriorityHistory | None,
+    doubts: Iterable[Markup] = (),
+    **selected: Any,
+) -> Markup:
+    """Render the header of a history, with links to other time ranges of the same selection."""
+    links = [
+        element(
+            "a",
+            f"last {words}",
+            href=url_for(request.endpoint or "", name=operator, window=name, **selected),
+            aria_current="page" if name == span.name else None,
+        )
+        for name, words in _WORDS.items()
+    ]
+    return element(
+        "header",
+        blocks(
+            [
+                heading,
+                element("p", element("strong", wrap_name(operator)), f", {span.words}"),
+                *_describe_freshness(service, operator, history),
+                *doubts,
+                element("nav", blocks(links), class_="places tabs", aria_label="Time range"),
+            ]
+        ),
+    )
+
+
+def _describe_freshness(
+    service: Service, operator: str, history: KeyHistory | PriorityHistory | None
+) -> Iterator[Markup]:
+    """Describe the age of the last scrape, and current storage errors."""
+    pause = 0.0 if history is None else history.window.seconds / (history.scrapes - 1)
+    until = service.store.sampled_until(operator) if history is None else history.window.end
+    if until is not None:
+        age = service.clock() - until
+        is_stale = age > max(_LEAST_STALE_SECONDS, _STALE_SCRAPES * pause)
+        parts = ("The last scrape was at ", make_time_element(until), f", {format_age(age)} ago.")
+        yield element("p", *parts, class_="stale" if is_stale else "about")
+    if problem := service.keeping(operator):
+        yield element("p", f"New samples are not stored: {problem}", class_="stale")
+
+
+def explain_silent_sidecar(service: Service, operator: str, span: Span, missing: str, idle: str) -> str:
+    """Explain why a sidecar gave no history: what is missing, and what may not have happened."""
+    if service.store.sampled_until(operator) is None:
+        return "No data from the sidecar yet: the first two scrapes take about 30 s."
+    return (
+        f"The sidecar reported no {missing} in the {span.words}. Check that the service can reach it and that it reads "
+        f"the operator's log; or {idle} since it started."
+    )
+
+
+def layout_charts(rendered: Iterable[Chart], prefix: str) -> Markup:
+    """Arrange charts side by side; `prefix` starts their element IDs."""
+    figures = [draw_figure(chart, f"{prefix}-{number}", fewest_named=1) for number, chart in enumerate(rendered)]
+    return element("div", blocks(figures), class_="charts") if figures else Markup("")
+
+
+def has_values(values: Sequence[float | None]) -> bool:
+    """Whether there is a value to draw."""
+    return any(value is not None for value in values)
+
+
+def select_lines(rows: Iterable[tuple[str, Sequence[float | None]]]) -> list[Line]:
+    """Return lines for the first series with values, one per style."""
+    known = (row for row in rows if has_values(row[1]))
+    return [Line(name, style, values) for style, (name, values) in zip(_STYLES, known, strict=False)]
+
+
+def _format(unit: Unit, value: float | None) -> str:
+    return UNKNOWN if value is None else format_value(value, unit)
+
+
+format_share: Final = partial(_format, Unit.RATIO)
+format_count: Final = partial(_format, Unit.COUNT)
+format_seconds: Final = partial(_format, Unit.SECONDS)

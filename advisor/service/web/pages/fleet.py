@@ -1,0 +1,275 @@
+"""Page that lists all operators, with sorting and filter."""
+
+from collections import Counter
+from collections.abc import Container, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from http import HTTPStatus
+from typing import Final, NamedTuple
+from urllib.parse import urlencode
+
+from flask import Blueprint, abort, request, url_for
+
+from advisor.model.finding import Severity
+from advisor.report.rendering.html_document import Section, wide_table
+from advisor.report.rendering.markup import Child, Markup, blocks, element
+from advisor.service.state.freshness import Health, explain_outdated, get_data_age_seconds, get_health
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import OperatorStatus
+from advisor.service.web.json_values import make_status_list
+from advisor.service.web.page_layout import View, render_view
+from advisor.service.web.pages.parts.fleet_rows import FleetRows, Trend
+
+_MIN_WAITS: Final = 2
+
+
+class Column(NamedTuple):
+    """A column that rows can be sorted by: its name in the URL, heading and usual order."""
+
+    name: str
+    head: str
+    is_descending: bool = False
+
+
+def _sort_key(
+    column: str, status: OperatorStatus, now: float, trend: Trend | None, *, is_outdated: bool
+) -> tuple[float | str, ...] | None:
+    """Return the value to sort an operator by, None if unknown."""
+    if column == "name":
+        return (status.operator,)
+    if status.report is None:
+        # An operator of unknown state may have problems, so it ranks as a warning.
+        return (-float(Severity.WARNING.rank), 0.0) if column == "severity" else None
+    verdict = status.report.verdict
+    value: float | str | None
+    match column:
+        case "severity":
+            rank = min(verdict.severity_now.rank, (Severity.WARNING if is_outdated else Severity.INFO).rank)
+            return (-float(rank), verdict.lost_seconds)
+        case "finding":
+            value = verdict.finding.value
+        case "do":
+            value = sum(knob.moves for _, knob in verdict.knobs())
+        case "wait":
+            value = verdict.queue_wait_seconds_now
+        case "age":
+            value = get_data_age_seconds(status, now)
+        case "since":
+            value = None if trend is None else trend.since
+        case _:
+            value = None if trend is None else _get_rise(trend.waits)
+    return None if value is None else (value,)
+
+
+def _get_rise(waits: Sequence[float | None]) -> float | None:
+    """Return by how much the last wait exceeds the earlier mean."""
+    known = [one for one in waits if one is not None]
+    return known[-1] - sum(known[:-1]) / (len(known) - 1) if len(known) >= _MIN_WAITS else None
+
+
+TREND: Final = "trend"
+COLUMNS: Final = (
+    Column("name", "operator"),
+    Column("severity", "state", is_descending=True),
+    Column("finding", "finding"),
+    Column("do", "next step", is_descending=True),
+    Column("since", "history", is_descending=True),
+    Column("wait", "queue wait", is_descending=True),
+    Column(TREND, "trend", is_descending=True),
+    Column("age", "data age", is_descending=True),
+)
+"""Columns from left to right."""
+_BY_NAME: Final = {one.name: one for one in COLUMNS}
+
+
+@dataclass(frozen=True, slots=True)
+class Order:
+    """Sort column and direction."""
+
+    column: Column = _BY_NAME["severity"]
+    is_descending: bool = True
+
+    @classmethod
+    def parse(cls, text: str) -> "Order":
+        """Parse the URL parameter: a column, with "-" for the reverse order."""
+        name = text.removeprefix("-")
+        if not text:
+            return cls()
+        if name not in _BY_NAME:
+            raise ValueError(f"sort must be one of {', '.join(_BY_NAME)}, or one of them after a -, not {text!r}")
+        column = _BY_NAME[name]
+        return cls(column, column.is_descending != text.startswith("-"))
+
+    def get_next(self, column: Column) -> str:
+        """Return the URL parameter for a click on a column's heading."""
+        is_chosen = column is self.column and self.is_descending == column.is_descending
+        return f"-{column.name}" if is_chosen else column.name
+
+
+def sort_statuses(
+    statuses: Sequence[OperatorStatus],
+    order: Order,
+    now: float,
+    trends: Mapping[str, Trend],
+    outdated: Container[str] = (),
+) -> list[OperatorStatus]:
+    """Sort operators; unknown values come last, equal ones by name."""
+    by_name = sorted(statuses, key=lambda one: one.operator)
+    keyed = [
+        (_sort_key(order.column.name, one, now, trends.get(one.operator), is_outdated=one.operator in outdated), one)
+        for one in by_name
+    ]
+    known = [(key, one) for key, one in keyed if key is not None]
+    known.sort(key=lambda pair: pair[0], reverse=order.is_descending)
+    return [one for _, one in known] + [one for key, one in keyed if key is None]
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """One page of a list: its number, and its first and last row from 1."""
+
+    number: int
+    count: int
+    first: int
+    last: int
+
+
+def get_page(count: int, number: int, size: int) -> Page:
+    """Return the page of this number, or the last one."""
+    pages = max(1, -(-count // size))
+    number = min(max(1, number), pages)
+    first = (number - 1) * size
+    return Page(number, pages, first + 1, min(count, first + size))
+
+
+_ROWS: Final = 100
+_FILTERS: Final = {state: Severity.INFO.value if state is Health.OK else state.value for state in Health}
+"""Values of the URL parameter ``severity``."""
+_MEANING: Final = (
+    "State and queue wait are those of now; unknown means that there are no current data. Queue wait is the mean time "
+    "that an object waits before the operator works on it. History and trend show the last reports."
+)
+
+
+class _FleetQuery:
+    """Filter, order and page from the URL; invalid values abort the request."""
+
+    def __init__(self) -> None:
+        self.text = request.args.get("q", "").strip()
+        self.severity = request.args.get("severity", "")
+        self.sort = request.args.get("sort", "")
+        page = request.args.get("page", "1")
+        try:
+            self.order = Order.parse(self.sort)
+        except ValueError as error:
+            abort(HTTPStatus.BAD_REQUEST, f"{error}")
+        if not page.isascii() or not page.isdigit() or len(page) > len(str(10**6)):
+            abort(HTTPStatus.BAD_REQUEST, f"page must be a whole number, not {page!r}")
+        self.page = int(page)
+
+    def address(self, **changed: str) -> str:
+        """Return the URL with some parameters changed."""
+        state = {"q": self.text, "severity": self.severity, "sort": self.sort, **changed}
+        note = urlencode([(name, value) for name, value in state.items() if value])
+        return url_for("pages.fleet") + (f"?{note}" if note else "")
+
+    def matches(self, status: OperatorStatus, health: Health) -> bool:
+        """Whether an operator matches the filter for name, finding and state."""
+        if self.severity not in ("", _FILTERS[health]):
+            return False
+        finding = "" if status.report is None else status.report.verdict.finding.value
+        wanted = self.text.casefold()
+        return wanted in status.operator.casefold() or wanted in finding
+
+
+def register(routes: Blueprint, service: Service) -> None:
+    """``/``."""
+    rows = FleetRows(service)
+    routes.add_url_rule("/", "fleet", lambda: render_view(_fleet(service, rows)))
+
+
+def _fleet(service: Service, rows: FleetRows) -> View:
+    query, now = _FleetQuery(), service.clock()
+    statuses = service.store.statuses()
+    outdated = explain_outdated(service, statuses)
+    health = {status.operator: get_health(status, is_outdated=status.operator in outdated) for status in statuses}
+    fitting = [status for status in statuses if query.matches(status, health[status.operator])]
+    page = get_page(len(fitting), query.page, _ROWS)
+    compared = rows.get_trends(fitting) if query.order.column.name in (TREND, "since") else {}
+    shown = sort_statuses(fitting, query.order, now, compared, outdated)[page.first - 1 : page.last]
+    counts = Counter(health.values())
+    note = ", ".join(f"{counts[state]} {state.label}" for state in Health if counts[state])
+    summary = element(
+        "p",
+        f"{len(statuses)} in total: {note or 'none has been analysed yet'}",
+    )
+    header = element("header", element("h1", "Operators"), summary)
+    is_part = shown and (page.count > 1 or len(fitting) < len(statuses))
+    counted = element("p", _count(page, len(fitting), len(statuses)), class_="about") if is_part else None
+    content = _content(query, rows.render(shown, outdated))
+    parts = [_search(query), counted, content, _pages(query, page) if shown else None]
+    title = "Worst first" if query.order == Order() else f"By {query.order.column.head}"
+    sections = [Section("operators", title, blocks(parts))]
+    data = partial(_data, service, page, (len(fitting), len(statuses)), shown)
+    return View(title="Operators", header=header, sections=sections, data=data)
+
+
+def _data(
+    service: Service, page: Page, counts: tuple[int, int], shown: Sequence[OperatorStatus]
+) -> Mapping[str, object]:
+    operators = make_status_list(service, shown)
+    fitting, every = counts
+    return {"count": every, "fitting": fitting, "page": page.number, "pages": page.count, "operators": operators}
+
+
+def _content(query: _FleetQuery, rows: Sequence[Sequence[Child]]) -> Markup:
+    if rows:
+        heads = [element("a", one.head, href=query.address(sort=query.order.get_next(one))) for one in COLUMNS]
+        place = COLUMNS.index(query.order.column)
+        sorts = {place: "descending" if query.order.is_descending else "ascending"}
+        table = element("div", wide_table("Operators", heads, rows, numbers=(5,), sorts=sorts), class_="operators")
+        return blocks([table, element("p", _MEANING, class_="about")])
+    if query.text or query.severity:
+        return element("p", "No operator matches the filter.", class_="empty")
+    text = "No operator has been analysed yet. The first reports take about a minute; the page Data shows the progress."
+    return element("p", text, class_="empty")
+
+
+def _count(page: Page, fitting: int, every: int) -> str:
+    """Describe which rows are shown."""
+    which = f"{page.first} to {page.last} of {fitting}" if page.count > 1 else f"{fitting}"
+    return f"{which}{f' matching, {every} in total' if fitting < every else ''}"
+
+
+def _pages(query: _FleetQuery, page: Page) -> Markup | None:
+    """Return links to the other pages of the list."""
+    if page.count == 1:
+        return None
+    links = [
+        element(
+            "a",
+            f"{number}",
+            href=query.address(page=f"{number}" if number > 1 else ""),
+            aria_current="page" if number == page.number else None,
+        )
+        for number in range(1, page.count + 1)
+    ]
+    return element("nav", blocks(["Page", *links]), class_="places", aria_label="Pages of operators")
+
+
+def _search(query: _FleetQuery) -> Markup:
+    options = [
+        element("option", text, value=value, selected="" if value == query.severity else None)
+        for value, text in (("", "any"), *((_FILTERS[state], state.label) for state in Health))
+    ]
+    return element(
+        "form",
+        element("label", "name or finding", element("input", type="search", name="q", value=query.text)),
+        element("label", "state", element("select", blocks(options), name="severity")),
+        element("input", type="hidden", name="sort", value=query.sort) if query.sort else None,
+        element("button", "Filter"),
+        class_="search",
+        role="search",
+        method="get",
+        action=url_for("pages.fleet"),
+    )

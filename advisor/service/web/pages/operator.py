@@ -1,0 +1,188 @@
+"""Page of one operator with its last report, and pages of single reports."""
+
+from collections.abc import Callable, Iterator, Mapping
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from flask import Blueprint, url_for
+from msgspec.structs import replace
+from werkzeug.exceptions import NotFound
+
+from advisor.model.formatting import format_age
+from advisor.model.signal import Window
+from advisor.report.documents.report import make_report_document
+from advisor.report.rendering.html_document import Section, wide_table
+from advisor.report.rendering.html_renderer import render_header, render_sections
+from advisor.report.rendering.markup import Markup, blocks, element, wrap_name
+from advisor.report.report_wording import format_utc
+from advisor.service.state.change_log import list_changes
+from advisor.service.state.freshness import Health, Outdated, explain_outdated, get_data_age_seconds, get_health
+from advisor.service.state.service_state import Service
+from advisor.service.state.state_history import make_segments, mark_unknown
+from advisor.service.store.errors import StoreReadError
+from advisor.service.store.records import OperatorStatus, ReportRow
+from advisor.service.web.json_values import make_report_values, make_status_values
+from advisor.service.web.page_layout import View, make_time_element, render_view
+from advisor.service.web.pages.compare import earlier_links
+from advisor.service.web.pages.components import (
+    describe_failure,
+    format_seconds,
+    format_setting_changes,
+    link_report,
+    make_health_badge,
+)
+from advisor.service.web.pages.parts.state_timeline import draw_timeline
+from advisor.service.web.request_args import abort_unknown_report, get_status_or_404
+
+_CACHED_REPORTS: Final = 256
+"""Each takes about 60 kB."""
+
+
+class RenderedReport(NamedTuple):
+    """A report's header and sections as HTML; the second header is for an operator whose state is unknown."""
+
+    header: Markup
+    outdated_header: Markup
+    sections: tuple[Section, ...]
+
+
+def make_report_cache(service: Service) -> "Draw":
+    """Return a cached function that renders a report, or aborts with 404 if it is gone."""
+
+    @lru_cache(_CACHED_REPORTS)
+    def draw(row: ReportRow) -> RenderedReport:
+        report = service.report(row)
+        if report is None:
+            abort_unknown_report(row.id)
+        document = make_report_document(report)
+        # Only what holds now has a colour.
+        headline = replace(document.headline, tone="") if row.verdict.is_over else document.headline
+        outdated = replace(headline, tone="", badge=f"last known: {headline.badge}")
+        header, outdated_header = (render_header(replace(document, headline=head)) for head in (headline, outdated))
+        return RenderedReport(header, outdated_header, tuple(render_sections(document)))
+
+    return draw
+
+
+_REPORTS: Final = 50
+"""Number of reports in the history on an operator's page."""
+Draw = Callable[[ReportRow], RenderedReport]
+_CHANGES: Final = 10
+_TIMELINE_SECONDS: Final = 86_400.0
+_TIMELINE_REPORTS: Final = 1500
+"""A day of reports, down to an interval of one minute."""
+_SKIP: Final = "Skip to the advice"
+
+
+def register(routes: Blueprint, service: Service) -> None:
+    """``/operators/NAME`` and ``/reports/NUMBER``."""
+    draw = make_report_cache(service)
+    routes.add_url_rule("/operators/<path:name>", "operator", lambda name: render_view(_operator(service, draw, name)))
+    routes.add_url_rule("/reports/<int:number>", "report", lambda number: render_view(_report(service, draw, number)))
+
+
+def _operator(service: Service, draw: Draw, name: str) -> View:
+    status = get_status_or_404(service, name)
+    row = status.report
+    # Rendered first, because an unreadable report adds a problem.
+    rendered = None if row is None else _readable(service, draw, row)
+    issues = [element("p", f"{one.text}.", class_="stale") for one in service.health_issues() if one.operator == name]
+    outdated = explain_outdated(service, (status,)).get(name)
+    history, earlier = list(_history(service, status, outdated)), list(_earlier_reports(service, row))
+    if row is None or rendered is None:
+        header = element("header", blocks([element("h1", wrap_name(name)), *issues]))
+        sections = [Section("data", "No report to show", _failure(status)), *history, *earlier]
+        return View(
+            title=name, header=header, sections=sections, data=make_status_values(service, status), operator=name
+        )
+    notes = [*([_failure(status)] if status.failure is not None else []), *issues]
+    if outdated is not None:
+        age = format_age(get_data_age_seconds(status, service.clock()) or 0.0)
+        text = f"The operator's current state is unknown. The data of this report are {age} old: {outdated}."
+        notes.insert(0, element("p", text, class_="notice", role="alert"))
+    health = get_health(status, is_outdated=outdated is not None)
+    badge = make_health_badge(health) if outdated is not None or row.verdict.is_over else None
+    ago = f" analysed {format_age(service.clock() - row.time)} ago"
+    title = element("p", element("strong", wrap_name(name)), " ", badge, ago, class_="source")
+    state = element("div", title, *notes, role="region", aria_label="State of the operator")
+    header = blocks([state, rendered.header if outdated is None else rendered.outdated_header])
+    sections = [*rendered.sections[:1], *history, *rendered.sections[1:], *earlier]
+
+    def data() -> Mapping[str, object]:
+        return {**make_status_values(service, status), "document": service.report(row)}
+
+    return View(title=name, header=header, sections=sections, skip=_SKIP, data=data, operator=name)
+
+
+def _readable(service: Service, draw: Draw, row: ReportRow) -> RenderedReport | None:
+    try:
+        return draw(row)
+    except StoreReadError as error:
+        service.store.unreadable.add("documents", row.id, error, operator=row.operator)
+    except NotFound:
+        pass
+    return None
+
+
+def _failure(status: OperatorStatus) -> Markup:
+    if status.failure is None:
+        text = (
+            "It has not been analysed yet. The first report takes about a minute."
+            if status.report is None
+            else "Its last report cannot be read; the next analysis replaces it."
+        )
+        return element("p", text, class_="empty")
+    return describe_failure(status.failure)
+
+
+def _history(service: Service, status: OperatorStatus, outdated: Outdated | None) -> Iterator[Section]:
+    """Yield the timeline of states, if the reports cover any time."""
+    name, now = status.operator, service.clock()
+    reports = service.store.recent_verdicts([name], limit=_TIMELINE_REPORTS)[name]
+    segments = make_segments(reports, now, service.stale_after())
+    if outdated is not None:
+        segments = mark_unknown(segments, now - (get_data_age_seconds(status, now) or 0.0))
+    if not segments or segments[0].start >= now:
+        return
+    window = Window(max(segments[0].start, now - _TIMELINE_SECONDS), now)
+    changes = list_changes(service.store, name, now, service.change_rules(), limit=_CHANGES)
+    yield Section("states", "History", draw_timeline(name, segments, changes, window))
+
+
+def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Section]:
+    reports = [] if row is None else service.store.reports(row.operator, limit=_REPORTS)
+    if row is None or len(reports) <= 1:
+        return
+    rows = (
+        (
+            link_report(earlier),
+            Health.from_severity(earlier.verdict.severity_now).label,
+            f"{earlier.verdict.finding}{' (over)' if earlier.verdict.is_over else ''}",
+            ", ".join(format_setting_changes(earlier.verdict)) or "keep all",
+            format_seconds(earlier.verdict.queue_wait_seconds_now),
+        )
+        for earlier in reports
+    )
+    table = wide_table("Earlier reports", ("time", "state", "finding", "advice", "queue wait"), rows, numbers=(4,))
+    links = earlier_links(service, row)
+    compare = element("p", "Compare with ", Markup(", ".join(links))) if links else None
+    fold = element("details", element("summary", f"The last {len(reports)} reports"), table, class_="appendix")
+    yield Section("history", "Earlier reports", blocks([compare, fold]))
+
+
+def _report(service: Service, draw: Draw, number: int) -> View:
+    row = service.store.row(number)
+    if row is None:
+        abort_unknown_report(number)
+    rendered = draw(row)
+    link = element("a", wrap_name(row.operator), href=url_for("pages.operator", name=row.operator))
+    title = element("p", "A report of ", link, " as of ", make_time_element(row.time), ".", class_="source")
+    header = blocks([element("div", title, role="region", aria_label="Age of this report"), rendered.header])
+    return View(
+        title=f"{row.operator} at {format_utc(row.time)}",
+        header=header,
+        sections=rendered.sections,
+        skip=_SKIP,
+        data=lambda: {**make_report_values(row), "document": service.report(row)},
+        operator=row.operator,
+    )

@@ -1,0 +1,161 @@
+"""Rows of the list of operators."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
+
+from flask import request, url_for
+
+from advisor.model.finding import Severity
+from advisor.model.formatting import UNKNOWN, format_age
+from advisor.report.rendering.markup import Child, Markup, element, join, wrap_name
+from advisor.report.summary import Summary, make_summary
+from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds, get_health
+from advisor.service.state.service_state import Service
+from advisor.service.state.state_history import make_segments, mark_unknown
+from advisor.service.store.records import OperatorStatus, RecentVerdict, ReportRow
+from advisor.service.web.pages.components import format_seconds, format_setting_changes, make_health_badge
+from advisor.service.web.pages.parts.state_timeline import draw_small_timeline
+
+_TREND_REPORTS: Final = 24
+_MIN_POINTS: Final = 2
+_MAX_TRENDS: Final = 10_000
+_CACHE_SIZE: Final = 4096
+_WIDTH: Final = 100.0
+_HEIGHT: Final = 20.0
+
+
+def draw_sparkline(values: Sequence[float | None]) -> Markup:
+    """Draw mean queue waits as a line from 0 to the maximum, with gaps for None."""
+    known = [value for value in values if value is not None]
+    if len(known) < _MIN_POINTS:
+        return Markup("")
+    largest = max(known) or 1.0
+    step = _WIDTH / (len(values) - 1)
+    way, is_open = [], False
+    for index, value in enumerate(values):
+        if value is None:
+            is_open = False
+            continue
+        down = _HEIGHT - (_HEIGHT - 1.0) * value / largest - 0.5
+        way.append(f"{'L' if is_open else 'M'}{index * step:.1f} {down:.1f}")
+        is_open = True
+    return element(
+        "svg",
+        element("path", d="".join(way)),
+        viewBox=f"0 0 {_WIDTH:.0f} {_HEIGHT:.0f}",
+        class_="spark",
+        preserveAspectRatio="none",
+        role="img",
+        aria_label=f"mean queue wait of the last {len(values)} reports",
+    )
+
+
+class Trend(NamedTuple):
+    """An operator's last reports with the sparkline of their queue waits, and since when its state is the same."""
+
+    report_id: int
+    reports: Sequence[RecentVerdict]
+    line: Markup
+    since: float
+
+    @property
+    def waits(self) -> list[float | None]:
+        """The mean queue waits."""
+        return [report.queue_wait_seconds for report in self.reports]
+
+
+class FleetRows:
+    """Renders rows, and caches what changes only with a new report. Thread-safe."""
+
+    def __init__(self, service: Service) -> None:
+        self._service = service
+        self._trends: Mapping[str, Trend] = {}
+        self._get_summary = lru_cache(_CACHE_SIZE)(self._summarise)
+
+    def get_trends(self, statuses: Iterable[OperatorStatus]) -> Mapping[str, Trend]:
+        """Return the trends by operator; operators without a report have none."""
+        known = self._trends
+        newest = {status.operator: status.report.id for status in statuses if status.report is not None}
+        missing = [name for name, report in newest.items() if name not in known or known[name].report_id != report]
+        if missing:
+            found = self._service.store.recent_verdicts(missing, limit=_TREND_REPORTS)
+            drawn = {name: self._make_trend(newest[name], reports) for name, reports in found.items()}
+            # A concurrent call may overwrite this; then some trends are only drawn again.
+            known = {**known, **drawn}
+            self._trends = known if len(known) <= _MAX_TRENDS else drawn
+        return {name: known[name] for name in newest}
+
+    def render(self, statuses: Sequence[OperatorStatus], outdated: Mapping[str, Outdated]) -> list[list[Child]]:
+        """Return the cells of each operator."""
+        trends, now = self.get_trends(statuses), self._service.clock()
+        return [
+            _render_without_report(status)
+            if status.report is None
+            else self._render(status, status.report, trends[status.operator], now, outdated.get(status.operator))
+            for status in statuses
+        ]
+
+    def _make_trend(self, report_id: int, reports: Sequence[RecentVerdict]) -> Trend:
+        segments = make_segments(reports, max(report.time for report in reports), self._service.stale_after())
+        line = draw_sparkline([report.queue_wait_seconds for report in reports])
+        return Trend(report_id, reports, line, segments[-1].start)
+
+    def _summarise(self, row: ReportRow) -> Summary | None:
+        report = self._service.readable_report(row)
+        return None if report is None else make_summary(report)
+
+    def _render(
+        self, status: OperatorStatus, row: ReportRow, trend: Trend, now: float, outdated: Outdated | None
+    ) -> list[Child]:
+        verdict, age_seconds = row.verdict, get_data_age_seconds(status, now) or 0.0
+        code = _link(request.root_path, verdict.finding.value, "pages.finding", code=verdict.finding.value)
+        segments = make_segments(trend.reports, now, self._service.stale_after())
+        finding: Child = code
+        step: Child = ", ".join(format_setting_changes(verdict)) or "nothing"
+        if outdated is not None:
+            segments = mark_unknown(segments, now - age_seconds)
+            before = ("was OK",) if verdict.severity_now is Severity.INFO else (f"was {verdict.severity_now}: ", code)
+            finding = join([element("span", outdated.reason, class_="stale"), _note(*before)])
+            step = _link_source(status.operator)
+        elif verdict.severity is not Severity.INFO and (summary := self._get_summary(row)) is not None:
+            finding = join([summary.headline, _note(f"was {verdict.severity}: " if verdict.is_over else None, code)])
+            step = summary.next_step
+        age: Child = format_age(age_seconds)
+        if status.failure is not None and outdated is None:
+            age = element("span", f"{age}; the last analysis failed", class_="stale")
+        return [
+            _link_operator(request.root_path, status.operator),
+            make_health_badge(get_health(status, is_outdated=outdated is not None)),
+            finding,
+            step,
+            join([draw_small_timeline(segments), _note(f"last {format_age(now - segments[0].start)}")]),
+            UNKNOWN if outdated else format_seconds(verdict.queue_wait_seconds_now),
+            trend.line,
+            age,
+        ]
+
+
+def _render_without_report(status: OperatorStatus) -> list[Child]:
+    name = _link_operator(request.root_path, status.operator)
+    why = "not analysed yet" if status.failure is None else status.failure.failure.error
+    return [name, make_health_badge(Health.UNKNOWN), why, _link_source(status.operator), "", UNKNOWN, "", UNKNOWN]
+
+
+def _note(*parts: Child) -> Markup:
+    return join([" ", element("span", *parts, class_="note")])
+
+
+@lru_cache(_CACHE_SIZE)
+def _link_operator(_root: str, name: str) -> Markup:
+    """Link an operator; cached because `url_for` is slow."""
+    return element("a", wrap_name(name), href=url_for("pages.operator", name=name), class_="long")
+
+
+@lru_cache(_CACHE_SIZE)
+def _link(_root: str, text: str, endpoint: str, **values: Any) -> Markup:
+    return element("a", text, href=url_for(endpoint, **values))
+
+
+def _link_source(name: str) -> Markup:
+    return _link(request.root_path, "check the source", "pages.operator_data", name=name)

@@ -1,0 +1,256 @@
+"""Result sections of the what-if page."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+import msgspec
+
+from advisor.analysis.whatif.charts import CellLink, Curve, Curves, draw_curves, draw_heat_maps
+from advisor.analysis.whatif.wording import (
+    INTERVAL_NOTE,
+    describe_calibration,
+    describe_load,
+    describe_now,
+    describe_settings,
+    describe_unfinished,
+    format_interval,
+    format_qps,
+    make_parameter_rows,
+)
+from advisor.diagnosis.engine import rule_for
+from advisor.model.advice import Direction
+from advisor.model.finding import Severity
+from advisor.model.formatting import UNKNOWN, describe_quantity, format_value
+from advisor.model.report import Report
+from advisor.model.results.whatif import Interval, SettingsCell, WhatIf
+from advisor.model.signal import Unit
+from advisor.report.charts import draw_swatch
+from advisor.report.rendering.html_document import Section, wide_table
+from advisor.report.rendering.markup import Child, Markup, blocks, bullets, element
+
+_QUANTITIES: Final = (
+    "queue_wait_seconds_mean",
+    "ready_seconds_mean",
+    "makespan_seconds",
+    "limiter_wait_seconds_mean",
+    "requests_per_second",
+    "cpu_cores",
+    "utilisation",
+)
+_CURVES: Final = (
+    ("queue_wait_seconds_mean", Unit.SECONDS),
+    ("ready_seconds_mean", Unit.SECONDS),
+    ("requests_per_second", Unit.PER_SECOND),
+    ("cpu_cores", Unit.CORES),
+)
+_FEWEST: Final = 2
+_SAME: Final = 0.05
+"""Smaller relative differences count as no change."""
+_SETTINGS: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst", "cpu_limit_cores": "the CPU limit"}
+
+
+def get_candidate_cell(answer: WhatIf) -> SettingsCell | None:
+    """Return the candidate's forecast, or the current settings' if they are equal."""
+    return next((one for one in answer.cells if not one.is_now), answer.now)
+
+
+def summarise_result(answer: WhatIf) -> str:
+    """Summarise the result in one sentence."""
+    then, now = get_candidate_cell(answer), answer.now
+    if then is None or now is None:
+        return "There is no prediction."
+    note = [
+        (f"{describe_quantity(quantity)} {format_interval(after)}, now {before}")
+        for quantity in _QUANTITIES[:2]
+        if (after := then.estimate(quantity)) is not None and (before := describe_now(answer, quantity))
+    ]
+    return f"With {describe_settings(then)}: {'; '.join(note) or 'no queue wait'}."
+
+
+def result_sections(
+    answer: WhatIf, around: WhatIf | None, report: Report | None, link: CellLink, selected: str
+) -> Iterator[Section]:
+    """Yield the sections of a result; `around` has the surrounding combinations.
+
+    `link` returns the URL that selects a cell of the map, `selected` is the name of the selected one.
+    """
+    yield Section("prediction", "Current and new settings", blocks(_prediction(answer)))
+    if note := list(_guards(answer, around, report)):
+        yield Section("guards", "Limitations", bullets(note))
+    if around is not None:
+        yield from _render_alternatives(answer, around, link, selected)
+    yield Section("basis", "Basis of the model", blocks(_basis(answer)))
+
+
+def name_cell(cell: SettingsCell) -> str:
+    """Return the name of a cell in URLs."""
+    return f"{cell.concurrency}-{format_qps(cell.qps)}".replace(" ", "")
+
+
+def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Markup]:
+    """Compare the current settings with the candidate, or with another cell."""
+    then, now = then or get_candidate_cell(answer), answer.now
+    if then is None or now is None:
+        return
+    measured = {one.quantity: format_value(one.value, one.unit) for one in answer.measured}
+    rows = []
+    for quantity in _QUANTITIES:
+        before, after = now.estimate(quantity), then.estimate(quantity)
+        if before is None and after is None:
+            continue
+        cells: list[Child] = [
+            describe_quantity(quantity),
+            measured.get(quantity, UNKNOWN),
+            *(_text(one) for one in (before, after)),
+        ]
+        rows.append([*cells, _change(before, after)])
+    heads = ("", "measured", "model, current settings", "model, new settings", "change")
+    yield element("p", "Current: ", describe_settings(now), ". New: ", element("strong", describe_settings(then)), ".")
+    yield wide_table("Current and new settings", heads, rows, numbers=range(1, 5))
+    yield element("p", INTERVAL_NOTE, class_="about")
+
+
+def _text(one: Interval | None) -> str:
+    return UNKNOWN if one is None else format_interval(one)
+
+
+def _change(before: Interval | None, after: Interval | None) -> str:
+    if before is None or after is None:
+        return UNKNOWN
+    if abs(after.value - before.value) <= _SAME * max(abs(before.value), abs(after.value)):
+        return "same"
+    if before.value <= 0.0 or after.value <= 0.0:
+        return "more" if after.value > before.value else "less"
+    ratio = after.value / before.value
+    return f"{ratio:.1f} times" if ratio >= _FEWEST else f"{ratio - 1.0:+.0%}"
+
+
+def _guards(answer: WhatIf, around: WhatIf | None, report: Report | None) -> Iterator[str]:
+    """Yield sentences about limitations and objections."""
+    then, now = get_candidate_cell(answer), answer.now
+    if then is None or now is None:
+        return
+    if then.is_beyond:
+        yield (
+            "This is a guess: the settings are outside the calibrated range, or need more CPU than the limit allows. "
+            "Change the operator's settings in a smaller step, and predict again from the new measurements."
+        )
+    if then.assumes_capacity:
+        yield (
+            "The measurements do not show how much more the API server can handle. If it has little room, expect the "
+            "high end of each interval."
+        )
+    if not then.is_complete:
+        yield "Some clusters were not ready when the simulation ended: the means leave out the slowest."
+    yield from _without_gain(answer, around)
+    if report is not None:
+        yield from _advice(report, now, then)
+
+
+def _without_gain(answer: WhatIf, around: WhatIf | None) -> Iterator[str]:
+    then = get_candidate_cell(answer)
+    if then is None or then.is_now:
+        return
+    cells = () if around is None else around.cells
+    same = (one for one in cells if (one.concurrency, one.qps) == (then.concurrency, then.qps))
+    axes = dict.fromkeys([*then.no_gain, *(axis for one in same for axis in one.no_gain)])
+    for axis in axes:
+        yield f"Raising {_SETTINGS[axis]} this far gains less than 5 % over the next smaller value."
+
+
+def _advice(report: Report, now: SettingsCell, then: SettingsCell) -> Iterator[str]:
+    """Yield the report's objections to the candidate settings."""
+    advice = report.advice
+    raised = (
+        ("concurrency", then.concurrency > now.concurrency, advice.concurrency),
+        ("QPS", _get_rate(then) > _get_rate(now), advice.qps),
+        ("burst", then.qps >= 0 and now.qps >= 0 and then.burst > now.burst, advice.burst),
+    )
+    against = [(name, knob) for name, is_raised, knob in raised if is_raised and knob.direction is not Direction.RAISE]
+    for name, knob in against:
+        if knob.reason:
+            yield f"The report does not recommend raising {name}: {knob.reason}."
+    first = next((one for one in report.findings if rule_for(one.code).needs_attention), None)
+    if against and first is not None and first.severity is not Severity.INFO:
+        page = rule_for(first.code).page
+        yield f"The report finds: {first.summary} {page.what_not_to_do}"
+
+
+def _get_rate(cell: SettingsCell) -> float:
+    return float("inf") if cell.qps < 0 else cell.qps
+
+
+def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selected: str) -> Iterator[Section]:
+    then = get_candidate_cell(answer)
+    limit = None if then is None else then.cpu_limit_cores
+    shown = _with_limit(around, limit)
+    notes = [
+        element("p", describe_unfinished(around).replace("Interrupted", "Stopped at the time limit"), class_="short")
+    ]
+    notes = notes if not around.is_complete else []
+    about = "Burst is twice the QPS" + ("." if limit is None else f", the CPU limit {limit:g} cores.")
+    maps = blocks(draw_heat_maps(shown, None if then is None or then.is_now else (then.concurrency, then.qps), link))
+    if maps:
+        about += " Select a cell to see all its figures."
+        content = blocks([*notes, element("div", maps, class_="charts"), element("p", about, class_="about")])
+        yield Section("map", "Queue wait by concurrency and QPS", content)
+    cell = next((one for one in shown.cells if name_cell(one) == selected), None)
+    if cell is not None:
+        yield Section("cell", "The selected settings", blocks(_prediction(answer, cell)))
+    curves = blocks(_curves(shown, answer))
+    if curves:
+        yield Section("curves", "By concurrency", blocks([*notes, element("div", curves, class_="charts")]))
+
+
+def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
+    """Return only the combinations with this CPU limit."""
+    kept = [index for index, one in enumerate(around.cells) if one.cpu_limit_cores == limit]
+    smallest = kept.index(around.smallest) if around.smallest in kept else None
+    cells = tuple(around.cells[index] for index in kept)
+    return msgspec.structs.replace(around, cells=cells, smallest=smallest, best=())
+
+
+def _curves(around: WhatIf, answer: WhatIf) -> Iterator[Markup]:
+    """Yield a chart per quantity, with the candidate's and the current QPS."""
+    then, now = get_candidate_cell(answer), answer.now
+    workers = sorted({one.concurrency for one in around.cells})
+    if then is None or now is None or len(workers) < _FEWEST:
+        return
+    rates = list(dict.fromkeys((then.qps, now.qps)))
+    places = [_place(count, then, now) for count in workers]
+    for index, (quantity, unit) in enumerate(_CURVES):
+        title = f"{describe_quantity(quantity)[0].upper()}{describe_quantity(quantity)[1:]}"
+        curves = [
+            Curve(
+                f"{format_qps(qps)}{' (now)' if qps == now.qps else ''}", style, _values(around, workers, qps, quantity)
+            )
+            for qps, style in zip(rates, ("first", "second"), strict=False)
+        ]
+        curves = [one for one in curves if any(value is not None for value in one.values)]
+        if not curves:
+            continue
+        legend = [element("span", draw_swatch(one.style), f" {one.name}") for one in curves]
+        caption = element("figcaption", element("strong", title), *legend)
+        picture = draw_curves(Curves(title, unit, "workers", places, curves), f"curve-{index}")
+        yield element("figure", blocks([caption, picture]))
+
+
+def _place(count: int, then: SettingsCell, now: SettingsCell) -> str:
+    words = [word for word, cell in (("now", now), ("new", then)) if cell.concurrency == count]
+    return f"{count} {', '.join(words)}" if len(words) == 1 else str(count)
+
+
+def _values(around: WhatIf, workers: Sequence[int], qps: float, quantity: str) -> list[Interval | None]:
+    # The current settings may have another burst than the cell with the same QPS, which is preferred.
+    cells = sorted((one for one in around.cells if one.qps == qps), key=lambda one: one.is_now)
+    at = {one.concurrency: one for one in reversed(cells)}
+    return [None if count not in at else at[count].estimate(quantity) for count in workers]
+
+
+def _basis(answer: WhatIf) -> Iterator[Markup]:
+    lines = [describe_load(answer), describe_calibration(answer), *answer.notes]
+    yield bullets(lines)
+    heads = ("parameter", "value", "low", "high", "origin")
+    yield wide_table("Parameters of the model", heads, make_parameter_rows(answer), numbers=(1, 2, 3))
+    note = f"{answer.draws} simulations for each interval, seed {answer.seed}."
+    yield element("p", note, class_="about")

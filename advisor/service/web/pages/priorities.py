@@ -1,0 +1,298 @@
+"""Page of an operator's queue by priority: depth, wait and starvation."""
+
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import Final
+
+from flask import Blueprint
+
+from advisor.knowledge.defaults import PRIORITY_EVENT, PRIORITY_INITIAL_LIST
+from advisor.model.finding import FindingCode
+from advisor.model.formatting import UNKNOWN
+from advisor.model.load_history import ControllerPriorities, PriorityHistory, PriorityPast
+from advisor.model.report import Report
+from advisor.model.signal import Quality, Unit
+from advisor.report.charts import Chart, Line
+from advisor.report.rendering.html_document import Section, wide_table
+from advisor.report.rendering.markup import Child, Markup, blocks, bullets, element
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import ReportRow
+from advisor.service.web.json_values import make_priority_values
+from advisor.service.web.page_layout import View, make_time_element, render_view
+from advisor.service.web.pages.components import (
+    Span,
+    abort_if_unknown,
+    explain_silent_sidecar,
+    format_count,
+    format_seconds,
+    format_share,
+    get_span,
+    has_values,
+    layout_charts,
+    link_finding,
+    link_report,
+    make_history_header,
+    select_lines,
+)
+from advisor.service.web.pages.keys import finding_rows
+
+_FIGURE: Final = ".depth_by_priority."
+_WAIT: Final = ".queue_wait_seconds_mean"
+_FEWEST_REPORTS: Final = 3
+_CLASSIC: Final = "none"
+
+
+def starvation_finding(row: ReportRow, report: Report) -> Iterator[Markup]:
+    """Yield the report's finding about starvation, if any."""
+    found = next((one for one in report.findings if one.code is FindingCode.PRIORITY_STARVATION), None)
+    if found is not None:
+        yield element(
+            "p", "The report from ", link_report(row), " finds ", link_finding(found.code), f": {found.summary}"
+        )
+
+
+def report_priorities(service: Service, name: str, span: Span) -> Iterator[Section]:
+    """Yield the last report's queue depths, and the queue wait of all reports."""
+    last = service.latest_report(name)
+    if last is not None:
+        row, report = last
+        cells = _cells(report)
+        heads = ("controller", "priority", "mean depth", "largest depth", "mean wait, all priorities")
+        about = element("p", "Time range of the report from ", make_time_element(row.time), ".", class_="about")
+        table = wide_table("Depths of the last report", heads, cells, numbers=(2, 3, 4)) if cells else None
+        finding = list(starvation_finding(row, report))
+        if table or finding:
+            yield Section("report", "In the last report", blocks([about, table, *finding]))
+    rows, found = finding_rows(service, name, span, FindingCode.PRIORITY_STARVATION)
+    waits = [(one.time, one.verdict.queue_wait_seconds) for one in reversed(rows)]
+    # A clock that was set back makes times that do not ascend.
+    waits = [waits[0], *(after for before, after in pairwise(waits) if after[0] > before[0])] if waits else []
+    if len(waits) >= _FEWEST_REPORTS and has_values([value for _, value in waits[1:]]):
+        line = Line("mean queue wait", "first", [value for _, value in waits[1:]])
+        chart = Chart("Mean queue wait by report", Unit.SECONDS, [time for time, _ in waits], [line], ())
+        note = element(
+            "p", f"Starvation was the main finding in {len(found)} of {len(rows)} reports of the {span.words}."
+        )
+        yield Section("reports", "In reports over time", blocks([note, layout_charts([chart], "reports")]))
+
+
+def _cells(report: Report) -> list[tuple[str, ...]]:
+    """Return controller, priority, mean and maximum depth, and mean wait."""
+    found: dict[tuple[str, str], dict[str, float]] = {}
+    waits: dict[str, float] = {}
+    for name, figure in report.figures.items():
+        if name.endswith(_WAIT):
+            waits[name.removeprefix("controllers.").removesuffix(_WAIT)] = figure.value
+        left, is_depth, right = name.partition(_FIGURE)
+        priority, _, kind = right.rpartition(".")
+        if is_depth:
+            found.setdefault((left.removeprefix("controllers."), priority), {})[kind] = figure.value
+    return [
+        (
+            controller,
+            "classic queue" if priority == _CLASSIC else priority,
+            format_count(depths.get("mean")),
+            format_count(depths.get("peak")),
+            format_seconds(waits.get(controller)),
+        )
+        for (controller, priority), depths in found.items()
+    ]
+
+
+_HEADS: Final = (
+    "priority",
+    "now",
+    "peak",
+    "mean wait",
+    "oldest key now",
+    "oldest key, peak",
+    "processed",
+    "share",
+    "starved",
+    "quality",
+)
+_NAMES: Final = {
+    str(PRIORITY_EVENT): "changes",
+    str(PRIORITY_INITIAL_LIST): "initial list, resync",
+    "": "classic queue",
+}
+_QUALITIES: Final = {
+    Quality.EXACT: "exact: from the operator's own metrics or its verbose log.",
+    Quality.ESTIMATED: (
+        "estimated: from the queue as the sidecar reconstructs it; compare its depth with the operator's own."
+    ),
+    Quality.LOWER_BOUND: "lower bound: events that the log does not show are missing.",
+}
+
+_MEANT: Final = (
+    (
+        "Depth is the maximum of each interval. Wait is the mean of the keys processed in it. Keys that still wait are "
+        "not part of it, so look at the oldest ready key to see starvation."
+    ),
+    (
+        "A priority starves while its oldest key has waited for 30 s or more and the workers process almost only keys "
+        "of higher priorities."
+    ),
+)
+
+
+def register(routes: Blueprint, service: Service) -> None:
+    """``/priorities/NAME``."""
+    routes.add_url_rule("/priorities/<path:name>", "priorities", lambda name: render_view(_priorities(service, name)))
+
+
+def _priorities(service: Service, name: str) -> View:
+    abort_if_unknown(service, name)
+    span = get_span()
+    history = service.loads.priorities(name, span.seconds)
+    header = make_history_header(element("h1", "Priorities"), service, name, span, history)
+    if history is None:
+        sections = [_empty(service, name, span), *report_priorities(service, name, span)]
+    else:
+        sections = [
+            Section("starvation", "Does a priority starve?", _verdict(service, name, history)),
+            *(_controller(history, one, number) for number, one in enumerate(history.controllers)),
+            Section("quality", "Accuracy of these figures", _quality(history)),
+        ]
+    data = make_priority_values(service, name, span.name)
+    return View(title=f"Priorities of {name}", header=header, sections=sections, data=data, operator=name)
+
+
+def _empty(service: Service, name: str, span: Span) -> Section:
+    kind = service.kind(name)
+    if kind == "sidecar":
+        text = explain_silent_sidecar(service, name, span, "queue", "no key has been processed")
+    elif kind == "scrape":
+        text = f"Fewer than two scrapes of the operator are stored for the {span.words}."
+    else:
+        text = (
+            "There is no history by priority: for operators in Prometheus the service stores reports, not samples. "
+            "Figures from reports are below. Configure a scrape of the operator for depths, or a sidecar for waits too."
+        )
+    return Section("priorities", "By priority", element("p", text, class_="empty"))
+
+
+def _verdict(service: Service, name: str, history: PriorityHistory) -> Markup:
+    lines = [line for one in history.controllers for line in _describe_starvation(one)]
+    unknown = [one.controller for one in history.controllers if not _is_queue_known(one)]
+    if unknown:
+        which = "" if len(unknown) == len(history.controllers) else f" for {', '.join(unknown)}"
+        lines.append(element("p", f"Not known{which}: {_NO_QUEUE}", class_="stale"))
+    if not lines:
+        several = any(len(one.priorities) > 1 for one in history.controllers)
+        text = (
+            "No: keys of lower priorities were processed as well whenever they waited long."
+            if several
+            else "No: there is only one priority, and its keys are processed in order."
+        )
+        lines = [element("p", text)]
+    last = service.latest_report(name)
+    return blocks([*lines, *(() if last is None else starvation_finding(*last))])
+
+
+_NO_QUEUE: Final = (
+    "the sidecar does not watch the objects, so it cannot follow the queue. Let it watch them: remove --no-watch, and "
+    "check its RBAC."
+)
+
+
+def _is_queue_known(one: ControllerPriorities) -> bool:
+    """Whether depths of the queue are known; a sidecar without watches sees only reconciles."""
+    return one.origin != "sidecar" or any(has_values(priority.depths) for priority in one.priorities)
+
+
+def _describe_starvation(one: ControllerPriorities) -> Iterator[Markup]:
+    """Describe the priorities that starve, now or in the time range."""
+    for priority in one.priorities:
+        if not priority.starved_seconds and not priority.is_starving:
+            continue
+        when = "now" if priority.is_starving else "not now"
+        note = f"{one.controller}, priority {_name(priority)}: {when}"
+        if priority.starved_seconds:
+            note += f", {format_seconds(priority.starved_seconds)} in total"
+        if priority.oldest_peak_seconds is not None:
+            note += f"; its oldest key waited up to {format_seconds(priority.oldest_peak_seconds)}"
+        doubt = (
+            " This follows from depths alone: the queue did not shrink while keys were processed."
+            if one.origin == "operator"
+            else ""
+        )
+        text = f"{note}, while keys of higher priorities were processed.{doubt}"
+        yield element("p", text, class_="stale" if priority.is_starving else None)
+
+
+def _controller(history: PriorityHistory, one: ControllerPriorities, number: int) -> Section:
+    is_known = _is_queue_known(one)
+    rows = [_row(priority, is_known=is_known) for priority in one.priorities]
+    table = wide_table(f"Priorities of {one.controller}", _HEADS, rows, numbers=range(1, len(_HEADS)))
+    mean = (
+        f"Mean wait of all priorities: {format_seconds(one.wait_seconds_mean)} ({format_count(one.served)} keys "
+        "processed)."
+    )
+    parts = [
+        table,
+        element("p", mean, class_="about"),
+        *_notes(one),
+        layout_charts(_render_charts(history, one), f"queue-{number}"),
+    ]
+    return Section(f"controller-{number}", one.controller, blocks(parts))
+
+
+def _notes(one: ControllerPriorities) -> Iterator[Markup]:
+    if not _is_queue_known(one):
+        yield element("p", f"Queue and priorities are not known: {_NO_QUEUE}", class_="about")
+    elif [priority.priority for priority in one.priorities] == [""]:
+        text = "This is the classic queue of KubeRay up to 1.6: first in, first out, without priorities."
+        yield element("p", text, class_="about")
+    elif one.origin == "operator" and len(one.priorities) > 1:
+        text = "The operator's metrics have depths by priority, but waits only for all priorities. A sidecar has both."
+        yield element("p", text, class_="about")
+    errors = [abs(each.depth_error) for each in one.priorities if each.depth_error is not None]
+    if errors:
+        off = (
+            f"differed from the operator's by {format_count(max(errors))}" if max(errors) else "matched the operator's"
+        )
+        text = f"At the last scrape the depth of the reconstructed queue {off}."
+        yield element("p", text, class_="about")
+
+
+def _row(one: PriorityPast, *, is_known: bool) -> list[Child]:
+    starved = format_seconds(one.starved_seconds) if one.starved_seconds else "no"
+    return [
+        _name(one) if is_known or one.priority else "all priorities",
+        format_count(one.depth_now),
+        format_count(one.depth_peak),
+        format_seconds(one.wait_seconds_mean),
+        format_seconds(one.oldest_now_seconds),
+        format_seconds(one.oldest_peak_seconds),
+        format_count(one.served),
+        format_share(one.served_share),
+        starved if is_known else UNKNOWN,
+        one.quality.value.replace("_", " "),
+    ]
+
+
+def _name(one: PriorityPast) -> str:
+    """Return the priority with KubeRay's use of it."""
+    known = _NAMES.get(one.priority)
+    return f"{one.priority} ({known})".strip() if known and one.priority else known or one.priority
+
+
+def _render_charts(history: PriorityHistory, one: ControllerPriorities) -> Iterator[Chart]:
+    waits = [(_name(priority), priority.waits) for priority in one.priorities]
+    if not any(has_values(values) for _, values in waits):
+        waits = [("all priorities", one.waits)]
+    for title, unit, rows in (
+        ("Keys waiting", Unit.COUNT, [(_name(each), each.depths) for each in one.priorities]),
+        ("Mean queue wait", Unit.SECONDS, waits),
+        ("Oldest ready key", Unit.SECONDS, [(_name(each), each.oldest) for each in one.priorities]),
+    ):
+        if lines := select_lines(rows):
+            yield Chart(f"{title}: {one.controller}", unit, history.bounds, lines, ())
+
+
+def _quality(history: PriorityHistory) -> Markup:
+    shown = {priority.quality for one in history.controllers for priority in one.priorities}
+    texts = [_QUALITIES[one] for one in Quality if one in shown]
+    texts += _MEANT
+    return blocks([bullets(texts), element("p", "The finding: ", link_finding(FindingCode.PRIORITY_STARVATION))])

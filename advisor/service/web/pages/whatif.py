@@ -1,0 +1,297 @@
+"""Page with the what-if form, and the result of a run."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from http import HTTPStatus
+from typing import Any, Final
+
+from flask import Blueprint, Response, abort, redirect, request, url_for
+
+from advisor.analysis.whatif.candidate_settings import (
+    FIELDS,
+    CandidateSettings,
+    InvalidCandidateError,
+    make_run_id,
+    parse_candidate,
+)
+from advisor.analysis.whatif.job_queue import Phase
+from advisor.analysis.whatif.runner import BusyError, WhatIfRun
+from advisor.errors import NothingToAnalyseError
+from advisor.model.formatting import format_age
+from advisor.model.report import Report
+from advisor.report.rendering.html_document import Section
+from advisor.report.rendering.markup import Markup, blocks, element
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import OperatorStatus
+from advisor.service.web.page_layout import View, make_time_element, render_view
+from advisor.service.web.pages.parts.whatif_result import name_cell, result_sections, summarise_result
+from advisor.service.web.request_args import get_status_or_404
+from advisor.service.web.whatif_requests import (
+    WhatIfInput,
+    get_page_address,
+    get_whatif_input,
+    make_refusal,
+    make_run_values,
+    start_whatif,
+)
+
+_REFRESH_SECONDS: Final = 2
+_SKIP: Final = "Skip to the settings"
+_LABELS: Final = {
+    "concurrency": ("Concurrency", "workers per controller", "numeric"),
+    "qps": ("QPS", "API requests per second, or off for no rate limiter", "decimal"),
+    "burst": ("Burst", "requests above the QPS limit; no effect without it", "numeric"),
+    "cpu": ("CPU limit", "cores, or off for no limit", "decimal"),
+}
+_OVER: Final = {
+    Phase.CANCELLED: "Cancelled.",
+    Phase.ABANDONED: "Stopped, because this page was closed. Press Predict to start again.",
+    Phase.TIMED_OUT: "Stopped at the time limit (whatif.timeout). Raise it, or try again later.",
+    Phase.FAILED: "Failed.",
+}
+
+
+def register(routes: Blueprint, service: Service) -> None:
+    """``/what-if/NAME``: GET shows the page, POST starts or cancels a run."""
+
+    def answer(name: str) -> Response:
+        if request.method == "POST":
+            return _handle_post(service, name)
+        return render_view(_view(service, get_status_or_404(service, name), request.args.to_dict(), {}))
+
+    routes.add_url_rule("/what-if/<path:name>", "whatif", answer, methods=["GET", "POST"])
+
+
+def _handle_post(service: Service, name: str) -> Response:
+    """Start or cancel a run, and redirect to its page."""
+    status, given = get_status_or_404(service, name), request.form.to_dict()
+    run = given.get("run", "")
+    if given.get("do") == "cancel" and service.whatif_runner is not None:
+        known = service.whatif_runner.get_run(run)
+        if known is None or known.operator != name:
+            abort(HTTPStatus.NOT_FOUND, "this what-if run is not stored any more; start it again")
+        service.whatif_runner.cancel(run)
+        return _redirect(get_page_address(name, known.candidate, run))
+    try:
+        found = start_whatif(service, status, given)
+    except InvalidCandidateError as error:
+        return render_view(_view(service, status, given, error.problems))
+    except (BusyError, NothingToAnalyseError) as error:
+        return make_refusal(error)
+    return _redirect(get_page_address(name, found.candidate, found.id))
+
+
+def _redirect(address: str) -> Response:
+    response = redirect(address, HTTPStatus.SEE_OTHER, Response)
+    assert isinstance(response, Response)
+    return response
+
+
+def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], problems: Mapping[str, str]) -> View:
+    """Return the page; `problems` has the allowed range of each invalid setting."""
+    name = status.operator
+    stored = get_whatif_input(service, name)
+    if service.whatif_runner is None or stored.snapshot is None:
+        return _impossible(name, stored, is_off=service.whatif_runner is None)
+    now = CandidateSettings.from_settings(stored.snapshot.settings)
+    run = None if problems else _run(service, stored, name, given)
+    report = service.readable_report(status.report)
+    texts = {**now.texts(), **_get_advised(report, now), **(now.texts() if given.keys() & set(FIELDS) else {})}
+    texts |= {} if run is None else run.candidate.texts()
+    texts |= {field: given[field] for field in FIELDS if field in given and run is None}
+    gone = "This result is not stored any more. Press Predict to compute it again."
+    is_gone = given.get("run") and run is None and not problems
+    form = blocks(
+        [
+            element("p", gone, class_="stale") if is_gone else None,
+            _form(name, texts, problems, is_new=run is None and not given and not problems),
+            _hints(name, now, report),
+        ]
+    )
+    sections = [Section("settings", "Settings to try", form), *_result(run, report, given.get("cell", ""))]
+    header = _header(name, run, [*_doubts(status, stored, now, run)], stored.time, service.clock())
+    return View(
+        title=f"What-if of {name}",
+        header=header,
+        sections=sections,
+        data={
+            "operator": name,
+            "basis": {"time": stored.time, "window": stored.snapshot.window, "missing_since": stored.missing},
+            "now": now,
+            "problems": problems,
+            "what_if": None if run is None else make_run_values(run),
+        },
+        operator=name,
+        skip=_SKIP,
+        status=HTTPStatus.BAD_REQUEST if problems else HTTPStatus.OK,
+        refresh_seconds=_REFRESH_SECONDS if run is not None and run.phase.is_active else 0,
+    )
+
+
+def _impossible(name: str, stored: WhatIfInput, *, is_off: bool) -> View:
+    header = element("header", element("h1", f"What if {name} had other settings?"))
+    if is_off:
+        parts = [element("p", "What-if runs are disabled: ", element("code", "whatif.at_a_time"), " is 0.")]
+    else:
+        parts = [
+            element("p", f"No load to simulate is known: {stored.missing}.", class_="stale"),
+            element("p", "A prediction needs an observed load and the operator's settings at that time:"),
+            element(
+                "ul",
+                element(
+                    "li", "create clusters while the service watches the operator; the next analysis finds the load;"
+                ),
+                element(
+                    "li",
+                    "if no metric shows the settings, give them with ",
+                    element("code", "version"),
+                    " and ",
+                    element("code", "args"),
+                    " of the operator in the service's configuration;",
+                ),
+                element("li", "a sidecar also records single objects, which gives the best predictions."),
+            ),
+        ]
+    section = Section("missing", "No prediction here yet", blocks(parts))
+    data = {"operator": name, "missing": "what-if runs are disabled" if is_off else stored.missing, "what_if": None}
+    return View(title=f"What-if of {name}", header=header, sections=[section], data=data, operator=name)
+
+
+def _run(service: Service, stored: WhatIfInput, name: str, given: Mapping[str, str]) -> WhatIfRun | None:
+    """Return the run from the URL, or one with the same settings."""
+    assert service.whatif_runner is not None
+    assert stored.snapshot is not None
+    found = service.whatif_runner.get_run(given.get("run", ""))
+    if found is not None:
+        return found if found.operator == name else None
+    if not given.keys() & set(FIELDS):
+        return None
+    try:
+        candidate = parse_candidate(given, stored.snapshot.settings)
+    except InvalidCandidateError:
+        return None
+    return service.whatif_runner.get_run(make_run_id(name, stored.time, candidate))
+
+
+def _get_advised(report: Report | None, now: CandidateSettings) -> dict[str, str]:
+    """Return the recommended values that differ from the current ones."""
+    if report is None:
+        return {}
+    advice, current = report.advice, now.texts()
+    knobs = {"concurrency": advice.concurrency, "qps": advice.qps, "burst": advice.burst, "cpu": advice.cpu_cores}
+    found = {field: f"{knob.value:.12g}" for field, knob in knobs.items() if knob.moves and knob.value is not None}
+    return {field: text for field, text in found.items() if text != current[field]}
+
+
+def _doubts(
+    status: OperatorStatus, stored: WhatIfInput, now: CandidateSettings, run: WhatIfRun | None
+) -> Iterator[Markup]:
+    """Yield warnings about changes since the load was observed."""
+    if stored.missing:
+        yield element(
+            "p", f"The last analysis found no load, so an earlier one is used: {stored.missing}.", class_="stale"
+        )
+    if status.report is None:
+        return
+    verdict = status.report.verdict
+    # A run keeps its load while later analyses replace the snapshot.
+    observed = (run.answer.now if run and run.answer else None) or now
+    knobs = (("Concurrency", verdict.concurrency, observed.concurrency), ("QPS", verdict.qps, observed.qps))
+    for title, knob, then in knobs:
+        if knob.current is not None and max(knob.current, -1.0) != max(then, -1.0):
+            note = f"{title} was {then:g} when the load was observed and is {knob.current:g} now."
+            yield element("p", note, class_="stale")
+
+
+def _header(name: str, run: WhatIfRun | None, warnings: Sequence[Markup], time: float, now: float) -> Markup:
+    title = element("h1", f"What if {name} had other settings?")
+    time = time if run is None else run.basis_time
+    since = element("p", "Load observed until ", make_time_element(time), f", {format_age(now - time)} ago.")
+    notes = list(warnings)
+    if run is not None and run.answer is not None:
+        notes.append(element("p", element("strong", summarise_result(run.answer))))
+    return element("header", blocks([title, *notes, since]))
+
+
+def _form(name: str, texts: Mapping[str, str], problems: Mapping[str, str], *, is_new: bool) -> Markup:
+    """Render the form; scripts send a new one without a click."""
+    fields = [_field(field, texts[field], problems.get(field)) for field in FIELDS]
+    return element(
+        "form",
+        *fields,
+        element("button", "Predict", name="do", value="run"),
+        class_="ask",
+        data_send="" if is_new else None,
+        method="post",
+        action=url_for("pages.whatif", name=name),
+    )
+
+
+def _field(field: str, text: str, problem: str | None) -> Markup:
+    title, about, mode = _LABELS[field]
+    note = f"{field}-about {field}-wrong" if problem else f"{field}-about"
+    return element(
+        "div",
+        element(
+            "label",
+            title,
+            element(
+                "input",
+                name=field,
+                value=text,
+                inputmode=mode,
+                autocomplete="off",
+                maxlength=20,
+                aria_describedby=note,
+                aria_invalid="true" if problem else None,
+            ),
+        ),
+        element("p", about, class_="about", id=f"{field}-about"),
+        element("p", f"Enter {problem}.", class_="wrong", id=f"{field}-wrong", role="alert") if problem else None,
+    )
+
+
+def _hints(name: str, now: CandidateSettings, report: Report | None) -> Markup:
+    """Return links that fill in the current and the recommended settings."""
+    links = {"current": now.texts()}
+    if advised := _get_advised(report, now):
+        links["recommended"] = now.texts() | advised
+    items = []
+    for title, texts in links.items():
+        values: dict[str, Any] = dict(texts)
+        settings = ", ".join(f"{_LABELS[field][0]} {texts[field] or '-'}" for field in FIELDS)
+        link = element("a", title, href=url_for("pages.whatif", name=name, **values))
+        items.append(element("li", link, f": {settings}"))
+    return element("ul", *items, class_="about")
+
+
+def _result(run: WhatIfRun | None, report: Report | None, selected: str) -> Iterator[Section]:
+    if run is None:
+        return
+    if run.phase is not Phase.DONE:
+        yield Section("progress", "Progress", blocks(_progress(run)))
+    if run.answer is not None:
+        address = get_page_address(run.operator, run.candidate, run.id)
+        yield from result_sections(
+            run.answer, run.around, report, lambda cell: f"{address}&cell={name_cell(cell)}#cell", selected
+        )
+
+
+def _progress(run: WhatIfRun) -> Iterator[Markup]:
+    if run.phase is Phase.WAITING:
+        before = "next in the queue" if not run.ahead else f"{run.ahead} runs ahead of it"
+        yield element("p", f"Waiting: {before}.", role="status")
+    elif run.phase is Phase.RUNNING:
+        yield element("p", f"Simulating: {run.step or 'starting'}.", role="status")
+    else:
+        why = f" {run.error[:1].upper()}{run.error[1:]}." if run.error else ""
+        yield element("p", f"{_OVER[run.phase]}{why}", class_="stale", role="status")
+    if run.phase.is_active:
+        yield element("p", "This page updates itself. Closing it stops the simulation.", class_="about")
+        yield element(
+            "form",
+            element("input", type="hidden", name="run", value=run.id),
+            element("button", "Cancel", name="do", value="cancel"),
+            class_="stop",
+            method="post",
+            action=url_for("pages.whatif", name=run.operator),
+        )

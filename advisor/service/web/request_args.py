@@ -1,0 +1,70 @@
+"""Request arguments of pages and API; invalid ones abort the request."""
+
+from http import HTTPStatus
+from typing import Final, NoReturn
+
+from flask import abort, request
+
+from advisor.model.report import Report
+from advisor.service.state.load_history import DEFAULT_SPAN, SPANS
+from advisor.service.state.service_state import Service
+from advisor.service.store.records import OperatorStatus, ReportRow
+from advisor.service.store.store import Store
+
+
+def get_status_or_404(service: Service, operator: str) -> OperatorStatus:
+    """Return an operator's stored status, or abort with 404."""
+    return service.store.status(operator) or abort_unknown_operator(operator)
+
+
+def get_time_range() -> str:
+    """Return the requested time range, one of `SPANS`."""
+    window = request.args.get("window", DEFAULT_SPAN)
+    if window not in SPANS:
+        abort(HTTPStatus.BAD_REQUEST, f"window must be one of {', '.join(SPANS)}, not {window!r}")
+    return window
+
+
+def abort_unknown_operator(name: str) -> NoReturn:
+    """Abort the request because the operator is unknown."""
+    abort(HTTPStatus.NOT_FOUND, f"the operator {name!r} is unknown; the page Operators lists all")
+
+
+def abort_unknown_report(number: int | str) -> NoReturn:
+    """Abort the request because the report is not stored."""
+    abort(HTTPStatus.NOT_FOUND, f"report {number} is not stored (any more)")
+
+
+_LATE_RATIO: Final = 0.5
+"""Tolerance: the report "an hour ago" may be up to 1.5 hours old."""
+_LONGEST_NUMBER: Final = 18
+
+
+def get_report_or_abort(store: Store, parameter: str, text: str) -> ReportRow:
+    """Return the report whose ID a parameter holds."""
+    if not text.isascii() or not text.isdigit() or len(text) > _LONGEST_NUMBER:
+        abort(HTTPStatus.BAD_REQUEST, f"{parameter} must be the number of a report, not {text!r:.40}")
+    row = store.row(int(text))
+    if row is None:
+        abort_unknown_report(text)
+    return row
+
+
+def load_reports(service: Service, first: ReportRow, second: ReportRow) -> tuple[Report, Report]:
+    """Load two whole reports."""
+    return _whole(service, first), _whole(service, second)
+
+
+def _whole(service: Service, row: ReportRow) -> Report:
+    report = service.report(row)
+    if report is None:
+        abort_unknown_report(row.id)
+    return report
+
+
+def find_report_before(store: Store, newest: ReportRow, seconds: float) -> ReportRow | None:
+    """Return the report from about `seconds` before another one."""
+    until = newest.time - seconds
+    since = until - _LATE_RATIO * seconds
+    found = store.reports(newest.operator, since=since, until=until, before_id=newest.id, limit=1)
+    return found[0] if found else None

@@ -1,0 +1,1 @@
+"""The sidecar's own read-only operator."""

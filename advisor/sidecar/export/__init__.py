@@ -1,0 +1,1 @@
+"""What the sidecar serves: metrics, health and a recording."""

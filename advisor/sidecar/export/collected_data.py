@@ -1,0 +1,150 @@
+"""What a sidecar has read of the operator: the last minutes, and the state that follows from them."""
+
+import math
+import threading
+from collections.abc import Callable, Collection, Iterable
+
+from advisor.model.inputs.source_data import LogRecord, Series, Setup
+from advisor.model.reason import OPERATOR_KIND
+from advisor.sidecar.export.metrics_collector import SidecarView
+from advisor.sidecar.export.object_ring import RECORDED_KINDS, ObjectRing
+from advisor.sidecar.export.server import HeldData
+from advisor.sidecar.history_rings import FAILURE_SUBJECTS, Peaks, RecordRing, Ring, RingBounds
+from advisor.sidecar.keys.blocked_objects import BlockedObjects
+from advisor.sidecar.keys.key_state import KeyState
+from advisor.sidecar.log.log_reader import LogBatch
+from advisor.sidecar.shadow.observer import Observer, ObserverSettings
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
+from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.metrics.exposition_parser import Exposition
+
+
+class CollectedData:
+    """Thread-safe data of one operator, from its scrapes, its log and its objects.
+
+    Args:
+        synced_kinds: returns the kinds whose first list has been processed.
+        last_seconds: how much of the past a recording has; None for all that is held.
+        since: Unix time from which on the starts of new RayClusters are counted.
+
+    Attributes:
+        events: receives the Warning Events.
+    """
+
+    def __init__(
+        self,
+        settings: ObserverSettings,
+        synced_kinds: Callable[[], Collection[str]] = tuple,
+        last_seconds: float | None = None,
+        since: float = 0.0,
+    ) -> None:
+        self._last_seconds = last_seconds
+        self._since = since
+        self._bounds = bounds = RingBounds() if last_seconds is None else RingBounds(seconds=last_seconds)
+        self._operator_pod: ObservedObject | None = None
+        self._blocked = BlockedObjects()
+        # An Event and a change of one object come in two threads, and the later version has to be counted last.
+        self._change_lock = threading.Lock()
+        self.events = WarningEvents(self._add_event)
+        self.key_state = KeyState(since)
+        self.observer = Observer(settings, synced_kinds, self.key_state)
+        self._ring, self._peaks, self._records, self._objects = Ring(bounds), Peaks(), RecordRing(), ObjectRing()
+
+    def add_scrape(self, time: float, exposition: Exposition) -> None:
+        """Add a scrape of the operator."""
+        self._ring.take(time, exposition)
+        self._peaks.take(time, exposition)
+        self.observer.add_scrape(time, exposition)
+
+    def add_log_batch(self, batch: LogBatch) -> None:
+        """Add parsed log lines."""
+        self.observer.add_log_batch(batch)
+        self._records.add(batch.records)
+        self._blocked.add_records(batch.records)
+
+    def add_previous_log(self, records: Iterable[LogRecord]) -> None:
+        """Add what says why the operator's previous container ended; it may have been read before."""
+        failures = [record for record in records if record.subject in FAILURE_SUBJECTS]
+        self._records.add(failures)
+        self._blocked.add_records(failures)
+
+    def add_change(self, time: float, change: Change[ObservedObject]) -> None:
+        """Add a change of a watched object."""
+        self.observer.add_change(time, change)
+        self.add_reason_change(time, change)
+
+    def add_reason_change(self, time: float, change: Change[ObservedObject]) -> None:
+        """Add a change to the recording and the reasons, but not to the operator's queues."""
+        if change.new is not None and change.new.kind == OPERATOR_KIND:
+            self._operator_pod = change.new
+        with self._change_lock:
+            self._objects.add(time, change)
+            self._count_blocked(time, change)
+
+    def _add_event(self, time: float, kind: str, key: str) -> None:
+        with self._change_lock:
+            if (observed := self._objects.get(kind, key)) is not None:
+                self._count_blocked(time, Change(ChangeType.UPDATE, observed, observed))
+
+    def _count_blocked(self, time: float, change: Change[ObservedObject]) -> None:
+        line = as_object_change(time, change, get_events=self.events.get_statements)
+        if line is not None and line.kind in RECORDED_KINDS:
+            self._blocked.add_change(line)
+
+    def resize(self, share: float) -> None:
+        """Limit the histories to a share of their usual size."""
+        for one in (self._ring, self._records, self._objects):
+            one.resize(share)
+
+    def held(
+        self,
+        interval_seconds: Callable[[], float | None],
+        get_pod_start: StartLookup | None = None,
+        get_outage_time: Callable[[], float | None] = lambda: None,
+    ) -> HeldData:
+        """Return the parts of a recording; the interval is that of scrapes.
+
+        ``get_outage_time`` returns the Unix time while scrapes fail, else None. The recording then reaches up to that
+        time, so that log and objects are analysed without metrics.
+        """
+        return HeldData(
+            series=lambda: self._list_series(get_outage_time()),
+            log=lambda: self._records.records(self._get_start()),
+            changes=lambda: self._objects.changes(self._get_start(), get_pod_start, self.events.get_statements),
+            setup=lambda: self._make_setup(get_outage_time()),
+            interval_seconds=interval_seconds,
+        )
+
+    def view(self, now: float) -> SidecarView:
+        """Return the operator's state for ``/metrics``."""
+        known = self.observer.look(now)
+        return SidecarView(
+            shadows=known.shadows,
+            peaks=self._peaks.view(now),
+            keys=known.keys,
+            hot_keys=known.hot_keys,
+            key_state=known.key_state,
+            blocked_objects=self._blocked.count(now),
+        )
+
+    def _get_start(self) -> float:
+        """Return the Unix time at which a recording begins."""
+        span = self._ring.span()
+        return -math.inf if self._last_seconds is None or span is None else span[1] - self._last_seconds
+
+    def _list_series(self, outage_time: float | None) -> list[Series]:
+        if outage_time is not None:
+            self._ring.expire(outage_time)
+        return self._ring.series()
+
+    def _make_setup(self, outage_time: float | None) -> Setup:
+        start, end = self._ring.span() or (None, None)
+        if outage_time is not None:
+            start, end = max(self._since, outage_time - self._bounds.seconds), outage_time
+        pod = self._operator_pod
+        if pod is None:
+            return Setup(start=start, end=end, has_live_log=True)
+        # A ReplicaSet has the name of its Deployment and a hash.
+        names = (owner.name.rpartition("-")[0] for owner in pod.owners if owner.kind == "ReplicaSet")
+        return Setup(start=start, end=end, namespace=pod.namespace, deployment=next(names, None), has_live_log=True)

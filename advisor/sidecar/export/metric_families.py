@@ -1,0 +1,355 @@
+"""Metric families of the sidecar, with the data for their documentation."""
+
+import enum
+from dataclasses import dataclass
+
+from advisor.model.start import StartPhase
+from advisor.sidecar.runtime import metrics as runtime
+from advisor.sidecar.runtime.metrics import Family
+
+
+class Section(enum.StrEnum):
+    """Groups of series, in the order in which they are exposed."""
+
+    QUEUE = "The KubeRay operator's queues and workers"
+    PEAKS = "Peaks between two Prometheus scrapes"
+    KEYS = "Load by key"
+    STATE = "State of keys"
+    CLIENT = "The sidecar's own client"
+    SELF = "The sidecar itself"
+    OWN = "The embedded operator's controllers"
+
+
+_PRIORITY = ("controller", "priority")
+_BY_PRIORITY = (*_PRIORITY, "quality")
+_CONTROLLER = ("controller",)
+_OBJECT = ("controller", "object_namespace", "object_name")
+
+ACTIVE_BY_PRIORITY = Family(
+    "kuberay_advisor_active_workers", "gauge", "Workers in a reconcile, by priority of its key.", _BY_PRIORITY
+)
+ADDS_BY_PRIORITY = Family(
+    "kuberay_advisor_workqueue_adds_total", "counter", "Keys that became ready, by priority.", _BY_PRIORITY
+)
+QUEUE_DURATION_BY_PRIORITY = Family(
+    "kuberay_advisor_workqueue_queue_duration_seconds",
+    "histogram",
+    "Queue wait by priority; its count is the number of keys that reached a worker.",
+    _BY_PRIORITY,
+)
+OLDEST_READY_AGE = Family(
+    "kuberay_advisor_oldest_ready_age_seconds",
+    "gauge",
+    "Wait of the oldest ready key, by priority; 0 if there is none.",
+    _BY_PRIORITY,
+)
+BLOCKED_KEYS = Family(
+    "kuberay_advisor_blocked_keys",
+    "gauge",
+    "Ready keys that are blocked by their own reconcile, by priority.",
+    _BY_PRIORITY,
+)
+KEY_BUSY = Family(
+    "kuberay_advisor_key_busy_seconds_total",
+    "counter",
+    "Reconcile time of the top objects; the rest is summed as other.",
+    _OBJECT,
+)
+KEY_RECONCILES = Family(
+    "kuberay_advisor_key_reconciles_total",
+    "counter",
+    "Reconciles of the top objects by time.",
+    _OBJECT,
+)
+KEY_ERRORS = Family(
+    "kuberay_advisor_key_errors_total",
+    "counter",
+    "Failed reconciles of the top objects by time.",
+    _OBJECT,
+)
+KEY_BUSY_ERROR = Family(
+    "kuberay_advisor_key_busy_error_seconds",
+    "gauge",
+    "Upper bound of one object's part of the reconcile time in other.",
+    _CONTROLLER,
+)
+LIMITER_WAIT = Family(
+    "kuberay_advisor_limiter_wait_seconds_total",
+    "counter",
+    "Time that requests waited for a token.",
+    ("kind", "verb"),
+)
+DEPTH = Family(
+    "kuberay_advisor_workqueue_depth",
+    "gauge",
+    "Ready keys that no worker has taken yet, by priority, including those blocked by their own reconcile.",
+    _BY_PRIORITY,
+)
+RECONCILE_TIME = Family(
+    "kuberay_advisor_reconcile_time_seconds",
+    "histogram",
+    "Length of reconciles that have ended, by priority of their key.",
+    _BY_PRIORITY,
+)
+RECONCILES = Family(
+    "kuberay_advisor_reconcile_total",
+    "counter",
+    "Reconciles that have ended, by priority of their key and result.",
+    (*_PRIORITY, "result", "quality"),
+)
+DEPTH_ERROR = Family(
+    "kuberay_advisor_shadow_depth_error",
+    "gauge",
+    "Depth derived here minus the operator's own workqueue_depth, at its last scrape.",
+    _PRIORITY,
+)
+UNATTRIBUTED = Family(
+    "kuberay_advisor_unattributed_reconcile_seconds",
+    "gauge",
+    "Reconcile time that the operator's metrics show but its log does not; it can belong to any key.",
+    _CONTROLLER,
+)
+PEAK_DEPTH = Family(
+    "kuberay_advisor_peak_depth", "gauge", "Largest workqueue_depth of the last minute, all priorities.", _CONTROLLER
+)
+PEAK_ACTIVE = Family(
+    "kuberay_advisor_peak_active_workers", "gauge", "Most active workers of the last minute.", _CONTROLLER
+)
+PEAK_LONGEST = Family(
+    "kuberay_advisor_peak_longest_running_seconds",
+    "gauge",
+    "Age of the longest running reconcile of the last minute.",
+    _CONTROLLER,
+)
+KEY_CONFLICTS = Family(
+    "kuberay_advisor_key_conflicts_total",
+    "counter",
+    "Reconciles that failed with a write conflict, for the top objects by time.",
+    _OBJECT,
+)
+HOT_KEY = Family(
+    "kuberay_advisor_hot_key",
+    "gauge",
+    "1 while one object keeps a worker busy; writer is the field manager that writes to it most.",
+    (*_OBJECT, "writer"),
+)
+READY = Family(
+    "kuberay_advisor_ready_seconds_per_pod",
+    "gauge",
+    "Mean time from creation or scale-up to ready, per Pod, for keys that became ready in the last ten minutes.",
+    _CONTROLLER,
+)
+EXPECTATION_BLOCKED = Family(
+    "kuberay_advisor_expectation_blocked_keys",
+    "gauge",
+    "RayClusters that the operator does not scale because it waits for missing or stuck Pods, by reason.",
+    ("controller", "reason"),
+)
+BLOCKED_OBJECTS = Family(
+    "kuberay_advisor_blocked_objects",
+    "gauge",
+    "Objects that are held up, by their kind and the reason that Kubernetes or the operator states.",
+    ("kind", "reason"),
+)
+START = Family(
+    "kuberay_advisor_cluster_start_seconds",
+    "histogram",
+    "Time that new RayClusters spent in each phase until they were ready.",
+    ("phase",),
+)
+STARTING = Family(
+    "kuberay_advisor_starting_clusters",
+    "gauge",
+    "RayClusters that have not been ready yet, by the phase that they are in.",
+    ("phase",),
+)
+LAG = Family(
+    "kuberay_advisor_generation_lag_seconds",
+    "gauge",
+    "Age of the oldest unhandled spec change; 0 if none is older than 5 s.",
+    _CONTROLLER,
+)
+API_SECONDS = Family(
+    "kuberay_advisor_api_request_seconds_total",
+    "counter",
+    "Duration of API requests without limiter wait, until the response ends or starts streaming.",
+    ("kind", "verb"),
+)
+API_REQUESTS = Family("kuberay_advisor_requests_total", "counter", "Requests to the API server.", ("kind", "verb"))
+CPU = Family("kuberay_advisor_sidecar_cpu_seconds_total", "counter", "CPU time.", ())
+MEMORY = Family("kuberay_advisor_sidecar_resident_memory_bytes", "gauge", "Resident memory.", ())
+MEMORY_SHARE = Family(
+    "kuberay_advisor_sidecar_memory_share",
+    "gauge",
+    "Share of their usual size that in-memory histories may use; below 1 at the memory limit.",
+    (),
+)
+LOG_LAG = Family(
+    "kuberay_advisor_sidecar_log_lag_seconds",
+    "gauge",
+    "Time since the last line read, while the log has unread lines; else 0.",
+    (),
+)
+LOG_LINES = Family("kuberay_advisor_sidecar_log_lines_total", "counter", "Log lines by outcome.", ("outcome",))
+SCRAPE_INTERVAL = Family(
+    "kuberay_advisor_sidecar_scrape_interval_seconds",
+    "gauge",
+    "Current interval between scrapes of the operator.",
+    (),
+)
+SCRAPE_SECONDS = Family(
+    "kuberay_advisor_sidecar_scrape_seconds_total", "counter", "Time of all scrapes of the operator.", ()
+)
+SCRAPES = Family(
+    "kuberay_advisor_sidecar_scrapes_total", "counter", "Scrapes of the operator, by outcome.", ("outcome",)
+)
+FAILURES = Family(
+    "kuberay_advisor_sidecar_component_failures_total",
+    "counter",
+    "Number of failures, after each of which the component restarted.",
+    ("component",),
+)
+THROTTLED = Family(
+    "kuberay_advisor_sidecar_throttled_seconds_total",
+    "counter",
+    "Pauses of the log reader that keep the CPU budget.",
+    (),
+)
+CLOCK_JUMPS = Family("kuberay_advisor_sidecar_clock_jumps_total", "counter", "How often the wall clock was set.", ())
+UNTRACKED = Family(
+    "kuberay_advisor_sidecar_untracked_total",
+    "counter",
+    "Keys and Pods that were not tracked because a table was full.",
+    (),
+)
+DROPPED = Family(
+    "kuberay_advisor_sidecar_series_dropped",
+    "gauge",
+    "Series dropped from this scrape to keep the limit.",
+    (),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Exposed:
+    """One documented family.
+
+    Attributes:
+        quality: accuracy of its values; "label" if it has the label `quality`.
+        needs: required sources: log, scrape, watches; "" for the sidecar's own metrics.
+        count: number of series, with c controllers, p priorities of each, k keys, and so on.
+    """
+
+    section: Section
+    family: Family
+    quality: str
+    needs: str
+    count: str
+    note: str = ""
+
+
+_EXACT, _LABEL = "exact", "label"
+_LOG, _SCRAPE, _WATCHES, _BOTH = "log", "scrape", "watches", "log and watches"
+_QUEUE, _PEAKS, _KEYS, _STATE = Section.QUEUE, Section.PEAKS, Section.KEYS, Section.STATE
+_CLIENT, _SELF, _OWN = Section.CLIENT, Section.SELF, Section.OWN
+_SAMPLED = "lower bound from a sampled log"
+_SHADOW_NOTE = "Reliable only while `kuberay_advisor_shadow_depth_error` is small."
+
+EXPOSED = (
+    Exposed(_QUEUE, ACTIVE_BY_PRIORITY, _LABEL, _LOG, "c p"),
+    Exposed(_QUEUE, DEPTH, _LABEL, _BOTH, "c p", _SHADOW_NOTE),
+    Exposed(_QUEUE, ADDS_BY_PRIORITY, _LABEL, _BOTH, "c p"),
+    Exposed(_QUEUE, QUEUE_DURATION_BY_PRIORITY, _LABEL, _BOTH, "15 c p", _SHADOW_NOTE),
+    Exposed(_QUEUE, OLDEST_READY_AGE, _LABEL, _BOTH, "c p", "Unlike the histogram, it shows starved keys."),
+    Exposed(_QUEUE, BLOCKED_KEYS, _LABEL, _BOTH, "c p", "More workers do not help these."),
+    Exposed(_QUEUE, RECONCILE_TIME, _LABEL, _LOG, "15 c p", "At info level from the first line to the last."),
+    Exposed(_QUEUE, RECONCILES, _LABEL, _LOG, "4 c p", "At info level without reconciles that write no line."),
+    Exposed(_QUEUE, DEPTH_ERROR, _EXACT, "log, scrape and watches", "c p", "Taken before any correction by the gauge."),
+    Exposed(_QUEUE, UNATTRIBUTED, _EXACT, "log and scrape", "c"),
+    Exposed(_PEAKS, PEAK_DEPTH, _EXACT, _SCRAPE, "c"),
+    Exposed(_PEAKS, PEAK_ACTIVE, _EXACT, _SCRAPE, "c"),
+    Exposed(_PEAKS, PEAK_LONGEST, _EXACT, _SCRAPE, "c"),
+    Exposed(_KEYS, KEY_BUSY, "lower bound", _LOG, "k + c"),
+    Exposed(_KEYS, KEY_RECONCILES, _SAMPLED, _LOG, "k + c"),
+    Exposed(_KEYS, KEY_ERRORS, _SAMPLED, _LOG, "k + c"),
+    Exposed(_KEYS, KEY_CONFLICTS, _SAMPLED, _LOG, "k + c", "Included in the errors."),
+    Exposed(_KEYS, KEY_BUSY_ERROR, "upper bound", _LOG, "c"),
+    Exposed(_KEYS, HOT_KEY, "estimated", _LOG, "at most 10", "The writer is empty without watches."),
+    Exposed(
+        _STATE,
+        BLOCKED_OBJECTS,
+        _EXACT,
+        "log or watches",
+        "one for each kind and reason that occurs",
+        "Absent while nothing is held up. `kind` is RayCluster, RayJob, RayService or Operator.",
+    ),
+    Exposed(_STATE, READY, "to a second", _WATCHES, "c", "Absent while none became ready."),
+    Exposed(
+        _STATE,
+        START,
+        "to a second",
+        _WATCHES,
+        f"{len(StartPhase)} x 7",
+        "The operator itself: `operator_queue`, `pod_creation`, `status_write`.",
+    ),
+    Exposed(
+        _STATE,
+        STARTING,
+        "to a second",
+        _WATCHES,
+        str(len(StartPhase)),
+        ("Shows stuck clusters, which the histogram does not count yet."),
+    ),
+    Exposed(
+        _STATE,
+        EXPECTATION_BLOCKED,
+        "estimated",
+        _BOTH,
+        "3",
+        "`stuck_terminating`: a Pod has been Terminating for over a minute; needs watches. `create_not_seen`: a "
+        "created Pod has not appeared for 30 s; needs log and watches. `not_satisfied`: the log reports a skipped "
+        "group for another reason.",
+    ),
+    Exposed(
+        _STATE,
+        LAG,
+        "estimated",
+        _BOTH,
+        "c",
+        "A later reconcile also ends it, because KubeRay does not always update observedGeneration.",
+    ),
+    Exposed(_CLIENT, API_SECONDS, _EXACT, _WATCHES, "kinds x verbs"),
+    Exposed(_CLIENT, LIMITER_WAIT, _EXACT, _WATCHES, "kinds x verbs", "Watches do not go through the limiter."),
+    Exposed(_CLIENT, API_REQUESTS, _EXACT, _WATCHES, "kinds x verbs"),
+    Exposed(_SELF, LOG_LAG, _EXACT, _LOG, "1"),
+    Exposed(_SELF, LOG_LINES, _EXACT, _LOG, "3"),
+    Exposed(_SELF, CPU, _EXACT, "", "1"),
+    Exposed(_SELF, MEMORY, _EXACT, "", "1"),
+    Exposed(_SELF, MEMORY_SHARE, _EXACT, "", "1"),
+    Exposed(_SELF, THROTTLED, _EXACT, _LOG, "1"),
+    Exposed(_SELF, SCRAPE_INTERVAL, _EXACT, _SCRAPE, "1"),
+    Exposed(_SELF, SCRAPE_SECONDS, _EXACT, _SCRAPE, "1"),
+    Exposed(_SELF, SCRAPES, _EXACT, _SCRAPE, "2"),
+    Exposed(_SELF, FAILURES, _EXACT, "", "parts"),
+    Exposed(_SELF, CLOCK_JUMPS, _EXACT, "", "1"),
+    Exposed(_SELF, UNTRACKED, _EXACT, _WATCHES, "1"),
+    Exposed(_SELF, DROPPED, _EXACT, "", "1"),
+    Exposed(_OWN, runtime.DEPTH, _EXACT, _WATCHES, "e p"),
+    Exposed(_OWN, runtime.ADDS, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.RETRIES, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.QUEUE_DURATION, _EXACT, _WATCHES, "4 e", "Coarse buckets."),
+    Exposed(_OWN, runtime.WORK_DURATION, _EXACT, _WATCHES, "3 e", "One bucket."),
+    Exposed(_OWN, runtime.UNFINISHED_WORK, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.LONGEST_RUNNING, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.RECONCILES, _EXACT, _WATCHES, "4 e"),
+    Exposed(_OWN, runtime.RECONCILE_ERRORS, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.TERMINAL_RECONCILE_ERRORS, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.RECONCILE_PANICS, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.RECONCILE_TIMEOUTS, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.RECONCILE_TIME, _EXACT, _WATCHES, "4 e", "Coarse buckets."),
+    Exposed(_OWN, runtime.MAX_CONCURRENT_RECONCILES, _EXACT, _WATCHES, "e"),
+    Exposed(_OWN, runtime.ACTIVE_WORKERS, _EXACT, _WATCHES, "e"),
+)
+"""All families in the order of exposition."""
+
+ALL = tuple(one.family for one in EXPOSED)

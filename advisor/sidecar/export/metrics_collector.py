@@ -1,0 +1,259 @@
+"""Prometheus collector of the sidecar, with one consistent view per scrape.
+
+Unknown values have no series. The number of series is limited: beyond the limit first the series of the lightest keys
+are dropped, then histogram buckets, then whole families.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from prometheus_client.metrics_core import Metric
+from prometheus_client.registry import Collector
+
+from advisor.model.reason import ReasonKind
+from advisor.sidecar.export import metric_families as sidecar
+from advisor.sidecar.export.metric_families import ALL, EXPOSED, Section
+from advisor.sidecar.keys.key_state import KeyStateView
+from advisor.sidecar.process import SelfView
+from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, HistogramSnapshot, add_controller
+from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PeaksView, PriorityView, ShadowView
+
+if TYPE_CHECKING:
+    # Without watches there is no client, and nothing of it is imported.
+    from advisor.sources.kubernetes.api.client import RequestCounts
+
+MAX_SERIES = 500
+OTHER = "other"
+"""Value of the label `object_name` for all objects without series of their own."""
+_MAX_HOT_KEYS = 10
+_KEY_FAMILIES = (sidecar.KEY_BUSY, sidecar.KEY_RECONCILES, sidecar.KEY_ERRORS, sidecar.KEY_CONFLICTS)
+_SECOND_NS = 1_000_000_000
+# Only these of controller-runtime's bounds: all 12 and 40 for each controller would be most of the series.
+_QUEUE_BOUNDS_NS = (_SECOND_NS,)
+_RECONCILE_BOUNDS_NS = (_SECOND_NS // 10,)
+# The sidecar's own metrics are never dropped, as they report missing series.
+_DROPPABLE = tuple(one.family for one in reversed(EXPOSED) if one.section is not Section.SELF)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SidecarView:
+    """All data of one scrape."""
+
+    shadows: Sequence[ShadowView] = ()
+    peaks: PeaksView = field(default_factory=PeaksView)
+    keys: KeysView | None = None
+    hot_keys: Sequence[HotKey] = ()
+    key_state: KeyStateView = field(default_factory=KeyStateView)
+    requests: "RequestCounts | None" = None
+    controllers: Sequence[ControllerSnapshot] = ()
+    own: SelfView | None = None
+    blocked_objects: Mapping[tuple[str, ReasonKind], int] = field(default_factory=dict)
+
+
+class SidecarCollector(Collector):
+    """Exposes a new view at each scrape."""
+
+    def __init__(self, take: Callable[[], SidecarView], max_series: int = MAX_SERIES) -> None:
+        self._take = take
+        self._max_series = max_series
+
+    def describe(self) -> Iterator[Metric]:
+        """Return all families without samples, so that duplicate registration fails."""
+        return (family.empty() for family in ALL)
+
+    def collect(self) -> Iterator[Metric]:
+        """Return all families that have samples."""
+        return iter(make_families(self._take(), self._max_series))
+
+
+def make_families(view: SidecarView, max_series: int = MAX_SERIES) -> Families:
+    """Return the series of a view, limited to a number.
+
+    The sidecar's own metrics are never dropped, even if they alone exceed it.
+    """
+    families = _collect_families(view)
+    # The series with the number of dropped ones counts too.
+    wanted, room = families.series, max_series - 1
+    if wanted > room:
+        _fit_keys(families, view.keys, room)
+    if families.series > room:
+        families.drop_buckets()
+        _fit_keys(families, view.keys, room)
+    for family in _DROPPABLE:
+        if families.series <= room:
+            break
+        families.drop(family)
+    families.add(sidecar.DROPPED, (), wanted - families.series)
+    return families
+
+
+def _fit_keys(families: Families, keys: KeysView | None, room: int) -> None:
+    """Keep only the series of the heaviest keys that fit."""
+    if keys is None:
+        return
+    for family in _KEY_FAMILIES:
+        families.drop(family)
+    _add_rest(families, keys)
+    _add_keys(families, _heaviest(keys)[: max(0, (room - families.series) // len(_KEY_FAMILIES))])
+
+
+def _collect_families(view: SidecarView) -> Families:
+    families = Families(ALL)
+    for shadow in view.shadows:
+        _add_shadow(families, shadow)
+    _add_peaks(families, view.peaks)
+    if view.keys is not None:
+        _add_keys(families, _heaviest(view.keys))
+        _add_rest(families, view.keys)
+        for label, seconds in view.keys.error_seconds.items():
+            families.add(sidecar.KEY_BUSY_ERROR, (label,), seconds)
+    for hot in sorted(view.hot_keys, key=lambda one: -one.busy_share)[:_MAX_HOT_KEYS]:
+        families.add(sidecar.HOT_KEY, (hot.controller, *_object(hot.key), hot.writer), 1)
+    _add_key_state(families, view.key_state)
+    for (kind, reason), count in sorted(view.blocked_objects.items()):
+        families.add(sidecar.BLOCKED_OBJECTS, (kind, reason.value), count)
+    if view.requests is not None:
+        _add_requests(families, view.requests)
+    if view.own is not None:
+        _add_self(families, view.own)
+    for controller in view.controllers:
+        add_controller(families, _coarse(controller))
+    return families
+
+
+def _add_shadow(families: Families, shadow: ShadowView) -> None:
+    for priority, one in shadow.by_priority.items():
+        _add_priority(families, shadow, priority, one)
+    if shadow.unattributed_seconds is not None:
+        families.add(sidecar.UNATTRIBUTED, (shadow.controller,), shadow.unattributed_seconds)
+
+
+def _add_priority(families: Families, shadow: ShadowView, priority: str, one: PriorityView) -> None:
+    """Add one priority; without watches its queue is unknown."""
+    if one.depth_error is not None:
+        families.add(sidecar.DEPTH_ERROR, (shadow.controller, priority), one.depth_error)
+    if not (one.depth or one.adds or one.active_workers or any(one.results.values())):
+        # It has never had a key.
+        return
+    timed = (shadow.controller, priority, shadow.time_quality.value)
+    families.add(sidecar.ACTIVE_BY_PRIORITY, timed, one.active_workers)
+    families.observe(sidecar.RECONCILE_TIME, timed, one.time)
+    for result, count in one.results.items():
+        labels = (shadow.controller, priority, result, shadow.time_quality.value)
+        families.add(sidecar.RECONCILES, labels, count)
+    if one.depth is None:
+        return
+    queued = (shadow.controller, priority, shadow.queue_quality.value)
+    families.add(sidecar.DEPTH, queued, one.depth)
+    families.add(sidecar.ADDS_BY_PRIORITY, queued, one.adds)
+    families.observe(sidecar.QUEUE_DURATION_BY_PRIORITY, queued, one.wait)
+    families.add(sidecar.OLDEST_READY_AGE, queued, one.oldest_ready_seconds or 0.0)
+    families.add(sidecar.BLOCKED_KEYS, queued, one.blocked_keys)
+
+
+def _add_peaks(families: Families, peaks: PeaksView) -> None:
+    for family, values in (
+        (sidecar.PEAK_DEPTH, peaks.depth),
+        (sidecar.PEAK_ACTIVE, peaks.active_workers),
+        (sidecar.PEAK_LONGEST, peaks.longest_running_seconds),
+    ):
+        for controller, value in values.items():
+            families.add(family, (controller,), value)
+
+
+def _heaviest(keys: KeysView) -> list[KeyTotal]:
+    return sorted(keys.totals, key=lambda one: (-one.busy_seconds, one.controller, one.key))
+
+
+def _add_keys(families: Families, totals: Sequence[KeyTotal]) -> None:
+    for one in totals:
+        _add_total(families, one, _object(one.key))
+
+
+def _add_rest(families: Families, keys: KeysView) -> None:
+    """Add all other keys of each controller as one object.
+
+    A key without room for its series is not included: when its series return the sum would fall, as after a restart.
+    """
+    for one in keys.rest:
+        _add_total(families, one, ("", OTHER))
+
+
+def _add_total(families: Families, one: KeyTotal, identity: tuple[str, str]) -> None:
+    values = (one.busy_seconds, one.reconciles, one.errors, one.conflicts)
+    for family, value in zip(_KEY_FAMILIES, values, strict=True):
+        families.add(family, (one.controller, *identity), value)
+
+
+def _add_key_state(families: Families, state: KeyStateView) -> None:
+    for reason, count in state.blocked_keys.items():
+        families.add(sidecar.EXPECTATION_BLOCKED, ("raycluster", reason.value), count)
+    for family, values in ((sidecar.LAG, state.lag_seconds), (sidecar.READY, state.ready_seconds_per_pod)):
+        for controller, value in values.items():
+            families.add(family, (controller,), value)
+    if state.lag_seconds:
+        families.add(sidecar.UNTRACKED, (), state.untracked)
+    for phase, seconds in state.start_seconds.items():
+        families.observe(sidecar.START, (phase.value,), seconds)
+    for phase, count in state.starting.items():
+        families.add(sidecar.STARTING, (phase.value,), count)
+
+
+def _add_requests(families: Families, requests: "RequestCounts") -> None:
+    for family, values in (
+        (sidecar.API_REQUESTS, requests.requests),
+        (sidecar.API_SECONDS, requests.seconds),
+        (sidecar.LIMITER_WAIT, requests.limiter_seconds),
+    ):
+        for identity, value in values.items():
+            families.add(family, identity, value)
+
+
+def _add_self(families: Families, own: SelfView) -> None:
+    families.add(sidecar.CPU, (), own.cpu_seconds)
+    families.add(sidecar.MEMORY, (), own.resident_bytes)
+    families.add(sidecar.MEMORY_SHARE, (), own.memory_share)
+    families.add(sidecar.CLOCK_JUMPS, (), own.clock_jumps)
+    for component, count in own.component_failures.items():
+        families.add(sidecar.FAILURES, (component,), count)
+    if own.log_lag_seconds is not None:
+        families.add(sidecar.LOG_LAG, (), own.log_lag_seconds)
+    if own.log_lines:
+        families.add(sidecar.THROTTLED, (), own.throttled_seconds)
+    for outcome, count in own.log_lines.items():
+        families.add(sidecar.LOG_LINES, (outcome,), count)
+    if own.scrape_interval_seconds is not None:
+        families.add(sidecar.SCRAPE_INTERVAL, (), own.scrape_interval_seconds)
+        families.add(sidecar.SCRAPE_SECONDS, (), own.scrape_seconds)
+    for outcome, count in own.scrapes.items():
+        families.add(sidecar.SCRAPES, (outcome,), count)
+
+
+def _object(key: str) -> tuple[str, str]:
+    namespace, _, name = key.rpartition("/")
+    return namespace, name
+
+
+def _coarse(snapshot: ControllerSnapshot) -> ControllerSnapshot:
+    """Return the controller with fewer histogram buckets."""
+    return replace(
+        snapshot,
+        queue_duration=_fold_buckets(snapshot.queue_duration, _QUEUE_BOUNDS_NS),
+        work_duration=_fold_buckets(snapshot.work_duration, ()),
+        reconcile_time=_fold_buckets(snapshot.reconcile_time, _RECONCILE_BOUNDS_NS),
+    )
+
+
+def _fold_buckets(histogram: HistogramSnapshot, bounds_ns: tuple[int, ...]) -> HistogramSnapshot:
+    """Merge the buckets of a histogram to fewer bounds."""
+    counts = dict.fromkeys(bounds_ns, 0)
+    above = 0
+    for index, count in enumerate(histogram.buckets):
+        bound_ns = histogram.bounds_ns[index] if index < len(histogram.bounds_ns) else None
+        fitting = next((each for each in bounds_ns if bound_ns is not None and bound_ns <= each), None)
+        if fitting is None:
+            above += count
+        else:
+            counts[fitting] += count
+    return HistogramSnapshot(bounds_ns, (*counts.values(), above), histogram.sum_ns)

@@ -1,0 +1,159 @@
+"""Serves the sidecar's metrics, health and recording.
+
+================================  ======================================================================
+``/metrics``                      metrics as Prometheus text or OpenMetrics
+``/healthz``                      200 while the process works and its log file is not missing for long
+``/readyz``                       200 unless its log file is missing
+``/v1/check``                     200 if it can read the operator's metrics, log and objects
+``/v1/recording/metrics.om``      history of scrapes as OpenMetrics with timestamps
+``/v1/recording/log.jsonl``       records of the operator's log as JSON lines
+``/v1/recording/objects.jsonl``   changes of objects as JSON lines
+``/v1/recording/setup.json``      version, arguments and time range
+================================  ======================================================================
+"""
+
+import threading
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Final
+
+import msgspec
+from prometheus_client.exposition import choose_encoder
+from prometheus_client.registry import Collector
+
+from advisor.errors import OutputError
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Setup
+from advisor.sources.metrics.openmetrics_writer import OPENMETRICS_TYPE, series_lines
+from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
+from advisor.sources.recordings.sidecar import JSON_LINES, JSON_OBJECT, LOG, METRICS, OBJECTS, RECORDING, SETUP
+
+_MOST_RECORDINGS: Final = 2
+"""Limit of simultaneous recordings, as each copies the history."""
+_PATIENCE_SECONDS: Final = 2.0
+
+
+def _no_items() -> tuple[()]:
+    return ()
+
+
+def _no_setup() -> None:
+    return None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HeldData:
+    """Functions that return the parts of a recording; called in request threads."""
+
+    series: Callable[[], Iterable[Series]] = _no_items
+    log: Callable[[], Iterable[LogRecord]] = _no_items
+    changes: Callable[[], Iterable[ObjectChange]] = _no_items
+    setup: Callable[[], Setup] = Setup
+    interval_seconds: Callable[[], float | None] = _no_setup
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServedData:
+    """Data sources of the server."""
+
+    registry: Collector
+    held: HeldData
+    is_alive: Callable[[], bool]
+    is_ready: Callable[[], bool]
+    problem: Callable[[], str] = str
+    """Why it is not alive or not ready; "" where that is not known."""
+    list_unreadable: Callable[[], Sequence[str]] = _no_items
+    """A sentence for each input that cannot be read."""
+
+
+class Server:
+    """The HTTP server as a component; it listens immediately.
+
+    Raises:
+        OutputError: the address is in use or not of this machine.
+    """
+
+    name = "server"
+
+    def __init__(self, host: str, port: int, data: ServedData) -> None:
+        self._data = data
+        self._collecting = threading.Lock()
+        self._recordings = threading.BoundedSemaphore(_MOST_RECORDINGS)
+        held = data.held
+        answers: dict[str, Answer] = {
+            "/": self._index,
+            "/metrics": self._metrics,
+            "/healthz": _state(data.is_alive, data.problem),
+            "/readyz": _state(data.is_ready, data.problem),
+            "/v1/check": _state(lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())),
+            RECORDING + METRICS: self._make_recording_answer(
+                lambda: _text(series_lines(held.series())), OPENMETRICS_TYPE
+            ),
+            RECORDING + LOG: self._make_recording_answer(lambda: _json_lines(held.log()), JSON_LINES),
+            RECORDING + OBJECTS: self._make_recording_answer(lambda: _json_lines(held.changes()), JSON_LINES),
+            RECORDING + SETUP: lambda request: request.send(_setup(held), JSON_OBJECT),
+        }
+        try:
+            self._server = BoundedServer(host, port, answers)
+        except OSError as error:
+            hint = "choose another address with --listen ADDRESS"
+            raise OutputError(f"cannot listen: {error.strerror}", where=f"{host}:{port}", hint=hint) from error
+
+    @property
+    def port(self) -> int:
+        """Port on which it listens."""
+        return self._server.port
+
+    def run(self, stop: threading.Event) -> None:
+        """Serve until ``stop`` is set."""
+        self._server.serve(stop)
+
+    def _index(self, request: Request) -> None:
+        paths = "".join(f"{path}\n" for path in self._server.answers)
+        request.send(f"kuberay-advisor sidecar\n\n{paths}".encode(), PLAIN_TYPE)
+
+    def _metrics(self, request: Request) -> None:
+        encode, kind = choose_encoder(request.headers.get("Accept", ""))
+        # One at a time, so that frequent requests wait instead of using CPU time.
+        with self._collecting:
+            body = encode(self._data.registry)
+        request.send(body, kind)
+
+    def _make_recording_answer(self, pieces: Callable[[], Iterator[bytes]], kind: str) -> Answer:
+        def answer(request: Request) -> None:
+            if not self._recordings.acquire(timeout=_PATIENCE_SECONDS):
+                request.send(b"busy\n", PLAIN_TYPE, HTTPStatus.SERVICE_UNAVAILABLE)
+                return
+            try:
+                request.send(pieces(), kind)
+            finally:
+                self._recordings.release()
+
+        return answer
+
+
+def _state(holds: Callable[[], bool], problem: Callable[[], str]) -> Answer:
+    def answer(request: Request) -> None:
+        if holds():
+            request.send(b"ok\n", PLAIN_TYPE)
+        else:
+            text = problem() or "not yet"
+            request.send(f"{text}\n".encode(), PLAIN_TYPE, HTTPStatus.SERVICE_UNAVAILABLE)
+
+    return answer
+
+
+def _text(lines: Iterable[str]) -> Iterator[bytes]:
+    for line in lines:
+        yield f"{line}\n".encode()
+
+
+def _json_lines(records: Iterable[LogRecord | ObjectChange]) -> Iterator[bytes]:
+    encoder = msgspec.json.Encoder()
+    for record in records:
+        yield encoder.encode(record) + b"\n"
+
+
+def _setup(held: HeldData) -> bytes:
+    known = msgspec.to_builtins(held.setup())
+    return msgspec.json.encode({**known, "scrape_interval_seconds": held.interval_seconds()}) + b"\n"

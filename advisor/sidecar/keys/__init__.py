@@ -1,0 +1,1 @@
+"""What is known of each key: readiness, load and reasons."""

@@ -1,0 +1,51 @@
+"""Counts the objects that are held up, by the same rules as a report's reasons."""
+
+import threading
+from collections.abc import Iterable
+from typing import Final
+
+from advisor.model.inputs.source_data import LogRecord, ObjectChange
+from advisor.model.reason import ReasonKind
+from advisor.signals.objects.reasons import ReasonTracker
+
+_FORGET_SECONDS: Final = 60.0
+"""Interval at which what is over is dropped; only what lasts is counted."""
+_REUSE_SECONDS_PER_OBJECT: Final = 0.02
+_LONGEST_REUSE_SECONDS: Final = 30.0
+"""Counting 10,000 stuck Pods takes a quarter of a CPU second, so a large count is reused for some scrapes."""
+
+
+class BlockedObjects:
+    """A thread-safe `ReasonTracker` with bounded memory."""
+
+    def __init__(self) -> None:
+        self._tracker = ReasonTracker()
+        self._lock = threading.Lock()
+        self._forgotten_at = self._counted_at = 0.0
+        self._counts: dict[tuple[str, ReasonKind], int] = {}
+
+    def add_change(self, change: ObjectChange) -> None:
+        """Add one change of an object."""
+        with self._lock:
+            self._tracker.add_change(change)
+            self._forget(change.t)
+
+    def add_records(self, records: Iterable[LogRecord]) -> None:
+        """Add records of the operator's log."""
+        with self._lock:
+            for record in records:
+                self._tracker.add_record(record)
+                self._forget(record.time)
+
+    def count(self, now: float) -> dict[tuple[str, ReasonKind], int]:
+        """Return the number of objects that are held up, by their kind and the kind of reason."""
+        with self._lock:
+            reuse_seconds = min(_LONGEST_REUSE_SECONDS, _REUSE_SECONDS_PER_OBJECT * sum(self._counts.values()))
+            if not 0.0 <= now - self._counted_at < reuse_seconds:
+                self._counts, self._counted_at = self._tracker.count_blocked(now), now
+            return self._counts
+
+    def _forget(self, now: float) -> None:
+        if abs(now - self._forgotten_at) >= _FORGET_SECONDS:
+            self._forgotten_at = now
+            self._tracker.forget_before(now - _FORGET_SECONDS)

@@ -1,0 +1,243 @@
+"""Detects keys that currently take most of a controller's worker time.
+
+Only one worker at a time reconciles a key, and an event during its reconcile queues it again. So a key with long
+reconciles or constant writes occupies one worker, and more workers do not help. The conditions are those of the finding
+hot-key (docs/findings), over the last minute.
+"""
+
+from collections import OrderedDict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+
+import msgspec
+
+from advisor.diagnosis.thresholds import Thresholds
+from advisor.knowledge.logs import LOGGERS
+from advisor.sidecar.keys.top_key_tracker import AgingTop
+from advisor.sidecar.views import HotKey, Reconcile
+from advisor.sources.kubernetes.kinds import ObservedObject, Writer
+
+_NANOSECONDS = 1e9
+_PANE_SECONDS = 2.5
+_KIND_OF = {spec.controller: spec.key_field for spec in LOGGERS}
+_KINDS = frozenset(_KIND_OF.values())
+_REMEMBERED_OBJECTS = 1024
+"""Number of recently updated objects whose last writers are kept."""
+
+
+class HotKeyRules(msgspec.Struct, frozen=True, kw_only=True):
+    """Limits of hot keys, in addition to the thresholds of the diagnosis."""
+
+    window_seconds: float = 60.0
+    """Window for the share of worker time."""
+    recent_seconds: tuple[float, ...] = (10.0, 20.0)
+    """A key must also lead over one of these shorter windows: the second one detects slower keys."""
+    least_busy_workers: float = 0.05
+    """A key that keeps fewer workers busy is no load, however often it is reconciled."""
+    least_panes: int = 4
+    """Panes of 2.5 s with reconciles in the last ten seconds; excludes the short burst of a starting cluster."""
+    fewest_turns: int = 3
+    """Reconciles needed for a comparison while other keys wait."""
+    hold_seconds: float = 30.0
+    """How long a key stays hot after it last met the conditions, so that a scrape each 30 s sees it."""
+
+
+@dataclass(frozen=True, slots=True)
+class RunningReconcile:
+    """A reconcile in progress.
+
+    Attributes:
+        seen: Unix time until which it certainly ran: its last line, or now if the log has exact ends.
+    """
+
+    controller: str
+    key: str
+    began: float
+    seen: float
+
+
+@dataclass(slots=True)
+class _Heat:
+    """Unix times since when a key is hot, and when it last met the conditions."""
+
+    since: float
+    last: float
+
+
+@dataclass(slots=True)
+class _Controller:
+    """Recent reconciles of one controller, and its hot keys."""
+
+    busy: AgingTop
+    runs: AgingTop
+    hot: dict[str, _Heat] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class _Work:
+    """Worker time of a controller over a window, in nanoseconds."""
+
+    seconds: float
+    by_key: dict[str, int]
+    whole: int
+
+    def share(self, key: str) -> float:
+        return self.by_key.get(key, 0) / self.whole if self.whole > 0 else 0.0
+
+    def workers(self, key: str) -> float:
+        return self.by_key.get(key, 0) / _NANOSECONDS / self.seconds
+
+
+class HotKeys:
+    """Detects hot keys of all controllers in bounded memory; not thread-safe.
+
+    All times are those of the operator's log.
+    """
+
+    def __init__(
+        self,
+        *,
+        thresholds: Thresholds | None = None,
+        rules: HotKeyRules | None = None,
+    ) -> None:
+        self._limits = thresholds or Thresholds()
+        self._rules = rules or HotKeyRules()
+        self._controllers: dict[str, _Controller] = {}
+        self._writers = _Writers(self._rules.window_seconds)
+
+    def add(self, reconcile: Reconcile) -> None:
+        """Add an ended reconcile."""
+        controller = self._get_controller(reconcile.controller)
+        controller.busy.add_span(reconcile.began, reconcile.ended, reconcile.key)
+        controller.runs.add(reconcile.ended, reconcile.key, 1)
+
+    def observe_update(self, now: float, observed: ObservedObject) -> None:
+        """Add an update of an object; ignores kinds that are not reconciled."""
+        if observed.kind in _KINDS:
+            self._writers.add(now, observed)
+
+    def view(
+        self, now: float, running: Iterable[RunningReconcile] = (), waiting: Mapping[str, int] | None = None
+    ) -> tuple[HotKey, ...]:
+        """Return the hot keys: one per controller, and those hot shortly before.
+
+        Args:
+            now: Unix time up to which the log has been read.
+            running: reconciles in progress.
+            waiting: number of other keys by controller that have been ready for longer than a second, without those
+                blocked by their own reconcile. Without a controller's number, a single long reconcile does not make a
+                key hot, since others may take as long.
+        """
+        running_by: dict[str, list[RunningReconcile]] = {}
+        for one in running:
+            running_by.setdefault(one.controller, []).append(one)
+        found: list[HotKey] = []
+        for name in sorted({*self._controllers, *running_by}):
+            controller = self._get_controller(name)
+            in_work = running_by.get(name, [])
+            others_wait = waiting is None or waiting.get(name, 1) > 0
+            work = self._work(controller, now, self._rules.window_seconds, in_work)
+            hottest = self._hottest(controller, now, work, in_work, others_wait=others_wait)
+            if hottest is not None:
+                controller.hot.setdefault(hottest, _Heat(now, now)).last = now
+            hold = self._rules.hold_seconds
+            controller.hot = {key: heat for key, heat in controller.hot.items() if 0.0 <= now - heat.last < hold}
+            found += [
+                HotKey(
+                    controller=name,
+                    key=key,
+                    writer=self._writers.find(_KIND_OF.get(name, ""), key, now),
+                    busy_share=work.share(key),
+                    since=heat.since,
+                )
+                for key, heat in controller.hot.items()
+            ]
+        return tuple(sorted(found, key=lambda one: (one.since, one.controller, one.key)))
+
+    def _get_controller(self, name: str) -> _Controller:
+        found = self._controllers.get(name)
+        if found is None:
+            seconds = self._rules.window_seconds
+            busy, runs = (AgingTop(seconds=seconds, pane_seconds=_PANE_SECONDS) for _ in range(2))
+            found = self._controllers[name] = _Controller(busy, runs)
+        return found
+
+    @staticmethod
+    def _work(controller: _Controller, now: float, seconds: float, running: list[RunningReconcile]) -> _Work:
+        since = controller.busy.since(now, seconds)
+        by_key, whole = controller.busy.sums(since)
+        for one in running:
+            busy = round(max(0.0, min(one.seen, now) - max(one.began, since)) * _NANOSECONDS)
+            by_key[one.key] = by_key.get(one.key, 0) + busy
+            whole += busy
+        return _Work(now - since, by_key, whole)
+
+    def _hottest(
+        self, controller: _Controller, now: float, work: _Work, running: list[RunningReconcile], *, others_wait: bool
+    ) -> str | None:
+        """Return the key with most worker time, if it also leads most recently."""
+        limits, rules = self._limits, self._rules
+        key = max(work.by_key, key=lambda key: work.by_key[key], default=None)
+        if key is None or work.share(key) < limits.hot_key_share:
+            return None
+        since = controller.busy.since(now, rules.recent_seconds[0])
+        is_burst = len(controller.runs.get_weight(key, since)[1]) < rules.least_panes
+        for seconds in rules.recent_seconds:
+            recent = self._work(controller, now, seconds, running)
+            runs, _ = controller.runs.get_weight(key, now - recent.seconds)
+            turns = runs + sum(one.key == key for one in running)
+            if (others_wait and turns < rules.fewest_turns) or recent.share(key) < limits.hot_key_share:
+                continue
+            if recent.workers(key) >= limits.idle_workers or (not is_burst and self._comes_often(recent, key, runs)):
+                return key
+        return None
+
+    def _comes_often(self, work: _Work, key: str, runs: int) -> bool:
+        """Return whether a key is reconciled more often than timers or its own writes explain."""
+        limits, rate = self._limits, runs / work.seconds
+        if runs < limits.fewest_reconciles:
+            return False
+        is_load = work.workers(key) >= self._rules.least_busy_workers
+        return rate >= limits.hot_key_loop_per_second or (is_load and rate >= limits.hot_key_per_second)
+
+
+class _Writers:
+    """Counts the updates of objects by field manager.
+
+    The time of a manager has a resolution of one second. An update that changes no such time is divided among the
+    managers that wrote last.
+    """
+
+    _SHARES = 120
+    """Parts of one update, which can be divided evenly among managers."""
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
+        self._by_manager = AgingTop(seconds=seconds, pane_seconds=_PANE_SECONDS, capacity=64)
+        self._last: OrderedDict[str, tuple[Writer, ...]] = OrderedDict()
+
+    def add(self, now: float, observed: ObservedObject) -> None:
+        """Count an update of an object."""
+        name = f"{observed.kind} {observed.key}"
+        managers = self._managers(self._last.pop(name, ()), observed.writers)
+        for manager in managers:
+            self._by_manager.add(now, f"{name} {manager}", self._SHARES // len(managers))
+        if observed.writers:
+            self._last[name] = observed.writers
+            if len(self._last) > _REMEMBERED_OBJECTS:
+                self._last.popitem(last=False)
+
+    def find(self, kind: str, key: str, now: float) -> str:
+        """Return the manager that writes to an object most, "" if unknown."""
+        sums, _ = self._by_manager.sums(self._by_manager.since(now, self._seconds))
+        prefix = f"{kind} {key} "
+        managers = [(-parts, text.removeprefix(prefix)) for text, parts in sums.items() if text.startswith(prefix)]
+        return min(managers, default=(0, ""))[1]
+
+    @staticmethod
+    def _managers(before: tuple[Writer, ...], after: tuple[Writer, ...]) -> list[str]:
+        """Return the managers that may have made an update."""
+        known = {writer.manager: writer.time for writer in before}
+        newest = max((writer.time for writer in after), default=0.0)
+        moved = {writer.manager for writer in after if before and writer.time > known.get(writer.manager, 0.0)}
+        return sorted(moved or {writer.manager for writer in after if writer.time == newest})

@@ -1,0 +1,1 @@
+"""Reconstructs the operator's queues from its log and its objects."""

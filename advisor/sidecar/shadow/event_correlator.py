@@ -1,0 +1,178 @@
+"""Correlates the operator's log, objects and metrics to one shadow queue per controller.
+
+Events must arrive in order of time. No clock is read, and nothing is input or output here.
+"""
+
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.sidecar.embedded.embedded_operator import RULES
+from advisor.sidecar.log.log_reader import QueueContent
+from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, ReconcileStarted, ReconcileTracker
+from advisor.sidecar.shadow.shadow_controller import NO_PRIORITIES, ShadowController, as_ns
+from advisor.simulator.queueing.handlers import is_unchanged
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.types import AddOptions
+from advisor.sources.kubernetes.kinds import ObservedObject
+
+_ONE_START_SECONDS = 10.0
+"""Sources of one controller that start within this time belong to the same start."""
+
+
+class EventCorrelator:
+    """Maintains the shadow queues of all controllers.
+
+    Args:
+        awaited: kinds whose objects are not listed yet; until then the queues that depend on them are unknown.
+    """
+
+    def __init__(
+        self,
+        on_ended: Callable[[ReconcileEnded, str], None] = lambda _ended, _priority: None,
+        awaited: Iterable[str] = (),
+    ) -> None:
+        self.tracker = ReconcileTracker()
+        self.controllers: dict[str, ShadowController] = {}
+        self._objects: dict[str, dict[str, ObservedObject]] = {}
+        self._started: dict[str, float] = {}
+        self._has_priorities = True
+        self._on_ended = on_ended
+        self._awaited = set(awaited)
+
+    def controller(self, name: str) -> ShadowController:
+        """Return the shadow of a controller, created on first use."""
+        found = self.controllers.get(name)
+        if found is None:
+            found = self.controllers[name] = ShadowController(name, has_priorities=self._has_priorities)
+        return found
+
+    def record(self, record: LogRecord) -> None:
+        """Process one log record."""
+        if record.subject is Subject.SOURCE_STARTED:
+            self._source_started(record)
+        elif record.name and not (record.subject is Subject.LINE and self.tracker.touch(record)):
+            self._apply(self.tracker.take(record))
+
+    def change(self, time: float, change: Change[ObservedObject]) -> None:
+        """Process one change of a watched object."""
+        one = change.new or change.old
+        if one is None:
+            return
+        known = self._objects.setdefault(one.kind, {})
+        if change.new is None:
+            known.pop(one.key, None)
+        else:
+            known[one.key] = change.new
+        if change.type is ChangeType.UPDATE and is_unchanged(change):
+            # The sidecar repeated its list; the operator did not.
+            return
+        now_ns = as_ns(time)
+        for name, rules in RULES.items():
+            for kind, watch in rules.watches:
+                if kind != one.kind:
+                    continue
+                controller = self.controller(name)
+                if change.is_initial_list:
+                    self._existed(controller, change)
+                else:
+                    watch.handle(now_ns, change, controller)
+
+    def mark_listed(self, kind: str) -> None:
+        """Record that all objects of a kind have been listed."""
+        self._awaited.discard(kind)
+
+    def knows_queue(self, name: str) -> bool:
+        """Return whether all kinds that a controller watches have been listed."""
+        return name in RULES and self._awaited.isdisjoint(kind for kind, _ in RULES[name].watches)
+
+    def add_scrape(self, time: float, gauges: Mapping[str, Gauges]) -> None:
+        """Process one scrape of the operator's metrics, by controller."""
+        labels = {label for one in gauges.values() for label in one.depths}
+        if labels and (labels != {NO_PRIORITIES}) != self._has_priorities:
+            self._switch_queues()
+        for name, one in gauges.items():
+            if one.max_workers is not None and one.max_workers >= 1.0:
+                self.tracker.set_workers(name, round(one.max_workers))
+            if one.active_workers is not None:
+                self._apply(self.tracker.add_scrape(time, name, one.active_workers))
+            # controller-runtime exposes these gauges from the start of the workers on.
+            if one.max_workers is not None:
+                self.controller(name).add_scrape(time, one.depths, is_known=self.knows_queue(name))
+
+    def content(self, content: QueueContent) -> None:
+        """Process a queue dump of the verbose log."""
+        self.controller(content.controller).content(content.time, content.items)
+
+    def tick(self, now: float) -> None:
+        """Advance all state machines to a time."""
+        self._apply(self.tracker.tick(now))
+        for one in self.controllers.values():
+            one.tick(now)
+
+    def add_restart(self, since: float) -> None:
+        """Reset the controllers of an operator that has restarted."""
+        for name, controller in self.controllers.items():
+            if self._started.get(name, float("-inf")) < since:
+                self._started.pop(name, None)
+                self.tracker.restart(name)
+                controller.stop()
+
+    def reset_clock(self) -> None:
+        """Forget all keys after a change of the wall clock; counters go on."""
+        self.tracker.restart()
+        self._started.clear()
+        for controller in self.controllers.values():
+            controller.stop()
+
+    def _source_started(self, record: LogRecord) -> None:
+        name, before = record.controller, self._started.get(record.controller)
+        if before is not None and 0.0 <= record.time - before < _ONE_START_SECONDS:
+            return
+        self._started[name] = record.time
+        self.tracker.restart(name)
+        self._start(name, record.time)
+
+    def _start(self, name: str, time: float, had: Collection[str] = ()) -> None:
+        controller = self.controller(name)
+        controller.start(time, had)
+        for kind, _ in RULES[name].watches if name in RULES else ():
+            for one in self._objects.get(kind, {}).values():
+                self._existed(controller, Change(ChangeType.CREATE, None, one, is_initial_list=True))
+
+    def _switch_queues(self) -> None:
+        """Recreate the shadows for the other kind of queue."""
+        self._has_priorities = not self._has_priorities
+        before, self.controllers = self.controllers, {}
+        for name, controller in before.items():
+            if controller.is_draining:
+                self._start(name, self._started[name], controller.had)
+        for began, _ in self.tracker.in_progress():
+            self.controller(began.controller).start_reconcile(began)
+
+    @staticmethod
+    def _existed(controller: ShadowController, change: Change[ObservedObject]) -> None:
+        collected = _Keys()
+        for kind, watch in RULES[controller.name].watches:
+            if change.new is not None and kind == change.new.kind:
+                watch.handle(0, change, collected)
+        for key in collected.keys:
+            controller.add_existing(key)
+
+    def _apply(self, events: Iterable[ReconcileStarted | ReconcileEnded] | Iterator[ReconcileEnded]) -> None:
+        for event in events:
+            if isinstance(event, ReconcileStarted):
+                self.controller(event.controller).start_reconcile(event)
+            else:
+                self._on_ended(event, self.controller(event.began.controller).end_reconcile(event))
+
+
+class _Keys:
+    """Collects keys instead of queueing them."""
+
+    has_priorities = True
+
+    def __init__(self) -> None:
+        self.keys: dict[str, None] = {}
+
+    def add(self, now_ns: int, options: AddOptions, *keys: str) -> None:
+        self.keys.update(dict.fromkeys(keys))

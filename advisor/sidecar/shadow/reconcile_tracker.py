@@ -1,0 +1,349 @@
+"""Derives reconciles from the operator's log, and measures those missing in it.
+
+With verbose logs starts and ends are exact. At info level KubeRay has no common last line of a reconcile. So it counts
+as ended when its key or its worker starts the next one, when a scrape shows fewer busy workers, or some time after a
+line that is usually the last. Its duration is then a lower bound.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from math import isfinite
+from types import MappingProxyType
+
+from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS, RAYSERVICE_POLL_SECONDS
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.sources.logs.operator_log import BACKOFF
+from advisor.sources.metrics.exposition_parser import Sample
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Gauges:
+    """One controller's metrics in one scrape; None for missing ones."""
+
+    depths: Mapping[str, float] = field(default_factory=dict)
+    active_workers: float | None = None
+    max_workers: float | None = None
+    reconcile_seconds: float | None = None
+
+
+_FIELDS = MappingProxyType(
+    {
+        "controller_runtime_active_workers": "active_workers",
+        "controller_runtime_max_concurrent_reconciles": "max_workers",
+        "controller_runtime_reconcile_time_seconds_sum": "reconcile_seconds",
+    }
+)
+_DEPTH = "workqueue_depth"
+GAUGE_NAMES = frozenset({*_FIELDS, _DEPTH})
+"""Names of the metrics in `Gauges`."""
+
+
+def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:
+    """Return the gauges by controller; ignores other samples and non-finite values."""
+    values: dict[str, dict[str, float]] = {}
+    depths: dict[str, dict[str, float]] = {}
+    for sample in samples:
+        if sample.name not in GAUGE_NAMES or not isfinite(sample.value):
+            continue
+        labels = dict(sample.labels)
+        name = labels.get("controller") or labels.get("name")
+        if not name:
+            continue
+        if sample.name == _DEPTH:
+            depths.setdefault(name, {})[labels.get("priority", "")] = sample.value
+        else:
+            values.setdefault(name, {})[_FIELDS[sample.name]] = sample.value
+    return {
+        name: Gauges(
+            depths=depths.get(name, {}),
+            active_workers=(found := values.get(name, {})).get("active_workers"),
+            max_workers=found.get("max_workers"),
+            reconcile_seconds=found.get("reconcile_seconds"),
+        )
+        for name in values.keys() | depths.keys()
+    }
+
+
+_LAST_WORD_SECONDS = 1.0
+"""After a line that is usually the last: time for the status update, whose error would be logged."""
+_FRESH_SECONDS = 15.0
+"""How long the number of busy workers in a scrape is used."""
+_SILENT_SECONDS = 30.0
+"""A reconcile without a line for this time counts as ended, if there are other open ones."""
+_LATE_SECONDS = 300.0
+"""How long a late error of a reconcile that counts as ended is accepted."""
+_POLLING = {"rayjob": RAYJOB_POLL_SECONDS, "rayservice": RAYSERVICE_POLL_SECONDS}
+"""Requeue delay of reconciles that log no other (KubeRay ``rayjob_controller.go``, ``rayservice_controller.go``)."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReconcileStarted:
+    """Start of a reconcile; `time` is that of its first line unless exact."""
+
+    time: float
+    controller: str
+    key: str
+    exact: bool
+
+
+@dataclass(frozen=True, slots=True)
+class ReconcileEnded:
+    """End of a reconcile.
+
+    Attributes:
+        time: Unix time of its end, or of its last line.
+        likely_time: its most likely end: its last line, or the next start of its worker.
+        requeue_seconds: delay until its key is queued again; None without a requeue or with back-off.
+        late: whether it was reported before, without its error.
+    """
+
+    began: ReconcileStarted
+    time: float
+    likely_time: float
+    exact: bool
+    failed: bool = False
+    conflict: bool = False
+    requeue_seconds: float | None = None
+    backoff: bool = False
+    pods_created: int = 0
+    late: bool = False
+
+    @property
+    def result(self) -> str:
+        """Value of the label `result` of `controller_runtime_reconcile_total`."""
+        if self.failed:
+            return "error"
+        if self.requeue_seconds is not None:
+            return "requeue_after"
+        return "requeue" if self.backoff else "success"
+
+
+@dataclass(slots=True)
+class _Open:
+    """A reconcile that counts as in progress."""
+
+    began: ReconcileStarted
+    identity: str
+    last: float
+    requeue_seconds: float | None
+    pods_created: int = 0
+    backoff: bool = False
+    has_last_line: bool = False
+    error: str | None = None
+    is_conflict: bool = False
+
+
+@dataclass(slots=True)
+class _Controller:
+    """Open reconciles of one controller by key, in the order of their last lines."""
+
+    workers: int | None = None
+    open: dict[str, _Open] = field(default_factory=dict)
+    closed: dict[str, _Open] = field(default_factory=dict)
+    """Reconciles that count as ended without an exact end, by key."""
+    active_workers: float | None = None
+    active_time: float = 0.0
+    is_exact: bool = False
+
+    def touch(self, one: _Open, time: float) -> None:
+        """Record a further line of an open reconcile."""
+        # Moved to the end, as they are in the order of the last lines.
+        key = one.began.key
+        del self.open[key]
+        self.open[key] = one
+        one.last = max(one.last, time)
+
+    def close(self, one: _Open, time: float | None = None) -> ReconcileEnded:
+        """End a reconcile, by default at its last line."""
+        del self.open[one.began.key]
+        self.closed[one.began.key] = one
+        return _make_end(one, one.last if time is None else max(one.last, time))
+
+    def forget(self, before: float) -> None:
+        """Drop ended reconciles whose last line is older than a time."""
+        while self.closed:
+            key, first = next(iter(self.closed.items()))
+            if first.last >= before:
+                return
+            del self.closed[key]
+
+
+class ReconcileTracker:
+    """Converts log records to starts and ends of reconciles; needs them in log order."""
+
+    def __init__(self) -> None:
+        self._controllers: dict[str, _Controller] = {}
+
+    def in_progress(self) -> Iterator[tuple[ReconcileStarted, float]]:
+        """Yield the open reconciles with the time of their last line."""
+        for controller in self._controllers.values():
+            for one in controller.open.values():
+                yield one.began, one.last
+
+    def is_exact(self, controller: str) -> bool:
+        """Return whether the last start came from a verbose log line."""
+        found = self._controllers.get(controller)
+        return found is not None and found.is_exact
+
+    def set_workers(self, controller: str, workers: int) -> None:
+        """Set the number of workers of a controller."""
+        self._get_controller(controller).workers = workers
+
+    def restart(self, controller: str | None = None) -> None:
+        """Drop the open reconciles of a restarted controller, or of all."""
+        for name in [controller] if controller is not None else list(self._controllers):
+            self._controllers.pop(name, None)
+
+    def touch(self, record: LogRecord) -> bool:
+        """Record a plain line of an open reconcile; return False for other records."""
+        controller = self._controllers.get(record.controller)
+        key = f"{record.namespace}/{record.name}"
+        found = None if controller is None else controller.open.get(key)
+        if controller is None or found is None or found.identity != record.reconcile_id:
+            return False
+        controller.touch(found, record.time)
+        return True
+
+    def take(self, record: LogRecord) -> Iterator[ReconcileStarted | ReconcileEnded]:
+        """Process a record and yield the starts and ends that follow from it."""
+        if not record.name or not record.reconcile_id:
+            return
+        controller = self._get_controller(record.controller)
+        key = f"{record.namespace}/{record.name}"
+        closed = controller.closed.get(key)
+        if closed is not None and closed.identity == record.reconcile_id:
+            yield from _late(closed, record)
+            return
+        found = controller.open.get(key)
+        if found is not None and found.identity != record.reconcile_id:
+            yield controller.close(found)
+            found = None
+        if found is None:
+            controller.closed.pop(key, None)
+            yield from _free_worker(controller, record.time)
+            began = ReconcileStarted(
+                record.time, record.controller, key, record.subject is Subject.START and record.exact
+            )
+            found = _Open(began, record.reconcile_id, record.time, _POLLING.get(record.controller))
+            controller.open[key] = found
+            controller.is_exact = began.exact
+            yield began
+        else:
+            controller.touch(found, record.time)
+            if record.subject is not Subject.LINE:
+                found.has_last_line = False
+        if _note(found, record):
+            del controller.open[key]
+            yield _make_end(found, found.last)
+
+    def add_scrape(self, time: float, controller: str, active_workers: float) -> Iterator[ReconcileEnded]:
+        """End the oldest reconciles if there are more than busy workers in a scrape."""
+        found = self._controllers.get(controller)
+        if found is None:
+            return
+        found.active_workers, found.active_time = active_workers, time
+        surplus = len(found.open) - round(active_workers)
+        for one in list(found.open.values()):
+            if surplus <= 0 or one.last > time:
+                break
+            # A reconcile with an exact start gets an exact end, unless that line was lost.
+            if not one.began.exact or time - one.last > _SILENT_SECONDS:
+                surplus -= 1
+                yield found.close(one)
+
+    def tick(self, now: float) -> Iterator[ReconcileEnded]:
+        """End reconciles without new lines, unless the last scrape showed as many busy workers."""
+        for controller in self._controllers.values():
+            fresh = now - controller.active_time < _FRESH_SECONDS
+            busy = controller.active_workers if fresh and controller.active_workers is not None else 0
+            for one in list(controller.open.values()):
+                silent = now - one.last
+                if silent < _LAST_WORD_SECONDS or len(controller.open) <= busy:
+                    break
+                if not one.began.exact and (one.has_last_line or silent > _SILENT_SECONDS):
+                    yield controller.close(one)
+            controller.forget(now - _LATE_SECONDS)
+
+    def _get_controller(self, controller: str) -> _Controller:
+        found = self._controllers.get(controller)
+        if found is None:
+            found = self._controllers[controller] = _Controller()
+        return found
+
+
+def _free_worker(controller: _Controller, time: float) -> Iterator[ReconcileEnded]:
+    """End the most likely reconciles if all workers are busy before a new start."""
+    while controller.workers is not None and len(controller.open) >= controller.workers:
+        silent = controller.open.values()
+        likeliest = next((one for one in silent if one.has_last_line), next(iter(silent)))
+        yield controller.close(likeliest, time)
+
+
+def _note(found: _Open, record: LogRecord) -> bool:
+    """Update a reconcile by a record; return whether that is certainly its last."""
+    match record.subject:
+        case Subject.POD_CREATED:
+            found.pods_created += 1
+        case Subject.LAST_LINE:
+            found.has_last_line, found.requeue_seconds = True, record.delay_seconds
+        case Subject.END:
+            found.requeue_seconds, found.backoff = record.delay_seconds, record.detail == BACKOFF
+            return record.exact or not found.began.exact
+        case Subject.ERROR | Subject.CONFLICT:
+            found.error, found.is_conflict = record.detail, record.subject is Subject.CONFLICT
+            return True
+        case _:
+            pass
+    return False
+
+
+def _late(closed: _Open, record: LogRecord) -> Iterator[ReconcileEnded]:
+    """Process a late record of an ended reconcile; only errors matter."""
+    if record.subject in (Subject.ERROR, Subject.CONFLICT):
+        closed.last = record.time
+        _note(closed, record)
+        yield _make_end(closed, record.time, late=True)
+
+
+def _make_end(one: _Open, likely_time: float, *, late: bool = False) -> ReconcileEnded:
+    failed = one.error is not None
+    return ReconcileEnded(
+        began=one.began,
+        time=one.last,
+        likely_time=likely_time,
+        exact=one.began.exact,
+        failed=failed,
+        conflict=one.is_conflict,
+        requeue_seconds=None if failed else one.requeue_seconds,
+        backoff=failed or one.backoff,
+        pods_created=one.pods_created,
+        late=late,
+    )
+
+
+class UnattributedTime:
+    """Compares a controller's reconcile time in its metrics with that in the log."""
+
+    def __init__(self) -> None:
+        self._spanned = 0.0
+        self._own: float | None = None
+        self._own_total: float | None = None
+
+    def end_reconcile(self, event: ReconcileEnded) -> None:
+        """Add an ended reconcile; ignored before the first scrape."""
+        if self._own is not None and not event.late:
+            self._spanned += max(0.0, event.time - event.began.time)
+
+    def add_scrape(self, gauges: Gauges) -> None:
+        """Add the operator's own total, which falls after a restart."""
+        total = gauges.reconcile_seconds
+        if total is None:
+            return
+        if self._own is not None:
+            self._own_total = (self._own_total or 0.0) + (total - self._own if total >= self._own else total)
+        self._own = total
+
+    @property
+    def unattributed_seconds(self) -> float | None:
+        """Reconcile time missing in the log, None before the second scrape."""
+        return None if self._own_total is None else max(0.0, self._own_total - self._spanned)

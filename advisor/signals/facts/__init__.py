@@ -1,0 +1,1 @@
+"""Signals from figures that are stated instead of measured."""

@@ -1,0 +1,1 @@
+"""Signals from the operator's metrics."""

@@ -1,0 +1,289 @@
+"""Signals of the operator's Kubernetes client, and of the API server that it calls.
+
+The exported request duration contains the client's own wait, so the API server's time is duration less limiter wait
+(kubernetes/client-go, rest/request.go). The limiter histogram counts every request that passes the limiter, also
+without a wait; with the limiter off it has no samples. 409 on POST is "already exists", on PUT and PATCH a conflict.
+"""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable
+from itertools import pairwise
+
+from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.signal import Quality, Signal, Unit, Window
+from advisor.model.signals import UNSTATED, ApiServerSignals, ClientSignals, VerbSignals
+from advisor.signals.metrics.congestion import measure_queueing_seconds
+from advisor.signals.samples.curves import Curve, increase
+from advisor.signals.samples.instances import Histogram, Instances
+from advisor.signals.samples.series_names import SERVICE_ACCOUNT_LEVEL
+from advisor.signals.samples.signal_factory import SignalFactory
+
+REQUEST_DURATION = "rest_client_request_duration_seconds"
+LIMITER = "rest_client_rate_limiter_duration_seconds"
+_REQUESTS = "rest_client_requests_total"
+_WRITES = ("POST", "PUT", "PATCH", "DELETE")
+_UPDATES = ("PUT", "PATCH")
+UNNOTICED_WAIT_SECONDS = 0.005
+"""The lowest bucket bound of the limiter histogram; a request that waited longer was limited."""
+_NOT_EXPOSED = "not exposed: KubeRay has it from 1.7, other operators only where they register it"
+_NOT_REGISTERED = "not exposed: an operator has it only where it registers it"
+
+
+class ClientSeries:
+    """Curves of all client series."""
+
+    def __init__(self, store: SeriesStore, instances: Instances, *, is_kuberay: bool = True) -> None:
+        self._origin = store.origin
+        self._not_exposed = _NOT_EXPOSED if is_kuberay else _NOT_REGISTERED
+        self._requests = [(series.labels, instances.curve(series)) for series in store.get(_REQUESTS)]
+
+        def by_verb(name: str) -> dict[str, list[Series]]:
+            found: dict[str, list[Series]] = {}
+            for series in store.get(name):
+                found.setdefault(series.labels.get("verb", ""), []).append(series)
+            return found
+
+        def curves(name: str) -> dict[str, list[Curve]]:
+            return {verb: [instances.curve(one) for one in series] for verb, series in sorted(by_verb(name).items())}
+
+        self._duration_sum = curves(f"{REQUEST_DURATION}_sum")
+        self._duration_count = curves(f"{REQUEST_DURATION}_count")
+        self._limiter_sum = curves(f"{LIMITER}_sum")
+        self._limiter_count = curves(f"{LIMITER}_count")
+        self._limiter = Histogram.read(
+            store.get(f"{LIMITER}_bucket"), store.get(f"{LIMITER}_sum"), store.get(f"{LIMITER}_count"), instances
+        )
+        # All POST requests, merged at the first use.
+        self._posted: Curve | None = None
+
+    @property
+    def exposes_durations(self) -> bool:
+        """Whether the request duration histogram is exposed."""
+        return bool(self._duration_sum)
+
+    @property
+    def exposes_limiter(self) -> bool:
+        """Whether the limiter histogram has samples; it has none while the limiter is off."""
+        return bool(self._limiter_sum)
+
+    def requests(self, window: Window, accept: Callable[[str, str], bool]) -> float | None:
+        """Return the requests with an accepted code and method; None without samples in the window."""
+        seen = False
+        total = 0.0
+        for labels, curve in self._requests:
+            counted = curve.increase(window)
+            if counted is not None:
+                seen = True
+                total += counted if accept(labels.get("code", ""), labels.get("method", "")) else 0.0
+        return total if seen else None
+
+    def signals(self, window: Window, *, limiter_off: bool) -> ClientSignals:
+        """Return all client signals of one window."""
+        make = SignalFactory(window, self._origin)
+        return ClientSignals(
+            **self._count_requests(make),
+            requests_per_second_by_code={
+                code: make.rate(
+                    self.requests(window, lambda found, _, code=code: found == code),  # type: ignore[misc]
+                    f'rate of {_REQUESTS}{{code="{code}"}}',
+                )
+                for code in sorted({labels.get("code", "") for labels, _ in self._requests})
+            },
+            **self._durations(make, limiter_off=limiter_off),
+            queueing_seconds_mean=make.make(
+                measure_queueing_seconds(self._duration_sum, self._limiter_sum, self._duration_count, window),
+                Unit.SECONDS,
+                f"mean {REQUEST_DURATION} of PUT with many requests in flight, less that with few",
+                quality=Quality.ESTIMATED,
+                reason=UNSTATED,
+            ),
+            inferred_write_seconds_mean=make.make(None, Unit.SECONDS, "", reason="inferred from the controllers' time"),
+            verbs=tuple(self._verb(verb, make, limiter_off=limiter_off) for verb in self._duration_sum),
+        )
+
+    def mean_seconds(self, window: Window, *, limiter_off: bool) -> dict[str, float | None]:
+        """Return the mean seconds of a request: total, in the client limiter, at the API server."""
+        total, count, waited, net = self._totals(None, window, limiter_off=limiter_off)
+        limited = self._sum(self._limiter_count, window, None) or count
+        return {
+            "request_seconds_mean": total / count if total is not None and count else None,
+            "limiter_wait_seconds_mean": waited / limited if waited is not None and limited else None,
+            "api_seconds_mean": net / count if net is not None and count else None,
+        }
+
+    def _peak_post(self, window: Window) -> float | None:
+        """Return the highest rate of POST requests between two scrapes; None without any request."""
+        if self._posted is None:
+            self._posted = Curve.merge([curve for labels, curve in self._requests if labels.get("method") == "POST"])
+        curve = self._posted
+        low, high = bisect_left(curve.times, window.start), bisect_right(curve.times, window.end)
+        times, totals = curve.times[low:high], curve.totals[low:high]
+        rates = [
+            (later - earlier) / (end - start)
+            for (start, end), (earlier, later) in zip(pairwise(times), pairwise(totals), strict=True)
+        ]
+        if rates or len(curve.times):
+            return max(rates, default=None)
+        # The operator sent requests, but no POST.
+        return None if self.requests(window, lambda *_: True) is None else 0.0
+
+    def _count_requests(self, make: SignalFactory) -> dict[str, Signal]:
+        def count(accept: Callable[[str, str], bool]) -> float | None:
+            return self.requests(make.window, accept)
+
+        every, posts = count(lambda *_: True), count(lambda _, method: method == "POST")
+        writes, updates = count(lambda _, method: method in _WRITES), count(lambda _, method: method in _UPDATES)
+        conflicts = count(lambda code, method: code == "409" and method in _UPDATES)
+        refused = count(lambda code, method: code in ("403", "422") and method in _WRITES)
+        throttled, broken = count(lambda code, _: code == "429"), count(lambda code, _: code.startswith("5"))
+        post, conflict = f'{_REQUESTS}{{method="POST"}}', f'{_REQUESTS}{{code="409"}} of PUT and PATCH'
+        return {
+            "requests_per_second": make.rate(every, f"rate of {_REQUESTS}"),
+            "write_requests_per_second": make.rate(writes, f"rate of {_REQUESTS} of write methods"),
+            "post_requests_per_second": make.rate(posts, f"rate of {post}"),
+            "peak_post_per_second": make.make(
+                self._peak_post(make.window), Unit.PER_SECOND, f"largest rate of {post} over a scrape"
+            ),
+            "conflict_ratio": make.ratio(conflicts, updates, f"{conflict} / all PUT and PATCH"),
+            "conflicts_per_second": make.rate(conflicts, f"rate of {conflict}"),
+            "too_many_requests_ratio": make.ratio(throttled, every, f'{_REQUESTS}{{code="429"}} / all'),
+            "server_error_ratio": make.ratio(broken, every, f'{_REQUESTS}{{code="5.."}} / all'),
+            "refused_ratio": make.ratio(refused, writes, f'{_REQUESTS}{{code="403" or "422"}} of writes / all writes'),
+        }
+
+    def _durations(self, make: SignalFactory, *, limiter_off: bool) -> dict[str, Signal]:
+        window = make.window
+        total, count, waited, net = self._totals(None, window, limiter_off=limiter_off)
+        limited = self._sum(self._limiter_count, window, None)
+        writes = [self._totals(verb, window, limiter_off=limiter_off) for verb in self._duration_sum if verb in _WRITES]
+        known = [(each, number) for _, number, _, each in writes if each is not None and number is not None]
+        write_net, write_count = (sum(column) for column in zip(*known, strict=True)) if known else (None, None)
+        reason = "" if self.exposes_durations else f"{REQUEST_DURATION} is {self._not_exposed}"
+        limiter_reason = "" if self.exposes_limiter or limiter_off else f"{LIMITER} is {self._not_exposed}"
+        net_reason = reason or limiter_reason
+        share = 0.0 if limiter_off else self._limiter.share_above(UNNOTICED_WAIT_SECONDS, window)
+        origin = f"(delta {REQUEST_DURATION}_sum - delta {LIMITER}_sum)"
+        return {
+            "request_seconds_mean": make.mean(
+                total,
+                count,
+                f"delta {REQUEST_DURATION}_sum / delta its _count, with the client's own wait in it",
+                reason=reason,
+            ),
+            "limiter_wait_seconds_mean": make.mean(
+                waited, limited or count, f"delta {LIMITER}_sum / delta its _count", reason=limiter_reason
+            ),
+            "limiter_wait_seconds": make.make(waited, Unit.SECONDS, f"delta {LIMITER}_sum", reason=limiter_reason),
+            "api_seconds_mean": make.mean(net, count, f"{origin} / delta {REQUEST_DURATION}_count", reason=net_reason),
+            "write_api_seconds_mean": make.mean(
+                write_net,
+                write_count,
+                f"{origin} / delta {REQUEST_DURATION}_count of {', '.join(_WRITES)}",
+                reason=net_reason,
+            ),
+            "api_seconds": make.make(net, Unit.SECONDS, origin, reason=net_reason),
+            "limited_share": make.make(
+                share,
+                Unit.RATIO,
+                f'1 - delta {LIMITER}_bucket{{le="{UNNOTICED_WAIT_SECONDS}"}} / delta its _count',
+                reason=limiter_reason or "no limited request in the window",
+            ),
+            "in_flight": make.make(
+                None if total is None else total / window.seconds,
+                Unit.COUNT,
+                f"rate of {REQUEST_DURATION}_sum (Little's law)",
+                quality=Quality.ESTIMATED,
+                reason=reason,
+            ),
+        }
+
+    def _verb(self, verb: str, make: SignalFactory, *, limiter_off: bool) -> VerbSignals:
+        total, count, waited, net = self._totals(verb, make.window, limiter_off=limiter_off)
+        return VerbSignals(
+            verb=verb,
+            requests_per_second=make.rate(count, f"rate of {REQUEST_DURATION}_count of {verb}"),
+            request_seconds_mean=make.mean(total, count, f"delta {REQUEST_DURATION}_sum / delta its _count of {verb}"),
+            limiter_wait_seconds_mean=make.mean(waited, count, f"delta {LIMITER}_sum of {verb} / count"),
+            api_seconds_mean=make.mean(
+                net,
+                count,
+                f"(delta {REQUEST_DURATION}_sum - delta {LIMITER}_sum) / delta {REQUEST_DURATION}_count of {verb}",
+            ),
+        )
+
+    def _totals(
+        self, verb: str | None, window: Window, *, limiter_off: bool
+    ) -> tuple[float | None, float | None, float | None, float | None]:
+        """Return seconds, number, limiter wait and seconds at the API server of requests; None for all verbs."""
+        total, count = self._sum(self._duration_sum, window, verb), self._sum(self._duration_count, window, verb)
+        waited = self._limiter_wait(window, verb, limiter_off=limiter_off)
+        return total, count, waited, None if total is None or waited is None else max(0.0, total - waited)
+
+    def _limiter_wait(self, window: Window, verb: str | None, *, limiter_off: bool) -> float | None:
+        """Return seconds of limiter wait; zero for a verb without samples if others have them."""
+        if limiter_off:
+            return 0.0
+        waited = self._sum(self._limiter_sum, window, verb)
+        if waited is None and verb not in self._limiter_sum:
+            waited = None if self._sum(self._limiter_sum, window, None) is None else 0.0
+        return waited
+
+    @staticmethod
+    def _sum(curves: dict[str, list[Curve]], window: Window, verb: str | None) -> float | None:
+        chosen = [one for key, group in curves.items() if verb in (None, key) for one in group]
+        return increase(chosen, window)
+
+
+_SERVER_DURATION = "apiserver_request_duration_seconds"
+_SERVER_REQUESTS = "apiserver_request_total"
+_FAIRNESS_WAIT = "apiserver_flowcontrol_request_wait_duration_seconds"
+_WEBHOOK = "apiserver_admission_webhook_admission_duration_seconds"
+_SERVER_WRITES = ("POST", "PUT", "PATCH", "APPLY")
+_SumsAndCounts = tuple[list[Curve], list[Curve]]
+
+
+def _group_means(store: SeriesStore, name: str, label: str) -> dict[str, _SumsAndCounts]:
+    """Return the curves of a histogram's sums and counts by the value of a label."""
+    groups: dict[str, _SumsAndCounts] = {}
+    for index, part in enumerate(("sum", "count")):
+        for series in store.get(f"{name}_{part}"):
+            groups.setdefault(series.labels.get(label, ""), ([], []))[index].append(Curve(series))
+    return groups
+
+
+class ApiServerSeries:
+    """Curves of the API server's own series, which contain neither the client's limiter nor the network."""
+
+    def __init__(self, store: SeriesStore) -> None:
+        self._origin = store.origin
+        self._sums, self._counts = (
+            [Curve(one) for one in store.get(f"{_SERVER_DURATION}_{part}") if one.labels.get("verb") in _SERVER_WRITES]
+            for part in ("sum", "count")
+        )
+        self._rejected = [Curve(one) for one in store.get(_SERVER_REQUESTS) if one.labels.get("code") == "429"]
+        self._waits = _group_means(store, _FAIRNESS_WAIT, "priority_level").get(SERVICE_ACCOUNT_LEVEL, ([], []))
+        self._webhooks = _group_means(store, _WEBHOOK, "name")
+
+    def signals(self, window: Window) -> ApiServerSignals | None:
+        """Return the signals of one window; None without any series."""
+        if not self._counts:
+            return None
+        make = SignalFactory(window, self._origin)
+        totals = {name: increase(sums, window) or 0.0 for name, (sums, _) in self._webhooks.items()}
+        slowest = max(totals, key=totals.__getitem__) if any(totals.values()) else ""
+
+        def mean(curves: _SumsAndCounts, name: str) -> Signal:
+            return make.mean(increase(curves[0], window), increase(curves[1], window), f"mean {name}", reason=UNSTATED)
+
+        return ApiServerSignals(
+            fairness_wait_seconds_mean=mean(self._waits, _FAIRNESS_WAIT),
+            slowest_webhook=slowest,
+            webhook_seconds_mean=mean(self._webhooks.get(slowest, ([], [])), _WEBHOOK),
+            write_seconds_mean=make.mean(
+                increase(self._sums, window), increase(self._counts, window), f"mean {_SERVER_DURATION} of writes"
+            ),
+            # A code without any answer has no series.
+            rejected_per_second=make.rate(
+                increase(self._rejected, window) or 0.0, f'rate of {_SERVER_REQUESTS}{{code="429"}}'
+            ),
+        )

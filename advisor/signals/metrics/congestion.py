@@ -1,0 +1,60 @@
+"""Whether requests take longer while many are in flight: congestion does that, latency does not.
+
+Only PUT requests are compared. An idle operator sends them too, for its lease, and the admission webhooks that slow the
+creation of Pods see neither these nor status writes.
+"""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Mapping, Sequence
+from itertools import pairwise
+from statistics import median_low
+
+from advisor.model.signal import Window
+from advisor.signals.samples.curves import Curve, increases, merge_times
+
+_VERB = "PUT"
+_MAX_QUIET_IN_FLIGHT = 2.0
+"""One worker and the events that it records."""
+_MIN_BUSY_IN_FLIGHT = 3.0
+_MIN_QUIET_INTERVALS = 2
+_MARGIN_INTERVALS = 20
+"""Scrape intervals on each side of a window in which quiet ones count; later the server may be another."""
+
+CurvesByVerb = Mapping[str, Sequence[Curve]]
+
+
+def measure_queueing_seconds(
+    durations: CurvesByVerb, limiter_waits: CurvesByVerb, counts: CurvesByVerb, window: Window
+) -> float | None:
+    """Return how much longer a request took with many in flight than with few; None without both."""
+    if not counts.get(_VERB):
+        return None
+    times = _get_scrapes_around(counts[_VERB], window)
+    at_server = {
+        verb: [
+            max(0.0, (total or 0.0) - (waited or 0.0))
+            for total, waited in zip(increases(sums, times), increases(limiter_waits.get(verb, ()), times), strict=True)
+        ]
+        for verb, sums in durations.items()
+    }
+    quiet, busy_seconds, busy_count = [], 0.0, 0.0
+    for index, ((start, end), count) in enumerate(zip(pairwise(times), increases(counts[_VERB], times), strict=True)):
+        if not count or _VERB not in at_server:
+            continue
+        in_flight = sum(seconds[index] for seconds in at_server.values()) / (end - start)
+        if in_flight <= _MAX_QUIET_IN_FLIGHT:
+            quiet.append(at_server[_VERB][index] / count)
+        elif in_flight >= _MIN_BUSY_IN_FLIGHT and window.start < end <= window.end:
+            busy_seconds += at_server[_VERB][index]
+            busy_count += count
+    if len(quiet) < _MIN_QUIET_INTERVALS or not busy_count:
+        return None
+    return max(0.0, busy_seconds / busy_count - median_low(quiet))
+
+
+def _get_scrapes_around(curves: Sequence[Curve], window: Window) -> Sequence[float]:
+    def cut(times: Sequence[float]) -> Sequence[float]:
+        first = max(0, bisect_left(times, window.start) - _MARGIN_INTERVALS)
+        return times[first : bisect_right(times, window.end) + _MARGIN_INTERVALS]
+
+    return merge_times(cut(curve.times) for curve in curves)

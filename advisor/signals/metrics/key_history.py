@@ -1,0 +1,295 @@
+"""Load history by key from a sidecar's counters: busy time, hot periods and writers.
+
+If a key loses its series, the sidecar adds all of its counts to the sum of other keys
+(`advisor.sidecar.keys.top_key_tracker`). Here these counts are subtracted again, since the key's own series contained them.
+"""
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.load_history import KeyHistory, KeyPast, NamespacePast, OtherPast
+from advisor.model.signal import Window
+from advisor.signals.samples import series_names as names
+from advisor.signals.samples.binned_series import Intervals, Values, round_value
+from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, get_usual_pause, increase, increases
+from advisor.signals.samples.instances import Instances, get_instance
+
+
+@dataclass(frozen=True, slots=True)
+class HotSpell:
+    """When one key was hot."""
+
+    seconds: float = 0.0
+    since: float | None = None  # first scrape of the present hot period; None if it is not hot at the last scrape
+    is_throughout: bool = False  # whether it was hot since the first scrape
+    writers: tuple[str, ...] = ()  # known clients that wrote most to it, the latest first
+
+
+class HotSpells:
+    """Hot periods of all keys; a key without a sample at a scrape of the sidecar is not hot."""
+
+    def __init__(self, found: Iterable[Series], scrapes: Sequence[float]) -> None:
+        self._scrapes = scrapes
+        self._longest = LONGEST_PAUSE * get_usual_pause(scrapes)
+        self._times: dict[tuple[str, ...], set[float]] = {}
+        self._writers: dict[tuple[str, ...], dict[str, float]] = {}
+        for series in found:
+            key = tuple(series.labels.get(name, "") for name in ("controller", "object_namespace", "object_name"))
+            hot = [time for time, value in zip(series.times, series.values, strict=True) if value > 0]
+            if not hot:
+                continue
+            self._times.setdefault(key, set()).update(hot)
+            writer = series.labels.get("writer", "")
+            if writer:
+                writers = self._writers.setdefault(key, {})
+                writers[writer] = max(hot[-1], writers.get(writer, hot[-1]))
+
+    def find(self, key: tuple[str, str, str]) -> HotSpell:
+        """Return the hot periods of one key: controller, namespace, name."""
+        times = sorted(self._times.get(key, ()))
+        if not times:
+            return HotSpell()
+        places = [bisect_left(self._scrapes, time) for time in times]
+        seconds = sum(
+            min(self._longest, self._scrapes[place + 1] - self._scrapes[place])
+            for place in places
+            if place + 1 < len(self._scrapes)
+        )
+        since, throughout = None, False
+        if places[-1] == len(self._scrapes) - 1:
+            first = len(places) - 1
+            while first and places[first - 1] == places[first] - 1:
+                first -= 1
+            since, throughout = times[first], places[first] == 0
+        last = self._writers.get(key, {})
+        writers = tuple(sorted(last, key=lambda writer: (-last[writer], writer)))
+        return HotSpell(seconds, since, throughout, writers)
+
+
+def make_rest_curve(rest: Series, keys: Sequence[Series], instances: Instances) -> Curve:
+    """Return the curve of the sum of other keys, without the counts of keys that lost their series.
+
+    The sum rises by a key's count when the key's series ends. At most that rise is subtracted, since a sidecar may omit
+    series to stay below its limit. After a fall the sidecar has restarted, and nothing is subtracted.
+    """
+    whole = instances.curve(rest)
+    left: dict[float, float] = {}
+    for series in keys:
+        for time, value in _endings(series, rest):
+            left[time] = left.get(time, 0.0) + value
+    if not left:
+        return whole
+    fallen = {
+        time for time, (before, after) in zip(rest.times[1:], pairwise(rest.values), strict=True) if after < before
+    }
+    result = Curve(Series(rest.name, rest.labels))
+    less, before = 0.0, 0.0
+    for time, total in zip(whole.times, whole.totals, strict=True):
+        if time not in fallen:
+            less += min(left.get(time, 0.0), total - before)
+        result.times.append(time)
+        result.totals.append(total - less)
+        before = total
+    return result
+
+
+def _endings(series: Series, rest: Series) -> list[tuple[float, float]]:
+    """Return when the series ended, as times of ``rest``, each with the last value before."""
+    if series.times == rest.times:
+        return []
+    found = []
+    places = [rest.index_at(time) + 1 for time in series.times]
+    for at, place in enumerate(places):
+        is_gone = at + 1 == len(places) or places[at + 1] > place + 1
+        if place < len(rest) and is_gone:
+            found.append((rest.times[place], series.values[at]))
+    return found
+
+
+_COUNTERS = (names.KEY_BUSY, names.KEY_RECONCILES, names.KEY_ERRORS, names.KEY_CONFLICTS)
+_MOST_KEYS = 200
+"""Number of listed keys: ten times as many as a sidecar exposes at a time."""
+_MOST_NAMESPACES = 50
+_FEWEST_SCRAPES = 2
+
+
+class _Key(NamedTuple):
+    controller: str
+    namespace: str
+    name: str
+
+    @classmethod
+    def from_labels(cls, labels: Mapping[str, str]) -> "_Key":
+        return cls(labels.get("controller", ""), labels.get("object_namespace", ""), labels.get("object_name", ""))
+
+    @property
+    def is_rest(self) -> bool:
+        return not self.namespace and self.name == names.OTHER
+
+
+@dataclass(frozen=True, slots=True)
+class _Counted:
+    """Busy seconds, reconciles, errors and conflicts of one or more keys."""
+
+    busy: float
+    reconciles: float
+    errors: float
+    conflicts: float
+
+    @property
+    def is_any(self) -> bool:
+        return self.busy > 0.0 or self.reconciles > 0.0
+
+    def as_fields(self, whole: float) -> dict[str, Any]:
+        """Return the fields that the histories of keys, other keys and namespaces share."""
+        return {
+            "busy_seconds": self.busy,
+            "busy_share": self.busy / whole if whole else None,
+            "reconciles": self.reconciles,
+            "errors": self.errors,
+            "conflicts": self.conflicts,
+        }
+
+    @classmethod
+    def sum(cls, parts: Iterable["_Counted"]) -> "_Counted":
+        rows = [(one.busy, one.reconciles, one.errors, one.conflicts) for one in parts]
+        return cls(*(sum(column) for column in zip(*rows, strict=True))) if rows else cls(0.0, 0.0, 0.0, 0.0)
+
+
+def make_key_history(store: SeriesStore, *, most: int = _MOST_KEYS) -> KeyHistory | None:
+    """Return the load of the busiest keys; None with fewer than two scrapes or without any key."""
+    if not store.get(names.KEY_BUSY):
+        return None
+    history = _History(store)
+    return history.make(most) if len(history.scrapes) >= _FEWEST_SCRAPES else None
+
+
+class _History:
+    """Curves of all keys, and of the sums of keys without own series."""
+
+    def __init__(self, store: SeriesStore) -> None:
+        self._store = store
+        instances = Instances(store)
+        self.scrapes = instances.scrape_times()
+        # The curves of each counter.
+        self._keys: dict[_Key, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
+        self._rests: dict[str, list[list[Curve]]] = defaultdict(lambda: [[] for _ in _COUNTERS])
+        for place, metric in enumerate(_COUNTERS):
+            for keys, rests in _group_series(store.get(metric)):
+                for series in keys:
+                    self._keys[_Key.from_labels(series.labels)][place].append(instances.curve(series))
+                for series in rests:
+                    curve = make_rest_curve(series, keys, instances)
+                    self._rests[_Key.from_labels(series.labels).controller][place].append(curve)
+
+    def make(self, most: int) -> KeyHistory:
+        window = Window(self.scrapes[0], self.scrapes[-1])
+        counted = {key: _count(curves, window) for key, curves in self._keys.items()}
+        rests = {controller: _count(curves, window) for controller, curves in self._rests.items()}
+        whole = _Counted.sum((*counted.values(), *rests.values())).busy
+        ranked = sorted(counted, key=lambda key: (-counted[key].busy, -counted[key].reconciles, key))
+        loaded = [key for key in ranked if counted[key].is_any]
+        listed = loaded[:most]
+        intervals = Intervals.cut(self.scrapes)
+        spells = HotSpells(self._store.get(names.HOT_KEY), self.scrapes)
+        shares, rates = self._shares(intervals, listed), self._rates(intervals, listed)
+        return KeyHistory(
+            window=window,
+            scrapes=len(self.scrapes),
+            bounds=tuple(round(time, 3) for time in intervals.bounds),
+            busy_seconds=whole,
+            keys=tuple(_past(key, counted[key], whole, spells.find(key), (shares[key], rates[key])) for key in listed),
+            keys_left_out=len(loaded) - len(listed),
+            others=tuple(self._other(name, one, whole) for name, one in sorted(rests.items())),
+            namespaces=tuple(_namespaces(counted, whole)[:_MOST_NAMESPACES]),
+            log_lag_seconds=self._last(names.LOG_LAG, ""),
+            series_dropped=self._last(names.SERIES_DROPPED, ""),
+        )
+
+    def _shares(self, intervals: Intervals, listed: Sequence[_Key]) -> dict[_Key, Values]:
+        """Return the share of busy time of each key in each interval."""
+        bounds = intervals.bounds
+        each = [curves[0] for curves in (*self._keys.values(), *self._rests.values())]
+        whole = increases([curve for curves in each for curve in curves], bounds)
+        gaps = [window is None for window in intervals.windows]
+        shares = {}
+        for key in listed:
+            parts = increases(self._keys[key][0], bounds)
+            rows = zip(parts, whole, gaps, strict=True)
+            shares[key] = tuple(
+                None if part is None or not total or gap else round_value(min(1.0, part / total))
+                for part, total, gap in rows
+            )
+        return shares
+
+    def _rates(self, intervals: Intervals, listed: Sequence[_Key]) -> dict[_Key, Values]:
+        """Return the reconciles per second of each key in each interval."""
+        rates = {}
+        for key in listed:
+            rows = zip(increases(self._keys[key][1], intervals.bounds), intervals.windows, strict=True)
+            rates[key] = tuple(
+                None if part is None or window is None else round_value(part / window.seconds) for part, window in rows
+            )
+        return rates
+
+    def _other(self, controller: str, counted: _Counted, whole: float) -> OtherPast:
+        return OtherPast(
+            controller=controller,
+            **counted.as_fields(whole),
+            largest_busy_seconds=self._last(names.KEY_BUSY_ERROR, controller),
+            unattributed_seconds=self._last(names.UNATTRIBUTED, controller),
+        )
+
+    def _last(self, metric: str, controller: str) -> float | None:
+        """Return the newest sample of a gauge; None if the last scrape has none."""
+        found = [
+            (one.times[-1], one.values[-1])
+            for one in self._store.get(metric)
+            if one.labels.get("controller", "") == controller and len(one) and one.times[-1] == self.scrapes[-1]
+        ]
+        return max(found)[1] if found else None
+
+
+def _group_series(found: Sequence[Series]) -> Iterable[tuple[list[Series], list[Series]]]:
+    """Group the series of a counter by sidecar and controller: those of keys, and of the sums."""
+    groups: dict[tuple[str, str], tuple[list[Series], list[Series]]] = {}
+    for series in found:
+        key = _Key.from_labels(series.labels)
+        keys, rests = groups.setdefault((get_instance(series.labels), key.controller), ([], []))
+        (rests if key.is_rest else keys).append(series)
+    return groups.values()
+
+
+def _count(curves: list[list[Curve]], window: Window) -> _Counted:
+    return _Counted(*(increase(one, window) or 0.0 for one in curves))
+
+
+def _past(key: _Key, counted: _Counted, whole: float, spell: HotSpell, over_time: tuple[Values, Values]) -> KeyPast:
+    return KeyPast(
+        controller=key.controller,
+        namespace=key.namespace,
+        name=key.name,
+        **counted.as_fields(whole),
+        writers=spell.writers,
+        hot_seconds=spell.seconds,
+        hot_since=spell.since,
+        hot_throughout=spell.is_throughout,
+        shares=over_time[0],
+        rates=over_time[1],
+    )
+
+
+def _namespaces(counted: Mapping[_Key, _Counted], whole: float) -> list[NamespacePast]:
+    """Return the sums by namespace, the largest first."""
+    groups: dict[str, list[_Counted]] = {}
+    for key, one in counted.items():
+        if one.is_any:
+            groups.setdefault(key.namespace, []).append(one)
+    sums = {namespace: _Counted.sum(parts) for namespace, parts in groups.items()}
+    ranked = sorted(sums, key=lambda name: (-sums[name].busy, -sums[name].reconciles, name))
+    return [NamespacePast(namespace=name, keys=len(groups[name]), **sums[name].as_fields(whole)) for name in ranked]

@@ -1,0 +1,280 @@
+"""Queue history by priority, from a sidecar's model of the queues or the operator's own metrics.
+
+The label ``quality`` of a sidecar's series can change while they count on, so series that differ only in it are joined.
+"""
+
+import math
+from collections.abc import Iterable, Sequence
+
+import msgspec
+
+from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.load_history import ControllerPriorities, PriorityHistory, PriorityPast
+from advisor.model.signal import Quality, Window
+from advisor.signals.metrics.controllers import ControllerSeries, controller_series
+from advisor.signals.samples import series_names as names
+from advisor.signals.samples.binned_series import BinnedSeries, Intervals, round_value
+from advisor.signals.samples.curves import Gauge, increase, sum_gauges
+from advisor.signals.samples.instances import Instances
+
+_MOST_PRIORITIES = 10
+"""Number of priorities of one controller; KubeRay has two."""
+
+
+def sort_priorities(priorities: Iterable[str]) -> list[str]:
+    """Return the priorities, the highest first and invalid ones last, without the middle of very many."""
+    order = sorted(priorities, key=lambda one: (*_rank(one), one))
+    half = _MOST_PRIORITIES // 2
+    return order if len(order) <= _MOST_PRIORITIES else [*order[:half], *order[-half:]]
+
+
+def _rank(priority: str) -> tuple[int, int]:
+    try:
+        return 0, -int(priority)
+    except ValueError:
+        return 1, 0
+
+
+STARVED_SECONDS = 30.0
+"""Age of the oldest waiting key from which its priority may starve: a burst causes shorter waits."""
+_LARGEST_SHARE = 0.05
+"""Largest share of processed keys of a priority that starves."""
+
+
+def starves_by_age(oldest_seconds: float | None, own_served: float | None, higher_served: float | None) -> bool:
+    """Whether a priority starves, by the age of its oldest key and the keys processed since."""
+    if oldest_seconds is None or oldest_seconds < STARVED_SECONDS or not higher_served:
+        return False
+    own = own_served or 0.0
+    return own <= _LARGEST_SHARE * (own + higher_served)
+
+
+def starves_by_depth(own: Gauge, higher: Sequence[Gauge], served: float | None, interval: Window) -> bool:
+    """Whether a priority may starve in an interval, by depths and the number of processed keys."""
+    depths = own.slice(interval)[1]
+    before = own.get(math.nextafter(interval.start, -math.inf))
+    first = depths[0] if before is None and len(depths) else before
+    if not len(depths) or not first or not served:
+        return False
+    others = sum(gauge.peak(interval) or 0.0 for gauge in higher)
+    return min(depths) >= 1.0 and depths[-1] >= first and others >= 1.0
+
+
+def sum_starved_seconds(
+    marks: Sequence[bool], intervals: Sequence[Window | None], least_seconds: float
+) -> tuple[float, bool]:
+    """Return the total seconds of long enough marked periods, and whether one reaches the end."""
+    seconds, stretch = 0.0, 0.0
+    for marked, interval in zip(marks, intervals, strict=True):
+        if marked and interval is not None:
+            stretch += interval.seconds
+            continue
+        seconds += stretch if stretch >= least_seconds else 0.0
+        stretch = 0.0
+    last = stretch if stretch >= least_seconds else 0.0
+    return seconds + last, last > 0.0
+
+
+def read_operator_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
+    """Return the queues of all controllers, by name."""
+    series, _ = controller_series(over.store, over.instances)
+    largest = {one.name: one for one in controller_series(over.peaks, Instances(over.peaks))[0]}
+    return [_controller(over, one, largest.get(one.name, one)) for one in series if one.depths]
+
+
+def _controller(over: BinnedSeries, series: ControllerSeries, largest: ControllerSeries) -> ControllerPriorities:
+    waits, mean = over.means(series.wait, series.gets), over.mean(series.wait, series.gets)
+    served, handed_out = increase(series.gets, over.window), over.count(series.gets)
+    order = sort_priorities(series.depths)
+    gauges = [series.depths[priority] for priority in order]
+    priorities = [
+        _past(over, priority, gauges[: at + 1], largest.depths.get(priority, gauges[at]), handed_out)
+        for at, priority in enumerate(order)
+    ]
+    if len(priorities) == 1:
+        # The figures of a queue are those of its only priority.
+        oldest = tuple(round_value(None if at is None else series.oldest_wait(at)) for at in over.intervals.windows)
+        priorities[0] = msgspec.structs.replace(
+            priorities[0],
+            active_now=over.last(series.active),
+            wait_seconds_mean=mean,
+            oldest_now_seconds=series.oldest_wait(Window(over.scrapes[-1], over.scrapes[-1])),
+            oldest_peak_seconds=max((one for one in oldest if one is not None), default=None),
+            served=served,
+            served_share=1.0 if served else None,
+            waits=waits,
+            oldest=oldest,
+        )
+    return ControllerPriorities(
+        controller=series.name,
+        origin="operator",
+        wait_seconds_mean=mean,
+        served=served,
+        waits=waits,
+        priorities=tuple(priorities),
+    )
+
+
+def _past(
+    over: BinnedSeries, priority: str, gauges: Sequence[Gauge], peaks: Gauge, handed_out: Sequence[float | None]
+) -> PriorityPast:
+    """Return what depths show of the last priority; the others are higher."""
+    *higher, own = gauges
+    windows = over.intervals.windows
+    marks = [
+        at is not None and bool(higher) and starves_by_depth(own, higher, count, at)
+        for at, count in zip(windows, handed_out, strict=True)
+    ]
+    starved_seconds, is_starving = sum_starved_seconds(marks, windows, STARVED_SECONDS)
+    return PriorityPast(
+        priority=priority,
+        quality=Quality.EXACT,
+        depth_now=over.last(own),
+        depth_peak=over.peak(peaks),
+        blocked_now=None,
+        active_now=None,
+        wait_seconds_mean=None,
+        oldest_now_seconds=None,
+        oldest_peak_seconds=None,
+        served=None,
+        served_share=None,
+        starved_seconds=starved_seconds,
+        is_starving=is_starving,
+        depth_error=None,
+        depths=over.largest(peaks),
+        waits=(None,) * len(windows),
+        oldest=(None,) * len(windows),
+    )
+
+
+def read_shadow_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
+    """Return the queues of all controllers that had a key, by name."""
+    found: dict[str, set[str]] = {}
+    for metric in (names.DEPTH, names.ACTIVE):
+        for series in over.store.get(metric):
+            controller, priority = _place(series)
+            found.setdefault(controller, set()).add(priority)
+    made = []
+    for controller in sorted(found):
+        order = sort_priorities(found[controller])
+        shadows = [_Shadow(over, (controller, priority)) for priority in order]
+        served = [curve for one in shadows for curve in one.served]
+        waited = [curve for one in shadows for curve in one.waited]
+        whole = increase(served, over.window)
+        rows = enumerate(zip(order, shadows, strict=True))
+        made.append(
+            ControllerPriorities(
+                controller=controller,
+                origin="sidecar",
+                wait_seconds_mean=over.mean(waited, served),
+                served=whole,
+                waits=over.means(waited, served),
+                priorities=tuple(one.past(priority, shadows[:at], whole) for at, (priority, one) in rows),
+            )
+        )
+    return made
+
+
+class _Shadow:
+    """Series of a sidecar for one priority of one controller."""
+
+    def __init__(self, over: BinnedSeries, labels: tuple[str, str]) -> None:
+        self._over = over
+
+        def of(metric: str, source: SeriesStore) -> list[Series]:
+            return [one for one in source.get(metric) if _place(one) == labels]
+
+        def gauge(metric: str, source: SeriesStore) -> Gauge | None:
+            found = of(metric, source)
+            return over.instances.gauge(found) if found else None
+
+        self.depth, self.depth_peaks = gauge(names.DEPTH, over.store), gauge(names.DEPTH, over.peaks)
+        self.oldest, self.oldest_peaks = gauge(names.OLDEST_AGE, over.store), gauge(names.OLDEST_AGE, over.peaks)
+        self.blocked, self.active = gauge(names.BLOCKED, over.store), gauge(names.ACTIVE, over.store)
+        self.error = gauge(names.DEPTH_ERROR, over.store)
+        self.waited = [over.instances.curve(one) for one in _shadow_whole(of(names.WAIT_SUM, over.store))]
+        self.served = [over.instances.curve(one) for one in _shadow_whole(of(names.WAIT_COUNT, over.store))]
+        signals = of(names.DEPTH, over.store) or of(names.ACTIVE, over.store)
+        newest = max(signals, key=lambda one: one.times[-1] if len(one) else 0.0)
+        self.quality = _quality(newest.labels.get("quality", ""))
+
+    def past(self, priority: str, above: Sequence["_Shadow"], whole: float | None) -> PriorityPast:
+        """Return the history of this priority."""
+        over = self._over
+        served, mean = increase(self.served, over.window), over.mean(self.waited, self.served)
+        # Between two scrapes a key can grow older than at either.
+        peak = over.peak(self.oldest_peaks)
+        oldest = over.largest(self.oldest_peaks)
+        own, higher = over.count(self.served), over.count([one for upper in above for one in upper.served])
+        marks = [starves_by_age(*row) for row in zip(oldest, own, higher, strict=True)]
+        seconds, _ = sum_starved_seconds(marks, over.intervals.windows, 0.0)
+        return PriorityPast(
+            priority=priority,
+            quality=self.quality,
+            depth_now=over.last(self.depth),
+            depth_peak=over.peak(self.depth_peaks),
+            blocked_now=over.last(self.blocked),
+            active_now=over.last(self.active),
+            wait_seconds_mean=mean,
+            oldest_now_seconds=over.last(self.oldest),
+            oldest_peak_seconds=None if peak is None else max(peak, mean or 0.0),
+            served=served,
+            served_share=served / whole if served is not None and whole else None,
+            starved_seconds=seconds,
+            is_starving=self._starves_now(above),
+            depth_error=over.last(self.error),
+            depths=over.largest(self.depth_peaks),
+            waits=over.means(self.waited, self.served),
+            oldest=oldest,
+        )
+
+    def _starves_now(self, above: Sequence["_Shadow"]) -> bool:
+        """Whether it starves now, by the keys processed in the last 30 s or since the previous scrape."""
+        age = self._over.last(self.oldest)
+        last, before = self._over.scrapes[-1], self._over.scrapes[-2]
+        recent = Window(min(before, last - STARVED_SECONDS), last)
+        return starves_by_age(
+            age, increase(self.served, recent), increase([c for one in above for c in one.served], recent)
+        )
+
+
+def _place(series: Series) -> tuple[str, str]:
+    return series.labels.get("controller", ""), series.labels.get("priority", "")
+
+
+def _shadow_whole(found: Sequence[Series]) -> list[Series]:
+    """Join series that differ only in their quality."""
+    groups: dict[frozenset[tuple[str, str]], list[Series]] = {}
+    for series in found:
+        labels = frozenset((name, value) for name, value in series.labels.items() if name != "quality")
+        groups.setdefault(labels, []).append(series)
+    sums = ((group[0].name, dict(labels), sum_gauges(group)) for labels, group in groups.items())
+    return [Series(name, labels, gauge.times, gauge.values) for name, labels, gauge in sums]
+
+
+def _quality(text: str) -> Quality:
+    try:
+        return Quality(text)
+    except ValueError:
+        return Quality.ESTIMATED
+
+
+_FEWEST_SCRAPES = 2
+
+
+def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) -> PriorityHistory | None:
+    """Return the queue history by priority; None with fewer than two scrapes or without any queue.
+
+    The samples of ``peaks`` are the largest values since the sample before, if there is such a store.
+    """
+    instances = Instances(store)
+    scrapes = instances.scrape_times()
+    if len(scrapes) < _FEWEST_SCRAPES:
+        return None
+    over = BinnedSeries(store, store if peaks is None else peaks, instances, Intervals.cut(scrapes), scrapes)
+    is_shadow = store.get(names.ACTIVE) or store.get(names.DEPTH)
+    made = read_shadow_priorities(over) if is_shadow else read_operator_priorities(over)
+    if not made:
+        return None
+    bounds = tuple(round(time, 3) for time in over.intervals.bounds)
+    return PriorityHistory(window=over.window, scrapes=len(scrapes), bounds=bounds, controllers=tuple(made))

@@ -1,0 +1,1 @@
+"""What happened to RayClusters and Pods, and what holds them up."""

@@ -1,0 +1,130 @@
+"""Groups the objects that are held up by kind and pattern, as the reasons of a report."""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from typing import Final, Self
+
+from advisor.knowledge.reason_kinds import PAGES, format_command
+from advisor.model.formatting import format_instant
+from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason, ReasonKind, StatementSource
+from advisor.signals.objects.holds import Hold, ObjectId
+
+UNNAMED: Final = "an object"
+"""What a pasted message is about if nothing shows even its kind."""
+_MAX_REASONS: Final = 20
+_MAX_OBJECTS: Final = 20
+_VARYING: Final = re.compile(r"[\w.-]*\d[\w.-]*")
+"""Counts, addresses and generated names."""
+
+
+@dataclass(frozen=True, slots=True)
+class Blocked:
+    """One object that a user created, one kind of reason, and the hold that shows it best; Unix times."""
+
+    top: ObjectId
+    hold: Hold
+    first: float
+    last: float
+    count: int
+    is_ongoing: bool
+
+    @classmethod
+    def from_holds(cls, top: ObjectId, holds: Sequence[Hold], now: float, *, is_ongoing: bool) -> Self:
+        """Join holds of one kind. An error may be in the log, an Event and a condition, but is counted once."""
+        best = min(holds, key=lambda hold: (hold.match.rank, not hold.is_head, -hold.get_last(now), hold.subject))
+        counts: Counter[StatementSource] = Counter()
+        for hold in holds:
+            counts[hold.statement.source] += max(1, hold.statement.count)
+        first, last = min(hold.first for hold in holds), max(hold.get_last(now) for hold in holds)
+        return cls(top, best, min(first, last), last, max(counts.values()), is_ongoing)
+
+    def join(self, other: Self) -> Self:
+        """Return both occurrences as one; the ongoing or else the later one gives the message."""
+        lead = max(self, other, key=lambda blocked: (blocked.is_ongoing, blocked.last))
+        if lead.is_ongoing:
+            return lead
+        # Restarts and Events are counted by Kubernetes since their first occurrence.
+        is_logged = self.hold.statement.source is other.hold.statement.source is StatementSource.LOG
+        count = self.count + other.count if is_logged else max(self.count, other.count)
+        return replace(lead, first=min(self.first, other.first), count=count)
+
+    @property
+    def pattern(self) -> object:
+        """What equal statements about different objects have in common."""
+        if self.hold.match.values:
+            return self.hold.match.values[0]
+        statement = self.hold.statement
+        # A crashed container is in turn waiting and running; how it ended stays.
+        text = statement.text if statement.exit_code is None else statement.exit_reason
+        for name in sorted({self.hold.subject.name, self.top.name, self.top.namespace}, key=len, reverse=True):
+            text = re.sub(rf"\b{re.escape(name)}\b[\w-]*", "", text) if name and name in text else text
+        return _VARYING.sub("", text), statement.exit_code
+
+
+def group_reasons(found: Iterable[Blocked]) -> tuple[Reason, ...]:
+    """Return the reasons: ongoing ones first; of those the operator's, the specific ones, those of most objects."""
+    joined: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
+    for blocked in found:
+        key = (blocked.top, blocked.hold.match.kind)
+        joined[key] = joined[key].join(blocked) if key in joined else blocked
+    groups: dict[object, list[Blocked]] = {}
+    for (top, kind), blocked in sorted(joined.items(), key=lambda item: (item[1].first, item[0])):
+        groups.setdefault((blocked.is_ongoing, top.kind == OPERATOR_KIND, kind, blocked.pattern), []).append(blocked)
+    return tuple(sorted(map(_make_reason, groups.values()), key=rank_reason)[:_MAX_REASONS])
+
+
+def rank_reason(reason: Reason) -> tuple[bool, bool, bool, int]:
+    """Return the key that sorts reasons in the order of a report."""
+    return not reason.is_ongoing, not reason.is_operator, PAGES[reason.kind].is_vague, -reason.object_count
+
+
+def _make_reason(group: Sequence[Blocked]) -> Reason:
+    first = group[0]
+    kind, is_operator = first.hold.match.kind, first.top.kind == OPERATOR_KIND
+    is_several = len(group) > 1 and not is_operator
+    verb = ("are" if is_several else "is") if first.is_ongoing else ("were" if is_several else "was")
+    who = "the operator" if is_operator else _format_group(group)
+    return Reason(
+        kind=kind,
+        message=first.hold.statement.text,
+        objects=tuple(_format_object(blocked.top) for blocked in group[:_MAX_OBJECTS]),
+        object_count=len(group),
+        count=sum(blocked.count for blocked in group),
+        first_seen=format_instant(first.first),
+        last_seen=format_instant(max(blocked.last for blocked in group)),
+        next_step=format_command(kind, _get_values(first.hold)),
+        fix=PAGES[kind].fix,
+        summary=f"{who[0].upper()}{who[1:]} {verb} held up: {PAGES[kind].meaning}",
+        is_ongoing=first.is_ongoing,
+        is_operator=is_operator,
+    )
+
+
+def _format_object(found: ObjectId) -> str:
+    if not found.name:
+        return {OPERATOR_KIND: "the operator", "": UNNAMED}.get(found.kind, f"a {found.kind}")
+    path = f"{found.namespace}/{found.name}" if found.namespace else found.name
+    return f"{'Pod' if found.kind == OPERATOR_KIND else found.kind or 'object'} {path}"
+
+
+def _format_group(group: Sequence[Blocked]) -> str:
+    if len(group) == 1:
+        return _format_object(group[0].top)
+    counts = Counter(blocked.top.kind for blocked in group)
+    return " and ".join(f"{count} {kind}{'s' if count > 1 else ''}" for kind, count in counts.most_common())
+
+
+def _get_values(hold: Hold) -> dict[str, str]:
+    """Return the values that a command can name."""
+    kind, namespace, name = hold.subject
+    role = {"Pod": "pod", OPERATOR_KIND: "pod", WORKLOAD_KIND: "workload"}.get(kind, "name")
+    values = {"namespace": namespace, role: name, "kind": kind.lower(), **dict(hold.match.values)}
+    if not name and kind != OPERATOR_KIND:
+        values["listed"] = f"{kind.lower()}s" if kind else "rayjobs,rayservices,rayclusters,pods"
+    if hold.statement.source is StatementSource.CONTAINER:
+        values["restarted_pod"] = name if hold.statement.count else ""
+        values["container"] = hold.statement.about
+        values["restarted_container"] = hold.statement.about if hold.statement.count else ""
+    return values

@@ -1,0 +1,315 @@
+"""Follows what holds objects up, from object changes and the operator's log."""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, replace
+from typing import Final
+
+from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SECONDS
+from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
+from advisor.knowledge.reason_patterns import match_statement
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, Subject
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Reason, ReasonKind, Statement, StatementSource
+from advisor.signals.objects.holds import FINISHED_STATES, Hold, ObjectId, list_holds
+from advisor.signals.objects.reason_groups import Blocked, group_reasons
+
+_OPERATOR: Final = ObjectId(OPERATOR_KIND, "", "")
+"""The operator as a whole, which its log is about."""
+_KIND_BY_CONTROLLER: Final = {spec.controller: spec.key_field for spec in LOGGERS}
+_HEAD_CONDITION: Final = "HeadPodReady"
+"""A RayCluster's copy of a part of its head Pod's status."""
+_RETRY_SECONDS: Final = 1060.0
+"""A failed reconcile is retried after at most 1000 s."""
+_REPEAT_SECONDS: Final = 120.0
+"""A list, a watch or a request for the lease that keeps failing is logged again within that time."""
+_RESTART_SECONDS: Final = 300.0
+"""The kubelet's longest back-off: for that long an operator that exits again and again may log nothing."""
+_RECONCILE_SECONDS: Final = 30.0
+"""A reconcile that has been silent for that long has ended."""
+_SKEW_SECONDS: Final = 2.0
+"""Kubernetes cuts its times to whole seconds, and a watch is late by a little."""
+_PAST_FACTOR: Final = 5.0
+"""A hold that is over is worth a mention if it lasted that many times longer than usual."""
+_PAST_SECONDS: Final = 3600.0
+"""How long before the observation it may have ended: as long as Events are kept."""
+
+
+_UsualSeconds = Callable[[Hold], float]
+
+
+def _get_usual_seconds(hold: Hold) -> float:
+    return hold.match.usual_seconds
+
+
+@dataclass(slots=True)
+class _RayObject:
+    """What is needed of a Ray object to judge the holds of it and its Pods."""
+
+    owner: ObjectId | None = None
+    state: str | None = None
+    generation: int | None = None
+    progress: float = 0.0  # when its state or spec last changed, or something was created for it
+    is_head_ready: bool | None = None  # None if no head Pod is known
+
+
+@dataclass(slots=True)
+class _Failure:
+    """The failed reconciles of one key in a row, and the reconcile that followed them."""
+
+    hold: Hold
+    reconcile_id: str
+    next_id: str = ""
+    next_seen: float = 0.0
+
+
+class ReasonTracker:
+    """Takes changes and log records, each in order of time, and says what holds objects up.
+
+    Args:
+        operator_container: name of the operator's container, to tell it from sidecars in its Pod.
+    """
+
+    def __init__(self, operator_container: str | None = None) -> None:
+        self._container = operator_container
+        self._objects: dict[ObjectId, _RayObject] = {}
+        self._holds: dict[ObjectId, tuple[ObjectId, tuple[Hold, ...]]] = {}  # with the object that they hold up
+        self._failures: dict[tuple[str, str, str], _Failure] = {}
+        self._logged: dict[ReasonKind, Hold] = {}
+        self._past: dict[tuple[ObjectId, ReasonKind], Blocked] = {}
+
+    def add_change(self, change: ObjectChange, fallback: ObjectId | None = None) -> None:
+        """Add one change of an object; its statements hold up ``fallback`` if it belongs to no Ray object."""
+        subject = ObjectId(change.kind, change.namespace, change.name)
+        held = self._follow(subject, change) or fallback
+        if held is None:
+            return
+        _, before = self._holds.pop(subject, (held, ()))
+        holds = () if change.event == "DELETED" else tuple(list_holds(change, self._container))
+        if before:
+            began = {hold.match.kind: hold.first for hold in before if hold.expires > change.t}
+            holds = tuple(
+                replace(hold, first=min(hold.first, began.get(hold.match.kind, hold.first))) for hold in holds
+            )
+            kinds = {hold.match.kind for hold in holds}
+            self._close(held, (hold for hold in before if hold.match.kind not in kinds), change.t)
+        if holds:
+            self._holds[subject] = (held, holds)
+        if change.event == "DELETED" and change.kind in RAY_KINDS:
+            key = (change.kind.lower(), change.namespace, change.name)
+            if key in self._failures and self._failures[key].hold.get_last(change.t + 60) <= change.t + _SKEW_SECONDS:
+                self._end_failure(key, change.t)
+            del self._objects[subject]
+
+    def _follow(self, subject: ObjectId, change: ObjectChange) -> ObjectId | None:
+        """Note the progress that a change shows; return the object that its statements hold up, if there is one."""
+        kind, _, name = (change.owner or "").partition("/")
+        owner = ObjectId(kind, change.namespace, name) if name else None
+        if change.kind in RAY_KINDS:
+            known = self._objects.setdefault(subject, _RayObject())
+            if change.event == "MODIFIED" and (known.state, known.generation) != (change.state, change.generation):
+                # An error is written to the status a moment after its Event.
+                is_failure = change.state in ("failed", "ValidationFailed") or change.state is None
+                known.progress = known.progress if is_failure and known.generation == change.generation else change.t
+            known.owner, known.state, known.generation = owner, change.state, change.generation
+            self._note_creation(owner, change)
+            return subject
+        if change.kind == "Pod" and change.cluster:
+            cluster = ObjectId("RayCluster", change.namespace, change.cluster)
+            self._note_creation(cluster, change)
+            if change.node_type == "head" and cluster in self._objects:
+                self._objects[cluster].is_head_ready = None if change.event == "DELETED" else bool(change.ready)
+            return cluster if change.statements or subject in self._holds else None
+        return {OPERATOR_KIND: subject, WORKLOAD_KIND: owner, "Pod": owner}.get(change.kind)
+
+    def _note_creation(self, owner: ObjectId | None, change: ObjectChange) -> None:
+        if owner is not None and change.event in ("ADDED", "EXISTING"):
+            known = self._objects.setdefault(owner, _RayObject())
+            known.progress = max(known.progress, change.created_at or 0.0)
+
+    def add_record(self, record: LogRecord) -> None:
+        """Add one record of the operator's log."""
+        if record.subject is Subject.FAILURE or record.subject is Subject.LEADER_LOST:
+            self._add_operator_failure(record)
+        elif record.subject is Subject.ERROR and record.name:
+            self.add_error(record)
+        elif self._failures:
+            key = (record.controller, record.namespace, record.name)
+            failure = self._failures.get(key)
+            if failure is None or record.reconcile_id == failure.reconcile_id:
+                return
+            if record.subject is Subject.CONFLICT:
+                failure.reconcile_id, failure.next_id = record.reconcile_id, ""
+            elif record.subject is Subject.END or failure.next_id not in ("", record.reconcile_id):
+                self._end_failure(key, record.time)
+            else:
+                failure.next_id, failure.next_seen = record.reconcile_id, record.time
+
+    def add_error(self, record: LogRecord) -> None:
+        """Add an error of a reconcile, whose object may be unknown."""
+        key = (record.controller, record.namespace, record.name)
+        subject = ObjectId(_KIND_BY_CONTROLLER.get(record.controller, record.controller), record.namespace, record.name)
+        before = self._failures.get(key)
+        hold = _make_log_hold(subject, record, None if before is None else before.hold)
+        if before is not None and (hold is None or hold.match.kind is not before.hold.match.kind):
+            self._end_failure(key, record.time)
+        if hold is not None:
+            self._failures[key] = _Failure(hold, record.reconcile_id)
+
+    def _add_operator_failure(self, record: LogRecord) -> None:
+        hold = _make_log_hold(_OPERATOR, record, None)
+        if hold is None or hold.match.kind not in OPERATOR_FAILURES:
+            return
+        before = self._logged.get(hold.match.kind)
+        pause_seconds = _RESTART_SECONDS if hold.match.kind is ReasonKind.LEASE_LOST else 0.0
+        if before is not None and record.time <= before.expires + pause_seconds:
+            hold = _make_log_hold(_OPERATOR, record, before) or hold
+        self._logged[hold.match.kind] = replace(hold, expires=record.time + _REPEAT_SECONDS)
+
+    def _end_failure(self, key: tuple[str, str, str], time: float) -> None:
+        hold = self._failures.pop(key).hold
+        self._close(hold.subject, (hold,), time)
+
+    def _close(self, held: ObjectId, holds: Iterable[Hold], time: float) -> None:
+        for hold in holds:
+            if (blocked := self._make_past(held, hold, time)) is not None:
+                known = self._past.get((held, hold.match.kind))
+                self._past[held, hold.match.kind] = blocked if known is None else known.join(blocked)
+
+    def _make_past(self, held: ObjectId, hold: Hold, time: float) -> Blocked | None:
+        """Return a hold that is over, if it is worth a mention."""
+        last = hold.get_last(time)
+        is_indirect = hold.match.is_symptom or hold.statement.about == _HEAD_CONDITION
+        if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.match.usual_seconds:
+            return None
+        return Blocked.from_holds(self._get_top(held), [hold], time, is_ongoing=False)
+
+    def _get_top(self, held: ObjectId) -> ObjectId:
+        """Return the object that a user created: a RayCluster's owner, if it has one."""
+        known = self._objects.get(held)
+        return held if known is None or known.owner is None else known.owner
+
+    def _list_holds(
+        self, now: float, get_usual: _UsualSeconds = _get_usual_seconds
+    ) -> Iterator[tuple[ObjectId, Hold, bool]]:
+        """Yield each hold that was not withdrawn, with the object that it holds up, and whether it still applies."""
+        explained: set[Hold] = set()
+        for held, holds in self._holds.values():
+            known = self._objects.get(held, _RayObject())
+            owner = self._objects.get(self._get_top(held), known)
+            for hold in _choose_for_pod(holds, now, get_usual):
+                if hold.match.kind is ReasonKind.OPERATOR_CRASHES and (cause := self._find_crash_cause(hold)):
+                    explained.add(cause)
+                    hold = _explain(hold, cause)  # noqa: PLW2901 - the same crash, with its cause
+                if not _is_outdated(hold, known):
+                    is_finished = owner.state in FINISHED_STATES and hold.subject.kind != "RayJob"
+                    yield held, hold, now < hold.expires and not is_finished
+        for failure in self._failures.values():
+            has_succeeded = bool(failure.next_id) and now - failure.next_seen > _RECONCILE_SECONDS
+            is_retried = now - failure.hold.get_last(now) <= _RETRY_SECONDS
+            yield failure.hold.subject, failure.hold, is_retried and not has_succeeded
+        yield from ((_OPERATOR, hold, now < hold.expires) for hold in self._logged.values() if hold not in explained)
+
+    def _find_crash_cause(self, crash: Hold) -> Hold | None:
+        """Return the most specific failure that the operator logged shortly before it exited."""
+        ended = (crash.statement.at or 0.0) + _SKEW_SECONDS
+        causes = [hold for hold in self._logged.values() if hold.first <= ended <= hold.expires]
+        return min(causes, key=lambda hold: hold.match.rank, default=None)
+
+    def _list_blocked(self, now: float, get_usual: _UsualSeconds = _get_usual_seconds) -> Iterator[Blocked]:
+        """Yield each object that is held up, once for each kind of reason; then those for which that has expired."""
+        current: dict[ObjectId, dict[ReasonKind, list[Hold]]] = {}
+        expired = []
+        for held, hold, applies in self._list_holds(now, get_usual):
+            if not applies:
+                expired.append(self._make_past(held, hold, now))
+            elif hold.has_lasted(get_usual(hold), now):
+                current.setdefault(self._get_top(held), {}).setdefault(hold.match.kind, []).append(hold)
+        for top, by_kind in current.items():
+            found = [Blocked.from_holds(top, holds, now, is_ongoing=True) for holds in by_kind.values()]
+            causes = [blocked for blocked in found if not blocked.hold.match.is_symptom]
+            yield from causes or [min(found, key=_rank_symptom)]
+        yield from filter(None, expired)
+
+    def list_current_holds(self, now: float) -> Iterator[Hold]:
+        """Yield what is stated now, also if it is still usual, or if the RayJob that it held up has ended."""
+        for _, hold, applies in self._list_holds(now):
+            if applies or (hold.statement.source is not StatementSource.LOG and now < hold.expires):
+                yield hold
+
+    def count_blocked(self, now: float) -> Counter[tuple[str, ReasonKind]]:
+        """Return the number of objects that are held up, by their kind and the kind of reason."""
+        blocked = self._list_blocked(now)
+        return Counter((found.top.kind, found.hold.match.kind) for found in blocked if found.is_ongoing)
+
+    def list_reasons(
+        self, start: float, end: float, get_usual: _UsualSeconds = _get_usual_seconds
+    ) -> tuple[Reason, ...]:
+        """Return the reasons of an observation, the lasting ones first; they count after ``get_usual`` seconds."""
+        # The log may have been read before the changes that name a RayCluster's owner.
+        past = (replace(blocked, top=self._get_top(blocked.top)) for blocked in self._past.values())
+        found = (*self._list_blocked(end, get_usual), *past)
+        return group_reasons(
+            blocked for blocked in found if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS
+        )
+
+    def forget_before(self, time: float) -> None:
+        """Drop what has been over since before a time, so that memory stays bounded."""
+        self._past = {key: blocked for key, blocked in self._past.items() if blocked.last >= time}
+        oldest = time - _RETRY_SECONDS
+        self._failures = {key: found for key, found in self._failures.items() if found.hold.get_last(time) >= oldest}
+        # An entry without a generation was made for a Pod whose RayCluster is gone, or is not watched.
+        self._objects = {
+            key: found for key, found in self._objects.items() if found.generation or found.progress >= time
+        }
+
+
+def _make_log_hold(subject: ObjectId, record: LogRecord, before: Hold | None) -> Hold | None:
+    """Return the hold of a logged error, which continues an earlier one of its kind; None if it is harmless."""
+    message = LEADER_LOST_TEXT if record.subject is Subject.LEADER_LOST else record.detail
+    match = match_statement(Statement(source=StatementSource.LOG, message=message))
+    if match is None:
+        return None
+    first, count = (before.first, before.statement.count) if before and before.match.kind is match.kind else (None, 0)
+    is_near = before is not None and abs(record.time - (before.statement.at or 0.0)) < SAME_LEASE_LOSS_SECONDS
+    if not (count and is_near and match.kind is ReasonKind.LEASE_LOST):
+        count += 1
+    statement = Statement(source=StatementSource.LOG, message=message, at=record.time, count=count)
+    return Hold(subject, statement, match, min(first or record.time, record.time))
+
+
+def _choose_for_pod(holds: tuple[Hold, ...], now: float, get_usual: _UsualSeconds) -> tuple[Hold, ...]:
+    """Return the one hold of a Pod that is closest to the cause; all holds of other objects."""
+    current = [hold for hold in holds if now < hold.expires and hold.has_lasted(get_usual(hold), now)]
+    if holds[0].subject.kind != "Pod" or not current:
+        return holds
+    return (min(current, key=lambda hold: hold.match.rank),)
+
+
+def _explain(crash: Hold, cause: Hold) -> Hold:
+    """Return a crash of the operator with the kind and the message of its cause."""
+    statement = Statement(
+        source=StatementSource.CONTAINER,
+        about=crash.statement.about,
+        message=cause.statement.message,
+        at=crash.statement.at,
+        count=crash.statement.count,
+        exit_reason=crash.statement.exit_reason,
+        exit_code=crash.statement.exit_code,
+    )
+    match = cause.match._replace(usual_seconds=0.0)
+    return replace(crash, statement=statement, match=match, first=min(crash.first, cause.first))
+
+
+def _is_outdated(hold: Hold, known: _RayObject) -> bool:
+    """Whether something newer or more direct is known about the Ray object than a statement."""
+    statement = hold.statement
+    if hold.match.kind is ReasonKind.WAITS_FOR_HEAD:
+        return known.is_head_ready is False  # then it is the head that needs a reason
+    if statement.about == _HEAD_CONDITION:
+        return known.is_head_ready is not None
+    is_event = statement.source is StatementSource.EVENT and hold.subject.kind in RAY_KINDS
+    return is_event and (statement.at or 0.0) + _SKEW_SECONDS < known.progress
+
+
+def _rank_symptom(blocked: Blocked) -> tuple[bool, int]:
+    return blocked.hold.match.kind is ReasonKind.CLUSTER_NOT_READY, blocked.hold.match.rank

@@ -1,0 +1,1 @@
+"""Samples as curves: counters without resets, processes and chart intervals."""

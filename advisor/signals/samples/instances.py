@@ -1,0 +1,183 @@
+"""Scraped processes: scrape times, starts and leadership, and what is read with these.
+
+Only the leader reconciles: a standby has no controller series, and after a change of leader the counters begin again
+for another instance.
+"""
+
+import math
+from collections.abc import Container, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.signal import Window
+from advisor.signals.samples.curves import (
+    Curve,
+    Gauge,
+    combine_gauges,
+    get_usual_pause,
+    increase,
+    merge_times,
+    sum_gauges,
+)
+
+LEASE = "leader_election_master_status"
+_START = "process_start_time_seconds"
+_FOREIGN_PREFIXES = ("apiserver_", "container_", "kube_")
+
+
+def is_foreign(name: str) -> bool:
+    """Whether a series is from another source than the operator, such as the kubelet."""
+    return name.startswith(_FOREIGN_PREFIXES)
+
+
+def get_instance(labels: Mapping[str, str]) -> str:
+    """Return the label that identifies a scraped process; "" without one."""
+    return labels.get("instance") or labels.get("pod") or ""
+
+
+@dataclass(slots=True)
+class _Instance:
+    scrapes: Sequence[float] = ()
+    # Scrape times, with the process start before them if it is in the observation.
+    counts_from: list[float] = field(default_factory=list)
+    restarts: list[float] = field(default_factory=list)
+    starts: list[float] = field(default_factory=list)
+
+
+class Instances:
+    """Scrape times and process starts by instance, leadership over time."""
+
+    def __init__(self, store: SeriesStore) -> None:
+        times: dict[str, list[Sequence[float]]] = {}
+        for series in store:
+            if series.name != "up" and not is_foreign(series.name):
+                times.setdefault(get_instance(series.labels), []).append(series.times)
+        self._by_name = {name: _Instance(scrapes=merge_times(found)) for name, found in times.items()}
+        for series in store.get(_START):
+            self._note_starts(series)
+        begin = min((one.scrapes[0] for one in self._by_name.values() if one.scrapes), default=0.0)
+        for one in self._by_name.values():
+            born = one.starts[:1] if one.starts and begin <= one.starts[0] < one.scrapes[0] else []
+            one.counts_from = [*born, *one.scrapes]
+        self._leadership = self.gauge(store.get(LEASE))
+
+    def _note_starts(self, series: Series) -> None:
+        instance = self._by_name[get_instance(series.labels)]
+        previous = None
+        for time, value in zip(series.times, series.values, strict=True):
+            if previous is None or value != previous:
+                instance.starts.append(value)
+                if previous is not None:
+                    instance.restarts.append(time)
+            previous = value
+
+    def curve(self, series: Series) -> Curve:
+        """Return the curve of a counter, with the starts of its process if it is the operator's own."""
+        if is_foreign(series.name):
+            return Curve(series)
+        instance = self._by_name.get(get_instance(series.labels), _Instance())
+        return Curve(series, scrapes=instance.counts_from, restarts=instance.restarts)
+
+    def gauge(self, series: Iterable[Series]) -> Gauge:
+        """Return the sum of a gauge over processes with different scrape times."""
+        return combine_gauges(self.gauges(series))
+
+    def gauges(self, series: Iterable[Series]) -> list[Gauge]:
+        """Return a gauge for each process, summed over its series."""
+        by_process: dict[str, list[Series]] = {}
+        for one in series:
+            by_process.setdefault(get_instance(one.labels), []).append(one)
+        return [sum_gauges(group) for group in by_process.values()]
+
+    def scrape_times(self) -> Sequence[float]:
+        """Return the times of all scrapes in order."""
+        return merge_times(one.scrapes for one in self._by_name.values())
+
+    def usual_pause(self) -> float:
+        """Return the median seconds between scrapes of the process with the longest ones; 0 if unknown."""
+        return max((get_usual_pause(one.scrapes) for one in self._by_name.values()), default=0.0)
+
+    def starts(self) -> list[float]:
+        """Return the Unix times of process starts in order."""
+        return sorted({start for one in self._by_name.values() for start in one.starts})
+
+    def restarts(self, window: Window, rollouts: Container[float] = ()) -> int:
+        """Return the number of process restarts in the window, without those that start at a rollout's time."""
+        return sum(
+            time in window and start not in rollouts
+            for instance in self._by_name.values()
+            for time, start in zip(instance.restarts, instance.starts[1:], strict=False)
+        )
+
+    def leader(self, window: Window) -> float | None:
+        """Return the share of the time with a scraped leader; None if unknown."""
+        mean = self._leadership.mean(window)
+        return None if mean is None else min(1.0, mean)
+
+
+@dataclass(frozen=True, slots=True)
+class Quantile:
+    """A quantile, interpolated in its bucket; ``high`` is None in the last bucket."""
+
+    value: float
+    low: float
+    high: float | None
+
+
+class Histogram:
+    """Buckets, sum and count of one histogram over several series."""
+
+    __slots__ = ("_buckets", "_count", "_sum")
+
+    def __init__(self, buckets: dict[float, list[Curve]], sums: list[Curve], counts: list[Curve]) -> None:
+        self._buckets = dict(sorted(buckets.items()))
+        self._sum = sums
+        self._count = counts
+
+    @classmethod
+    def read(
+        cls, buckets: Iterable[Series], sums: Iterable[Series], counts: Iterable[Series], instances: Instances
+    ) -> "Histogram":
+        """Build a histogram from its series; buckets with an invalid bound are ignored."""
+        by_bound: dict[float, list[Curve]] = {}
+        for series in buckets:
+            bound = math.nan
+            with suppress(ValueError):
+                bound = float(series.labels.get("le", ""))
+            if not math.isnan(bound):
+                by_bound.setdefault(bound, []).append(instances.curve(series))
+        return cls(by_bound, [instances.curve(one) for one in sums], [instances.curve(one) for one in counts])
+
+    def sum(self, window: Window) -> float | None:
+        """Return the sum of observations in the window; None without a sample."""
+        return increase(self._sum, window)
+
+    def count(self, window: Window) -> float | None:
+        """Return the number of observations in the window; None without a sample."""
+        return increase(self._count, window)
+
+    def share_above(self, bound: float, window: Window) -> float | None:
+        """Return the share of observations above a bound, which may be printed as ``9.999999999999999e-06``."""
+        count = self.count(window)
+        below = increase(
+            (curve for one, curves in self._buckets.items() if math.isclose(one, bound) for curve in curves), window
+        )
+        if not count or below is None:
+            return None
+        return max(0.0, 1.0 - below / count)
+
+    def quantile(self, part: float, window: Window) -> Quantile | None:
+        """Return the ``part`` quantile (0..1) of the window; None without observations."""
+        cumulative = [(bound, increase(curves, window) or 0.0) for bound, curves in self._buckets.items()]
+        if not cumulative or cumulative[-1][1] <= 0:
+            return None
+        wanted = part * cumulative[-1][1]
+        low, below = 0.0, 0.0
+        for bound, total in cumulative:
+            if total >= wanted and total > below:
+                if bound == float("inf"):
+                    return Quantile(low, low, None)
+                return Quantile(low + (bound - low) * (wanted - below) / (total - below), low, bound)
+            low, below = bound, total
+        return None

@@ -1,0 +1,155 @@
+"""Names of the series that the signals need, and of those that are stored of a sidecar (docs/sidecar.md)."""
+
+import enum
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from advisor.knowledge.metrics.series_aliases import find_alias, find_typical_name
+from advisor.model.inputs.source_data import Selection
+
+
+class Scope(enum.Enum):
+    """What a series is about; a query to a store selects each scope by other labels."""
+
+    CONTROLLER = enum.auto()
+    PROCESS = enum.auto()
+    SCRAPE = enum.auto()
+    CONTAINER = enum.auto()
+    RAY_OBJECTS = enum.auto()
+    API_SERVER = enum.auto()
+
+
+class SeriesFamily(NamedTuple):
+    """A metric that is read."""
+
+    name: str
+    scope: Scope
+    suffixes: tuple[str, ...] = ("",)
+    """The series to read of a histogram."""
+    sum_by: tuple[str, ...] = ()
+    """The labels to keep of Ray objects and the API server. Counters need the instance: they reset with it."""
+    matchers: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    """Labels and their values, of which a store is asked for the API server's series."""
+
+
+_MEAN: Final = ("_sum", "_count")
+_HISTOGRAM: Final = ("_bucket", *_MEAN)
+_WRITES: Final = (
+    ("verb", ("APPLY", "PATCH", "POST", "PUT")),
+    ("resource", ("pods", "rayclusters", "rayjobs", "rayservices", "services")),
+)
+SERVICE_ACCOUNT_LEVEL: Final = "workload-low"
+"""Default priority level of service accounts outside kube-system (kubernetes/apiserver,
+pkg/apis/flowcontrol/bootstrap/default.go)."""
+
+FAMILIES: Final = (
+    SeriesFamily("controller_runtime_reconcile_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_errors_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_terminal_reconcile_errors_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_panics_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_timeouts_total", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_max_concurrent_reconciles", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_active_workers", Scope.CONTROLLER),
+    SeriesFamily("controller_runtime_reconcile_time_seconds", Scope.CONTROLLER, _HISTOGRAM),
+    SeriesFamily("workqueue_depth", Scope.CONTROLLER),
+    SeriesFamily("workqueue_adds_total", Scope.CONTROLLER),
+    SeriesFamily("workqueue_retries_total", Scope.CONTROLLER),
+    SeriesFamily("workqueue_unfinished_work_seconds", Scope.CONTROLLER),
+    SeriesFamily("workqueue_longest_running_processor_seconds", Scope.CONTROLLER),
+    SeriesFamily("workqueue_queue_duration_seconds", Scope.CONTROLLER, _MEAN),
+    SeriesFamily("workqueue_work_duration_seconds", Scope.CONTROLLER, _MEAN),
+    SeriesFamily("rest_client_requests_total", Scope.PROCESS),
+    SeriesFamily("rest_client_request_duration_seconds", Scope.PROCESS, _MEAN),
+    SeriesFamily("rest_client_rate_limiter_duration_seconds", Scope.PROCESS, _HISTOGRAM),
+    SeriesFamily("rest_client_request_retries_total", Scope.PROCESS),
+    SeriesFamily("leader_election_master_status", Scope.PROCESS),
+    SeriesFamily("process_cpu_seconds_total", Scope.PROCESS),
+    SeriesFamily("process_resident_memory_bytes", Scope.PROCESS),
+    SeriesFamily("process_start_time_seconds", Scope.PROCESS),
+    SeriesFamily("up", Scope.SCRAPE),
+    SeriesFamily("container_cpu_usage_seconds_total", Scope.CONTAINER),
+    SeriesFamily("container_cpu_cfs_periods_total", Scope.CONTAINER),
+    SeriesFamily("container_cpu_cfs_throttled_periods_total", Scope.CONTAINER),
+    SeriesFamily("container_cpu_cfs_throttled_seconds_total", Scope.CONTAINER),
+    SeriesFamily("container_memory_working_set_bytes", Scope.CONTAINER),
+    SeriesFamily("kube_pod_container_resource_limits", Scope.CONTAINER),
+    SeriesFamily("kuberay_cluster_info", Scope.RAY_OBJECTS, sum_by=("owner_kind", "instance", "pod")),
+    SeriesFamily("kuberay_cluster_condition_provisioned", Scope.RAY_OBJECTS, sum_by=("condition", "instance", "pod")),
+    SeriesFamily("kuberay_job_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
+    SeriesFamily("kuberay_service_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
+    SeriesFamily("apiserver_request_duration_seconds", Scope.API_SERVER, _MEAN, ("verb", "instance"), _WRITES),
+    SeriesFamily(
+        "apiserver_request_total", Scope.API_SERVER, sum_by=("code", "instance"), matchers=(("code", ("429",)),)
+    ),
+    SeriesFamily(
+        "apiserver_flowcontrol_request_wait_duration_seconds",
+        Scope.API_SERVER,
+        _MEAN,
+        ("priority_level", "instance"),
+        (("priority_level", (SERVICE_ACCOUNT_LEVEL,)),),
+    ),
+    SeriesFamily(
+        "apiserver_admission_webhook_admission_duration_seconds",
+        Scope.API_SERVER,
+        _MEAN,
+        ("name", "instance"),
+        (("operation", ("CREATE", "UPDATE")),),
+    ),
+)
+SERIES: Final[Mapping[str, SeriesFamily]] = {
+    family.name + suffix: family for family in FAMILIES for suffix in family.suffixes
+}
+"""The family of each series that is read."""
+SELECTION: Final = Selection(
+    names=frozenset(name for name, family in SERIES.items() if not family.sum_by),
+    aggregated={name: family.sum_by for name, family in SERIES.items() if family.sum_by},
+    find_alias=find_alias,
+    find_typical_name=find_typical_name,
+)
+"""The samples that a source has to read; series of single objects are summed."""
+
+CORE_SERIES = (
+    "controller_runtime_max_concurrent_reconciles",
+    "controller_runtime_active_workers",
+    "controller_runtime_reconcile_total",
+    "workqueue_depth",
+    "workqueue_adds_total",
+    "workqueue_queue_duration_seconds_sum",
+    "workqueue_work_duration_seconds_sum",
+    "workqueue_unfinished_work_seconds",
+    "rest_client_requests_total",
+)
+"""Series that every controller-runtime operator exposes; a missing one is a finding."""
+
+OTHER: Final = "other"
+"""Object name in the sum of all keys without series of their own; its namespace is empty."""
+
+DEPTH: Final = "kuberay_advisor_workqueue_depth"
+WAIT_SUM: Final = "kuberay_advisor_workqueue_queue_duration_seconds_sum"
+WAIT_COUNT: Final = "kuberay_advisor_workqueue_queue_duration_seconds_count"
+OLDEST_AGE: Final = "kuberay_advisor_oldest_ready_age_seconds"
+BLOCKED: Final = "kuberay_advisor_blocked_keys"
+ACTIVE: Final = "kuberay_advisor_active_workers"
+DEPTH_ERROR: Final = "kuberay_advisor_shadow_depth_error"
+
+KEY_BUSY: Final = "kuberay_advisor_key_busy_seconds_total"
+KEY_RECONCILES: Final = "kuberay_advisor_key_reconciles_total"
+KEY_ERRORS: Final = "kuberay_advisor_key_errors_total"
+KEY_CONFLICTS: Final = "kuberay_advisor_key_conflicts_total"
+KEY_BUSY_ERROR: Final = "kuberay_advisor_key_busy_error_seconds"
+UNATTRIBUTED: Final = "kuberay_advisor_unattributed_reconcile_seconds"
+HOT_KEY: Final = "kuberay_advisor_hot_key"
+
+LOG_LAG: Final = "kuberay_advisor_sidecar_log_lag_seconds"
+SERIES_DROPPED: Final = "kuberay_advisor_sidecar_series_dropped"
+
+PRIORITY_NAMES: Final = frozenset({DEPTH, WAIT_SUM, WAIT_COUNT, OLDEST_AGE, BLOCKED, ACTIVE, DEPTH_ERROR})
+"""Series for the history of priorities."""
+KEY_NAMES: Final = frozenset(
+    {KEY_BUSY, KEY_RECONCILES, KEY_ERRORS, KEY_CONFLICTS, KEY_BUSY_ERROR, UNATTRIBUTED, HOT_KEY, LOG_LAG}
+    | {SERIES_DROPPED}
+)
+"""Series for the history of keys."""
+
+SIDECAR_SELECTION: Final = Selection(names=PRIORITY_NAMES | KEY_NAMES, aggregated={})
+"""The samples to store of a sidecar."""

@@ -1,0 +1,1 @@
+"""Fits the simulator to measurements of a real operator."""

@@ -1,0 +1,470 @@
+"""Calibration: fits the simulator's parameters to measured operating points.
+
+Each parameter is changed until a simulated run repeats the measured figure that depends on it. Times without load come
+from the point with the fewest workers, contention from the one with the most, or else from a burst of requests.
+Parameters without data get a default and wide bounds.
+"""
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from statistics import median
+
+from advisor.simulator.fitting.burst_contention import FEWEST_STARTERS, BurstContention, infer_starters
+from advisor.simulator.fitting.numerics import exponential, shape, solve
+from advisor.simulator.fitting.operating_point import OperatingPoint
+from advisor.simulator.fitting.process_fit import fit_dashboard, scale_cpu, spread_cpu, with_dashboard
+from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
+from advisor.simulator.run_result import RunResult
+from advisor.simulator.simulation import Simulation, simulate
+from advisor.simulator.world.api_client import Random
+
+RandomSource = Callable[[int], Random]
+# Least and greatest share of a write's time that is work of the API server, used without data on contention.
+_WORK_SHARE = (0.01, 0.3)
+# Assumed work as a share of a quick binding and of a write, whichever is less: as on the servers whose capacity was
+# measured. Larger ones are faster.
+_LIKELY_WORK_SHARES = (0.95, 0.18)
+# Factor by which times of the same system differ between runs (docs/validation/fidelity.md#noise-of-equal-runs).
+_RUN_TO_RUN = 1.08
+# Default without conflicts: about one in five changes then reaches the cache after the reconcile that follows
+# immediately, as in recordings of clusters that arrive at a steady pace (docs/validation/fidelity.md).
+_UNKNOWN_LAG_SECONDS = 0.0006
+_LONGEST_LAG_SECONDS = 0.05
+# Least time between two reconciles of a cluster: the way through queue and cache.
+_LEAST_RECONCILE_SECONDS = 0.001
+_DEFAULT_WRITE_SECONDS = 0.02
+# Requests that occupy no worker.
+_ASIDE = frozenset({"Event", "Lease"})
+_LAG_QUANTILES = 32
+# Up to this share of limiter wait, the interval between Pods gives the time of a request.
+_UNLIMITED_SHARE = 0.1
+# Factor between the time of a Pod and that of all POST requests from which Pods get a time of their own.
+_SLOWER_POD = 1.25
+_MANY_STARTERS = 1000
+_STARTERS = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, _MANY_STARTERS)
+_ROUNDS = 2
+# Length of the API server's queue from which it certainly was at its capacity.
+_SATURATED_WRITES = 2.0
+# Factor between the workers of two points from which they show contention.
+_MORE_WORKERS = 1.5
+
+UNKNOWN_REQUEST_SECONDS = (
+    "other settings have no forecast: the client limiter holds requests up, no series shows for how long (KubeRay has "
+    "one from 1.7 on), and too few Pods were created from the burst to show the time of a request without it; raise "
+    "QPS and Burst, then record again"
+)
+"""Why a calibration with `only_settings` predicts nothing else."""
+
+
+@dataclass(frozen=True, slots=True)
+class Parameter:
+    """A calibrated parameter: value, 80 % interval and origin."""
+
+    name: str
+    value: float
+    low: float
+    high: float
+    origin: str
+
+
+@dataclass(frozen=True, slots=True)
+class Calibration:
+    """Parameters for forecasts near the operating points that they come from."""
+
+    world: WorldParameters
+    parameters: tuple[Parameter, ...]  # those of `world` with bounds and origin
+    points: tuple[str, ...]
+    fewest_workers: int
+    most_workers: int
+    look_on_seconds: float  # mean time that the points continue after the last ready cluster
+    notes: tuple[str, ...]
+    # The only settings with a forecast, where the time of a request is unknown; None: all have one.
+    only_settings: OperatorSettings | None = None
+    is_capacity_assumed: bool = False  # whether no point shows a queue at the API server
+    fewest_trusted_workers: float = 0.0  # a forecast for fewer is a guess
+
+    def parameter(self, name: str) -> Parameter:
+        """Return a parameter by name."""
+        return next(one for one in self.parameters if one.name == name)
+
+
+def describe_assumed_capacity(world: WorldParameters) -> str:
+    """Return a warning for forecasts that depend on a capacity that was not measured."""
+    writes = float(f"{1.0 / world.server_work_seconds:.2g}")
+    return (
+        f"the forecast assumes that the API server can handle {writes:,.0f} writes a second; a faster one gives the "
+        "low end of each interval, a slower one the high end"
+    )
+
+
+def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibration:
+    """Fit the parameters to one or more operating points of one operator.
+
+    Points with the same load and different settings give the best result. All runs use the same seed, so that they
+    differ only in their parameters.
+
+    Raises:
+        ValueError: there is no point.
+    """
+    if not points:
+        raise ValueError("a calibration needs at least one operating point")
+    fit = _Fit([point.as_measured() for point in points], random)
+    fit.run()
+    return fit.calibration()
+
+
+class _Fit:
+    def __init__(self, points: Sequence[OperatingPoint], random: RandomSource) -> None:
+        # Without a limiter QPS is negative, which counts as the highest.
+        ordered = sorted(points, key=lambda one: (one.settings.concurrency, one.settings.qps >= 0, -one.settings.qps))
+        # Without a series of its waits a limiter hides the API server; other points show more.
+        shown = [one for one in ordered if not one.measured.is_limiter_hidden]
+        self.left_out = [one for one in ordered if shown and one.measured.is_limiter_hidden]
+        self.points = ordered = shown or sorted(ordered, key=lambda one: one.measured.write_seconds is None)[:1]
+        self.low = ordered[0]
+        self.high = ordered[-1]
+        self.random = random
+        self.sees_contention = self.high.settings.concurrency >= _MORE_WORKERS * self.low.settings.concurrency
+        self.write_seconds = self.low.measured.write_seconds or _DEFAULT_WRITE_SECONDS
+        self.work_bounds = self._work_bounds()
+        self.queueing = None if self.sees_contention else self.low.measured.queueing_seconds
+        self.burst = None if self.sees_contention or self.queueing else self.low.measured.burst
+        self.write_seconds -= self.queueing or 0.0
+        if self.burst and self.low.measured.is_limiter_hidden:
+            self.write_seconds -= self.burst.queue_seconds
+        self.is_limited = (self.low.measured.limiter_wait_seconds_mean or 0.0) > _UNLIMITED_SHARE * self.write_seconds
+        quick_seconds = min(self.low.measured.quick_bound_seconds or math.inf, self.work_bounds[1])
+        self.work_seconds = min(_LIKELY_WORK_SHARES[0] * quick_seconds, _LIKELY_WORK_SHARES[1] * self.write_seconds)
+        if self.low.measured.is_limiter_hidden:
+            # Its time of a request is that of a burst, with the queue in it.
+            self.work_seconds = math.sqrt(self.work_bounds[0] * self.work_bounds[1])
+        self.starters = infer_starters(self.low.measured.pod_bound_seconds, self.low.measured.pod_running_seconds)
+        self.has_quota = self.low.settings.cpu_limit_cores is not None and bool(self.low.measured.cpu_seconds)
+        self.world = spread_cpu(self._first_world()) if self.has_quota else self._first_world()
+        if polling := self.low.measured.polling:
+            self.world = with_dashboard(self.world, polling.reconcile_seconds_mean)
+
+    def _work_bounds(self) -> tuple[float, float]:
+        """Return the least and greatest work of a write, without data on contention.
+
+        Binding a Pod is a write from next to the server, so its time is an upper bound.
+        """
+        most = _WORK_SHARE[1] * self.write_seconds
+        bound = [one.measured.pod_bound_seconds for one in self.points]
+        seen = [seconds for seconds in bound if seconds]
+        if self.low.measured.is_limiter_hidden:
+            # Measured while every worker sent requests, which the server handles one after another.
+            most = min(most, self.write_seconds / self.low.settings.concurrency)
+        if seen:
+            most = min(most, *seen)
+        return min(_WORK_SHARE[0] * self.write_seconds, most / 2.0), most
+
+    def run(self) -> None:
+        """Fit the parameters one by one, in two rounds, since they depend on each other."""
+        if self.burst:
+            self._fit_burst(self.burst)
+        for _ in range(_ROUNDS):
+            # First, so that the work after conflicts is not fitted as time of a reconcile.
+            self._fit_watch_lag()
+            self._fit_low_point()
+            if self.sees_contention:
+                self._fit_contention()
+                self._fit_watch_share()
+            elif self.queueing or (not self.low.measured.is_limiter_hidden and self._line_is_too_long()):
+                self._fit_server_work(self.low)
+        self._fit_watch_lag()
+        self._fit_low_point()
+
+    def _simulate(self, point: OperatingPoint, world: WorldParameters) -> RunResult:
+        return simulate(point.workload, point.settings, world, self.random(1))
+
+    def _first_world(self) -> WorldParameters:
+        low = self.low.measured
+        throttled = max((one.measured.throttled_ratio or 0.0 for one in self.points), default=0.0)
+        lag = _UNKNOWN_LAG_SECONDS
+        return WorldParameters(
+            request_seconds=self._delays(self.work_seconds),
+            request_spread=shape(() if self.is_limited else low.interval_quantiles),
+            server_work_seconds=self.work_seconds,
+            pod_work_seconds=self.work_seconds,
+            pod_start_seconds=self._pod_start(self.work_seconds, lag),
+            pod_start_spread=shape(low.running_quantiles),
+            pod_starters=self.starters or _MANY_STARTERS,
+            watch_lag_seconds=lag,
+            # Most changes arrive immediately and a few late: a reconcile that follows its own status write usually
+            # finds it in the cache, but not always.
+            watch_lag_spread=exponential(_LAG_QUANTILES),
+            watch_share=0.3,
+            reconcile_seconds=0.002,
+            read_seconds=_LEAST_RECONCILE_SECONDS,
+            faults=Faults(throttled_ratio=throttled),
+            counts_arrivals=True,
+        )
+
+    def _delays(self, work_seconds: float) -> dict[str, float]:
+        """Return the delays outside the server's queue by verb, which give the measured times at the low point."""
+        measured = self.low.measured
+        by_verb = dict(measured.api_seconds_by_verb)
+        pod_seconds = median(measured.interval_quantiles or (0.0,))
+        if not self.is_limited and pod_seconds > _SLOWER_POD * by_verb.get("POST", math.inf):
+            # The mean of POST hides that Pods take longer to admit than Services and Events.
+            by_verb |= {"POST Pod": pod_seconds, "POST": min(by_verb.values())}
+        queueing = self.queueing or 0.0
+        seconds = dict.fromkeys(("POST", "PUT", "PATCH", "DELETE"), self.write_seconds) | {
+            verb: max(value - queueing, min(value, self.write_seconds))
+            for verb, value in by_verb.items()
+            if verb != "GET"
+        }
+        return {verb: max(0.0, value - work_seconds) for verb, value in seconds.items()}
+
+    def _pod_start(self, work_seconds: float, lag_seconds: float) -> float:
+        running = self.low.measured.pod_running_seconds
+        if self.burst and self.burst.pod_starters:
+            running = self.burst.quiet_running_seconds
+        elif running is not None and self.queueing and self.starters:
+            return 0.0  # such Pods only wait for the API server
+        return 0.0 if running is None else max(0.0, running - work_seconds - lag_seconds)
+
+    def _fit_low_point(self) -> None:
+        """Fit the delay of a request and the CPU time of a reconcile; each depends on one figure alone."""
+        point, measured = self.low, self.low.measured
+        if self.has_quota or measured.polling:
+            self._fit_process()
+        if measured.is_limiter_hidden or self.queueing:
+            return
+        if not measured.api_seconds_by_verb:
+            self._fit_delay_by_busy_time()
+            return
+        result = self._simulate(point, self.world)
+        got = result.request_seconds_mean
+        if got and measured.write_seconds:
+            change = measured.write_seconds - got
+            delays = {verb: max(0.0, delay + change) for verb, delay in self.world.request_seconds.items()}
+            self.world = replace(self.world, request_seconds=delays)
+            result = self._simulate(point, self.world)
+        main = result.controller("raycluster")
+        if main is None or measured.busy_worker_seconds is None or not sum(main.reconciles.values()):
+            return
+        if self.has_quota:
+            return
+        missing = measured.busy_worker_seconds - result.busy_worker_seconds("raycluster")
+        seconds = self.world.reconcile_seconds + missing / sum(main.reconciles.values())
+        if measured.burst and measured.cpu_seconds and self.is_limited:
+            # Workers that wait for the limiter are equally busy whatever a reconcile takes.
+            seconds = min(seconds, measured.cpu_seconds / sum(main.reconciles.values()))
+        self.world = replace(self.world, reconcile_seconds=max(_LEAST_RECONCILE_SECONDS, seconds))
+
+    def _fit_process(self) -> None:
+        """Fit CPU times under a quota by the CPU time of the process, and the dashboards by their callers' time."""
+        measured, result = self.low.measured, self._simulate(self.low, self.world)
+        if self.has_quota and measured.cpu_seconds and result.cpu_seconds:
+            self.world = scale_cpu(self.world, measured.cpu_seconds / result.cpu_seconds)
+        if measured.polling:
+            self.world = fit_dashboard(self.world, result, measured.polling)
+
+    def _fit_delay_by_busy_time(self) -> None:
+        """Fit the delay of a request by the workers' busy time, where no series has the time of requests."""
+        wanted = self.low.measured.busy_worker_seconds
+        if wanted is None:
+            return
+
+        def with_delay(delay: float) -> WorldParameters:
+            return replace(self.world, request_seconds=dict.fromkeys(self.world.request_seconds, delay))
+
+        def busy(delay: float) -> float:
+            return self._simulate(self.low, with_delay(delay)).busy_worker_seconds("raycluster")
+
+        delay = solve(busy, wanted, 0.0, 2.0 * self.write_seconds)
+        # The busy time has random jumps, which can mislead the bisection; one step along the slope corrects it.
+        result = self._simulate(self.low, with_delay(delay))
+        waited_for = sum(one.requests for one in result.requests if one.kind not in _ASIDE)
+        nearer = max(0.0, delay + (wanted - result.busy_worker_seconds("raycluster")) / max(1, waited_for))
+        errors = {one: abs(busy(one) - wanted) for one in (delay, nearer)}
+        self.world = with_delay(min(errors, key=errors.__getitem__))
+
+    def _line_is_too_long(self) -> bool:
+        """Return whether requests take longer than measured even without a delay outside the server's queue."""
+        wanted, delay = self.low.measured.write_seconds, self.world.request_seconds["POST"]
+        got = self._simulate(self.low, self.world).request_seconds_mean
+        return bool(wanted and got and delay <= 0.0 and got > wanted)
+
+    def _fit_server_work(self, point: OperatingPoint) -> None:
+        """Fit the work of a request by the time of requests at a point, or else by its busy time."""
+        measured = point.measured
+        by_time = bool(measured.api_seconds_by_verb)
+        wanted = measured.write_seconds if by_time else measured.busy_worker_seconds
+        if wanted is None:
+            return
+
+        def figure(work: float) -> float:
+            result = self._simulate(point, self._with_work(work))
+            return result.request_seconds_mean or 0.0 if by_time else result.busy_worker_seconds("raycluster")
+
+        low, high = (share * self.write_seconds for share in (_WORK_SHARE[0], 0.9))
+        self.world = self._with_work(solve(figure, wanted, low, high))
+
+    def _fit_burst(self, burst: BurstContention) -> None:
+        """Fit the work of a request by how much longer Pods queued at the API server during a burst than after it.
+
+        The work is at most the time of a write that finds no queue.
+        """
+        self.world = replace(self.world, pod_starters=burst.pod_starters or _MANY_STARTERS)
+
+        def queue_seconds(work: float) -> float:
+            # Without a spread of the delays, a few Pods show the queue.
+            world = replace(self._with_work(work), request_spread=(1.0,))
+            run = Simulation(self.low.workload, self.low.settings, world, self.random(1))
+            pods, seconds = _run_pod_requests(run, burst.end_seconds)
+            all_pods, all_seconds = _run_pod_requests(run, None)
+            if not 0 < pods < all_pods:
+                return 0.0 if pods else math.inf
+            return seconds / pods - (all_seconds - seconds) / (all_pods - pods)
+
+        self.world = self._with_work(solve(queue_seconds, burst.queue_seconds, 0.0, burst.quiet_bound_seconds))
+
+    def _with_work(self, work: float) -> WorldParameters:
+        """Return the world with another work of a request, and the same time of a request without load."""
+        shift = work - self.world.server_work_seconds
+        delays = {verb: max(0.0, delay - shift) for verb, delay in self.world.request_seconds.items()}
+        return replace(self.world, request_seconds=delays, server_work_seconds=work, pod_work_seconds=work)
+
+    def _fit_contention(self) -> None:
+        """Fit the work of a request and the number of Pods that can start in parallel, at the point with most workers.
+
+        The fewer Pods can start, the longer they wait, so their number is found by bisection. Both parameters change
+        both figures, so the work is fitted again for each number.
+        """
+        wanted = self.high.measured.pod_running_seconds
+        best, best_error = None, math.inf
+        fewest, most = 0, len(_STARTERS) - 1
+        while fewest <= most:
+            middle = (fewest + most) // 2
+            self.world = replace(self.world, pod_starters=_STARTERS[middle])
+            self._fit_server_work(self.high)
+            got = self._simulate(self.high, self.world).pod_running_seconds_mean
+            if wanted is None or got is None:
+                return
+            if abs(got - wanted) < best_error:
+                best, best_error = self.world, abs(got - wanted)
+            if got > wanted:
+                fewest = middle + 1
+            else:
+                most = middle - 1
+        self.world = best or self.world
+
+    def _fit_watch_lag(self) -> None:
+        """Fit the watch lag by the number of conflicts at the point with the least load.
+
+        A conflict occurs when a reconcile immediately follows its own status write. Without conflicts the lag keeps its
+        default.
+        """
+        measured = self.low.measured
+        if not measured.conflicts or measured.conflicts < 1.0:
+            return
+
+        def conflicts(lag: float) -> float:
+            return float(self._simulate(self.low, replace(self.world, watch_lag_seconds=lag)).conflicts)
+
+        most = measured.pod_bound_seconds or _LONGEST_LAG_SECONDS
+        lag = solve(conflicts, measured.conflicts, 0.0, most)
+        start = self._pod_start(self.world.pod_work_seconds, lag)
+        self.world = replace(self.world, watch_lag_seconds=lag, pod_start_seconds=start)
+
+    def _fit_watch_share(self) -> None:
+        """Fit the watch lag behind a busy server by the number of conflicts at the point with most workers."""
+        wanted = self.high.measured.conflicts
+        if wanted is None:
+            return
+
+        def conflicts(share: float) -> float:
+            return float(self._simulate(self.high, replace(self.world, watch_share=share)).conflicts)
+
+        self.world = replace(self.world, watch_share=solve(conflicts, wanted, 0.0, 1.5))
+
+    def _count_parallel_requests(self) -> float:
+        """Return how many workers waited for the API server on average; 0 if they waited for the limiter.
+
+        Their requests may have queued behind each other, so the time of a request with fewer workers is unknown.
+        """
+        measured = self.low.measured
+        if self.is_limited or measured.is_limiter_hidden or not measured.makespan_seconds:
+            return 0.0
+        return min(self.low.settings.concurrency, (measured.busy_worker_seconds or 0.0) / measured.makespan_seconds)
+
+    def calibration(self) -> Calibration:
+        """Return the parameters with their bounds."""
+        world, low, high = self.world, self.low, self.high
+        work, starters, share = world.server_work_seconds, world.pod_starters, world.watch_share
+
+        def near(name: str, value: float, factor: float, origin: str) -> Parameter:
+            return Parameter(name, value, value / factor, value * factor, origin)
+
+        is_hidden, is_unknown = low.measured.is_limiter_hidden, low.measured.write_seconds is None
+        floor = f"request times at {_workers(low)} ({low.name})"
+        busy = f"busy worker seconds less requests ({low.name})"
+        if is_hidden:
+            floor = "default" if is_unknown else f"Pods created before the client's burst was used up ({low.name})"
+            busy = "default"
+        least, most = self.work_bounds
+        likely_work = (min(work, math.sqrt(least * most)), max(work, most))
+        parameters = [
+            # The first seconds show fewer requests than a whole run.
+            near("request_seconds", world.request_seconds["POST"], _RUN_TO_RUN ** (2 if is_hidden else 1), floor),
+            Parameter("server_work_seconds", work, *likely_work, "default: a share of a request"),
+            near("reconcile_seconds", world.reconcile_seconds, _RUN_TO_RUN**4, busy),
+            Parameter("pod_starters", starters, FEWEST_STARTERS, _MANY_STARTERS, "default: no limit"),
+            Parameter("watch_share", share, share / 2, min(1.5, share * 2), "default"),
+        ]
+        if self.sees_contention:
+            contention = f"request times at {_workers(high)} ({high.name})"
+            parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**2, contention)
+            parameters[3] = near("pod_starters", starters, _RUN_TO_RUN, f"start of Pods ({high.name})")
+            parameters[4] = replace(parameters[4], origin=f"conflicts ({high.name})")
+        elif self.queueing:
+            parameters[1] = near("server_work_seconds", work, _RUN_TO_RUN**3, f"busy and quiet times ({low.name})")
+        elif self.burst:
+            fitted = near("server_work_seconds", work, _RUN_TO_RUN**3, f"the first seconds of the load ({low.name})")
+            # A wait of a write or two also arises where etcd commits in batches, far below the server's capacity.
+            is_saturated = self.burst.queue_seconds > _SATURATED_WRITES * self.burst.quiet_bound_seconds
+            parameters[1] = fitted if is_saturated else replace(fitted, low=min(fitted.low, likely_work[0]))
+        if not self.sees_contention and starters < _MANY_STARTERS:
+            parameters[3] = near("pod_starters", starters, _RUN_TO_RUN**4, f"nodes of kwok ({low.name})")
+        shown = "little" if self.burst or self.queueing else "nothing"
+        contention_note = (
+            f"all points have {_workers(low)}, which shows {shown} of how the API server slows down under more: "
+            f"{describe_assumed_capacity(world)}"
+        )
+        notes = [] if self.sees_contention else [contention_note]
+        if is_hidden and is_unknown:
+            notes.append(UNKNOWN_REQUEST_SECONDS)
+        if self.left_out:
+            notes.append(
+                f"not calibrated on {', '.join(one.name for one in self.left_out)}: the client limiter held requests "
+                "up there, and no series shows for how long"
+            )
+        is_assumed = not (self.sees_contention or self.burst or self.queueing)
+        return Calibration(
+            world=world,
+            parameters=tuple(parameters),
+            points=tuple(one.name for one in self.points),
+            fewest_workers=low.settings.concurrency,
+            most_workers=high.settings.concurrency,
+            look_on_seconds=sum(one.look_on_seconds for one in self.points) / len(self.points),
+            notes=tuple(notes),
+            only_settings=low.settings if is_hidden and is_unknown else None,
+            is_capacity_assumed=is_assumed,
+            fewest_trusted_workers=self._count_parallel_requests() if is_assumed else 0.0,
+        )
+
+
+def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, float]:
+    """Advance a run; return the Pods created so far, and the total time of their requests at the API server."""
+    run.advance(to_seconds)
+    posts = [one for one in run.result().requests if (one.verb, one.kind) == ("POST", "Pod")]
+    return sum(one.requests for one in posts), sum(one.api_seconds for one in posts)
+
+
+def _workers(point: OperatingPoint) -> str:
+    workers = point.settings.concurrency
+    return f"{workers} worker{'' if workers == 1 else 's'}"

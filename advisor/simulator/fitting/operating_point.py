@@ -1,0 +1,234 @@
+"""Operating points: settings, load and measured figures, from which the simulator is calibrated."""
+
+from dataclasses import dataclass, replace
+from statistics import median
+
+from advisor.model.inputs.demand_trace import DemandTrace
+from advisor.signals.operator_signals import OperatorSignals
+from advisor.simulator.fitting.burst_contention import BurstContention, find_arrival_contention, find_burst_contention
+from advisor.simulator.fitting.hidden_limiter import find_hidden_limiter
+from advisor.simulator.parameters import OperatorSettings, QueueKind
+from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling, Workload
+
+_MAIN = "raycluster"
+# controller-runtime 0.23 made the priority queue the default, and event series came with the same release.
+_EVENT_SERIES_QUEUE = QueueKind.PRIORITY
+_POLLING = ("rayjob", "rayservice")
+# Fitted to a client that creates RayClusters one by one (docs/validation/fidelity.md).
+_ARRIVAL_WAIT_SHARE = 0.55
+# A lease is written faster than a status, so a smaller difference between quiet and busy times shows no queue.
+_MIN_QUEUEING_SECONDS = 0.03
+# Fewer workers cause no queue at the API server that bindings show.
+_MIN_QUEUEING_WORKERS = 4
+_MAX_QUEUEING_SHARE = 0.85
+_OFTEN_DELAYED_RATIO = 0.25
+
+
+@dataclass(frozen=True, slots=True)
+class PollingFigures:
+    """Measured figures of the busiest controller that polls Ray dashboards."""
+
+    controller: str
+    reconcile_seconds_mean: float
+    queue_wait_seconds_mean: float
+
+
+@dataclass(frozen=True, slots=True)
+class MeasuredFigures:
+    """Measured figures of one operating point; None where the data has none."""
+
+    makespan_seconds: float | None = None  # time from the first arrival until all clusters are ready
+    ready_seconds_mean: float | None = None
+    queue_wait_seconds_mean: float | None = None  # queue wait of the RayCluster controller
+    limiter_wait_seconds_mean: float | None = None
+    busy_worker_seconds: float | None = None
+    reconciles: float | None = None  # reconciles of the RayCluster controller
+    api_seconds_by_verb: tuple[tuple[str, float], ...] = ()  # mean time of a request without the limiter, by verb
+    write_seconds: float | None = None  # the same over all writes, or the interval between Pods where no series has it
+    # Whether the client limiter held requests up without a series that shows it, so that busy workers do not show the
+    # time of a request; `write_seconds` is then that of Pods that did not wait, or None.
+    is_limiter_hidden: bool = False
+    conflict_ratio: float | None = None  # share of writes with status 409 on PUT or PATCH
+    conflicts: float | None = None
+    throttled_ratio: float | None = None
+    pod_bound_seconds: float | None = None  # time from a Pod's creation to bound
+    pod_running_seconds: float | None = None  # time from bound to ready
+    cpu_seconds: float | None = None
+    interval_quantiles: tuple[float, ...] = ()  # quantiles of the time between two Pods of one cluster
+    running_quantiles: tuple[float, ...] = ()  # quantiles of the time from bound to ready
+    burst: BurstContention | None = None  # only where the first seconds show a queue at the API server
+    queueing_seconds: float | None = None  # part of `write_seconds` that the load itself causes, where that shows
+    polling: PollingFigures | None = None
+    quick_bound_seconds: float | None = None  # lower quartile of the times from a Pod's creation to bound
+
+
+@dataclass(frozen=True, slots=True)
+class OperatingPoint:
+    """Settings, load and measured figures of one time range."""
+
+    name: str
+    settings: OperatorSettings
+    workload: Workload
+    measured: MeasuredFigures
+    look_on_seconds: float = 0.0  # mean time that a measurement continues after the last ready cluster
+
+    def as_measured(self) -> "OperatingPoint":
+        """Return the point for runs with its own settings: its arrivals already contain their delays."""
+        return replace(self, workload=replace(self.workload, arrival_wait_share=0.0))
+
+
+def make_operating_point(
+    name: str, signals: OperatorSignals, trace: DemandTrace, *, look_on_seconds: float | None = None
+) -> OperatingPoint:
+    """Make an operating point of signals and load.
+
+    The window of the signals begins no later than the first arrival, at which the trace begins. Without
+    `look_on_seconds` the point gets that of the trace.
+    """
+    workload = make_workload(trace)
+    return OperatingPoint(
+        name=name,
+        settings=get_settings(signals),
+        workload=workload,
+        measured=_measure(signals, trace),
+        look_on_seconds=workload.tail_seconds if look_on_seconds is None else look_on_seconds,
+    )
+
+
+def get_settings(signals: OperatorSignals) -> OperatorSettings:
+    """Return the operator's settings. Unknown ones get controller-runtime's defaults: one worker, no limiter."""
+    settings = signals.settings
+    queue = QueueKind.CLASSIC if signals.queue == "classic" else QueueKind.PRIORITY
+    qps = settings.qps.value
+    burst = settings.burst.value
+    return OperatorSettings(
+        concurrency=int(settings.concurrency.value or 1),
+        qps=-1.0 if qps is None else qps,
+        burst=1 if burst is None else max(1, int(burst)),
+        cpu_limit_cores=settings.cpu_limit_cores.value,
+        queue=queue,
+        events_as_series=queue is _EVENT_SERIES_QUEUE,
+    )
+
+
+def make_workload(trace: DemandTrace) -> Workload:
+    """Return the load of a trace as a workload.
+
+    Clusters of unknown size get the median size. The run continues after the last ready cluster as long as the trace
+    does, so that both compute their means over the same time.
+    """
+    sizes = sorted(one.workers for one in trace.clusters if one.workers is not None)
+    usual = sizes[len(sizes) // 2] if sizes else 0
+    last = trace.last_ready_seconds
+    by_job = trace.jobs or trace.services
+    arrivals = () if by_job else trace.arrivals
+    return Workload(
+        existing=tuple(
+            Existing(one.key, usual if one.workers is None else one.workers)
+            for one in trace.clusters
+            if one.created_seconds is None
+        ),
+        arrivals=(
+            *(
+                Arrival(one.created_seconds or 0.0, one.key, usual if one.workers is None else one.workers)
+                for one in arrivals
+            ),
+            *(Arrival(at, key, usual, kind="RayJob") for at, key in trace.jobs),
+            *(Arrival(at, key, usual, kind="RayService") for at, key in trace.services),
+        ),
+        scalings=tuple(Scaling(at, one.key, workers) for one in trace.clusters for at, workers in one.scaled),
+        deletions=tuple(
+            Deletion(one.deleted_seconds, one.key) for one in trace.clusters if one.deleted_seconds is not None
+        ),
+        duration_seconds=None if last is not None and not by_job else trace.seconds,
+        tail_seconds=max(0.0, trace.seconds - last) if last is not None else 0.0,
+        arrival_wait_share=_ARRIVAL_WAIT_SHARE,
+    )
+
+
+def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
+    client, main = signals.client, signals.controller(_MAIN)
+    seconds = signals.window.seconds
+    ready = [
+        one.ready_seconds - one.created_seconds
+        for one in trace.arrivals
+        if one.ready_seconds is not None and one.created_seconds is not None
+    ]
+    limiter = client.limiter_wait_seconds_mean
+    write_seconds, is_limiter_hidden = client.write_api_seconds_mean.value, False
+    settings = get_settings(signals)
+    arrivals = [one.created_seconds or 0.0 for one in trace.arrivals]
+    found = find_hidden_limiter(
+        trace.pods.created,
+        settings.qps,
+        settings.burst,
+        was_idle=trace.was_idle,
+        last_arrival_seconds=max(arrivals, default=0.0),
+    )
+    if found.is_limiting:
+        burst = find_burst_contention(found, trace.pods)
+    else:
+        burst = find_arrival_contention(trace.pods, arrivals)
+    if not write_seconds and found.is_limiting:
+        # Calibration subtracts a measured queue itself.
+        quiet = None if burst else found.quiet_request_seconds
+        write_seconds, is_limiter_hidden = quiet or found.request_seconds, True
+    elif not write_seconds:
+        write_seconds = trace.pods.interval_seconds
+    conflicts = client.conflicts_per_second.value
+    bindings = sorted(bound - created for created, bound, _ in trace.pods.started)
+    return MeasuredFigures(
+        makespan_seconds=trace.last_ready_seconds,
+        ready_seconds_mean=sum(ready) / len(ready) if ready else None,
+        limiter_wait_seconds_mean=None if signals.settings.limiter_off else limiter.value,
+        api_seconds_by_verb=tuple(
+            (verb.verb, verb.api_seconds_mean.value) for verb in client.verbs if verb.api_seconds_mean.value is not None
+        ),
+        write_seconds=write_seconds,
+        is_limiter_hidden=is_limiter_hidden,
+        conflict_ratio=client.conflict_ratio.value,
+        conflicts=None if conflicts is None else conflicts * seconds,
+        throttled_ratio=client.too_many_requests_ratio.value,
+        pod_bound_seconds=trace.pods.bound_seconds_mean,
+        pod_running_seconds=trace.pods.running_seconds_mean,
+        cpu_seconds=signals.process.cpu_seconds.value,
+        interval_quantiles=() if is_limiter_hidden else trace.pods.interval_quantiles,
+        running_quantiles=trace.pods.running_quantiles,
+        burst=burst,
+        quick_bound_seconds=bindings[len(bindings) // 4] if bindings else None,
+        queueing_seconds=None if is_limiter_hidden else _measure_queueing(signals, bindings, write_seconds),
+        polling=_measure_polling(signals) if trace.jobs or trace.services else None,
+        queue_wait_seconds_mean=None if main is None else main.queue_wait_seconds_mean.value,
+        busy_worker_seconds=None if main is None else main.busy_worker_seconds.value,
+        reconciles=None if main is None else main.reconciles.value,
+    )
+
+
+def _measure_queueing(signals: OperatorSignals, bindings: list[float], write_seconds: float | None) -> float | None:
+    """Return the time of a write in the API server's queue; None if no queue shows.
+
+    The scheduler's bindings show it too, of which the quickest found no queue. They count without series of request
+    times, and where a CPU quota or the limiter distorts those. Bindings that take longer than a write wait for nodes.
+    """
+    if not write_seconds:
+        return None
+    seconds = signals.client.queueing_seconds_mean.value
+    binding_seconds = median(bindings) - min(bindings) if bindings else 0.0
+    is_parallel = (signals.settings.concurrency.value or 1) >= _MIN_QUEUEING_WORKERS
+    delayed = (signals.process.cpu_throttled_ratio, signals.client.limited_share)
+    if seconds is None and is_parallel and binding_seconds < write_seconds:
+        seconds = binding_seconds
+    elif seconds is not None and any(share.at_least(_OFTEN_DELAYED_RATIO) for share in delayed):
+        seconds = min(seconds, binding_seconds)
+    if seconds is None or seconds < _MIN_QUEUEING_SECONDS:
+        return None
+    return min(seconds, _MAX_QUEUEING_SHARE * write_seconds)
+
+
+def _measure_polling(signals: OperatorSignals) -> PollingFigures | None:
+    controllers = [controller for controller in signals.controllers if controller.controller in _POLLING]
+    busiest = max(controllers, key=lambda controller: controller.busy_worker_seconds.or_else(0.0), default=None)
+    if busiest is None or not busiest.work_seconds_mean.value:
+        return None
+    wait_seconds = busiest.queue_wait_seconds_mean.or_else(0.0)
+    return PollingFigures(busiest.controller, busiest.work_seconds_mean.value, wait_seconds)

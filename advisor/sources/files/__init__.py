@@ -1,0 +1,1 @@
+"""Readers of the YAML files that users write."""

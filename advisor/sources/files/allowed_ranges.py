@@ -1,0 +1,27 @@
+"""Reads files with allowed ranges of figures."""
+
+from pathlib import Path
+
+import msgspec
+
+from advisor.model.results.gate import AllowedRange, AllowedRanges
+from advisor.sources.text.strict_yaml import YamlFormat, add_place
+
+_FORMAT = YamlFormat("file with allowed ranges", AllowedRanges, "`kuberay-advisor docs analyze allowed-ranges`")
+
+
+def read_allowed_ranges(path: Path) -> dict[str, AllowedRange]:
+    """Read the ranges by name of the figure; errors are those of `YamlFormat.read`."""
+    return _FORMAT.read(path, lambda document: _check(msgspec.convert(document, AllowedRanges)))
+
+
+def _check(file: AllowedRanges) -> dict[str, AllowedRange]:
+    """Refuse a file that would allow everything or nothing."""
+    if not file.figures:
+        raise msgspec.ValidationError(add_place("needs at least one figure", "$.figures"))
+    for name, one in file.figures.items():
+        if one.least is None and one.most is None:
+            raise msgspec.ValidationError(add_place("needs least, most or both", f"$.figures.{name}"))
+        if one.least is not None and one.most is not None and one.least > one.most:
+            raise msgspec.ValidationError(add_place("least is above most", f"$.figures.{name}"))
+    return file.figures

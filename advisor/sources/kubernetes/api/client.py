@@ -1,0 +1,377 @@
+"""Client of the API server; it sends GET requests only.
+
+Responses are returned undecoded, since decoding what is not kept would cost most of the sidecar's CPU budget.
+"""
+
+import contextlib
+import importlib
+import logging
+import math
+import os
+import threading
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from http import HTTPStatus
+from pathlib import Path
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, Final
+
+from advisor.errors import SettingsError, make_install_hint
+from advisor.simulator.queueing.rate_limiters import DEFAULT_CLIENT_BURST, DEFAULT_CLIENT_QPS, ClientBuckets
+from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND
+from advisor.sources.kubernetes.api.kubeconfig import load_access
+from advisor.sources.kubernetes.api.reader import (
+    AnswerStream,
+    KubeError,
+    get_retry_pause_seconds,
+    make_error,
+    read_bounded,
+)
+from advisor.sources.kubernetes.api.server_clock import ServerClock
+from advisor.sources.kubernetes.kinds import Selection
+
+if TYPE_CHECKING:
+    from advisor.sources.kubernetes.api.credentials import Credential
+    from advisor.sources.kubernetes.api.transport import Transport
+
+_LOG: Final = logging.getLogger(__name__)
+PAGE_OBJECTS: Final = 500
+PORT_FORWARD_VERBS: Final = ("get", "create")
+"""RBAC verbs on pods/portforward. A WebSocket starts as a GET; since Kubernetes 1.35 it needs `create` as well.
+
+Nothing is created. Source: Kubernetes, feature gate AuthorizePodWebsocketUpgradeCreatePermission.
+"""
+MAX_RETRIES: Final = 10
+"""As in client-go, rest/request.go."""
+_MAX_RETRY_PAUSE_SECONDS: Final = 60.0
+_CLIENT: Final = "sidecar"
+_HINT: Final = make_install_hint("kubernetes")
+_CONNECT_SECONDS: Final = 10.0
+_READ_SECONDS: Final = 30.0
+_MIN_TIMEOUT_SECONDS: Final = 0.001
+_RELAYED_SUBRESOURCES: Final = ("/proxy", "/portforward")
+"""Their responses carry the Date of a Pod or a node."""
+_SILENCE_SECONDS: Final = 180.0
+"""A stream without a byte for this time is reopened, since a lost server is not noticed otherwise.
+
+A watch gets a bookmark about every minute, so its silence is an error. A log may be silent for hours.
+"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClientSettings:
+    """Address, credentials and rate limit of a client."""
+
+    kubeconfig: Path | None = None  # None: $KUBECONFIG, else ~/.kube/config, else the Pod's service account
+    context: str = ""
+    qps: float = DEFAULT_CLIENT_QPS  # for each kind; negative for no limit
+    burst: int = DEFAULT_CLIENT_BURST
+
+
+@dataclass(frozen=True, slots=True)
+class RequestCounts:
+    """Requests by kind and Kubernetes verb (list, watch, get), failed ones included."""
+
+    requests: dict[tuple[str, str], int]
+    # Time after the limiter, to the end of the response, or to its start if it is a stream.
+    seconds: dict[tuple[str, str], float]
+    limiter_seconds: dict[tuple[str, str], float]
+
+
+@dataclass(frozen=True, slots=True)
+class _Request:
+    kind: str
+    verb: str
+    path: str
+    parameters: dict[str, str]
+    headers: dict[str, str]
+    silence_seconds: float
+    timeout_seconds: float | None = None
+
+    @property
+    def where(self) -> str:
+        return f"GET {self.path}"
+
+
+class ClientLimiter:
+    """A token bucket for each kind, for requests of any thread; watches do not use it."""
+
+    def __init__(self, buckets: ClientBuckets, clock: Callable[[], int] = time.monotonic_ns) -> None:
+        self._buckets = buckets
+        self._clock = clock
+        self._lock = threading.Lock()
+        self._wait_ns: dict[tuple[str, str], int] = {}
+
+    def reserve(self, kind: str, verb: str) -> float:
+        """Take a token, and return the seconds to wait for it."""
+        with self._lock:
+            bucket = self._buckets.bucket(_CLIENT, kind)
+            if bucket is None:
+                return 0.0
+            now_ns = self._clock()
+            wait_ns = max(0, bucket.reserve(now_ns) - now_ns)
+            identity = (kind.partition("/")[0], verb)
+            self._wait_ns[identity] = self._wait_ns.get(identity, 0) + wait_ns
+        return wait_ns / NANOSECONDS_PER_SECOND
+
+    def wait_seconds(self) -> dict[tuple[str, str], float]:
+        """Return the total wait by kind and verb."""
+        with self._lock:
+            return {identity: wait_ns / NANOSECONDS_PER_SECOND for identity, wait_ns in self._wait_ns.items()}
+
+
+class KubeClient:
+    """Reads from one API server, from any threads; created by `connect`.
+
+    Every request raises `KubeError` if the server does not respond, or refuses. ``namespace`` is that of the context.
+    A request is repeated if the server asks for it with Retry-After. ``timeout_seconds`` limits the wait for a
+    response, repetitions included; one that takes longer is a `SilenceError`.
+    """
+
+    def __init__(
+        self,
+        http: "Transport",
+        failures: tuple[type[Exception], ...],
+        limiter: ClientLimiter,
+        cancellation: threading.Event,
+        namespace: str = "",
+    ) -> None:
+        self.namespace = namespace
+        self._limiter = limiter
+        self._http = http
+        self._failures = failures
+        self._cancellation = cancellation
+        self._lock = threading.Lock()
+        self._streams: set[AnswerStream] = set()
+        self._in_flight = 0
+        self._requests: dict[tuple[str, str], int] = {}
+        self._seconds: dict[tuple[str, str], float] = {}
+        self._is_closed = False
+        self._clock = ServerClock()
+
+    def now(self) -> float:
+        """Return Unix time by the API server's clock; the local time until a response shows that they differ."""
+        return self._clock.now()
+
+    @property
+    def clock_offset_seconds(self) -> float:
+        """The API server's time minus the local time; 0 if they agree within a second."""
+        return self._clock.offset_seconds
+
+    def list_page(
+        self, selection: Selection, continue_token: str = "", *, timeout_seconds: float | None = None
+    ) -> bytes:
+        """Return one page of a list; the token is that of the page before."""
+        parameters = {
+            "limit": str(PAGE_OBJECTS),
+            "continue": continue_token,
+            "labelSelector": selection.labels,
+            "fieldSelector": selection.kind.field_selector,
+        }
+        kind = selection.kind
+        path = kind.path(selection.namespace)
+        return self._whole((kind.name, "list"), path, parameters, kind.accept(is_list=True), timeout_seconds)
+
+    def watch(self, selection: Selection, version: str, seconds: int) -> AnswerStream:
+        """Return the events after a version, one a line, with bookmarks; the server ends them after some seconds."""
+        kind = selection.kind
+        parameters = {
+            "watch": "true",
+            "allowWatchBookmarks": "true",
+            "resourceVersion": version,
+            "timeoutSeconds": str(seconds),
+            "labelSelector": selection.labels,
+            "fieldSelector": selection.kind.field_selector,
+        }
+        accept = kind.accept(is_list=False)
+        return self._stream((kind.name, "watch"), kind.path(selection.namespace), parameters, accept)
+
+    def pod_log(
+        self, namespace: str, name: str, *, container: str = "", since_time: str = "", since_seconds: int | None = None
+    ) -> AnswerStream:
+        """Return a Pod's log as it grows, each line after its time and a space.
+
+        The start is a second in RFC 3339, or a number of seconds ago. A Pod with one container needs no container.
+        """
+        parameters = {
+            "follow": "true",
+            "timestamps": "true",
+            "container": container,
+            "sinceTime": since_time,
+            "sinceSeconds": "" if since_seconds is None else str(since_seconds),
+        }
+        return self._stream(("Pod/log", "get"), f"/api/v1/namespaces/{namespace}/pods/{name}/log", parameters, "*/*")
+
+    def get(self, selection: Selection, name: str, *, timeout_seconds: float | None = None) -> bytes:
+        """Return one object; the error's status is 404 if there is none."""
+        kind = selection.kind
+        path = kind.path(selection.namespace, name)
+        return self._whole((kind.name, "get"), path, {}, kind.accept(is_list=False), timeout_seconds)
+
+    def get_text(self, path: str, kind: str, *, timeout_seconds: float | None = None, **parameters: str) -> bytes:
+        """Return a plain text, such as metrics behind the server's proxy; the kind is for limiter and counts."""
+        return self._whole((kind, "get"), path, parameters, "*/*", timeout_seconds)
+
+    def get_forwarded(self, namespace: str, pod: str, port: int, path: str, *, timeout_seconds: float) -> bytes:
+        """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`."""
+        # Imported here, as its libraries are optional.
+        from advisor.sources.kubernetes.api.port_forward import fetch_forwarded, make_upgrade_headers
+
+        target = f"/api/v1/namespaces/{namespace}/pods/{pod}/portforward"
+        parameters, headers = {"ports": str(port)}, make_upgrade_headers()
+        request = _Request("Pod/portforward", "get", target, parameters, headers, _READ_SECONDS, timeout_seconds)
+        with self._open(request) as (stream, deadline), stream:
+            if stream.status != HTTPStatus.SWITCHING_PROTOCOLS:
+                raise KubeError(f"{stream.status}: the response is not a WebSocket", where=request.where)
+            return fetch_forwarded(stream.network, port, path, deadline, request.where)
+
+    def counts(self) -> RequestCounts:
+        """Return the requests so far."""
+        with self._lock:
+            return RequestCounts(dict(self._requests), dict(self._seconds), self._limiter.wait_seconds())
+
+    def close(self) -> None:
+        """End all streams and waits, in any thread; later requests fail."""
+        with self._lock:
+            self._is_closed = True
+            streams = tuple(self._streams)
+        self._cancellation.set()
+        for stream in streams:
+            stream.close()
+        self._leave(0)
+
+    def _whole(
+        self,
+        identity: tuple[str, str],
+        path: str,
+        parameters: dict[str, str],
+        accept: str,
+        timeout_seconds: float | None = None,
+    ) -> bytes:
+        request = _Request(*identity, path, parameters, {"Accept": accept}, _READ_SECONDS, timeout_seconds)
+        with self._open(request) as (stream, deadline), stream:
+            return read_bounded(stream, request.where, deadline)
+
+    def _stream(self, identity: tuple[str, str], path: str, parameters: dict[str, str], accept: str) -> AnswerStream:
+        # Closed from any thread, so its connection must not serve another request afterwards.
+        headers = {"Accept": accept, "Connection": "close"}
+        with self._open(_Request(*identity, path, parameters, headers, _SILENCE_SECONDS)) as (stream, _):
+            return stream
+
+    @contextlib.contextmanager
+    def _open(self, request: _Request) -> Iterator[tuple[AnswerStream, float]]:
+        """Yield the accepted response and its monotonic deadline; the request counts until the block ends."""
+        self._wait_for_limiter(request)
+        # A login does not count towards the timeout.
+        credential = self._authenticate(request)
+        began = time.monotonic()
+        deadline = math.inf if request.timeout_seconds is None else began + request.timeout_seconds
+        try:
+            yield self._send_with_retries(request, credential, deadline), deadline
+        finally:
+            identity = (request.kind, request.verb)
+            with self._lock:
+                self._requests[identity] = self._requests.get(identity, 0) + 1
+                self._seconds[identity] = self._seconds.get(identity, 0.0) + time.monotonic() - began
+
+    def _wait_for_limiter(self, request: _Request) -> None:
+        seconds = 0.0 if request.verb == "watch" else self._limiter.reserve(request.kind, request.verb)
+        if seconds and self._cancellation.wait(seconds):
+            raise KubeError("not sent: the client is being stopped", where=request.where)
+
+    def _authenticate(self, request: _Request) -> "Credential":
+        self._enter(request.where)
+        try:
+            return self._http.authenticate()
+        finally:
+            self._leave()
+
+    def _send_with_retries(self, request: _Request, credential: "Credential", deadline: float) -> AnswerStream:
+        retries = 0
+        while True:
+            answer, stream = self._send(request, credential, deadline)
+            if answer.is_success or (stream.status == HTTPStatus.SWITCHING_PROTOCOLS and "Upgrade" in request.headers):
+                return stream
+            with stream:
+                error = make_error(answer, stream, request.where)
+            pause = get_retry_pause_seconds(answer)
+            max_pause = min(_MAX_RETRY_PAUSE_SECONDS, deadline - time.monotonic())
+            if pause is None or pause > max_pause or retries == MAX_RETRIES or self._cancellation.wait(pause):
+                raise error
+            retries += 1
+            self._wait_for_limiter(request)
+
+    def _send(self, request: _Request, credential: "Credential", deadline: float) -> tuple[Any, AnswerStream]:
+        """Send a GET request and return the response once it starts."""
+        where = request.where
+        # Compression would cost both ends more CPU than it saves on a cluster's own network.
+        headers = request.headers | {"Accept-Encoding": "identity"}
+        given = {name: value for name, value in request.parameters.items() if value}
+        sent_at = time.monotonic()
+        left = max(deadline - sent_at, _MIN_TIMEOUT_SECONDS)
+        silence = request.silence_seconds if request.timeout_seconds is None else left
+        timeout = (min(_CONNECT_SECONDS, left), silence, min(_READ_SECONDS, left), min(_CONNECT_SECONDS, left))
+        self._enter(where)
+        try:
+            answer = self._http.send(credential, request.path, given, headers, timeout)
+        except BaseException:
+            self._leave()
+            raise
+        if not request.kind.endswith(_RELAYED_SUBRESOURCES):
+            self._clock.observe(answer.headers.get("Date"), sent_at)
+        stream = AnswerStream(answer, self._failures, where, self._forget)
+        with self._lock:
+            self._streams.add(stream)
+            is_closed = self._is_closed
+        if is_closed:
+            stream.close()
+        return answer, stream
+
+    def _enter(self, where: str) -> None:
+        """Count a request as in progress."""
+        with self._lock:
+            if self._is_closed:
+                raise KubeError("not sent: the client is closed", where=where)
+            self._in_flight += 1
+
+    def _forget(self, stream: AnswerStream) -> None:
+        with self._lock:
+            if stream not in self._streams:
+                return
+            self._streams.discard(stream)
+        self._leave()
+
+    def _leave(self, count: int = 1) -> None:
+        """Count ended requests; the last one of a closed client closes all connections."""
+        with self._lock:
+            self._in_flight -= count
+            is_over = self._is_closed and not self._in_flight
+        if is_over:
+            self._http.close()
+
+
+def check_client(settings: ClientSettings) -> None:
+    """Import what a client needs and read its configuration, so that missing parts are errors at the start."""
+    _import_transport()
+    load_access(settings.kubeconfig, settings.context, os.environ)
+
+
+def connect(settings: ClientSettings, cancellation: threading.Event) -> KubeClient:
+    """Return a client of the API server, without a request yet; errors as for `check_client`."""
+    transport = _import_transport()
+    access = load_access(settings.kubeconfig, settings.context, os.environ)
+    if access.unknown_keys:
+        _LOG.warning("%s: unknown keys have no effect: %s", access.where, ascii(", ".join(access.unknown_keys)))
+    limiter = ClientLimiter(ClientBuckets(settings.qps, settings.burst))
+    http = transport.Transport(access, os.environ, cancellation)
+    return KubeClient(http, transport.FAILURES, limiter, cancellation, access.namespace)
+
+
+def _import_transport() -> ModuleType:
+    try:
+        for name in ("httpx2", "wsproto"):
+            importlib.import_module(name)
+    except ImportError as error:
+        raise SettingsError(f"watching a cluster needs the extra `kubernetes`: {error}", hint=_HINT) from error
+    return importlib.import_module("advisor.sources.kubernetes.api.transport")

@@ -1,0 +1,24 @@
+"""RBAC rules that allow a request, for notes and errors."""
+
+from http import HTTPStatus
+
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import Kind
+
+
+def format_rule(kind: Kind, verbs: str = "get, list, watch", subresource: str = "") -> str:
+    """Format the line of a Role that allows something."""
+    resource = f"{kind.plural}/{subresource}" if subresource else kind.plural
+    return f'{{apiGroups: ["{kind.group}"], resources: ["{resource}"], verbs: [{verbs}]}}'
+
+
+def is_forbidden(error: KubeError) -> bool:
+    """Return whether the user lacks a permission, so that another attempt is pointless."""
+    return error.status == HTTPStatus.FORBIDDEN
+
+
+def describe_failure(error: KubeError, rule: str) -> str:
+    """Say why something was not read, with the rule if that is what is missing."""
+    if is_forbidden(error):
+        return f"not read, since your user may not; this rule allows it: {rule}"
+    return f"not read: {error.message}"

@@ -1,0 +1,304 @@
+"""Reads what the chains of one namespace need, in at most three rounds of parallel requests."""
+
+import re
+import shlex
+import threading
+from collections.abc import Iterable, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from http import HTTPStatus
+from typing import Final, NamedTuple, Self
+
+import msgspec
+
+from advisor.errors import InputNotFoundError, SettingsError, nearest
+from advisor.model.chain import Chain, ChainReport
+from advisor.model.inputs.source_data import ObjectChange, ReadNote
+from advisor.model.reason import RAY_KINDS
+from advisor.signals.chains.judge import list_unready_chains, make_chain
+from advisor.signals.chains.snapshot import Snapshot
+from advisor.signals.chains.step import ANALYZE_COMMAND
+from advisor.signals.objects.holds import ObjectId
+from advisor.signals.objects.reasons import ReasonTracker
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.api.client import ClientSettings, KubeClient, connect
+from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import (
+    KINDS,
+    PODS,
+    PULL_EVENTS,
+    WARNING_EVENTS,
+    WORKLOADS,
+    Kind,
+    ObservedObject,
+    Selection,
+    as_object_change,
+)
+from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
+from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
+from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+
+_TIMEOUT_SECONDS: Final = 10.0
+_MAX_PARALLEL: Final = 16
+_MAX_EVENT_PODS: Final = 4
+"""Pods whose Events are requested by name, where a namespace has more than a page of Events."""
+_NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?")
+_KIND_BY_WORD: Final = {word: kind for kind in sorted(RAY_KINDS) for word in (kind.lower(), KINDS[kind].plural)}
+_JOB_LABEL: Final = "job-name"
+"""Kubernetes gives it to the Pods of a Job; a submitter Job has its RayJob's name."""
+_WORKLOAD_LABEL: Final = "kueue.x-k8s.io/job-uid"
+_SUBMITTERS: Final = replace(PODS, selector=_JOB_LABEL)
+
+
+@dataclass(frozen=True, slots=True)
+class ChainQuery:
+    """Which objects to explain; without a name, all of the kinds that are not ready."""
+
+    namespace: str = ""  # "" for that of the context
+    kinds: Sequence[str] = tuple(sorted(RAY_KINDS))
+    name: str = ""
+
+    @classmethod
+    def parse(cls, text: str, namespace: str) -> Self:
+        """Parse ``KIND/NAME``, ``KIND``, ``NAME`` or "", as kubectl writes them; a SettingsError if it is invalid."""
+        word, slash, name = text.partition("/")
+        kind = _KIND_BY_WORD.get(word.lower().removesuffix(".ray.io"))
+        if kind is None and slash:
+            hint = nearest(word.lower(), _KIND_BY_WORD, "write rayjob/NAME, rayservice/NAME or raycluster/NAME")
+            raise SettingsError(f"{word!r} is not a kind of Ray object", hint=hint)
+        name = name if kind else word
+        for value in (name, namespace):
+            if value and not _NAME.fullmatch(value):
+                hint = "names have lower-case letters, digits, dots and hyphens"
+                raise SettingsError(f"{value!r} is not a name in Kubernetes", hint=hint)
+        return cls(namespace, (kind,), name) if kind else cls(namespace, name=name)
+
+    def matches(self, chain: Chain) -> bool:
+        """Whether a chain is asked for; without a namespace, in any."""
+        return chain.kind in self.kinds and self.name in ("", chain.name) and self.namespace in ("", chain.namespace)
+
+
+class _Result(NamedTuple):
+    kind: Kind
+    objects: Sequence[ObservedObject] = ()
+    error: KubeError | None = None
+    is_cut: bool = False  # more pages exist
+    skipped: int = 0
+
+
+def read_chains(settings: ClientSettings, query: ChainQuery) -> ChainReport:
+    """Read a namespace, and explain the objects of a query.
+
+    Raises:
+        InputError: the API server does not answer, no Ray kind can be read, or the named object does not exist.
+    """
+    client = connect(replace(settings, qps=-1.0), threading.Event())
+    pool = ThreadPoolExecutor(_MAX_PARALLEL)
+    try:
+        query = replace(query, namespace=query.namespace or client.namespace or "default")
+        report = _Reader(client, pool, query).read()
+    finally:
+        client.close()
+        pool.shutdown(wait=False, cancel_futures=True)
+    return msgspec.structs.replace(report, chains=tuple(_name_cluster(chain, settings) for chain in report.chains))
+
+
+class _Reader:
+    """One reading. Only the Ray objects that were asked for are needed; any other failure is a note."""
+
+    def __init__(self, client: KubeClient, pool: ThreadPoolExecutor, query: ChainQuery) -> None:
+        self._client = client
+        self._pool = pool
+        self._query = query
+        self._unread: set[str] = set()
+        self._notes: dict[str, ReadNote] = {}
+
+    def read(self) -> ChainReport:
+        """Read the objects, and make their chains."""
+        query = self._query
+        # Only a finished start needs its pulls, and only a named object shows one.
+        kinds = (WARNING_EVENTS, PULL_EVENTS) if query.name else (WARNING_EVENTS,)
+        events = [self._start(kind, is_whole=not query.name) for kind in kinds]
+        tops, others = self._read_named() if query.name else self._read_namespace()
+        objects = [*tops, *others]
+        workloads = self._pool.submit(self._fetch_workloads, objects)
+        event_requests = [self._complete_events(request, objects) for request in events]
+        warnings, *pulls = (self._collect(requests) for requests in event_requests)
+        objects += self._collect([workloads])
+        now = self._client.now()
+        snapshot = _make_snapshot(objects, warnings, pulls[0] if pulls else [], now, self._unread)
+        if query.name:
+            named = (snapshot.get_object(ObjectId(top.kind, top.namespace, top.name)) for top in tops)
+            count, chains = len(tops), tuple(make_chain(snapshot, top) for top in named if top is not None)
+        else:
+            count = sum(top.kind in query.kinds for top in snapshot.list_top_objects())
+            chains = tuple(chain for chain in list_unready_chains(snapshot) if query.matches(chain))
+        notes = tuple(self._notes.values())
+        return ChainReport(namespace=query.namespace, time=now, object_count=count, chains=chains, notes=notes)
+
+    def _read_named(self) -> tuple[list[ObservedObject], list[ObservedObject]]:
+        """Return the objects of that name, and their RayClusters and Pods."""
+        query = self._query
+        requests = [self._start(KINDS[kind], name=query.name) for kind in query.kinds]
+        tops = self._collect(requests)
+        if not tops:
+            self._raise_missing(requests)
+        requests = []
+        for top in tops:
+            cluster = top.name if top.kind == "RayCluster" else top.details.cluster if top.details else ""
+            if _NAME.fullmatch(cluster):
+                requests.append(self._start(replace(PODS, selector=f"{PODS.selector}={cluster}")))
+                requests += [] if top.kind == "RayCluster" else [self._start(KINDS["RayCluster"], name=cluster)]
+            if _awaits_submitter(top):
+                requests.append(self._start(replace(PODS, selector=f"{_JOB_LABEL}={top.name}")))
+        return tops, self._collect(requests)
+
+    def _read_namespace(self) -> tuple[list[ObservedObject], list[ObservedObject]]:
+        """Return all Ray objects that the query needs, and their Pods."""
+        pods = [self._start(PODS)]
+        requests = [self._start(KINDS[kind]) for kind in sorted({*self._query.kinds, "RayCluster"})]
+        tops = self._collect(requests)
+        _raise_unless_read(request.result() for request in requests if request.result().kind.name in self._query.kinds)
+        if any(map(_awaits_submitter, tops)):
+            pods.append(self._start(_SUBMITTERS))
+        return tops, self._collect(pods)
+
+    def _raise_missing(self, requests: Sequence[Future[_Result]]) -> None:
+        query = self._query
+        if error := next(filter(None, (request.result().error for request in requests)), None):
+            raise error
+        lists = [request.result() for request in [self._start(KINDS[kind], is_whole=False) for kind in query.kinds]]
+        _raise_unless_read(result for result in lists if not (result.error and is_forbidden(result.error)))
+        names = [found.name for result in lists for found in result.objects]
+        raise InputNotFoundError(
+            f"there is no {' or '.join(query.kinds)} {query.name} in the namespace {query.namespace}",
+            hint=nearest(query.name, names, "check --namespace and --context"),
+        )
+
+    def _complete_events(self, first: Future[_Result], objects: Sequence[ObservedObject]) -> list[Future[_Result]]:
+        """Return the request for a namespace's Events; if it has too many, also those for the chain's objects."""
+        kind = first.result().kind
+        if not first.result().is_cut:
+            return [first]
+        pods = sorted((found for found in objects if found.kind == PODS.name), key=_rank_pod)
+        names = {
+            found.name for found in (*(found for found in objects if found.kind in RAY_KINDS), *pods[:_MAX_EVENT_PODS])
+        }
+        selectors = (f"{kind.field_selector},involvedObject.name={name}" for name in sorted(names))
+        return [first, *(self._start(replace(kind, field_selector=selector)) for selector in selectors)]
+
+    def _fetch_workloads(self, objects: Sequence[ObservedObject]) -> _Result:
+        """List the Workloads of objects that may be in a queue, in the version that Kueue serves."""
+        queued = [found for found in objects if found.details and (found.details.queue or found.details.is_suspended)]
+        # A RayJob's RayCluster only inherits the label.
+        uids = {found.uid for found in queued if not any(owner.kind == "RayJob" for owner in found.owners)}
+        selector = f"{_WORKLOAD_LABEL}={min(uids)}" if len(uids) == 1 else ""
+        for kind in WORKLOADS if uids else ():
+            result = self._fetch(replace(kind, selector=selector), "", is_whole=True)
+            if result.error is None or result.error.status != HTTPStatus.NOT_FOUND:
+                return result
+        return _Result(WORKLOADS[0])
+
+    def _start(self, kind: Kind, *, name: str = "", is_whole: bool = True) -> Future[_Result]:
+        return self._pool.submit(self._fetch, kind, name, is_whole=is_whole)
+
+    def _fetch(self, kind: Kind, name: str, *, is_whole: bool) -> _Result:
+        """Get the object of a name, or list all; only the first page unless ``is_whole``."""
+        decoder, selection = ObjectDecoder(kind), Selection(kind, self._query.namespace)
+        objects: list[ObservedObject] = []
+        token = ""
+        try:
+            if name:
+                body = self._client.get(selection, name, timeout_seconds=_TIMEOUT_SECONDS)
+                if (found := decoder.object(body)) is None:
+                    raise KubeError(
+                        f"the response is no {kind.name}", where=f"GET {kind.path(selection.namespace, name)}"
+                    )
+                return _Result(kind, [found])
+            while True:
+                page = decoder.page(self._client.list_page(selection, token, timeout_seconds=_TIMEOUT_SECONDS))
+                objects += page.objects
+                token = page.continue_token
+                if not token or not is_whole:
+                    return _Result(kind, objects, is_cut=bool(token), skipped=decoder.skipped)
+        except KubeError as error:
+            if is_forbidden(error):
+                error.hint = f"this rule of a Role allows it: {_format_rule(kind)}"
+            return _Result(kind, error=None if name and error.status == HTTPStatus.NOT_FOUND else error)
+
+    def _collect(self, requests: Iterable[Future[_Result]]) -> list[ObservedObject]:
+        """Wait for some requests, and note those that failed."""
+        objects: list[ObservedObject] = []
+        for request in requests:
+            kind, found, error, _, skipped = request.result()
+            objects += found
+            if error is not None or skipped:
+                self._unread |= {kind.name, "Job"} if kind.name == PODS.name else {kind.name}
+                message = describe_failure(error, _format_rule(kind)) if error else f"{skipped} could not be decoded"
+                self._notes[kind.plural] = ReadNote(where=kind.plural, message=message)
+        return objects
+
+
+def _format_rule(kind: Kind) -> str:
+    return format_rule(kind, "get, list" if kind.is_ray else "list")
+
+
+def _raise_unless_read(results: Iterable[_Result]) -> None:
+    """Raise the first error if all of some lists failed."""
+    errors = [result.error for result in results]
+    if errors and all(errors) and (error := errors[0]) is not None:
+        if error.status == HTTPStatus.NOT_FOUND:
+            error.hint = "this cluster has no CRDs of KubeRay 1.0 or newer; check --context"
+        raise error
+
+
+def _awaits_submitter(top: ObservedObject) -> bool:
+    return top.kind == "RayJob" and not top.ready and top.state not in (None, "Initializing", "Suspended", "Failed")
+
+
+def _rank_pod(pod: ObservedObject) -> tuple[bool, bool, float]:
+    """Put first the Pods that are not ready, then the head, then those that were ready last."""
+    start = pod.pod_start
+    return bool(pod.ready), not (start and start.is_head), -(start.ready or 0.0) if start else 0.0
+
+
+def _make_snapshot(
+    objects: Sequence[ObservedObject],
+    warning_events: list[ObservedObject],
+    pull_events: list[ObservedObject],
+    now: float,
+    unread: set[str],
+) -> Snapshot:
+    warnings, pulls, tracker = WarningEvents(), ImagePulls(), ReasonTracker()
+    warnings.listed(now, warning_events)
+    pulls.listed(now, pull_events)
+    # Owners come first, as the tracker expects.
+    unique = {(found.kind, found.name): found for found in objects}
+    ordered = sorted(unique.values(), key=lambda found: (found.kind not in RAY_KINDS, found.kind == "RayCluster"))
+    changes = list(_list_changes(ordered, now, pulls, warnings))
+    for change in changes:
+        tracker.add_change(change)
+    return Snapshot(changes, tracker, now, unread)
+
+
+def _list_changes(
+    objects: Iterable[ObservedObject], now: float, pulls: ImagePulls, warnings: WarningEvents
+) -> Iterator[ObjectChange]:
+    for found in objects:
+        listed = Change(ChangeType.CREATE, None, found, is_initial_list=True)
+        change = as_object_change(now, listed, pulls.get_start, warnings.get_statements)
+        assert change is not None
+        job = next((owner.name for owner in found.owners if owner.kind == "Job"), None)
+        is_submitter = job is not None and change.node_type is None
+        yield msgspec.structs.replace(change, owner=f"RayJob/{job}", cluster=None) if is_submitter else change
+
+
+def _name_cluster(chain: Chain, settings: ClientSettings) -> Chain:
+    """Let the next step select the cluster that was read; pasted, it would reach the current context."""
+    options = {"--kubeconfig": settings.kubeconfig, "--context": settings.context}
+    selection = shlex.join(f"{name}={value}" for name, value in options.items() if value)
+    if chain.cause is None or not selection:
+        return chain
+    command = re.sub(f"^(?:kubectl|{ANALYZE_COMMAND})", lambda found: f"{found[0]} {selection}", chain.cause.next_step)
+    return msgspec.structs.replace(chain, cause=msgspec.structs.replace(chain.cause, next_step=command))

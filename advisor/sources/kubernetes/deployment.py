@@ -1,0 +1,212 @@
+"""What is read of a Deployment, and the variables in its containers' arguments."""
+
+import re
+from typing import Final
+
+import msgspec
+
+from advisor.model.inputs.placement import Installer
+from advisor.sources.kubernetes.api.client import KubeClient
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.kinds import CONFIG_MAPS
+
+_VARIABLE: Final = re.compile(r"\$\(([^()]+)\)")
+_REQUIREMENTS: Final = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "DoesNotExist": "!{}"}
+_CONFIG_TIMEOUT_SECONDS: Final = 5.0
+
+
+class _Struct(msgspec.Struct, rename="camel", frozen=True):
+    """A part of a Kubernetes object."""
+
+
+class _Metadata(_Struct, frozen=True):
+    name: str = ""
+    namespace: str = ""
+    labels: dict[str, str] | None = None
+
+
+class _Port(_Struct, frozen=True):
+    container_port: int
+    name: str = ""
+
+
+class _VolumeMount(_Struct, frozen=True):
+    name: str
+    mount_path: str
+    sub_path: str | None = None
+
+
+class _Resources(_Struct, frozen=True):
+    limits: dict[str, str | float] | None = None
+
+
+class _Reference(_Struct, frozen=True):
+    name: str = ""
+    key: str = ""
+    field_path: str = ""
+
+
+class _ValueSource(_Struct, frozen=True):
+    field_ref: _Reference = _Reference()
+    config_map_key_ref: _Reference | None = None
+
+
+class _Variable(_Struct, frozen=True):
+    name: str
+    value: str = ""
+    value_from: _ValueSource | None = None
+
+
+class _VariableSource(_Struct, frozen=True):
+    prefix: str = ""
+    config_map_ref: _Reference | None = None
+
+
+class Container(_Struct, frozen=True):
+    """A container of a Pod template."""
+
+    name: str = ""
+    image: str = ""
+    command: tuple[str, ...] | None = None
+    args: tuple[str, ...] | None = None
+    env: tuple[_Variable, ...] | None = None
+    env_from: tuple[_VariableSource, ...] | None = None
+    ports: tuple[_Port, ...] | None = None
+    resources: _Resources = _Resources()
+    volume_mounts: tuple[_VolumeMount, ...] | None = None
+
+
+class _KeyToPath(_Struct, frozen=True):
+    key: str
+    path: str
+
+
+class _ConfigMapVolume(_Struct, frozen=True):
+    name: str = ""
+    items: tuple[_KeyToPath, ...] | None = None
+
+
+class _Volume(_Struct, frozen=True):
+    name: str
+    config_map: _ConfigMapVolume | None = None
+
+
+class _PodSpec(_Struct, frozen=True):
+    containers: tuple[Container, ...] = ()
+    volumes: tuple[_Volume, ...] | None = None
+    node_name: str = ""
+
+
+class Pod(_Struct, frozen=True):
+    """A Pod or a Pod template."""
+
+    spec: _PodSpec = _PodSpec()
+
+
+class _Requirement(_Struct, frozen=True):
+    key: str
+    operator: str
+    values: tuple[str, ...] | None = None
+
+
+class _Selector(_Struct, frozen=True):
+    match_labels: dict[str, str] | None = None
+    match_expressions: tuple[_Requirement, ...] | None = None
+
+    def format(self) -> str:
+        """Return the selector as a list request takes it."""
+        terms = [f"{key}={value}" for key, value in (self.match_labels or {}).items()]
+        terms += [
+            _REQUIREMENTS.get(term.operator, "{}").format(term.key, ",".join(term.values or ()))
+            for term in self.match_expressions or ()
+        ]
+        return ",".join(terms)
+
+
+class _DeploymentSpec(_Struct, frozen=True):
+    replicas: int = 1
+    selector: _Selector = _Selector()
+    template: Pod = Pod()
+
+
+class _Condition(_Struct, frozen=True):
+    type: str = ""
+    message: str = ""
+
+
+class _DeploymentStatus(_Struct, frozen=True):
+    conditions: tuple[_Condition, ...] | None = None
+
+
+class Deployment(_Struct, frozen=True):
+    """A Deployment."""
+
+    metadata: _Metadata = _Metadata()
+    spec: _DeploymentSpec = _DeploymentSpec()
+    status: _DeploymentStatus = _DeploymentStatus()
+
+    @property
+    def title(self) -> str:
+        """Namespace and name."""
+        return f"{self.metadata.namespace}/{self.metadata.name}"
+
+    @property
+    def installer(self) -> Installer:
+        """What it is made from, by its labels. A chart's stay when Argo CD or Flux renders it."""
+        labels = self.metadata.labels or {}
+        manager = labels.get("app.kubernetes.io/managed-by", "")
+        if manager == "Helm" or "helm.sh/chart" in labels:
+            return "helm"
+        is_kustomized = manager.startswith("kustomize") or "kustomize.toolkit.fluxcd.io/name" in labels
+        return "kustomize" if is_kustomized else "manifests"
+
+    @property
+    def replica_failure(self) -> str:
+        """Why Pods cannot be created, or ""."""
+        conditions = self.status.conditions or ()
+        return next((condition.message for condition in conditions if condition.type == "ReplicaFailure"), "")
+
+
+class _ConfigMap(_Struct, frozen=True):
+    data: dict[str, str] | None = None
+
+
+def read_config_map(client: KubeClient, namespace: str, name: str) -> dict[str, str]:
+    """Return the data of a ConfigMap, or raise a KubeError."""
+    answer = client.get_text(CONFIG_MAPS.path(namespace, name), "ConfigMap", timeout_seconds=_CONFIG_TIMEOUT_SECONDS)
+    try:
+        return msgspec.json.decode(answer, type=_ConfigMap).data or {}
+    except msgspec.DecodeError as error:
+        raise KubeError(f"the response is no ConfigMap: {error}") from error
+
+
+def expand_variables(client: KubeClient, namespace: str, container: Container, text: str) -> str:
+    """Replace each ``$(NAME)`` as the kubelet does; one stays if its value cannot be read, as that of a Secret."""
+
+    def expand(text: str, variables: tuple[_Variable, ...]) -> str:
+        return _VARIABLE.sub(lambda match: match[0] if (value := look_up(match[1], variables)) is None else value, text)
+
+    def look_up(name: str, variables: tuple[_Variable, ...]) -> str | None:
+        for index, variable in reversed(list(enumerate(variables))):
+            if variable.name != name:
+                continue
+            if variable.value_from is None:
+                # A value may refer to the variables before it.
+                return expand(variable.value, variables[:index])
+            if (reference := variable.value_from.config_map_key_ref) is not None:
+                return read_value(reference.name, reference.key)
+            return namespace if variable.value_from.field_ref.field_path == "metadata.namespace" else None
+        values = (
+            read_value(source.config_map_ref.name, name.removeprefix(source.prefix))
+            for source in reversed(container.env_from or ())
+            if source.config_map_ref is not None and name.startswith(source.prefix)
+        )
+        return next((value for value in values if value is not None), None)
+
+    def read_value(config_map: str, key: str) -> str | None:
+        try:
+            return read_config_map(client, namespace, config_map).get(key)
+        except KubeError:
+            return None
+
+    return expand(text, container.env or ())

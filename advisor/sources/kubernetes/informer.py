@@ -1,0 +1,285 @@
+"""One cache for each watched kind, kept up to date by a paged list, then a watch, with back-off.
+
+A watch that ends is resumed from the last version reported, by an event or a bookmark. Only a version that the server
+no longer has (410) leads to a new list. Errors never end an informer: it retries ever more slowly.
+"""
+
+import logging
+import threading
+import time
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from http import HTTPStatus
+from random import random as evenly
+from typing import Protocol
+
+from advisor.simulator.queueing.informer import Change, ChangeType, InformerCache
+from advisor.simulator.queueing.object_store import WatchEvent
+from advisor.sources.kubernetes.api.client import KubeClient
+from advisor.sources.kubernetes.api.reader import AnswerStream, KubeError, SilenceError, Wait, split_lines
+from advisor.sources.kubernetes.kinds import ObservedObject, Selection, get_cluster_key
+from advisor.sources.kubernetes.objects.decoding import Bookmark, ObjectDecoder
+from advisor.sources.net.backoff import Backoff
+
+_LOGGER = logging.getLogger("advisor.sidecar")
+_FIRST_PAUSE_SECONDS = 0.8
+_LONGEST_PAUSE_SECONDS = 30.0
+_JITTER = (1.0, 2.0)
+_WATCH_SECONDS = 300
+"""Shortest time after which the server is asked to end a watch; up to twice that, as in client-go."""
+_SHORT_WATCH_SECONDS = 1.0
+"""A shorter watch without any event counts as a failure, so that it is not resumed in a tight loop."""
+_RELIST_STATUSES = frozenset({400, 404, 410, 504})
+"""Refusals of an unusable version: expired, not understood, or in the future, as after etcd was restored."""
+
+Listener = Callable[[float, Change[ObservedObject]], None]
+"""Called in the informer's thread with the Unix time and each change; its errors are logged."""
+
+
+def make_backoff(random: Callable[[], float]) -> Backoff:
+    """Return the back-off of requests to the API server, with client-go's pauses."""
+    return Backoff(_FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS, _JITTER, random)
+
+
+class Receiver(Protocol):
+    """Takes what a reflector reads, with the Unix time."""
+
+    def listed(self, time: float, objects: list[ObservedObject]) -> None:
+        """Process a full list."""
+
+    def event(self, time: float, event: WatchEvent[ObservedObject]) -> None:
+        """Process one event."""
+
+    def failed(self, text: str) -> None:
+        """Process a failed attempt."""
+
+
+class Reflector:
+    """Lists and watches one kind.
+
+    It reports to the receiver in the thread that calls `run`. ``wait`` sleeps between attempts, and returns whether to
+    end. With ``by_page`` each page is reported as a list, which saves memory for a receiver that only adds.
+    """
+
+    def __init__(
+        self,
+        client: KubeClient,
+        selection: Selection,
+        receiver: Receiver,
+        wait: Wait,
+        *,
+        by_page: bool = False,
+        clock: Callable[[], float] = time.time,
+        random: Callable[[], float] = evenly,
+    ) -> None:
+        self._client = client
+        self._selection = selection
+        self._receiver = receiver
+        self._by_page = by_page
+        self._wait = wait
+        self._clock = clock
+        self._random = random
+        self._backoff = make_backoff(random)
+        self._decoder = ObjectDecoder(selection.kind)
+        # The last version reported, "" before a list.
+        self.version = ""
+        self.error: KubeError | None = None  # why the last attempt failed, until a watch is open again
+
+    def run(self) -> None:
+        """List and watch until `wait` returns True."""
+        while not self._wait(self._step()):
+            pass
+
+    def _step(self) -> float:
+        """List or watch once; return the seconds to wait before the next attempt."""
+        try:
+            if not self.version:
+                self.list_objects()
+            return self._watch()
+        except KubeError as error:
+            if self._wait(0.0):
+                # The stream was closed on purpose.
+                return 0.0
+            self.error = error
+            self._receiver.failed(str(error))
+            return self._backoff.next_seconds(error.retry_after_seconds)
+
+    def list_objects(self) -> None:
+        """List once, or raise a KubeError; `run` then starts with the watch."""
+        objects: list[ObservedObject] = []
+        token = ""
+        while True:
+            # Page by page: the text of a page is about ten times as large as what is kept of it.
+            page = self._decoder.page(self._client.list_page(self._selection, token))
+            objects += page.objects
+            if not (token := page.continue_token):
+                break
+            if self._by_page:
+                self._receiver.listed(self._clock(), objects)
+                objects = []
+        if not page.version:
+            raise KubeError(f"the list of {self._selection.kind.plural} has no version")
+        self._receiver.listed(self._clock(), objects)
+        self.version = page.version
+
+    def _watch(self) -> float:
+        """Watch once; return the seconds to wait before the next attempt."""
+        seconds = round(_WATCH_SECONDS * (1.0 + self._random()))
+        began = time.monotonic()
+        try:
+            stream = self._client.watch(self._selection, self.version, seconds)
+            self.error = None
+            try:
+                has_reported = self._follow(stream)
+            except SilenceError:
+                # Events have no watch cache, and so no bookmarks. If the server is lost, the next request fails.
+                self._backoff.reset()
+                return 0.0
+            finally:
+                stream.close()
+        except KubeError as error:
+            if error.status in _RELIST_STATUSES:
+                self.version = ""
+            if error.status == HTTPStatus.GONE:
+                # The version of an idle watch expires in the normal course.
+                return self._backoff.next_seconds()
+            raise
+        if not has_reported and time.monotonic() - began < _SHORT_WATCH_SECONDS:
+            raise KubeError(f"the watch of {self._selection.kind.plural} ended immediately")
+        return 0.0
+
+    def _follow(self, stream: AnswerStream) -> bool:
+        """Report the events of a watch until it ends; return whether there were any."""
+        has_reported = False
+        for event in map(self._decoder.event, (line for lines in split_lines(stream) for line in lines)):
+            if event is None:
+                continue
+            if isinstance(event, Bookmark):
+                self.version = event.version
+            else:
+                one = event.old if event.new is None else event.new
+                self._receiver.event(self._clock(), event)
+                self.version = self.version if one is None else str(one.resource_version)
+            if not has_reported:
+                has_reported = True
+                self._backoff.reset()
+        return has_reported
+
+
+@dataclass(frozen=True, slots=True)
+class _Subscriber:
+    listener: Listener
+    synced: Callable[[], None]
+
+
+class SharedInformer:
+    """The cache of one kind, with one reflector and any number of listeners.
+
+    Without namespaces all selected objects are cached. A resync is reported with the first event after its period.
+    """
+
+    def __init__(
+        self,
+        client: KubeClient,
+        selection: Selection,
+        wait: Wait,
+        *,
+        namespaces: Collection[str] | None = None,
+        resync_period_ns: int | None = None,
+        clock: Callable[[], float] = time.time,
+        monotonic_ns: Callable[[], int] = time.monotonic_ns,
+    ) -> None:
+        self.selection = selection
+        self._reflector = Reflector(client, selection, self, wait, clock=clock)
+        self._clock = clock
+        self._monotonic_ns = monotonic_ns
+        self._cache: InformerCache[ObservedObject] = InformerCache(
+            namespaces=namespaces, resync_period_ns=resync_period_ns, index=get_cluster_key
+        )
+        # Held while changes are reported, so that they stay in order; the other one only while the cache is used, so
+        # that a listener, or a thread that it waits for, may look up objects.
+        self._notify_lock = threading.Lock()
+        self._lock = threading.Lock()
+        self._subscribers: list[_Subscriber] = []
+        self._failure = ""
+        self._thread = threading.Thread(target=self._reflector.run, name=f"watch-{selection.kind.name}", daemon=True)
+
+    @property
+    def has_synced(self) -> bool:
+        """Whether the first list is in the cache."""
+        with self._lock:
+            return self._cache.has_synced
+
+    def get(self, key: str) -> ObservedObject | None:
+        """Return the object of a ``namespace/name``, or None."""
+        with self._lock:
+            return self._cache.get(key)
+
+    def objects(self, namespace: str | None = None) -> tuple[ObservedObject, ...]:
+        """Return all cached objects, or those of one namespace."""
+        with self._lock:
+            return self._cache.objects(namespace)
+
+    def of_cluster(self, key: str) -> tuple[ObservedObject, ...]:
+        """Return the cached objects with the label of a RayCluster."""
+        with self._lock:
+            return self._cache.group(key)
+
+    def listen(self, listener: Listener, synced: Callable[[], None] = lambda: None) -> None:
+        """Report every change, at first all cached objects as creates; then call ``synced`` once."""
+        subscriber = _Subscriber(listener, synced)
+        with self._notify_lock:
+            now = self._clock()
+            for one in self.objects():
+                self._notify_one(subscriber, now, Change(ChangeType.CREATE, None, one, is_initial_list=True))
+            self._subscribers.append(subscriber)
+            if self.has_synced:
+                synced()
+
+    def start(self) -> None:
+        """Start to watch, in a thread."""
+        self._thread.start()
+
+    def join(self, timeout_seconds: float) -> bool:
+        """Wait for the end of the thread; return whether it has ended."""
+        if self._thread.ident is not None:
+            self._thread.join(max(0.0, timeout_seconds))
+        return not self._thread.is_alive()
+
+    def listed(self, time: float, objects: list[ObservedObject]) -> None:
+        """Process a full list, at the start and after a version was lost."""
+        with self._notify_lock:
+            was_synced = self.has_synced
+            with self._lock:
+                changes = self._cache.receive_list(self._monotonic_ns(), objects)
+            self._notify(time, changes)
+            if not was_synced:
+                for subscriber in self._subscribers:
+                    subscriber.synced()
+        if self._failure:
+            _LOGGER.info("%s: watched again", self.selection.kind.name)
+            self._failure = ""
+
+    def event(self, time: float, event: WatchEvent[ObservedObject]) -> None:
+        """Process one event."""
+        with self._notify_lock:
+            with self._lock:
+                changes = self._cache.receive(self._monotonic_ns(), event)
+            self._notify(time, changes)
+
+    def failed(self, text: str) -> None:
+        """Log a failed attempt, unless the last one had the same error."""
+        if text != self._failure:
+            _LOGGER.warning("%s: %s", self.selection.kind.name, text)
+        self._failure = text
+
+    def _notify(self, time: float, changes: list[Change[ObservedObject]]) -> None:
+        for change in changes:
+            for subscriber in self._subscribers:
+                self._notify_one(subscriber, time, change)
+
+    def _notify_one(self, subscriber: _Subscriber, time: float, change: Change[ObservedObject]) -> None:
+        try:
+            subscriber.listener(time, change)
+        except Exception:  # an error of one listener must not end the watch of all
+            _LOGGER.exception("%s: a listener failed", self.selection.kind.name)

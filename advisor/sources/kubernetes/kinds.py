@@ -1,0 +1,209 @@
+"""The watched kinds, and what is kept of an object: metadata and status, without its spec.
+
+KubeRay's Pods have the label ``ray.io/cluster``, which users cannot override, and its Jobs have
+``app.kubernetes.io/created-by``, by which its own cache selects them. Its Services have no label in common, so all are
+read, as metadata only, and those without a Ray owner are dropped immediately. Secrets are never read.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from types import MappingProxyType
+from typing import Final
+
+from msgspec import UNSET
+
+from advisor.model.inputs.source_data import ObjectChange, RayDetails
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement
+from advisor.model.start import PodStart
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.simulator.queueing.object_store import OwnerReference
+
+RAY_GROUP: Final = "ray.io"
+KUBERAY_CONTROLLER: Final = "ray.io/kuberay-operator"
+"""KubeRay skips objects with any other ``spec.managedBy`` (controllers/ray/utils, ManagedByExternalController)."""
+CREATED_BY_KUBERAY: Final = "app.kubernetes.io/created-by=kuberay-operator"
+_KEPT_LABELS: Final = frozenset({"ray.io/cluster", "ray.io/group", "ray.io/node-type"})
+
+_JSON: Final = "application/json"
+_AS: Final = "application/json;as={};g=meta.k8s.io;v=v1"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Kind:
+    """One kind of object."""
+
+    name: str
+    group: str
+    version: str = "v1"
+    plural: str
+    selector: str = ""
+    field_selector: str = ""
+    is_metadata_only: bool = False  # without spec and status
+    # Keeps labels, annotations and writers, since events are filtered by them; others keep the labels of their place.
+    is_ray: bool = False
+    needs_ray_owner: bool = False  # drops objects without an owner of a Ray kind
+
+    @property
+    def kept_labels(self) -> frozenset[str] | None:
+        """Labels that are kept; None keeps all."""
+        return None if self.is_ray else _KEPT_LABELS
+
+    def path(self, namespace: str = "", name: str = "") -> str:
+        """Return the path of all objects, of those in one namespace, or of one object."""
+        group = f"apis/{self.group}" if self.group else "api"
+        scope = f"/namespaces/{namespace}" if namespace else ""
+        return f"/{group}/{self.version}{scope}/{self.plural}{f'/{name}' if name else ''}"
+
+    def accept(self, *, is_list: bool) -> str:
+        """Return the header Accept for a list, or for a watch or object."""
+        if not self.is_metadata_only:
+            return _JSON
+        return _AS.format("PartialObjectMetadataList" if is_list else "PartialObjectMetadata")
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """Objects of a kind, by namespace and labels."""
+
+    kind: Kind
+    namespace: str = ""
+    selector: str | None = None  # None takes the kind's own
+
+    @property
+    def labels(self) -> str:
+        """The label selector in effect."""
+        return self.kind.selector if self.selector is None else self.selector
+
+
+PODS: Final = Kind(name="Pod", group="", plural="pods", selector="ray.io/cluster")
+
+KINDS: Final[Mapping[str, Kind]] = MappingProxyType(
+    {
+        kind.name: kind
+        for kind in (
+            Kind(name="RayCluster", group=RAY_GROUP, plural="rayclusters", is_ray=True),
+            Kind(name="RayJob", group=RAY_GROUP, plural="rayjobs", is_ray=True),
+            Kind(name="RayService", group=RAY_GROUP, plural="rayservices", is_ray=True),
+            PODS,
+            Kind(name="Service", group="", plural="services", is_metadata_only=True, needs_ray_owner=True),
+            Kind(name="Job", group="batch", plural="jobs", selector=CREATED_BY_KUBERAY, is_metadata_only=True),
+        )
+    }
+)
+"""All watched kinds by name."""
+
+PULL_EVENTS: Final = Kind(name="Event", group="", plural="events", field_selector="reason=Pulling")
+WARNING_EVENTS: Final = Kind(name="Event", group="", plural="events", field_selector="type=Warning")
+WORKLOADS: Final = tuple(
+    Kind(name=WORKLOAD_KIND, group="kueue.x-k8s.io", version=version, plural="workloads", needs_ray_owner=True)
+    for version in ("v1beta2", "v1beta1")
+)
+"""Kueue's Workloads, in each version that it may serve; the newest first."""
+OPERATOR_PODS: Final = Kind(name=OPERATOR_KIND, group="", plural="pods")
+DEPLOYMENTS: Final = Kind(name="Deployment", group="apps", plural="deployments")
+CONFIG_MAPS: Final = Kind(name="ConfigMap", group="", plural="configmaps")
+
+_NOTHING: Mapping[str, str] = MappingProxyType({})
+
+
+@dataclass(frozen=True, slots=True)
+class Writer:
+    """A field manager of an object, and the Unix time of its last write."""
+
+    manager: str
+    time: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ObservedObject:
+    """One version of an object; implements `queueing.object_store.ObjectMeta`."""
+
+    kind: str
+    namespace: str
+    name: str
+    uid: str = ""
+    resource_version: int = 0
+    generation: int = 0
+    labels: Mapping[str, str] = field(default_factory=lambda: _NOTHING)
+    annotations: Mapping[str, str] = field(default_factory=lambda: _NOTHING)  # digests, since only changes matter
+    owners: tuple[OwnerReference, ...] = ()
+    created: float | None = None  # Unix time
+    deleting_since: float | None = None  # Unix time
+    writers: tuple[Writer, ...] = ()  # for Ray kinds only
+    managed_by: str | None = None  # a Ray kind's spec.managedBy
+    phase: str | None = None
+    ready: bool | None = None  # of a RayJob: whether Ray has its job; of a RayService: whether it serves
+    state: str | None = None  # a Ray kind's state, jobDeploymentStatus or serviceStatus
+    desired_workers: int | None = None
+    ready_workers: int | None = None
+    observed_generation: int | None = None
+    pod_start: PodStart | None = None
+    statements: tuple[Statement, ...] = ()
+    details: RayDetails | None = None  # for Ray kinds and Workloads
+
+    @property
+    def key(self) -> str:
+        """``namespace/name``."""
+        return f"{self.namespace}/{self.name}"
+
+
+def get_cluster_key(one: ObservedObject) -> str | None:
+    """Return the key of the RayCluster that an object's label names."""
+    name = one.labels.get("ray.io/cluster")
+    return f"{one.namespace}/{name}" if name else None
+
+
+_POD = "Pod"
+_CLUSTER_LABEL = "ray.io/cluster"
+_NODE_TYPE_LABEL = "ray.io/node-type"
+
+
+StartLookup = Callable[[ObservedObject], PodStart | None]
+"""Returns better times of a Pod's start than its status has."""
+
+
+def as_object_change(
+    time: float,
+    change: Change[ObservedObject],
+    get_start: StartLookup | None = None,
+    get_events: Callable[[ObservedObject], tuple[Statement, ...]] | None = None,
+) -> ObjectChange | None:
+    """Convert a change to a line of a recording, None without an object."""
+    one = change.new or change.old
+    if one is None:
+        return None
+    is_pod = one.kind == _POD
+    # The Events of a ready Pod are about its past.
+    events = () if get_events is None or (is_pod and one.ready) else get_events(one)
+    owners = (f"{owner.kind}/{owner.name}" for owner in one.owners if owner.kind in RAY_KINDS)
+    return ObjectChange(
+        t=round(time, 3),
+        event=_event(change),
+        kind=one.kind,
+        namespace=one.namespace,
+        name=one.name,
+        state=one.state,
+        desired=one.desired_workers,
+        ready_workers=one.ready_workers,
+        generation=one.generation or None,
+        observed=one.observed_generation,
+        phase=one.phase,
+        ready=one.ready,
+        cluster=one.labels.get(_CLUSTER_LABEL) if is_pod else None,
+        node_type=one.labels.get(_NODE_TYPE_LABEL) if is_pod else None,
+        pod_start=one.pod_start if get_start is None else get_start(one),
+        created_at=one.created,
+        owner=None if is_pod else next(owners, None),
+        statements=(*one.statements, *events),
+        details=one.details or UNSET,
+    )
+
+
+def _event(change: Change[ObservedObject]) -> str:
+    match change.type:
+        case ChangeType.CREATE:
+            return "EXISTING" if change.is_initial_list else "ADDED"
+        case ChangeType.DELETE:
+            return "DELETED"
+        case _:
+            return "MODIFIED"

@@ -1,0 +1,403 @@
+"""Decodes lists and watch events to observed objects."""
+
+import hashlib
+from collections.abc import Iterator, Mapping
+from datetime import datetime
+from functools import lru_cache
+from types import MappingProxyType
+from typing import Any, Generic, NamedTuple, TypeVar
+
+import msgspec
+
+from advisor.model.inputs.source_data import RayDetails
+from advisor.model.reason import OPERATOR_KIND, RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
+from advisor.simulator.queueing.object_store import EventType, OwnerReference, WatchEvent
+from advisor.sources.kubernetes.api.reader import KubeError, Status
+from advisor.sources.kubernetes.kinds import KUBERAY_CONTROLLER, Kind, ObservedObject, Writer
+from advisor.sources.kubernetes.objects.statuses import (
+    QUEUE_LABEL,
+    PodStatus,
+    RayStatus,
+    WorkloadStatus,
+    cut_message,
+    to_timestamp,
+)
+
+_DIGEST_BYTES = 8
+_NOTHING: Mapping[str, str] = MappingProxyType({})
+_TYPES = {"ADDED": EventType.ADDED, "MODIFIED": EventType.MODIFIED, "DELETED": EventType.DELETED}
+
+
+class _Owner(msgspec.Struct):
+    kind: str
+    name: str
+    uid: str = ""
+    controller: bool = False
+
+
+class _ManagedFields(msgspec.Struct):
+    """Without fieldsV1, which is most of it."""
+
+    manager: str = ""
+    time: datetime | None = None
+
+
+class _OwnedMetadata(msgspec.Struct, rename="camel"):
+    """Without annotations and writers, which only matter for Ray kinds."""
+
+    name: str
+    resource_version: str
+    namespace: str = ""
+    uid: str = ""
+    generation: int = 0
+    labels: dict[str, str] | None = None
+    owner_references: list[_Owner] | None = None
+    creation_timestamp: datetime | None = None
+    deletion_timestamp: datetime | None = None
+    deletion_grace_period_seconds: int = 0
+
+
+class _Metadata(_OwnedMetadata, rename="camel"):
+    annotations: dict[str, str] | None = None
+    managed_fields: list[_ManagedFields] | None = None
+    finalizers: list[str] | None = None
+
+
+class _WorkerGroup(msgspec.Struct, rename="camel"):
+    replicas: int | None = None
+    min_replicas: int | None = None
+    max_replicas: int | None = None
+    num_of_hosts: int | None = None
+    suspend: bool | None = None
+
+    def count_pods(self) -> int:
+        """Count as KubeRay does (controllers/ray/utils, GetWorkerGroupDesiredReplicas)."""
+        replicas = max(self.replicas or 0, self.min_replicas or 0)
+        replicas = replicas if self.max_replicas is None else min(replicas, self.max_replicas)
+        return 0 if self.suspend else replicas * (1 if self.num_of_hosts is None else self.num_of_hosts)
+
+
+class _RaySpec(msgspec.Struct, rename="camel"):
+    managed_by: str | None = None
+    suspend: bool | None = None
+    submission_mode: str | None = None
+    cluster_selector: dict[str, str] | None = None
+    worker_group_specs: list[_WorkerGroup] | None = None
+
+
+class _RayObject(msgspec.Struct):
+    metadata: _Metadata
+    status: RayStatus | None = None
+    spec: _RaySpec | None = None
+
+
+class _Gate(msgspec.Struct):
+    name: str = ""
+
+
+class _PodSpec(msgspec.Struct, rename="camel"):
+    scheduling_gates: list[_Gate] | None = None
+
+
+class _Pod(msgspec.Struct):
+    metadata: _OwnedMetadata
+    status: PodStatus | None = None
+    spec: _PodSpec | None = None
+
+
+class _Other(msgspec.Struct):
+    metadata: _OwnedMetadata
+
+
+class _Workload(_Other):
+    status: WorkloadStatus | None = None
+
+
+class _Series(msgspec.Struct, rename="camel"):
+    count: int = 0
+    last_observed_time: datetime | None = None
+
+
+class _KubeEvent(_Other, rename="camel"):
+    """Decoded with its object as the owner, and its first occurrence as the creation."""
+
+    involved_object: _Owner
+    first_timestamp: datetime | None = None
+    last_timestamp: datetime | None = None
+    series: _Series | None = None  # instead of count and lastTimestamp, if it was written through events.k8s.io
+    count: int | None = None
+    reason: str = ""
+    message: str = ""
+
+    def __post_init__(self) -> None:
+        self.metadata.owner_references = [self.involved_object]
+        self.metadata.creation_timestamp = self.first_timestamp or self.metadata.creation_timestamp
+
+    def as_statement(self) -> Statement:
+        series, first = self.series or _Series(), self.metadata.creation_timestamp
+        return Statement(
+            source=StatementSource.EVENT,
+            reason=_intern(self.reason),
+            message=_intern(cut_message(self.message)),
+            since=to_timestamp(first),
+            at=to_timestamp(series.last_observed_time or self.last_timestamp or first),
+            count=series.count or self.count or 1,
+        )
+
+
+_ITEMS = {"Pod": _Pod, OPERATOR_KIND: _Pod, "Event": _KubeEvent, WORKLOAD_KIND: _Workload}
+
+
+class _ListMetadata(msgspec.Struct):
+    resource_version: str = msgspec.field(default="", name="resourceVersion")
+    next: str = msgspec.field(default="", name="continue")
+
+
+_T = TypeVar("_T")
+
+
+class ObjectList(msgspec.Struct, Generic[_T]):
+    """One page of objects as the API server sends it."""
+
+    metadata: _ListMetadata
+    items: list[_T] | None = None
+
+
+class _Event(msgspec.Struct):
+    type: str
+    object: msgspec.Raw = msgspec.Raw()
+
+
+class _VersionMetadata(msgspec.Struct, rename="camel"):
+    resource_version: str
+
+
+class _Versioned(msgspec.Struct):
+    metadata: _VersionMetadata
+
+
+class Page(NamedTuple):
+    """One page of a list; its token is "" at the end of the list."""
+
+    objects: list[ObservedObject]
+    version: str
+    continue_token: str
+
+
+class Bookmark(NamedTuple):
+    """Version up to which everything has been reported; also stands for a skipped object."""
+
+    version: str
+
+
+class ObjectDecoder:
+    """Decodes objects of one kind."""
+
+    def __init__(self, kind: Kind) -> None:
+        self._kind = kind
+        item = _RayObject if kind.is_ray else _ITEMS.get(kind.name, _Other)
+        self._item: msgspec.json.Decoder[_RayObject | _Pod | _Other] = msgspec.json.Decoder(item)
+        self._list: msgspec.json.Decoder[ObjectList[_RayObject | _Pod | _Other]] = msgspec.json.Decoder(
+            ObjectList[item]  # type: ignore[valid-type] # chosen above
+        )
+        self._raw_list = msgspec.json.Decoder(ObjectList[msgspec.Raw])
+        self._event = msgspec.json.Decoder(_Event)
+        self._versioned = msgspec.json.Decoder(_Versioned)
+        self.skipped = 0  # invalid objects and events
+
+    def page(self, body: bytes) -> Page:
+        """Decode one page without invalid objects; a KubeError if it is no list."""
+        try:
+            listed = self._list.decode(body)
+        except (msgspec.DecodeError, UnicodeDecodeError):
+            return self._page_by_object(body)
+        objects = [one for item in listed.items or () if (one := self._make_observed(item)) is not None]
+        return Page(objects, listed.metadata.resource_version, listed.metadata.next)
+
+    def object(self, body: bytes | msgspec.Raw) -> ObservedObject | None:
+        """Decode one object; None if it is invalid, or not one of KubeRay's."""
+        try:
+            item = self._item.decode(body)
+        except (msgspec.DecodeError, UnicodeDecodeError):
+            self.skipped += 1
+            return None
+        return self._make_observed(item)
+
+    def convert(self, document: Mapping[str, Any]) -> ObservedObject | None:
+        """Convert a parsed object whose numbers may be texts; a msgspec.ValidationError if it is invalid."""
+        return self._make_observed(msgspec.convert(document, self._item.type, strict=False))
+
+    def event(self, line: bytes) -> WatchEvent[ObservedObject] | Bookmark | None:
+        """Decode one line of a watch, or return None; a server's error such as 410 is a KubeError."""
+        try:
+            event = self._event.decode(line)
+            if event.type == "ERROR":
+                raise _error(event.object)
+            kind = _TYPES.get(event.type)
+            one = None if kind is None else self.object(event.object)
+            if kind is None or one is None:
+                return Bookmark(self._versioned.decode(event.object).metadata.resource_version)
+        except (msgspec.DecodeError, UnicodeDecodeError):
+            self.skipped += 1
+            return None
+        return WatchEvent(kind, one, None) if kind is EventType.DELETED else WatchEvent(kind, None, one)
+
+    def _page_by_object(self, body: bytes) -> Page:
+        try:
+            listed = self._raw_list.decode(body)
+        except (msgspec.DecodeError, UnicodeDecodeError) as error:
+            raise KubeError(f"the response is no list of {self._kind.plural}: {error}") from error
+        objects = [one for item in listed.items or () if (one := self.object(item)) is not None]
+        return Page(objects, listed.metadata.resource_version, listed.metadata.next)
+
+    def _make_observed(self, item: _RayObject | _Pod | _Other) -> ObservedObject | None:
+        metadata = item.metadata
+        owners = tuple(_owner(one.kind, one.name, one.uid, one.controller) for one in metadata.owner_references or ())
+        if self._kind.needs_ray_owner and not any(owner.kind in RAY_KINDS for owner in owners):
+            return None
+        try:
+            version = int(metadata.resource_version)
+        except ValueError:
+            self.skipped += 1
+            return None
+        ray = metadata if isinstance(metadata, _Metadata) else None
+        deleted = to_timestamp(metadata.deletion_timestamp)
+        writers = () if ray is None else _writers(ray.managed_fields)
+        return ObservedObject(
+            kind=self._kind.name,
+            namespace=_intern(metadata.namespace),
+            name=metadata.name,
+            uid=metadata.uid,
+            resource_version=version,
+            generation=metadata.generation,
+            labels=_labels(metadata.labels, self._kind.kept_labels),
+            annotations=_NOTHING if ray is None else _digests(ray.annotations),
+            owners=owners,
+            created=to_timestamp(metadata.creation_timestamp),
+            # The server's field is the end of the grace period.
+            deleting_since=None if deleted is None else deleted - metadata.deletion_grace_period_seconds,
+            writers=writers,
+            managed_by=item.spec.managed_by if isinstance(item, _RayObject) and item.spec else None,
+            statements=tuple(_list_statements(item, writers)),
+            details=_read_details(item, writers),
+            **_read_status(item, self._kind.name),
+        )
+
+
+def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> RayDetails | None:
+    if isinstance(item, _Workload):
+        return RayDetails(reached_at=(item.status or WorkloadStatus()).get_true_since("Admitted"))
+    if not isinstance(item, _RayObject):
+        return None
+    spec = item.spec or _RaySpec()
+    groups = spec.worker_group_specs
+    return msgspec.structs.replace(
+        (item.status or RayStatus()).make_details(),
+        is_cluster_selected=bool(spec.cluster_selector),
+        is_suspended=bool(spec.suspend),
+        queue=(item.metadata.labels or {}).get(QUEUE_LABEL, ""),
+        other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
+        submission_mode=_intern(spec.submission_mode or ""),
+        workers=None if groups is None else sum(group.count_pods() for group in groups),
+        written_at=max((writer.time for writer in writers), default=None),
+    )
+
+
+def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
+    """Return what is kept of a status, by field of `ObservedObject`."""
+    match item:
+        case _Pod(status=PodStatus() as pod):
+            created = item.metadata.creation_timestamp
+            is_head = (item.metadata.labels or {}).get("ray.io/node-type") == "head"
+            return {
+                "phase": None if pod.phase is None else _intern(pod.phase),
+                "ready": pod.is_ready,
+                "pod_start": None if created is None else pod.times(created.timestamp(), is_head=is_head),
+            }
+        case _RayObject(status=RayStatus() as ray):
+            return {
+                "state": ray.any_state,
+                "ready": None if kind == "RayCluster" else ray.is_working,
+                "desired_workers": ray.desired_worker_replicas,
+                "ready_workers": ray.ready_worker_replicas,
+                "observed_generation": ray.observed_generation,
+            }
+    return {}
+
+
+def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> Iterator[Statement]:
+    """Yield what an object states; of one that is being deleted only that, since its containers are killed."""
+    metadata = item.metadata
+    if metadata.deletion_timestamp is not None:
+        finalizers = ", ".join(metadata.finalizers or ()) if isinstance(metadata, _Metadata) else ""
+        since = to_timestamp(metadata.deletion_timestamp)
+        yield Statement(source=StatementSource.FINALIZER, reason="Terminating", message=finalizers, since=since)
+        return
+    match item:
+        case _Pod(status=PodStatus() as pod):
+            if item.spec is not None and item.spec.scheduling_gates:
+                gates = _intern(", ".join(gate.name for gate in item.spec.scheduling_gates))
+                since = to_timestamp(metadata.creation_timestamp)
+                yield Statement(source=StatementSource.GATE, reason="SchedulingGated", message=gates, since=since)
+            else:
+                yield from map(_share_message, pod.list_statements())
+        case _RayObject(status=RayStatus() as ray):
+            last_write = max((writer.time for writer in writers), default=to_timestamp(metadata.creation_timestamp))
+            yield from ray.list_statements(metadata.labels or {}, last_write)
+        case _Workload(status=WorkloadStatus() as workload):
+            yield from workload.list_statements()
+        case _KubeEvent():
+            yield item.as_statement()
+
+
+def _share_message(statement: Statement) -> Statement:
+    """Return the statement with texts that equal ones share: thousands of Pods may state the same."""
+    texts = {name: _intern(getattr(statement, name)) for name in ("reason", "message", "about")}
+    return msgspec.structs.replace(statement, **texts)
+
+
+@lru_cache(maxsize=4096)
+def _intern(text: str) -> str:
+    """Return one string for all equal ones; not interned, as Python 3.12 never frees those."""
+    return text
+
+
+@lru_cache(maxsize=4096)
+def _owner(kind: str, name: str, uid: str, controller: bool) -> OwnerReference:
+    """Return one object for all Pods of a cluster."""
+    return OwnerReference(_intern(kind), name, uid, controller)
+
+
+def _labels(labels: dict[str, str] | None, kept: frozenset[str] | None) -> Mapping[str, str]:
+    if not labels:
+        return _NOTHING
+    if kept is None:
+        return labels
+    return {name: _intern(value) for name, value in labels.items() if name in kept}
+
+
+def _digests(annotations: dict[str, str] | None) -> Mapping[str, str]:
+    if not annotations:
+        return _NOTHING
+    return {
+        name: hashlib.blake2b(value.encode("utf-8", "replace"), digest_size=_DIGEST_BYTES).hexdigest()
+        for name, value in annotations.items()
+    }
+
+
+def _writers(managed: list[_ManagedFields] | None) -> tuple[Writer, ...]:
+    """Return each manager once, with its last write; managers without a time are left out."""
+    last: dict[str, float] = {}
+    for one in managed or ():
+        time = to_timestamp(one.time)
+        if time is not None:
+            last[one.manager] = max(time, last.get(one.manager, time))
+    return tuple(Writer(_intern(manager), time) for manager, time in last.items())
+
+
+def _error(body: msgspec.Raw) -> KubeError:
+    try:
+        status = msgspec.json.decode(body, type=Status)
+    except (msgspec.DecodeError, UnicodeDecodeError):
+        status = Status(message="an invalid error")
+    return KubeError(f"the watch has ended: {status.message or status.reason}", status=status.code)

@@ -1,0 +1,306 @@
+"""What is read of the status of Pods, Ray objects and Kueue's Workloads, and what it states."""
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from functools import lru_cache
+from typing import Final
+
+import msgspec
+
+from advisor.model.inputs.source_data import RayDetails
+from advisor.model.reason import Statement, StatementSource
+from advisor.model.start import PodStart
+
+MAX_MESSAGE_CHARACTERS: Final = 4096
+"""Longer messages are cut: a Serve application's can hold a whole log."""
+_USUAL_WAITS: Final = frozenset({"", "ContainerCreating", "PodInitializing"})
+_WAITS_FOR_HEAD: Final = "wait-gcs-ready"
+"""The init container that KubeRay adds to worker Pods."""
+_BAD_CONDITIONS: Final = frozenset(
+    {
+        ("PodScheduled", "False"),
+        ("HeadPodReady", "False"),
+        ("ReplicaFailure", "True"),
+        ("QuotaReserved", "False"),
+        ("Admitted", "False"),
+    }
+)
+QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
+
+
+@lru_cache(maxsize=1024)
+def to_timestamp(time: datetime | None) -> float | None:
+    """Return the Unix time, or None; equal times share one object, as most of a Pod's are."""
+    return None if time is None else time.timestamp()
+
+
+def cut_message(message: str) -> str:
+    """Return the message, or its beginning and end if it is too long to keep."""
+    half = MAX_MESSAGE_CHARACTERS // 2
+    return message if len(message) <= MAX_MESSAGE_CHARACTERS else f"{message[:half]} [...] {message[-half:]}"
+
+
+class _Condition(msgspec.Struct, rename="camel"):
+    type: str = ""
+    status: str = ""
+    last_transition_time: datetime | None = None
+    reason: str = ""
+    message: str = ""
+
+    def as_statement(self) -> Statement:
+        return Statement(
+            source=StatementSource.CONDITION,
+            about=self.type,
+            reason=self.reason,
+            message=cut_message(self.message),
+            since=to_timestamp(self.last_transition_time),
+        )
+
+
+class _Conditions(msgspec.Struct, rename="camel"):
+    conditions: list[_Condition] | None = None
+
+    def get_condition(self, name: str, status: str) -> _Condition | None:
+        """Return the condition of that type, if it has that status."""
+        return next((found for found in self.conditions or () if (found.type, found.status) == (name, status)), None)
+
+    def get_true_since(self, name: str) -> float | None:
+        """Return since when a condition has been true; None if it is not."""
+        condition = self.get_condition(name, "True")
+        return None if condition is None else to_timestamp(condition.last_transition_time)
+
+    def get_state_since(self, created: datetime) -> datetime | None:
+        """Return when the present state began; None if the status has no time."""
+        times = [condition.last_transition_time for condition in self.conditions or ()]
+        return max((created, *filter(None, times))) if any(times) else None
+
+    def _list_bad_conditions(self) -> Iterator[Statement]:
+        for condition in self.conditions or ():
+            if (condition.type, condition.status) in _BAD_CONDITIONS:
+                yield condition.as_statement()
+
+
+class _Run(msgspec.Struct, rename="camel"):
+    started_at: datetime | None = None
+    finished_at: datetime | None = None
+    reason: str = ""
+    message: str = ""
+    exit_code: int = 0
+
+
+class _State(msgspec.Struct):
+    running: _Run | None = None
+    terminated: _Run | None = None
+    waiting: _Run | None = None
+
+
+class _ContainerStatus(msgspec.Struct, rename="camel"):
+    name: str = ""
+    state: _State | None = None
+    last_state: _State | None = None
+    restart_count: int = 0
+
+    def as_statement(self, unready_since: float | None) -> Statement | None:
+        """Return why the container waits and how it last failed; None if neither is stated."""
+        state = self.state or _State()
+        if state.running and self.name == _WAITS_FOR_HEAD:
+            since = to_timestamp(state.running.started_at)
+            return Statement(source=StatementSource.CONTAINER, about=self.name, reason="Running", since=since)
+        waiting = state.waiting if state.waiting and state.waiting.reason not in _USUAL_WAITS else None
+        ended = state.terminated or (self.last_state or _State()).terminated
+        if ended is not None and ended.exit_code == 0 and ended.reason != "OOMKilled" and waiting is None:
+            ended = None
+        if waiting is None and ended is None:
+            return None
+        at = None if ended is None else to_timestamp(ended.finished_at)
+        return Statement(
+            source=StatementSource.CONTAINER,
+            about=self.name,
+            reason=waiting.reason if waiting else "",
+            message=cut_message("; ".join(run.message.strip() for run in (waiting, ended) if run and run.message)),
+            since=min(filter(None, (unready_since, at)), default=None),
+            at=at,
+            count=self.restart_count,
+            exit_reason=ended.reason if ended else "",
+            exit_code=ended.exit_code if ended else None,
+        )
+
+
+class PodStatus(_Conditions, rename="camel"):
+    """What is read of a Pod's status."""
+
+    phase: str | None = None
+    container_statuses: list[_ContainerStatus] | None = None
+    init_container_statuses: list[_ContainerStatus] | None = None
+    reason: str = ""
+    message: str = ""
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether the Pod is ready."""
+        return self.get_condition("Ready", "True") is not None
+
+    def times(self, created: float, *, is_head: bool) -> PodStart:
+        """Return when each step was reached, in whole seconds as Kubernetes stores them."""
+        reached = {one.type: one.last_transition_time for one in self.conditions or () if one.status == "True"}
+        containers = list(_list_starts(self.container_statuses))
+        has_all = bool(containers) and None not in containers
+        return PodStart(
+            created=created,
+            scheduled=to_timestamp(reached.get("PodScheduled")),
+            sandbox=to_timestamp(reached.get("PodReadyToStartContainers")),
+            init_started=min(filter(None, _list_starts(self.init_container_statuses)), default=None),
+            initialized=to_timestamp(reached.get("Initialized")),
+            started=max(filter(None, containers)) if has_all else None,
+            ready=to_timestamp(reached.get("Ready")),
+            is_head=is_head,
+        )
+
+    def list_statements(self) -> Iterator[Statement]:
+        """Yield what holds the Pod up, and how its containers last failed."""
+        unready = self.get_condition("Ready", "False")
+        since = None if unready is None else to_timestamp(unready.last_transition_time)
+        if self.reason:
+            yield Statement(
+                source=StatementSource.STATUS, reason=self.reason, message=cut_message(self.message), since=since
+            )
+        yield from self._list_bad_conditions()
+        for container in (*(self.init_container_statuses or ()), *(self.container_statuses or ())):
+            if (statement := container.as_statement(since)) is not None:
+                yield statement
+
+
+def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | None]:
+    """Yield when each container started, None if it has not."""
+    for one in statuses or ():
+        state = one.state or _State()
+        run = state.running or state.terminated
+        yield None if run is None else to_timestamp(run.started_at)
+
+
+class _Deployment(msgspec.Struct):
+    status: str = ""
+    message: str = ""
+
+
+class _Application(_Deployment, rename="camel"):
+    serve_deployment_statuses: dict[str, _Deployment] | None = None
+
+
+class _JobInfo(msgspec.Struct, rename="camel"):
+    start_time: datetime | None = None
+
+
+class _ServeStatus(msgspec.Struct, rename="camel"):
+    application_statuses: dict[str, _Application] | None = None
+    ray_cluster_name: str = ""
+
+    def get_work(self) -> tuple[str, str]:
+        """Return status and message of the first application that does not run; "RUNNING" if all do."""
+        applications = self.application_statuses or {}
+        for name, application in applications.items():
+            if application.status != "RUNNING":
+                parts = (application, *(application.serve_deployment_statuses or {}).values())
+                return application.status, ": ".join((name, *(part.message for part in parts if part.message)))
+        return "RUNNING" if applications else "", ""
+
+
+class RayStatus(_Conditions, rename="camel"):
+    """What is read of the status of a RayCluster, a RayJob or a RayService."""
+
+    state: str | None = None
+    job_deployment_status: str | None = None
+    service_status: str | None = None
+    desired_worker_replicas: int | None = None
+    ready_worker_replicas: int | None = None
+    observed_generation: int | None = None
+    job_status: str = ""
+    reason: str = ""
+    message: str = ""
+    end_time: datetime | None = None
+    active_service_status: _ServeStatus | None = None
+    pending_service_status: _ServeStatus | None = None
+    ray_cluster_name: str = ""
+    ray_job_info: _JobInfo | None = None
+    ray_cluster_status: _Conditions | None = None
+    last_update_time: datetime | None = None
+    state_transition_times: dict[str, datetime | None] | None = None
+
+    @property
+    def any_state(self) -> str | None:
+        """The state, whichever field the kind has it in."""
+        return self.state or self.job_deployment_status or self.service_status
+
+    @property
+    def is_working(self) -> bool:
+        """Whether Ray has a RayJob's job, or a RayService serves."""
+        return bool(self.job_status) or self.service_status == "Running" or bool(self.get_condition("Ready", "True"))
+
+    def get_state_since(self, created: datetime) -> datetime | None:
+        """Return when the present state began; None if the status has no time."""
+        began = (self.state_transition_times or {}).get(self.state or "")
+        return began or super().get_state_since(created) or self.last_update_time
+
+    def make_details(self) -> RayDetails:
+        """Return the details that come from the status."""
+        statuses = (self.pending_service_status, self.active_service_status)
+        if serves := [serve for serve in statuses if serve and serve.ray_cluster_name]:
+            cluster, (state, message) = serves[0].ray_cluster_name, serves[0].get_work()
+        else:
+            cluster, state = self.ray_cluster_name, self.job_status
+            message = self.message if state in ("PENDING", "FAILED") else ""
+        reached = (self.ray_job_info or _JobInfo()).start_time or (self.state_transition_times or {}).get("ready")
+        by_condition = self.get_true_since("RayClusterProvisioned") or self.get_true_since("Ready")
+        return RayDetails(
+            cluster=cluster,
+            is_upgrading=len(serves) > 1,
+            work_state=state,
+            work_message=cut_message(message),
+            reached_at=by_condition or to_timestamp(reached),
+            cluster_ready_at=(self.ray_cluster_status or _Conditions()).get_true_since("RayClusterProvisioned"),
+        )
+
+    def list_statements(self, labels: dict[str, str], last_write: float | None) -> Iterator[Statement]:
+        """Yield what holds the object up, or why it failed; its state is at least as old as ``last_write``."""
+        source = StatementSource.STATUS
+        if (self.any_state or "").startswith(("failed", "Failed", "ValidationFailed", "WaitFor")):
+            # Before KubeRay 1.2 a RayCluster's reason is the error of its last reconcile; before 1.1 the other kinds
+            # have a state for each step that can fail.
+            reason, message = cut_message(self.reason or self.any_state or ""), cut_message(self.message)
+            at = to_timestamp(self.end_time)
+            yield Statement(source=source, reason=reason, message=message, since=at or last_write, at=at)
+        elif (self.any_state or "").lower() == "suspended" and (queue := labels.get(QUEUE_LABEL)):
+            yield Statement(source=source, reason="Suspended", message=f"{QUEUE_LABEL}={queue}", since=last_write)
+        yield from self._list_bad_conditions()
+        if (unready := self.get_condition("Ready", "False")) is not None:
+            yield unready.as_statement()
+        for serve in filter(None, (self.pending_service_status, self.active_service_status)):
+            for name, application in (serve.application_statuses or {}).items():
+                if application.status == "DEPLOY_FAILED":
+                    message = cut_message(application.message)
+                    yield Statement(source=source, about=name, reason=application.status, message=message)
+
+
+class _AdmissionCheck(msgspec.Struct, rename="camel"):
+    name: str = ""
+    state: str = ""
+    message: str = ""
+    last_transition_time: datetime | None = None
+
+
+class WorkloadStatus(_Conditions, rename="camel"):
+    """What is read of the status of Kueue's Workload."""
+
+    admission_checks: list[_AdmissionCheck] | None = None
+
+    def list_statements(self) -> Iterator[Statement]:
+        """Yield why the Workload is not admitted."""
+        if self.get_condition("Finished", "True") or self.get_condition("Admitted", "True"):
+            return
+        yield from self._list_bad_conditions()
+        for check in self.admission_checks or ():
+            if check.state != "Ready":
+                message = f"admission check {check.name}: {check.message}"
+                yield _Condition(
+                    "AdmissionCheck", "False", check.last_transition_time, check.state, message
+                ).as_statement()

@@ -1,0 +1,308 @@
+"""Finds the installed operators of a cluster, with the settings that they run with."""
+
+import posixpath
+import re
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from http import HTTPStatus
+from typing import Final, TypeVar
+
+import msgspec
+import yaml
+
+from advisor.errors import NothingToAnalyseError, UnknownNameError
+from advisor.knowledge.command_line import flag_values
+from advisor.knowledge.defaults import CONFIGURATION_FIELDS, METRICS_PORT, OPERATOR_IMAGE
+from advisor.knowledge.profile import Profile, matches_pattern
+from advisor.knowledge.profiles import KUBERAY, PROFILES
+from advisor.manifests.inject.operator import Mount, find_mount
+from advisor.manifests.inject.options import parse_cores
+from advisor.model.inputs.source_data import ReadNote, Setup
+from advisor.sources.kubernetes.api.client import KubeClient
+from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.deployment import Container, Deployment, expand_variables, read_config_map
+from advisor.sources.kubernetes.kinds import CONFIG_MAPS, DEPLOYMENTS, KINDS, Selection
+from advisor.sources.kubernetes.objects.decoding import ObjectList
+from advisor.sources.kubernetes.pod_log import OPERATOR_SELECTORS
+
+_T = TypeVar("_T")
+_PORT: Final = re.compile(r".*:(\d+)")
+_METRICS_PORT_NAMES: Final = ("metrics", "http-metrics", "http-prom", "monitoring")
+_USED_FLAGS: Final = ("config", "watch-namespace", "metrics-addr", "metrics-bind-address")
+_VERSION_LABEL: Final = "app.kubernetes.io/version"
+_USUAL_NAMESPACES: Final = ("ray-system", "kuberay", "kuberay-system", "kuberay-operator", "default")
+_VENDOR: Final = (
+    "a cloud provider runs the operator (GKE's Ray operator add-on does: "
+    "cloud.google.com/kubernetes-engine/docs/add-on/ray-on-gke). Settings of an "
+    "operator that a provider runs cannot be changed: use fewer, larger clusters, and let Kueue admit jobs at a pace "
+    "that it can follow"
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class InstalledOperator:
+    """An operator's Deployment and settings."""
+
+    namespace: str
+    name: str  # of its Deployment
+    profile: Profile
+    container: str
+    pod_selector: str
+    metrics_port: int
+    setup: Setup
+    limits: dict[str, float] = field(default_factory=dict)  # cpu in cores, memory in bytes
+    watched_namespaces: tuple[str, ...] = ()  # empty for all
+    replica_failure: str = ""  # why the Deployment cannot create Pods, in its own words
+    notes: tuple[ReadNote, ...] = ()  # settings that could not be read
+
+
+@dataclass(frozen=True, slots=True)
+class _Found:
+    deployment: Deployment
+    profile: Profile
+    container: Container
+
+
+def find_operator(
+    reader: KubeClient,
+    *,
+    profile: Profile | None = None,
+    namespace: str = "",
+    own_namespace: str = "",
+    name: str = "",
+) -> InstalledOperator:
+    """Find one operator, KubeRay's without a profile, and read its settings.
+
+    ``own_namespace`` and the usual ones are searched if the user may not read all. Without the ``name`` of its
+    Deployment it is found by labels, container and image.
+
+    It is a NothingToAnalyseError if there is none or it is scaled to zero, an UnknownNameError if there are several.
+    """
+    wanted = profile or KUBERAY
+    # Labels find the usual installations without reading every Deployment of a large cluster.
+    selectors = (*(OPERATOR_SELECTORS if wanted.is_kuberay and not name else ()), "")
+    deployments, scope = _list_deployments(reader, selectors, namespace, own_namespace)
+    found = [one for each in deployments if (one := _recognise(each, (wanted,), name)) is not None]
+    if not found:
+        raise _make_absence(reader, deployments, wanted, scope, name)
+    if len(found) > 1:
+        raise UnknownNameError(
+            f"there are {len(found)} operators: {', '.join(one.deployment.title for one in found)}",
+            where="cluster",
+            hint="choose one with --namespace, or --operator NAME for its Deployment",
+        )
+    deployment = found[0].deployment
+    if deployment.spec.replicas == 0:
+        raise NothingToAnalyseError(
+            "the operator is scaled to zero, so nothing is reconciled",
+            where=deployment.title,
+            hint=f"kubectl -n {deployment.metadata.namespace} scale deployment {deployment.metadata.name} --replicas=1",
+        )
+    return _read_operator(reader, found[0])
+
+
+def _list_deployments(
+    reader: KubeClient, selectors: Sequence[str], namespace: str, own_namespace: str
+) -> tuple[list[Deployment], str]:
+    """Return the Deployments of the first selector that has any, and the namespace searched ("" for all)."""
+    found: list[Deployment] = []
+    try:
+        for selector in selectors:
+            if found := list(_list(reader, Selection(DEPLOYMENTS, namespace, selector), Deployment)):
+                break
+    except KubeError as error:
+        if error.status != HTTPStatus.FORBIDDEN:
+            raise
+        names = () if namespace else dict.fromkeys(filter(None, (own_namespace, *_USUAL_NAMESPACES)))
+        with ThreadPoolExecutor(len(_USUAL_NAMESPACES) + 1) as pool:
+            lists = {name: pool.submit(_list_deployments, reader, selectors, name, "") for name in names}
+        readable = {
+            name: done.result()[0] for name, done in lists.items() if not isinstance(done.exception(), KubeError)
+        }
+        if not readable:
+            hint = f"name the operator's namespace with --namespace; this rule allows it: {format_rule(DEPLOYMENTS)}"
+            raise KubeError(error.message, where=error.where, hint=hint, status=error.status) from error
+        return [one for each in readable.values() for one in each], next(iter(readable))
+    return found, namespace
+
+
+def _list(reader: KubeClient, selection: Selection, kind: type[_T]) -> Iterator[_T]:
+    """Yield all objects of a selection; those of an unknown form are left out."""
+    token = ""
+    while True:
+        try:
+            page = msgspec.json.decode(reader.list_page(selection, token), type=ObjectList[msgspec.Raw])
+        except msgspec.DecodeError as error:
+            raise KubeError(f"the answer is no list of {selection.kind.plural}: {error}") from error
+        for item in page.items or ():
+            try:
+                yield msgspec.json.decode(item, type=kind)
+            except msgspec.DecodeError:
+                continue
+        if not (token := page.metadata.next):
+            return
+
+
+def _recognise(deployment: Deployment, profiles: Sequence[Profile], name: str) -> _Found | None:
+    """Return the operator that a Deployment runs, None for anything else."""
+    if name and deployment.metadata.name != name:
+        return None
+    containers = deployment.spec.template.spec.containers
+    labels = (deployment.metadata.labels or {}).items()
+    for profile in profiles:
+        container = next((one for one in containers if _is_operator(deployment, one, profile)), None)
+        is_labelled = profile.is_kuberay and any(f"{key}={value}" in OPERATOR_SELECTORS for key, value in labels)
+        if container is None and (name or is_labelled) and containers:
+            container = containers[0]
+        if container is not None:
+            return _Found(deployment, profile, container)
+    return None
+
+
+def _is_operator(deployment: Deployment, container: Container, profile: Profile) -> bool:
+    if container.name == profile.container:
+        return True
+    if profile.is_kuberay:
+        return OPERATOR_IMAGE.fullmatch(container.image) is not None
+    # Charts and Kubebuilder name a Deployment after its project.
+    if deployment.metadata.name.removesuffix("-manager").removesuffix("-controller") in profile.recognised_by.operators:
+        return container.name != "kube-rbac-proxy"
+    signs = profile.recognised_by.labels
+    names = {"container": container.name, "pod": f"{deployment.metadata.name}-"}
+    return any(matches_pattern(pattern, text) for label, text in names.items() for pattern in signs.get(label, ()))
+
+
+def _make_absence(
+    reader: KubeClient, deployments: Sequence[Deployment], profile: Profile, scope: str, name: str
+) -> NothingToAnalyseError:
+    """Return the error that says why there is no operator."""
+    where = f"namespace {scope}" if scope else "cluster"
+    if name:
+        known = ", ".join(one.title for one in deployments[:10]) or "none"
+        return NothingToAnalyseError(f"there is no Deployment {name}", where=where, hint=f"there are: {known}")
+    others = [one for each in deployments if (one := _recognise(each, PROFILES, "")) is not None]
+    if profile.is_kuberay and _has_served_clusters(reader, scope):
+        hint = f"name its namespace with --namespace. If there is none, {_VENDOR}" if scope else _VENDOR
+        return NothingToAnalyseError(
+            "RayClusters are served here, but no Deployment of an operator can be seen", where=where, hint=hint
+        )
+    hint = "name its namespace with --namespace, or its Deployment with --operator"
+    if others:
+        first = others[0]
+        hint += f"; for {first.deployment.title}, which is {first.profile.title}, add --profile {first.profile.name}"
+    return NothingToAnalyseError(f"no Deployment of {profile.title} is found", where=where, hint=hint)
+
+
+def _has_served_clusters(reader: KubeClient, namespace: str) -> bool:
+    """Return whether some operator has written the status of a RayCluster."""
+
+    class Cluster(msgspec.Struct):
+        status: dict[str, msgspec.Raw] | None = None
+
+    try:
+        return any(one.status for one in _list(reader, Selection(KINDS["RayCluster"], namespace), Cluster))
+    except KubeError:
+        return False
+
+
+def read_again(reader: KubeClient, operator: InstalledOperator) -> InstalledOperator:
+    """Return an operator's present settings, or the known ones if they cannot be read."""
+    try:
+        answer = reader.get(Selection(DEPLOYMENTS, operator.namespace), operator.name)
+        found = _recognise(msgspec.json.decode(answer, type=Deployment), (operator.profile,), operator.name)
+    except (KubeError, msgspec.DecodeError):
+        return operator
+    return operator if found is None else _read_operator(reader, found)
+
+
+def _read_operator(reader: KubeClient, found: _Found) -> InstalledOperator:
+    deployment, container = found.deployment, found.container
+    namespace, args = deployment.metadata.namespace, (*(container.command or ()), *(container.args or ()))
+    written = flag_values((*(container.command or ())[1:], *(container.args or ())))
+    flags = {
+        name: expand_variables(reader, namespace, container, value)
+        for name, value in written.items()
+        if name in _USED_FLAGS
+    }
+    notes, configuration = [], None
+    if (path := flags.get("config")) is not None:
+        try:
+            configuration = _read_configuration(reader, found, path)
+        except KubeError as error:
+            message = describe_failure(error, format_rule(CONFIG_MAPS, "get"))
+            notes.append(ReadNote(where=f"the configuration file {path}", message=message))
+    known = configuration or {}
+    # KubeRay, ray-operator/main.go: with a configuration file the flag does not count.
+    watched = str((flags.get("watch-namespace") if path is None else known.get("watchNamespace")) or "")
+    if "$(" in watched:
+        message = "its value is not known, so the objects of all namespaces are taken for this operator's"
+        notes.append(ReadNote(where="--watch-namespace", message=message))
+        watched = ""
+    address = known.get("metricsAddr") or flags.get("metrics-addr") or flags.get("metrics-bind-address")
+    limits = container.resources.limits or {}
+    return InstalledOperator(
+        namespace=namespace,
+        name=deployment.metadata.name,
+        profile=found.profile,
+        container=container.name,
+        pod_selector=deployment.spec.selector.format(),
+        metrics_port=_find_metrics_port(found, str(address or "")),
+        setup=Setup(
+            version=_find_version(found),
+            args=args,
+            profile=found.profile.name,
+            configuration=None if configuration is None else _select_numbers(configuration),
+            namespace=namespace,
+            deployment=deployment.metadata.name,
+            container=container.name,
+            installer=deployment.installer,
+        ),
+        limits={
+            name: value for name in ("cpu", "memory") if (value := parse_cores(str(limits.get(name, "")))) is not None
+        },
+        watched_namespaces=tuple(dict.fromkeys(filter(None, watched.split(",")))),
+        replica_failure=deployment.replica_failure,
+        notes=tuple(notes),
+    )
+
+
+def _find_version(found: _Found) -> str | None:
+    image = found.container.image.rpartition("@")[0] or found.container.image
+    return image.rpartition("/")[2].partition(":")[2] or (found.deployment.metadata.labels or {}).get(_VERSION_LABEL)
+
+
+def _select_numbers(configuration: dict[str, object]) -> dict[str, float]:
+    return {
+        name: float(value)
+        for name in CONFIGURATION_FIELDS.values()
+        if isinstance(value := configuration.get(name), int | float)
+    }
+
+
+def _read_configuration(reader: KubeClient, found: _Found, path: str) -> dict[str, object]:
+    """Read the file that ``--config`` names from its ConfigMap."""
+    mounts = tuple(Mount(one.name, one.mount_path, one.sub_path) for one in found.container.volume_mounts or ())
+    mount = find_mount(path, mounts)
+    volumes = {one.name: one.config_map for one in found.deployment.spec.template.spec.volumes or ()}
+    volume = None if mount is None else volumes.get(mount.volume)
+    if mount is None or volume is None:
+        raise KubeError("it is in no ConfigMap, so its values are not known", status=HTTPStatus.NOT_FOUND)
+    inside = mount.sub_path or posixpath.relpath(posixpath.normpath(path), mount.path)
+    key = next((one.key for one in volume.items or () if posixpath.normpath(one.path) == inside), inside)
+    text = read_config_map(reader, found.deployment.metadata.namespace, volume.name).get(key, "")
+    try:
+        content = yaml.safe_load(text)
+    except yaml.YAMLError as error:
+        raise KubeError(f"no YAML: {error}", status=HTTPStatus.NOT_FOUND) from error
+    return content if isinstance(content, dict) else {}
+
+
+def _find_metrics_port(found: _Found, address: str) -> int:
+    """Return the port of ``/metrics``: that of the address, else that of the container's port for it."""
+    match = _PORT.fullmatch(address)
+    if match is not None:
+        return int(match[1])
+    named = {port.name: port.container_port for port in found.container.ports or ()}
+    return next((named[name] for name in _METRICS_PORT_NAMES if name in named), METRICS_PORT)

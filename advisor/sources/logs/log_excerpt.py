@@ -1,0 +1,170 @@
+"""Facts from an operator's log, whole or as pasted lines."""
+
+import math
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from advisor.knowledge.logs import DISCOVERY_QUERY, LEADER_LOST_TEXT, LEASE_RENEW_FAILED_TEXT
+from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, ProcessFacts
+from advisor.model.inputs.source_data import LogRecord, ReadNote, Subject
+from advisor.model.signal import Window
+from advisor.signals.objects.log_signals import LogDigest
+from advisor.sources.logs.operator_log import LogParser
+from advisor.sources.text.log_time import LogClock, parse_delay
+
+_HOUR_SECONDS: Final = 3600.0
+_SHORTEST_SECONDS: Final = 60.0
+"""Shortest log that gives rates and shares of time, since a poll or burst takes seconds."""
+_FEWEST_RECONCILES: Final = 20
+_LONGEST_CARRIED_SECONDS: Final = 24 * _HOUR_SECONDS
+_THROTTLED: Final = re.compile(
+    r"Waited for (?P<text>[\d.hmsuµμn]+) due to client-side throttling"
+    r"|Waited before sending request\b.*?\bdelay\\?\"?\s*[=:]\s*\\?\"?(?P<field>[\d.hmsuµμn]+)",
+)
+"""client-go's message on a wait in its limiter, in any log format."""
+_LEASE: Final = re.compile(f"{LEADER_LOST_TEXT}|{LEASE_RENEW_FAILED_TEXT}", re.IGNORECASE)
+_GROUP: Final = re.compile(r"/apis/([\w-]+(?:\.[\w-]+)+)/")
+_STAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?")
+_KLOG_TIME: Final = re.compile(r"\b[IWEF](\d{4}) (\d\d:\d\d:\d\d\.\d+)")
+_LEAP_YEAR: Final = 2000
+_ORDERLY: Final = re.compile(r"after stop sequence was engaged|context canceled")
+"""The lease is also given up at each shutdown."""
+
+
+class LogExcerpt(NamedTuple):
+    """Content of a log."""
+
+    facts: Facts
+    groups: frozenset[str]  # of throttled requests except Kubernetes' own, which show whose operator it is
+    lines: int
+    notes: tuple[ReadNote, ...]  # what was skipped
+
+
+class _TimeRange:
+    """The time from the first to the last of some lines."""
+
+    def __init__(self) -> None:
+        self._first, self._last = math.inf, -math.inf
+
+    def take(self, time: float) -> None:
+        """Extend the range."""
+        if time < self._first:  # faster than min(), and called for each line
+            self._first = time
+        if time > self._last:
+            self._last = time
+
+    @property
+    def window(self) -> Window:
+        """The range; empty without lines."""
+        return Window(self._first, self._last) if self._first <= self._last else Window(0.0, 0.0)
+
+
+class _ThrottleScanner:
+    """Finds throttling and lease errors in lines of any log format."""
+
+    def __init__(self) -> None:
+        self.lines = 0
+        self.waits: list[float] = []
+        self.groups: set[str] = set()
+        self.lease_lines = Counter[str]()  # by message: one loss is logged with both
+        self.dated = _TimeRange()
+        self._undated = _TimeRange()  # klog's times have no year, so they cannot be compared with the others
+        self._clock = LogClock()
+
+    def scan(self, lines: Iterable[bytes]) -> Iterator[bytes]:
+        """Count throttling and lease errors, and yield the other lines."""
+        for line in lines:
+            self.lines += bool(line.strip())
+            if b"throttling" not in line and b"lease" not in line and b"leader" not in line:
+                yield line
+                continue
+            text = line.decode("utf-8", "replace").replace("\u00a0", " ")
+            throttled = None if DISCOVERY_QUERY in text else _THROTTLED.search(text)
+            seconds = None if throttled is None else parse_delay(throttled["text"] or throttled["field"])
+            if seconds is not None:
+                self.waits.append(seconds)
+                self.groups.update(group for group in _GROUP.findall(text) if not group.endswith(".k8s.io"))
+            elif (lease := _LEASE.search(text)) and not _ORDERLY.search(text):
+                self.lease_lines[lease[0].lower()] += 1
+            else:
+                yield line
+                continue
+            self._note_time(text)
+
+    def _note_time(self, text: str) -> None:
+        stamp, klog = _STAMP.search(text), _KLOG_TIME.search(text)
+        if stamp is not None:
+            try:
+                self.dated.take(self._clock.seconds(stamp[0]))
+            except ValueError:
+                return
+        elif klog is not None:
+            with suppress(ValueError):
+                self._undated.take(self._clock.seconds(f"{_LEAP_YEAR}{klog[1]}T{klog[2]}"))
+
+    def per_hour(self, count: int) -> float | None:
+        """Return the rate per hour."""
+        if not count:
+            return None
+        seconds = max(self.dated.window.seconds, self._undated.window.seconds)
+        return count * _HOUR_SECONDS / max(seconds, _HOUR_SECONDS)
+
+
+def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None] = lambda _: None) -> LogExcerpt:
+    """Return the figures of a log's lines, the oldest first; ``on_record`` gets each record on the way."""
+    scanner, digest = _ThrottleScanner(), LogDigest()
+    workers: dict[str, float] = {}
+    for record in LogParser().records(scanner.scan(lines)):
+        digest.add(record)
+        on_record(record)
+        scanner.dated.take(record.time)
+        if record.subject is Subject.WORKERS_STARTED:
+            _note_workers(workers, record)
+    facts = Facts(
+        controllers=_controllers(digest, scanner.dated, workers),
+        client=ClientFacts(
+            limiter_wait_seconds_max=max(scanner.waits, default=None),
+            throttle_lines_per_hour=scanner.per_hour(len(scanner.waits)),
+        ),
+        process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(max(scanner.lease_lines.values(), default=0))),
+    )
+    return LogExcerpt(facts, frozenset(scanner.groups), scanner.lines, ())
+
+
+def _note_workers(workers: dict[str, float], record: LogRecord) -> None:
+    if record.controller and record.detail.isdigit() and int(record.detail):
+        workers[record.controller] = float(record.detail)
+
+
+def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]) -> dict[str, ControllerFacts]:
+    """Compute each controller's facts, with rates for a sufficiently long log."""
+    found: dict[str, dict[str, Any]] = {name: {"max_concurrent_reconciles": count} for name, count in workers.items()}
+    window = times.window
+    if not _SHORTEST_SECONDS <= window.seconds <= _LONGEST_CARRIED_SECONDS:
+        return {name: msgspec.convert(one, ControllerFacts) for name, one in found.items()}
+    by_controller: dict[str, list[Any]] = {}
+    for key, totals in digest.totals(window).items():
+        by_controller.setdefault(key.controller, []).append(totals)
+    for name, keys in by_controller.items():
+        reconciles = sum(one.reconciles for one in keys)
+        busy = sum(one.busy_seconds for one in keys)
+        if not name or reconciles < _FEWEST_RECONCILES:
+            continue
+        found.setdefault(name, {}).update(
+            distinct_keys=len(keys),
+            counted_reconciles=reconciles,
+            reconciles_per_second=reconciles / window.seconds,
+            error_ratio=min(1.0, sum(one.errors for one in keys) / reconciles),
+        )
+        if busy > 0.0:
+            found[name].update(
+                active_workers_mean=busy / window.seconds,
+                reconcile_seconds_mean=busy / reconciles,
+                hottest_key_share=max(one.busy_seconds for one in keys) / busy,
+            )
+    return {name: msgspec.convert(one, ControllerFacts) for name, one in found.items()}

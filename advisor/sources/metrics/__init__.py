@@ -1,0 +1,1 @@
+"""Samples: their readers and writers, scraping, and the server of a simulated operator."""

@@ -1,0 +1,136 @@
+"""Samples from what stores and dashboards export, as lines of OpenMetrics.
+
+These are answers of Prometheus's API in JSON, Grafana's CSV, and ``promtool tsdb dump``.
+"""
+
+import csv
+import json
+import re
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from itertools import chain, repeat
+from typing import Any, Final
+
+import msgspec
+
+from advisor.errors import InputFormatError
+from advisor.sources.metrics.openmetrics_reader import QUOTED_NAME, parse_series_key
+from advisor.sources.metrics.openmetrics_writer import series_key
+from advisor.sources.text.log_time import to_seconds, to_unix_seconds
+from advisor.sources.text.text_stream import LineReader
+
+_LARGEST_BYTES: Final = 256 << 20
+_DUMPED: Final = re.compile(r'\{__name__="([a-zA-Z_:][a-zA-Z0-9_:]*)"(?:,\s*)?')
+_WAY_ON: Final = (
+    "save the series themselves, not rate() or sum() of them, or use kuberay-advisor record --prometheus URL"
+)
+
+
+class _Answer(msgspec.Struct):
+    """One series of an answer; exports of VictoriaMetrics have the times apart."""
+
+    metric: dict[str, str]
+    values: list[Any] = []
+    value: list[Any] = []
+    timestamps: list[float] = []
+
+
+def sample_lines(reader: LineReader) -> Iterator[bytes]:
+    """Yield the whole lines of a file, those of an export converted; an InputFormatError if it lacks something."""
+    lines = reader.whole_lines()
+    blanks, first = next(((number, line) for number, line in enumerate(lines) if line.strip()), (0, b""))
+    every = chain(repeat(b"", blanks), (first,) if first else (), lines)
+    first = (first or reader.rest).strip()
+    if _DUMPED.match(first.decode("utf-8", "replace")):
+        return map(_name_first, every)
+    if first[:1] in (b"{", b"[") and not QUOTED_NAME.match(first):
+        return _read_answers(_read_all(every, reader), reader)
+    if first.lstrip(b'"')[:4].lower() == b"time" and b"," in first:
+        return _read_table(_read_all(every, reader), reader)
+    return every
+
+
+def _read_all(lines: Iterable[bytes], reader: LineReader) -> str:
+    kept = bytearray()
+    for line in lines:
+        kept += line + b"\n"
+        if len(kept) > _LARGEST_BYTES:
+            raise _refuse(reader, f"is an export of more than {_LARGEST_BYTES >> 20} MiB", "export a shorter time")
+    kept += reader.rest
+    reader.rest = b""
+    return kept.decode("utf-8", "replace")
+
+
+def _refuse(reader: LineReader, message: str, hint: str = _WAY_ON) -> InputFormatError:
+    return InputFormatError(message, where=str(reader.path), hint=hint)
+
+
+def _name_first(line: bytes) -> bytes:
+    return _DUMPED.sub(r"\1{", line.decode("utf-8", "replace"), count=1).encode()
+
+
+def _read_answers(text: str, reader: LineReader) -> Iterator[bytes]:
+    """Yield the samples of one or several JSON documents."""
+    decoder, position = json.JSONDecoder(), 0
+    text = text.strip()
+    while position < len(text):
+        try:
+            document, position = decoder.raw_decode(text, position)
+            for one in _find_series(document):
+                yield from _answer_lines(msgspec.convert(one, _Answer), reader)
+        except (ValueError, RecursionError, TypeError) as error:
+            raise _refuse(reader, f"is no answer of Prometheus's API: {error}") from error
+        while text[position : position + 1].isspace():
+            position += 1
+    yield b"# EOF"
+
+
+def _find_series(document: Any) -> list[Any]:
+    """Return the series of a document: an answer, its data, or a list of series."""
+    match document:
+        case {"data": dict(data)}:
+            return _find_series(data)
+        case {"result": list(found)} | list(found):
+            return found
+        case {"metric": dict()}:
+            return [document]
+    raise ValueError("it holds no series")
+
+
+def _answer_lines(one: _Answer, reader: LineReader) -> Iterator[bytes]:
+    labels = dict(one.metric)
+    name = labels.pop("__name__", None)
+    if name is None:
+        raise _refuse(reader, f"has series without a name, such as {series_key('', sorted(labels.items()))[:80]}")
+    key = series_key(name, sorted(labels.items()))
+    pairs = zip(one.timestamps, one.values, strict=True) if one.timestamps else one.values or [one.value]
+    for time, value in pairs:
+        yield f"{key} {float(value)!r} {float(time)!r}".encode()
+
+
+def _read_table(text: str, reader: LineReader) -> Iterator[bytes]:
+    """Yield the samples of a CSV table with a column for each series."""
+    rows = csv.reader(text.splitlines())
+    keys = [_DUMPED.sub(r"\1{", column, count=1) for column in next(rows)[1:]]
+    unnamed = next((key for key in keys if parse_series_key(key) is None), None)
+    if unnamed is not None or not keys:
+        message = f"has a column {unnamed!r}, which names no series"
+        raise _refuse(reader, message, "export with the legend Verbose and without formatting; or " + _WAY_ON)
+    for number, row in enumerate(rows, 2):
+        try:
+            time = _parse_time(row[0]) if row else 0.0
+            samples = [(key, float(cell)) for key, cell in zip(keys, row[1:], strict=False) if cell.strip()]
+        except ValueError as error:
+            message = f"line {number} has a cell that is neither a time nor a plain number: {error}"
+            raise _refuse(reader, message, "export without formatting; or " + _WAY_ON) from error
+        for key, value in samples:
+            yield f"{key} {value!r} {time!r}".encode()
+    yield b"# EOF"
+
+
+def _parse_time(text: str) -> float:
+    """Parse Unix time or an ISO time, which is UTC without a zone."""
+    try:
+        return to_seconds(float(text))[0]
+    except ValueError:
+        return to_unix_seconds(datetime.fromisoformat(text.strip()))

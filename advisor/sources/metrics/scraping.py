@@ -1,0 +1,391 @@
+"""Scraping of several ``/metrics`` endpoints on a fixed schedule.
+
+Each endpoint has its own thread, so that a slow one delays no other. The monotonic clock gives the time of each tick,
+so neither slow scrapes nor jumps of the wall clock shift later ticks. All endpoints share the ticks' times.
+"""
+
+import math
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from queue import Empty, SimpleQueue
+from typing import Protocol
+
+from advisor.errors import InputNotFoundError
+from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
+from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
+from advisor.sources.net.interruption import first_signal
+
+MOST_SCRAPES = 50_000
+_LONGEST_TIMEOUT_SECONDS = 10.0
+_TIMEOUT_SHARE = 0.9
+_LATE_SHARE = 0.1
+_LATE_SECONDS = 0.1
+"""A scrape that is later than both is skipped: its time would be wrong."""
+_UPDATE_SECONDS = 0.5
+_GRACE_SECONDS = 0.5
+_HOPELESS_SCRAPES = 5
+_MOST_SERIES = 250_000
+"""Limit over all scrapes, so that an endpoint with ever new labels cannot fill the memory."""
+_START_SERIES = "process_start_time_seconds"
+
+
+@dataclass(frozen=True, slots=True)
+class ScrapePlan:
+    """Duration and interval of scraping, with at least two scrapes and not far too many."""
+
+    seconds: float
+    interval: float
+
+    def __post_init__(self) -> None:
+        if self.seconds < self.interval:
+            raise ValueError("the time is shorter than one interval, and a rate takes two scrapes")
+        if self.ticks > MOST_SCRAPES:
+            raise ValueError(f"that would be {self.ticks} scrapes; at most {MOST_SCRAPES} are made")
+
+    @property
+    def ticks(self) -> int:
+        """Number of scrapes of each endpoint, including one at the start."""
+        return math.floor(self.seconds / self.interval + 1e-9) + 1
+
+    @property
+    def timeout(self) -> float:
+        """Seconds after which a scrape has failed."""
+        return min(_TIMEOUT_SHARE * self.interval, _LONGEST_TIMEOUT_SECONDS)
+
+
+class Clock:
+    """Monotonic clock, wall clock and waiting, which tests replace."""
+
+    def monotonic(self) -> float:
+        """Return seconds that never go backwards."""
+        return time.monotonic()
+
+    def wall(self) -> float:
+        """Return Unix seconds of this machine."""
+        return time.time()
+
+    def pause(self, stop: threading.Event, seconds: float) -> bool:
+        """Wait; return True as soon as ``stop`` is set."""
+        return stop.wait(seconds)
+
+
+class Reporter(Protocol):
+    """Receives the progress of a run."""
+
+    def say(self, text: str) -> None:
+        """Show a message that stays."""
+
+    def update(self, text: str) -> None:
+        """Replace the line that shows the current state."""
+
+
+class SilentReporter:
+    """Shows no progress."""
+
+    def say(self, text: str) -> None:
+        """Do nothing."""
+
+    def update(self, text: str) -> None:
+        """Do nothing."""
+
+
+@dataclass(slots=True)
+class _Tally:
+    """Results of one endpoint's scrapes."""
+
+    endpoint: Endpoint
+    ok: int = 0
+    failed: int = 0
+    malformed: int = 0
+    last_error: str = ""
+    hint: str = ""
+    starts: list[float] = field(default_factory=list)
+    mixed: bool = False
+
+    def count(self, exposition: Exposition) -> None:
+        """Count one successful scrape."""
+        self.ok += 1
+        self.malformed += exposition.malformed
+        for sample in exposition.samples:
+            if sample.name == _START_SERIES and sample.value not in self.starts[-1:]:
+                self.mixed = self.mixed or sample.value in self.starts
+                self.starts.append(sample.value)
+
+    def notes(self) -> Iterator[ReadNote]:
+        """Yield notes for the report."""
+        where = self.endpoint.instance
+        if self.failed:
+            total = self.ok + self.failed
+            yield ReadNote(
+                where=where, message=f"{self.failed} of {total} scrapes failed, the last one: {self.last_error}"
+            )
+        if self.malformed:
+            yield ReadNote(where=where, message=f"malformed lines skipped: {self.malformed}")
+        if self.mixed:
+            yield ReadNote(
+                where=where, message="several processes answered by turns; give each Pod's own address instead"
+            )
+
+
+@dataclass(frozen=True, slots=True)
+class ScrapeSummary:
+    """Time range, counts and notes of a run of scrapes."""
+
+    start: float
+    end: float
+    ok: int
+    failed: int
+    notes: tuple[ReadNote, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Result:
+    """One scrape: its time, and its samples or its error."""
+
+    tally: _Tally
+    time: float
+    exposition: Exposition | None = None
+    error: str = ""
+    hint: str = ""
+
+
+class _Stop:
+    """The user interrupts the run."""
+
+
+_Take = Callable[[float, Exposition], None]
+Fetch = Callable[[Endpoint, Access, float, Callable[[bytes], object]], str]
+"""Reads an endpoint within some seconds: passes on its body in pieces, and returns its content type."""
+
+
+class Scraping:
+    """One scraping run over all endpoints, which differ in ``instance``; without a selection all samples are kept."""
+
+    def __init__(
+        self,
+        endpoints: Sequence[Endpoint],
+        access: Access,
+        plan: ScrapePlan,
+        selection: Selection | None,
+        *,
+        reporter: Reporter,
+        clock: Clock,
+        fetch: Fetch = fetch,
+    ) -> None:
+        self._fetch = fetch
+        self._access = access
+        self._plan = plan
+        self._selection = selection
+        self._reporter = reporter
+        self._clock = clock
+        self._tallies = [_Tally(endpoint) for endpoint in endpoints]
+        self._events: SimpleQueue[_Result | _Stop | Exception | None] = SimpleQueue()
+        self._stop = threading.Event()
+        self._begin = 0.0
+        self._begin_wall = 0.0
+        self._last = 0.0
+
+    def run(self, take: _Take) -> ScrapeSummary:
+        """Scrape until the end, and call ``take`` for each scrape, in this thread.
+
+        The first SIGINT or SIGTERM ends the run early and restores the previous handlers. Without any success
+        it is an InputNotFoundError.
+        """
+        urls = ", ".join(tally.endpoint.url for tally in self._tallies)
+        seconds, interval = self._plan.seconds, self._plan.interval
+        self._reporter.say(f"scraping {urls} every {interval:g} s for {seconds:g} s; Ctrl-C ends it early")
+        self._begin, self._begin_wall = self._clock.monotonic(), self._clock.wall()
+        with first_signal(self._interrupt):
+            for tally in self._tallies:  # after the handler is set, so that a signal always ends the run early
+                threading.Thread(target=self._follow, args=(tally,), daemon=True).start()
+            early = self._collect(take)
+        self._stop.set()
+        ok, failed = (sum(getattr(tally, name) for tally in self._tallies) for name in ("ok", "failed"))
+        if not ok:
+            raise self._make_failure(failed)
+        notes = [note for tally in self._tallies for note in tally.notes()]
+        text = f"scrapes that succeeded: {ok}, that failed: {failed}"
+        if early:
+            passed = f"ended early after {self._get_elapsed_seconds():.0f} s of {seconds:g} s"
+            notes.insert(0, ReadNote(where="scrape", message=passed))
+            text = f"{passed}; {text}"
+        self._reporter.say(text)
+        return ScrapeSummary(self._stamp(0), self._last, ok, failed, tuple(notes))
+
+    def _make_failure(self, failed: int) -> InputNotFoundError:
+        worst = max(self._tallies, key=lambda tally: tally.failed)
+        url = worst.endpoint.url
+        return InputNotFoundError(
+            f"no scrape succeeded of {failed}, the last one: {worst.last_error or 'no answer came at all'}",
+            where=url,
+            hint=worst.hint or f"check the address and its authentication with: curl -v {url}",
+        )
+
+    def _interrupt(self) -> None:
+        self._stop.set()
+        self._events.put(_Stop())
+
+    def _get_elapsed_seconds(self) -> float:
+        return self._clock.monotonic() - self._begin
+
+    def _stamp(self, tick: int) -> float:
+        """Unix seconds of a tick, to the millisecond."""
+        return round(self._begin_wall + tick * self._plan.interval, 3)
+
+    def _follow(self, tally: _Tally) -> None:
+        """Scrape one endpoint at every tick, in its thread; the last event is None or an unexpected exception."""
+        fault = None
+        try:
+            for tick in range(self._plan.ticks):
+                due = self._begin + tick * self._plan.interval
+                if self._clock.pause(self._stop, max(0.0, due - self._clock.monotonic())):
+                    break
+                late = self._clock.monotonic() - due
+                if late > max(_LATE_SECONDS, _LATE_SHARE * self._plan.interval):
+                    self._events.put(_Result(tally, self._stamp(tick), error="it could not begin in time"))
+                else:
+                    self._events.put(self._scrape(tally, self._stamp(tick)))
+        except Exception as error:  # noqa: BLE001 - raised again in the thread that collects
+            fault = error
+        self._events.put(fault)
+
+    def _scrape(self, tally: _Tally, stamp: float) -> _Result:
+        parser = ExpositionParser(self._selection, tally.endpoint.instance)
+        try:
+            kind = self._fetch(tally.endpoint, self._access, self._plan.timeout, parser.feed)
+            exposition = parser.finish()
+        except (ScrapeFailedError, UnusableExpositionError) as error:
+            return _Result(tally, stamp, error=str(error), hint=getattr(error, "hint", ""))
+        if kind == OPENMETRICS and not exposition.ended:
+            return _Result(tally, stamp, error="the answer is cut off: it does not end with # EOF")
+        return _Result(tally, stamp, exposition)
+
+    def _collect(self, take: _Take) -> bool:
+        """Collect results until the end; return whether a signal came."""
+        running, early = len(self._tallies), False
+        end = self._plan.seconds + self._plan.timeout + _GRACE_SECONDS
+        while running:
+            left = end - self._get_elapsed_seconds()
+            try:
+                event = self._events.get(timeout=max(0.0, min(left, _UPDATE_SECONDS)))
+            except Empty:
+                if left <= 0.0:
+                    break
+                self._show()
+                continue
+            if isinstance(event, _Result):
+                self._count(event, take)
+            elif isinstance(event, _Stop):
+                early, end = True, self._get_elapsed_seconds() + _GRACE_SECONDS
+            elif event is not None:
+                raise event
+            else:
+                running -= 1
+            self._show()
+            if all(not tally.ok and tally.failed >= _HOPELESS_SCRAPES for tally in self._tallies):
+                return early
+        return early
+
+    def _count(self, result: _Result, take: _Take) -> None:
+        if result.exposition is None:
+            result.tally.failed += 1
+            result.tally.last_error = result.error
+            result.tally.hint = result.hint
+            return
+        result.tally.count(result.exposition)
+        self._last = max(self._last, result.time)
+        take(result.time, result.exposition)
+
+    def _show(self) -> None:
+        ok, failed = (sum(getattr(tally, name) for tally in self._tallies) for name in ("ok", "failed"))
+        passed = min(self._get_elapsed_seconds(), self._plan.seconds)
+        self._reporter.update(
+            f"scraping: {passed:.0f} of {self._plan.seconds:.0f} s; succeeded: {ok}, failed: {failed}"
+        )
+
+
+def distinguish_endpoints(endpoints: Sequence[Endpoint]) -> tuple[Endpoint, ...]:
+    """Add the path to ``instance`` where endpoints share host and port; equal ones are a ValueError."""
+    shared = [one.instance for one in endpoints]
+    named = tuple(
+        replace(one, instance=one.instance + one.path) if shared.count(one.instance) > 1 else one for one in endpoints
+    )
+    if len({one.instance for one in named}) < len(named):
+        raise ValueError("the same endpoint is given twice")
+    return named
+
+
+class ScrapeSource:
+    """Source that scrapes an operator's ``/metrics`` for some minutes, in `series`; then ``notes`` is complete."""
+
+    kind = "scrape"
+    log_lines = 0
+
+    def __init__(
+        self,
+        endpoints: Sequence[Endpoint],
+        access: Access,
+        plan: ScrapePlan,
+        *,
+        reporter: Reporter | None = None,
+        clock: Clock | None = None,
+    ) -> None:
+        self._endpoints = endpoints
+        self._access = access
+        self._plan = plan
+        self._reporter = reporter or SilentReporter()
+        self._clock = clock or Clock()
+        self.notes: list[ReadNote] = []
+        self._span: tuple[float, float] | None = None
+
+    def series(self, selection: Selection) -> SeriesStore:
+        """Scrape, and return the selected samples; an InputNotFoundError if no scrape succeeds."""
+        kept = _CollectedSamples()
+        scraping = Scraping(
+            self._endpoints, self._access, self._plan, selection, reporter=self._reporter, clock=self._clock
+        )
+        outcome = scraping.run(kept.take)
+        self.notes.extend(outcome.notes)
+        if kept.refused:
+            self.notes.append(
+                ReadNote(where="scrape", message=f"samples of more than {_MOST_SERIES} series skipped: {kept.refused}")
+            )
+        self._span = (outcome.start, outcome.end)
+        return SeriesStore(kept.series.values(), origin="scrape")
+
+    def log(self) -> tuple[LogRecord, ...]:
+        """Return nothing: a scrape has no log."""
+        return ()
+
+    def changes(self) -> tuple[ObjectChange, ...]:
+        """Return nothing: a scrape has no objects."""
+        return ()
+
+    def setup(self) -> Setup:
+        """Return the time range of the scrapes."""
+        start, end = self._span or (None, None)
+        return Setup(start=start, end=end)
+
+
+class _CollectedSamples:
+    """Samples of all scrapes, by series."""
+
+    def __init__(self) -> None:
+        self.series: dict[tuple[str, tuple[tuple[str, str], ...]], Series] = {}
+        self.refused = 0
+
+    def take(self, time: float, exposition: Exposition) -> None:
+        """Add the samples of one scrape, in order of time."""
+        for sample in exposition.samples:
+            identity = (sample.name, sample.labels)
+            series = self.series.get(identity)
+            if series is None:
+                if len(self.series) >= _MOST_SERIES:
+                    self.refused += 1
+                    continue
+                series = self.series[identity] = Series(sample.name, dict(sample.labels))
+            series.times.append(time)
+            series.values.append(sample.value)

@@ -1,0 +1,238 @@
+"""One GET of one ``/metrics`` endpoint, bounded in time and size, over HTTP or HTTPS.
+
+No proxy is used, as none is by a scraper in the cluster. Redirects are followed on the same host only, so that
+credentials go nowhere else.
+"""
+
+import re
+import ssl
+import time
+import zlib
+from codecs import BOM_UTF8
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass, field
+from http.client import HTTPException
+from pathlib import Path
+
+from advisor.errors import InputNotFoundError
+from advisor.sources.net.http_client import (
+    REDIRECTS,
+    BodyError,
+    Deadline,
+    decompress,
+    read_body_pieces,
+    send_request,
+)
+from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
+
+LARGEST_BODY_BYTES = 64 << 20
+_MOST_REDIRECTS = 3
+_OK = 200
+_ACCEPT = "application/openmetrics-text;version=1.0.0;q=0.8,text/plain;version=0.0.4;q=1,*/*;q=0.1"
+OPENMETRICS = "application/openmetrics-text"
+_TYPES = ("", "text/plain", OPENMETRICS)
+_TOKEN = re.compile(r"[!-~]+")
+_HEADER_NAME = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+")
+_HEADER_VALUE = re.compile(r"[ -~]*")
+_LARGEST_TOKEN_BYTES = 1 << 16
+_LONGEST_REASON = 200
+_UNREACHED = "check that it runs, and its port; to reach one in a cluster: kubectl port-forward"
+_HINTS = {
+    401: "give a token with --bearer-token-file, or a --header",
+    403: "give a token with --bearer-token-file that may read this, or a --header",
+}
+"""What to do about a status."""
+_UNPRINTABLE = re.compile(r"[^ -~]+")
+
+
+class ScrapeFailedError(Exception):
+    """One scrape failed, and the message says why; ``hint`` what to do about it, "" where that does not follow."""
+
+    def __init__(self, message: str, hint: str = "") -> None:
+        super().__init__(message)
+        self.hint = hint
+
+
+@dataclass(frozen=True, slots=True)
+class Endpoint:
+    """Where to scrape. ``instance`` tells it from the others in labels."""
+
+    scheme: str
+    host: str
+    port: int
+    path: str
+    instance: str
+
+    @classmethod
+    def parse(cls, url: str) -> "Endpoint":
+        """Parse a URL, without a path as ``/metrics``; a ValueError if it is none, or has a user."""
+        parts = HttpUrl.parse(url)
+        if parts.user is not None:
+            raise ValueError("a user or password does not belong in a URL; use --header or --bearer-token-file")
+        path = (parts.path if parts.path not in ("", "/") else "/metrics") + (f"?{parts.query}" if parts.query else "")
+        return cls(parts.scheme, parts.host, parts.port, path, parts.instance)
+
+    @property
+    def url(self) -> str:
+        """The URL without its query, for messages."""
+        return self.request_url.partition("?")[0]
+
+    @property
+    def request_url(self) -> str:
+        """The whole URL."""
+        return f"{self.scheme}://{self.instance.partition('/')[0]}{self.path}"
+
+    def redirect(self, location: str) -> "Endpoint":
+        """Return where a redirect leads; a ScrapeFailedError if it is not followed."""
+        try:
+            return Endpoint.parse(resolve_redirect(self.request_url, location))
+        except ForeignRedirectError as error:
+            if error.url is None:
+                raise ScrapeFailedError(f"redirects to {error}") from None
+            where = error.url.instance
+            raise ScrapeFailedError(f"redirects to {where}, which is not followed: only the same host is") from None
+
+
+@dataclass(frozen=True)
+class Access:
+    """What to send along and whom to trust; the token is read for each scrape, as mounted ones are renewed."""
+
+    headers: dict[str, str] = field(default_factory=dict)
+    token_file: Path | None = None
+    tls: ssl.SSLContext | None = None
+
+    @staticmethod
+    def header(text: str) -> tuple[str, str]:
+        """Return name and value of ``Name: value``, or raise a ValueError."""
+        name, colon, value = text.partition(":")
+        if not colon or not _HEADER_NAME.fullmatch(name) or not _HEADER_VALUE.fullmatch(value):
+            raise ValueError("expected 'Name: value'")
+        return name, value.strip()
+
+    def all_headers(self) -> dict[str, str]:
+        """Return every header of one request; a ScrapeFailedError without a readable token."""
+        headers = {"Accept": _ACCEPT, "Accept-Encoding": "gzip", "User-Agent": "kuberay-advisor", "Connection": "close"}
+        if self.token_file is not None:
+            headers["Authorization"] = f"Bearer {_token(self.token_file)}"
+        return headers | self.headers
+
+
+def _token(path: Path) -> str:
+    try:
+        with path.open("rb") as file:
+            text = file.read(_LARGEST_TOKEN_BYTES).removeprefix(BOM_UTF8).strip()
+    except OSError as error:
+        raise ScrapeFailedError(f"the token file cannot be read: {error.strerror}") from error
+    token = text.decode("ascii", "replace")
+    if not _TOKEN.fullmatch(token):
+        raise ScrapeFailedError("the token file holds no token of one line of ASCII")
+    return token
+
+
+def tls_context(ca_file: Path | None, *, insecure: bool) -> ssl.SSLContext:
+    """Return how certificates are checked: by the system's authorities or a file's, or not at all."""
+    try:
+        context = ssl.create_default_context(cafile=ca_file)
+    except OSError as error:
+        raise InputNotFoundError(
+            f"holds no certificate that can be read: {error.strerror or error}",
+            where=str(ca_file),
+            hint="give a PEM file with the certificate of the authority",
+        ) from error
+    if insecure:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    return context
+
+
+def fetch(
+    endpoint: Endpoint,
+    access: Access,
+    seconds: float,
+    receive: Callable[[bytes], object],
+    types: Collection[str] = _TYPES,
+) -> str:
+    """GET, and give the body in pieces to ``receive``; the content type, which is one of ``types``.
+
+    Anything but a whole answer of at most 64 MiB with status 200 in time is a ScrapeFailedError.
+    """
+    deadline = Deadline(time.monotonic, seconds, seconds)
+    try:
+        for _ in range(_MOST_REDIRECTS + 1):
+            answer = _get(endpoint, access, deadline, receive, types)
+            if isinstance(answer, str):
+                return answer
+            endpoint = answer
+    except (OSError, HTTPException, zlib.error) as error:
+        raise _explain_failure(error, seconds) from error
+    raise ScrapeFailedError("too many redirects")
+
+
+def _explain_failure(error: Exception, seconds: float) -> ScrapeFailedError:
+    """Return what the user reads of an error of the connection or the answer."""
+    match error:
+        case TimeoutError():
+            return ScrapeFailedError(f"no whole answer within {seconds:g} s")
+        case BodyError():
+            return ScrapeFailedError(_plain(error.text))
+        case zlib.error():
+            return ScrapeFailedError("the compressed answer is damaged")
+        case HTTPException() if not isinstance(error, OSError):
+            return ScrapeFailedError(f"no HTTP answer that can be read: {_plain(repr(error))}")
+        case ssl.SSLCertVerificationError():
+            return ScrapeFailedError(
+                f"the certificate is not trusted: {_plain(error.verify_message)}",
+                "give the certificate of its authority with --ca-file",
+            )
+        case ssl.SSLError(reason="WRONG_VERSION_NUMBER"):
+            return ScrapeFailedError("what answers there speaks no TLS", "is it http://")
+    text = getattr(error, "strerror", None) or str(error)
+    return ScrapeFailedError(_plain(text), _UNREACHED if isinstance(error, ConnectionRefusedError) else "")
+
+
+def _get(
+    endpoint: Endpoint,
+    access: Access,
+    deadline: Deadline,
+    receive: Callable[[bytes], object],
+    types: Collection[str],
+) -> "str | Endpoint":
+    """One request: the content type of what was received, or where to go instead."""
+    headers = access.all_headers()
+    with send_request("GET", HttpUrl.parse(endpoint.request_url), headers, deadline, tls=access.tls) as response:
+        if response.status in REDIRECTS:
+            return endpoint.redirect(response.headers.get("Location", ""))
+        if response.status != _OK:
+            reason = _plain(response.reason or "")
+            raise ScrapeFailedError(f"status {response.status} {reason}".rstrip(), _HINTS.get(response.status, ""))
+        kind = response.headers.get("Content-Type", "").partition(";")[0].strip().lower()
+        if kind not in types:
+            raise _wrong_type(kind, "metrics as text" if types is _TYPES else " or ".join(types))
+        encoding = response.headers.get("Content-Encoding", "")
+        for piece in _limit_size(decompress(read_body_pieces(response), encoding)):
+            receive(piece)
+        return kind
+
+
+def _wrong_type(kind: str, wanted: str) -> ScrapeFailedError:
+    if kind == "text/html":
+        return ScrapeFailedError(
+            f"an HTML page came in place of {wanted}",
+            "check the path, and give credentials that work without a browser",
+        )
+    has = f"the content type is {_plain(kind)}, which" if kind else "the answer has no content type, so it"
+    return ScrapeFailedError(f"{has} is not {wanted}")
+
+
+def _limit_size(pieces: Iterator[bytes]) -> Iterator[bytes]:
+    total = 0
+    for piece in pieces:
+        total += len(piece)
+        if total > LARGEST_BODY_BYTES:
+            raise ScrapeFailedError(f"the answer is larger than {LARGEST_BODY_BYTES >> 20} MiB")
+        yield piece
+
+
+def _plain(text: str) -> str:
+    """A text of the other side, fit for a terminal and a line."""
+    return _UNPRINTABLE.sub(" ", text)[:_LONGEST_REASON].strip()

@@ -1,0 +1,236 @@
+"""Turns manifests and parts of them into the objects that a watch of the API server would report."""
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import datetime
+from typing import Any, Final
+
+import msgspec
+
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, Statement, StatementSource
+from advisor.signals.objects.holds import ObjectId
+from advisor.simulator.queueing.informer import Change, ChangeType
+from advisor.sources.kubernetes.kinds import KINDS, Kind, ObservedObject, as_object_change
+from advisor.sources.kubernetes.objects.decoding import ObjectDecoder
+from advisor.sources.pastes import names
+from advisor.sources.pastes.kubectl.parts import PastedEvent, PastedObject
+from advisor.sources.pastes.log_lines import STAMP
+from advisor.sources.text.log_time import to_unix_seconds
+from advisor.sources.text.typed_values import parse_quantity
+
+_MARKS: Final = {
+    "RayJob": {"jobDeploymentStatus", "jobStatus", "jobId"},
+    "RayService": {"serviceStatus", "activeServiceStatus", "pendingServiceStatus", "UpgradeInProgress"},
+    "RayCluster": {
+        *("HeadPodReady", "ReplicaFailure", "RayClusterProvisioned", "RayClusterSuspended"),
+        *("desiredWorkerReplicas", "maxWorkerReplicas", "desiredCPU", "desiredCpu", "head", "state"),
+    },
+    WORKLOAD_KIND: {"QuotaReserved", "Admitted", "admissionChecks"},
+    "PodGroup": {"Unschedulable"},
+    "Pod": {"containerStatuses", "initContainerStatuses", "PodScheduled", "ContainersReady", "qosClass", "phase"},
+}
+"""Fields and conditions of a status that show its kind; the first kind that fits is taken."""
+_PATH: Final = re.compile(r" - at `\$(.+)`$")
+_MAX_REPAIRS: Final = 10
+_WAITING_PHASES: Final = (None, "Pending", "Inqueue", "Unknown")
+"""Of a PodGroup, which keeps its condition Unschedulable after it was scheduled."""
+
+
+def read_tree(tree: Any, default: ObjectId, *, is_listed: bool = False) -> Iterator[PastedObject | PastedEvent]:
+    """Yield the objects and Events of a document; ``default`` has what it does not say about itself."""
+    items = tree.get("items") if isinstance(tree, dict) else tree
+    if isinstance(items, list):
+        if any(isinstance(item, dict) and ("metadata" in item or "involvedObject" in item) for item in items):
+            for item in items:
+                yield from read_tree(item, default._replace(name=""), is_listed=len(items) > 1)
+            return
+        tree = {"conditions" if any("type" in _as_dict(item) for item in items) else "containerStatuses": items}
+    manifest = _complete(_as_dict(tree))
+    if "involvedObject" in manifest or "regarding" in manifest:
+        yield from _read_event(manifest, is_listed=is_listed)
+        return
+    status, metadata = _as_dict(manifest.get("status")), _as_dict(manifest.get("metadata"))
+    kind = _as_text(manifest.get("kind")) or _find_kind(status) or (default.kind if status or metadata else "")
+    if kind not in _MARKS:
+        return
+    name = _as_text(metadata.get("name")) or (default.name if default.kind == kind else "")
+    subject = ObjectId(kind, _as_text(metadata.get("namespace")) or default.namespace, name)
+    if (pasted := _read_object(manifest, subject, is_listed=is_listed)) is not None:
+        yield pasted
+        yield from _list_nested_clusters(status, subject)
+
+
+def _as_dict(value: Any) -> dict[str, Any]:
+    return value if isinstance(value, dict) else {}
+
+
+def _as_list(value: Any) -> list[dict[str, Any]]:
+    return [_as_dict(item) for item in value] if isinstance(value, list) else []
+
+
+def _as_text(value: Any) -> str:
+    return value if isinstance(value, str) else ""
+
+
+def _complete(part: dict[str, Any]) -> dict[str, Any]:
+    """Return the manifest that a part of a status would stand in."""
+    if isinstance(part.get("status"), dict) or "involvedObject" in part or "regarding" in part:
+        return part
+    if "exitCode" in part:
+        part = {"terminated": part}
+    if part.keys() & {"waiting", "terminated"}:
+        part = {"state": part}
+    if isinstance(part.get("state", part.get("lastState")), dict):
+        part = {"containerStatuses": [part]}
+    elif "type" in part and "status" in part:
+        part = {"conditions": [part]}
+    elif "applicationStatuses" in part:
+        part = {"pendingServiceStatus": part}
+    elif "rayClusterStatus" in part and not _find_kind(part):
+        part = _as_dict(part["rayClusterStatus"])
+    is_status = "conditions" in part or _find_kind(part)
+    return {"metadata": part.get("metadata"), "kind": part.get("kind"), "status": part} if is_status else part
+
+
+def _find_kind(status: dict[str, Any]) -> str:
+    conditions = _as_list(status.get("conditions"))
+    if not any(_as_list(status.get("containerStatuses"))) and "containerStatuses" in status:
+        return ""
+    marks = {*status, *(_as_text(condition.get("type")) for condition in conditions)}
+    if any("ServeEndpoints" in _as_text(condition.get("reason")) for condition in conditions):
+        return "RayService"
+    return next((kind for kind, own in _MARKS.items() if own & marks), "")
+
+
+def _decode(manifest: dict[str, Any], kind: str) -> ObservedObject | None:
+    """Decode a manifest without the values that were redacted or cut off."""
+    decoder = ObjectDecoder(KINDS.get(kind) or Kind(name=kind, group="", plural=""))
+    for _ in range(_MAX_REPAIRS):
+        try:
+            return decoder.convert(manifest)
+        except msgspec.ValidationError as error:
+            path = _PATH.search(str(error))
+            steps = [
+                int(index) if index else key for key, index in re.findall(r"\.(\w+)|\[(\d+)\]", path[1] if path else "")
+            ]
+            if not _remove(manifest, steps):
+                break
+        except (ValueError, OverflowError):  # a time outside of the calendar
+            break
+    return None
+
+
+def _remove(tree: Any, steps: list[Any]) -> bool:
+    with suppress(LookupError, TypeError):
+        for step in steps[:-1]:
+            tree = tree[step]
+        del tree[steps[-1]]
+        return True
+    return False
+
+
+def _read_object(manifest: dict[str, Any], subject: ObjectId, *, is_listed: bool) -> PastedObject | None:
+    status, stated = _as_dict(manifest.get("status")), _as_dict(manifest.get("metadata"))
+    metadata = {**stated, "name": subject.name, "namespace": subject.namespace, "resourceVersion": "0"}
+    observed = _decode({**manifest, "metadata": metadata, "status": status}, subject.kind)
+    change = as_object_change(0.0, Change(ChangeType.CREATE, None, observed, is_initial_list=True))
+    if change is None:
+        return None
+    if subject.kind == "PodGroup":
+        change = msgspec.structs.replace(change, statements=tuple(_list_group_statements(status)))
+    containers = [*_as_list(status.get("initContainerStatuses")), *_as_list(status.get("containerStatuses"))]
+    if subject.kind == "Pod":
+        change = _allow_for_gaps(change, status, containers)
+        if "deletionTimestamp" in stated and isinstance(finalizers := stated.get("finalizers"), list):
+            stays = Statement(
+                source=StatementSource.STATUS, reason="Terminating", message=", ".join(map(str, finalizers))
+            )
+            change = msgspec.structs.replace(change, statements=(stays,), phase=None)
+    runs = {run for container in containers for key in ("state", "lastState") for run in _as_dict(container.get(key))}
+    specs = _as_list(_as_dict(manifest.get("spec")).get("containers"))
+    own = next((spec for spec in (*specs, *containers) if names.is_operator(_as_text(spec.get("name")))), None)
+    times = (_parse_time(stamp) for stamp in re.findall(STAMP, str((status, stated))))
+    return PastedObject(
+        change=change,
+        is_listed=is_listed,
+        is_operator=own is not None,
+        is_scheduled=bool(runs) or change.phase == "Running",
+        has_started=bool(runs & {"running", "terminated"}),
+        has_status=bool(status),
+        latest=max(filter(None, times), default=None),
+        memory_limit_bytes=_get_memory_limit(own or next(iter(specs), {})),
+    )
+
+
+def _allow_for_gaps(pod: ObjectChange, status: dict[str, Any], containers: list[dict[str, Any]]) -> ObjectChange:
+    """Return a Pod without the defaults of fields that were not pasted: not ready, and no restarts."""
+    if not any(condition.get("type") == "Ready" for condition in _as_list(status.get("conditions"))):
+        flags = {str(container["ready"]).lower() for container in containers if "ready" in container}
+        pod = msgspec.structs.replace(pod, ready=False if "false" in flags else None)
+    elif pod.phase is None:
+        pod = msgspec.structs.replace(pod, phase="Unknown")
+    if any("restartCount" in container for container in containers):
+        return pod
+    return msgspec.structs.replace(pod, statements=tuple(map(_omit_restarts, pod.statements)))
+
+
+def _omit_restarts(statement: Statement) -> Statement:
+    if statement.exit_code is None:
+        return statement
+    ended = f"last exit {statement.exit_reason or 'Error'} with code {statement.exit_code}"
+    message = "; ".join(filter(None, (statement.message, ended)))
+    return msgspec.structs.replace(statement, reason=statement.reason or "Terminated", message=message, exit_code=None)
+
+
+def _parse_time(stamp: str) -> float | None:
+    with suppress(ValueError, OverflowError):
+        return max(0.0, to_unix_seconds(datetime.fromisoformat(stamp)))
+    return None
+
+
+def _get_memory_limit(container: dict[str, Any]) -> float | None:
+    limit = _as_text(_as_dict(_as_dict(container.get("resources")).get("limits")).get("memory"))
+    return parse_quantity(limit, "memory_limit_bytes") if re.fullmatch(r"\d{1,6}[MG]i?", limit) else None
+
+
+def _list_group_statements(status: dict[str, Any]) -> Iterator[Statement]:
+    if status.get("phase") in _WAITING_PHASES and status:
+        conditions = [found for found in _as_list(status.get("conditions")) if found.get("type") == "Unschedulable"]
+        message = _as_text(conditions[-1].get("message")) if conditions else ""
+        if message or "phase" in status:
+            yield Statement(source=StatementSource.STATUS, reason="PodGroup", message=message or status["phase"])
+
+
+def _list_nested_clusters(status: dict[str, Any], owner: ObjectId) -> Iterator[PastedObject]:
+    """Yield the RayClusters whose status a RayJob or a RayService has a copy of."""
+    if owner.kind not in RAY_KINDS or status.get("jobDeploymentStatus") in ("Complete", "Failed", "Suspended"):
+        return
+    for holder in (status, _as_dict(status.get("activeServiceStatus")), _as_dict(status.get("pendingServiceStatus"))):
+        nested = _as_dict(holder.get("rayClusterStatus"))
+        if nested.keys() & {"conditions", "reason"}:
+            metadata = {"ownerReferences": [{"kind": owner.kind, "name": owner.name}]}
+            subject = ObjectId("RayCluster", owner.namespace, _as_text(holder.get("rayClusterName")))
+            if pasted := _read_object({"metadata": metadata, "status": nested}, subject, is_listed=False):
+                yield pasted
+
+
+def _read_event(manifest: dict[str, Any], *, is_listed: bool) -> Iterator[PastedEvent]:
+    involved = _as_dict(manifest.get("involvedObject") or manifest.get("regarding"))
+    subject = ObjectId(*(_as_text(involved.get(key)) for key in ("kind", "namespace", "name")))
+    metadata = {**_as_dict(manifest.get("metadata")), "name": "", "resourceVersion": "0"}
+    older = {"message": manifest.get("note", ""), "firstTimestamp": manifest.get("eventTime")}
+    observed = _decode({**older, **manifest, "involvedObject": subject._asdict(), "metadata": metadata}, "Event")
+    for statement in () if observed is None else observed.statements:
+        yield PastedEvent(
+            subject=subject,
+            is_warning=manifest.get("type") != "Normal",
+            reason=statement.reason,
+            message=statement.message,
+            first=statement.since,
+            last=statement.at,
+            count=statement.count,
+            has_ages=False,
+            is_listed=is_listed,
+        )

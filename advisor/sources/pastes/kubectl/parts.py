@@ -1,0 +1,53 @@
+"""What the readers of kubectl's output return, and kubectl's way to write ages."""
+
+import re
+from dataclasses import dataclass
+from typing import Final
+
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.signals.objects.holds import ObjectId
+
+AGE: Final = r"(?:(?:\d{1,5}[ydhms]){1,3}|<unknown>|<invalid>)"
+"""As in kubernetes/apimachinery, pkg/util/duration."""
+_UNIT_SECONDS: Final = {"y": 365 * 86400.0, "d": 86400.0, "h": 3600.0, "m": 60.0, "s": 1.0}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PastedObject:
+    """One view of an object: a row, a description or a document. Its namespace and name may be unknown ("")."""
+
+    change: ObjectChange
+    has_ages: bool = False  # its times are negative seconds before it was printed, not Unix times
+    is_listed: bool = False  # among others, so it may have nothing to do with Ray
+    is_operator: bool = False  # by its labels or containers
+    is_scheduled: bool = False
+    has_started: bool = False  # whether a container has run
+    has_status: bool = True
+    latest: float | None = None  # the last Unix time that it names
+    memory_limit_bytes: float | None = None
+
+    @property
+    def subject(self) -> ObjectId:
+        """Kind, namespace and name."""
+        return ObjectId(self.change.kind, self.change.namespace, self.change.name)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PastedEvent:
+    """One Event; times and names are as in `PastedObject`."""
+
+    subject: ObjectId
+    is_warning: bool
+    reason: str
+    message: str
+    first: float | None = None
+    last: float | None = None
+    count: int = 1
+    has_ages: bool = True
+    is_listed: bool = False
+
+
+def parse_age(age: str | None) -> float | None:
+    """Return an age such as ``3d20h`` as negative seconds; None if it is unknown."""
+    parts = re.findall(r"(\d+)([ydhms])", age or "")
+    return -sum(int(number) * _UNIT_SECONDS[unit] for number, unit in parts) if parts else None

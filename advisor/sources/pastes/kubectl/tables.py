@@ -1,0 +1,208 @@
+"""Rows of `kubectl get`, with or without their header.
+
+Empty cells and lost alignment are common, so a row is read by the form of its cells. The columns are those of
+kubernetes/kubernetes, pkg/printers/internalversion/printers.go, and of each CustomResourceDefinition.
+"""
+
+import re
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple
+
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.model.reason import WORKLOAD_KIND, Statement, StatementSource
+from advisor.sources.pastes import names
+from advisor.sources.pastes.kubectl.parts import AGE, PastedObject, parse_age
+from advisor.sources.pastes.log_lines import STAMP
+from advisor.sources.pastes.text import NAME, Command, parse_kind
+
+_HEADER: Final = re.compile(r"\s*(?:NAMESPACE\s+)?NAME\s+[A-Z][A-Z()/ \t-]+")
+_KIND_BY_COLUMN: Final = (
+    ("DEPLOYMENT STATUS", "RayJob"),
+    ("DESIRED WORKERS", "RayCluster"),
+    ("SERVICE STATUS", "RayService"),
+    ("ADMITTED", WORKLOAD_KIND),
+    ("MINMEMBER", "PodGroup"),
+)
+_POD: Final = re.compile(
+    rf"\s*(?:(?P<namespace>{NAME})\s+)?(?:pod/)?(?P<name>{NAME})\s+(?:●\s+)?(?P<ready>\d{{1,3}})/(?P<all>\d{{1,3}})\s+"
+    rf"(?P<status>[A-Z][\w:/]+)(?:\s+(?P<restarts>\d{{1,9}})\b(?: \((?P<ago>{AGE}) ago\))?)?(?:\s+(?P<age>{AGE}))?"
+    r"(?:\s+\S+\s+(?P<node>\S+))?(?!\S)"
+)
+_NAMED: Final = re.compile(rf"(?:(?P<kind>[a-z.0-9-]+)/)?(?P<name>{NAME})")
+_JOB_STATE: Final = re.compile(
+    r"Initializing|Running|Complete|Suspend(?:ed|ing)|Retrying|Waiting|(?:Validation)?Failed\w*|WaitFor\w+"
+)
+_JOB_STATUSES: Final = frozenset({"PENDING", "RUNNING", "STOPPED", "SUCCEEDED", "FAILED"})
+_CLUSTER_STATES: Final = frozenset({"ready", "suspended", "failed", "unhealthy"})
+_STARTING: Final = re.compile(r"Pending|ContainerCreating|PodInitializing|Init:\d+/\d+")
+_EXITED: Final = re.compile(r"Error|OOMKilled|CrashLoopBackOff|StartError|ContainerCannotRun|(?:ExitCode|Signal):\d+")
+_MANY_RESTARTS: Final = 5
+_DAY_SECONDS: Final = 86400.0
+_RECENT_SECONDS: Final = 600.0
+"""The kubelet forgets a crash after as long."""
+
+
+class _Row(NamedTuple):
+    """The cells after an object's name; ``columns`` has them by their header, if the row is aligned with one."""
+
+    cells: list[str]
+    created: float | None
+    columns: dict[str, str]
+
+
+def is_header(line: str) -> bool:
+    """Whether a line is the header of a table."""
+    return _HEADER.fullmatch(line) is not None
+
+
+def is_pod_row(line: str) -> bool:
+    """Whether a line is a row of Pods."""
+    return _POD.match(line) is not None
+
+
+def read_row(line: str, header: str, command: Command) -> PastedObject | None:
+    """Return the object of a row; None if the line is no row of a kind that matters."""
+    pod = _POD.match(line)
+    if pod is not None:
+        change = _make_change("Pod", pod["namespace"] or command.namespace, pod["name"], **_read_pod(pod))
+        status = pod["status"].removeprefix("Init:")
+        return PastedObject(
+            change=change,
+            has_ages=True,
+            is_listed=pod["name"] != command.name,
+            is_scheduled=status not in ("Pending", "SchedulingGated"),
+            has_started=status in ("Running", "Completed") or _EXITED.fullmatch(status) is not None,
+        )
+    cells = line.split()
+    has_namespace = "NAMESPACE" in header or (not header and len(cells) > 1 and _is_generated(cells[1]))
+    namespace = cells.pop(0) if has_namespace and len(cells) > 1 else command.namespace
+    named = _NAMED.fullmatch(cells[0]) if cells else None
+    if named is None:
+        return None
+    kind = parse_kind(named["kind"] or "") or _find_kind(cells, header, command)
+    age = next((cell for cell in reversed(cells[1:]) if re.fullmatch(AGE, cell)), None)
+    if kind not in _READERS or (age is None and not (kind == "RayService" and header and len(cells) <= 3)):
+        return None
+    row = _Row(cells[1:], parse_age(age), _split_columns(line, header))
+    change = _make_change(kind, namespace, named["name"], created_at=row.created, **_READERS[kind](row))
+    return PastedObject(change=change, has_ages=True)
+
+
+def _is_generated(cell: str) -> bool:
+    return cell not in _CLUSTER_STATES and re.fullmatch(r"[a-z][a-z0-9.-]*", cell) is not None
+
+
+def _make_change(kind: str, namespace: str, name: str, **fields: Any) -> ObjectChange:
+    return ObjectChange(t=0.0, event="EXISTING", kind=kind, namespace=namespace, name=name, **fields)
+
+
+def _find_kind(cells: list[str], header: str, command: Command) -> str:
+    if header:
+        return next((kind for column, kind in _KIND_BY_COLUMN if column in " ".join(header.split())), "")
+    if any(map(_JOB_STATE.fullmatch, cells[1:3])) and any(re.fullmatch(STAMP, cell) for cell in cells):
+        return "RayJob"
+    if _CLUSTER_STATES.intersection(cells[2:]) and cells[1].isdigit():
+        return "RayCluster"
+    return command.kind if command.verb == "get" and len(cells) > 2 else ""
+
+
+def _split_columns(line: str, header: str) -> dict[str, str]:
+    columns = list(re.finditer(r"\S+(?: \S+)*", header))
+    ends = [*(column.start() for column in columns[1:]), len(line)][: len(columns)]
+    cells = {column[0]: line[column.start() : end] for column, end in zip(columns, ends, strict=True)}
+    is_aligned = all(not cell.strip() or (cell[0] != " " and len(cell.split()) == 1) for cell in cells.values())
+    return {column: cell.strip() for column, cell in cells.items()} if is_aligned else {}
+
+
+def _state(reason: str, message: str = "", since: float | None = None) -> Statement:
+    return Statement(source=StatementSource.STATUS, reason=reason, message=message, since=since)
+
+
+def _read_pod(row: re.Match[str]) -> dict[str, Any]:
+    status, created = row["status"], parse_age(row["age"])
+    is_ready = status == "Running" and row["ready"] == row["all"]
+    statement = _get_pod_statement(row, is_ready=is_ready)
+    return {
+        "phase": {"Completed": "Succeeded", "Running": "Running", "Evicted": "Failed"}.get(status),
+        "ready": is_ready,
+        "created_at": created,
+        "statements": () if statement is None else (statement,),
+    }
+
+
+def _get_pod_statement(row: re.Match[str], *, is_ready: bool) -> Statement | None:
+    """Return what the column STATUS says: a container's reason to wait or exit, or else the Pod's reason or phase."""
+    status, restarts, restarted = row["status"], int(row["restarts"] or 0), parse_age(row["ago"])
+    since = restarted if restarts else parse_age(row["age"])
+    counted = f"{restarts} restart{'' if restarts == 1 else 's'}" + (
+        f", the last {row['ago']} ago" if row["ago"] else ""
+    )
+    if status in ("Completed", "Terminating"):
+        return None
+    if status == "Running":
+        is_recent = not is_ready if restarted is None else restarted > -_RECENT_SECONDS
+        is_frequent = restarts >= _MANY_RESTARTS and (restarted or 0.0) > -_DAY_SECONDS
+        if (restarts > 1 and is_recent) or (is_frequent and names.is_operator(row["name"])):
+            message = f"Running after {counted}"
+            source, reason = StatementSource.CONTAINER, "Restarting" if is_recent else ""
+            return Statement(source=source, reason=reason, message=message, at=restarted, count=restarts)
+        return None if is_ready else _state("Running", f"{row['ready']} of {row['all']} containers ready", since)
+    if _STARTING.fullmatch(status):
+        return _state(status, "no node is assigned" if row["node"] == "<none>" else "", since)
+    if re.search(r"Err|BackOff|Image|OOMKilled|Cannot|ExitCode|Signal", status) and "Admission" not in status:
+        is_exit = _EXITED.fullmatch(status.removeprefix("Init:")) is not None
+        return Statement(
+            source=StatementSource.CONTAINER,
+            reason=status,
+            message=counted if restarts else "",
+            since=None if is_exit else since,
+            count=0 if status.startswith("Init:") else restarts,  # `kubectl logs` would choose another container
+        )
+    return _state(status, since=since if status == "SchedulingGated" else None)
+
+
+def _read_job(row: _Row) -> dict[str, Any]:
+    state = next((cell for cell in row.cells if _JOB_STATE.fullmatch(cell)), None)
+    status = next((cell for cell in row.cells if cell in _JOB_STATUSES), None)
+    statements = []
+    if state is None and status is None:
+        statements.append(_state("NotReady", "the RayJob has no status", row.created))
+    elif state is not None and status is None and state.startswith(("Failed", "Validation", "WaitFor")):
+        statements.append(_state(state))
+    elif status == "FAILED":
+        statements.append(_state("AppFailed"))
+    return {"state": state, "ready": status is not None, "statements": tuple(statements)}
+
+
+def _read_cluster(row: _Row) -> dict[str, Any]:
+    state = next((cell for cell in row.cells if cell in _CLUSTER_STATES), None)
+    desired, available = (row.columns.get(f"{column} WORKERS", "") for column in ("DESIRED", "AVAILABLE"))
+    counts = [int(cell) if cell.isdecimal() and len(cell) < 10 else None for cell in (desired, available)]
+    statements = {"suspended": (_state("Suspended"),), "failed": (_state("failed"),)}.get(state or "", ())
+    return {"state": state, "desired": counts[0], "ready_workers": counts[1], "statements": statements}
+
+
+def _read_service(row: _Row) -> dict[str, Any]:
+    state = next((cell for cell in row.cells if cell[0].isupper()), None)
+    statements = () if state == "Running" else (_state("NotReady", state or "the RayService has no status"),)
+    return {"state": state, "ready": state == "Running", "statements": statements}
+
+
+def _read_workload(row: _Row) -> dict[str, Any]:
+    message = f"not admitted from the queue {row.cells[0]}" if len(row.cells) > 1 else "not admitted"
+    waits = Statement(source=StatementSource.CONDITION, about="Admitted", message=message, since=row.created)
+    return {"statements": () if "True" in row.cells or row.columns.get("ADMITTED BY") else (waits,)}
+
+
+def _read_pod_group(row: _Row) -> dict[str, Any]:
+    waits = row.cells[0] in ("Pending", "Inqueue")
+    return {"statements": (_state("PodGroup", row.cells[0], row.created),) if waits else ()}
+
+
+_READERS: Final[dict[str, Callable[[_Row], dict[str, Any]]]] = {
+    "RayJob": _read_job,
+    "RayCluster": _read_cluster,
+    "RayService": _read_service,
+    WORKLOAD_KIND: _read_workload,
+    "PodGroup": _read_pod_group,
+}

@@ -1,0 +1,208 @@
+"""Gives the errors and waits in an operator's log to the tracker of reasons."""
+
+import re
+from collections.abc import Iterable, Iterator
+from datetime import UTC, datetime
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
+
+from advisor.knowledge.logs import ERROR_MESSAGE, RECONCILE_ID_FIELD
+from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
+from advisor.knowledge.reason_patterns import Match, explain_harmless, match_statement
+from advisor.model.inputs.source_data import LogRecord, Subject
+from advisor.model.reason import ReasonKind, Statement, StatementSource
+from advisor.signals.objects.reasons import ReasonTracker
+from advisor.sources.kubernetes.objects.statuses import cut_message
+from advisor.sources.pastes.log_lines import KlogTime, read_fields
+from advisor.sources.text.log_time import LogClock
+
+ROUTINE: Final = "usual for a moment while an object starts"
+_CONTROLLER: Final = re.compile(r"ray(?:cluster|job|service|cronjob)", re.IGNORECASE)
+_KEY_FIELDS: Final = ("NamespacedName", "ServiceName", "cluster name", "name")
+"""Where releases before 1.1 name the object."""
+_EMPTY_MESSAGES: Final = (ERROR_MESSAGE, "Reconciliation error", "Error reconcile resources")
+"""They add nothing to their error."""
+_ERROR_LEVELS: Final = frozenset({"error", "dpanic", "panic", "fatal"})
+_RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayService|the cluster component)", re.I)
+"""The first line of a reconcile before KubeRay 1.1, which had no reconcile IDs."""
+_STATED_BY_MESSAGE: Final = frozenset(
+    {
+        ReasonKind.CLUSTER_NOT_READY,
+        ReasonKind.FINALIZER_STAYS,
+        ReasonKind.LEASE_LOST,
+        ReasonKind.OPERATOR_PANIC,
+        ReasonKind.SERVE_DEPLOY_FAILED,
+        ReasonKind.OTHER,
+    }
+)
+"""What lines below the level of errors can state without a field ``error``."""
+_WAITING_STATES: Final = ("", "New", "Initializing")
+_FROM_PARSER: Final = frozenset({Subject.ERROR, Subject.FAILURE, Subject.LEADER_LOST})
+_SAME_RECONCILE_SECONDS: Final = 0.1
+_SURROGATES: Final = re.compile("[\ud800-\udfff]")
+
+
+class _Key(NamedTuple):
+    controller: str = ""
+    namespace: str = ""
+    name: str = ""
+
+
+class _Stated(NamedTuple):
+    """The latest error of a key."""
+
+    reconcile_id: str
+    time: float
+    match: Match
+
+
+class LogErrors:
+    """Reads the lines that state a failure; ``harmless`` has the first text and the count for each explanation.
+
+    Args:
+        reference: Unix time near the log's, for lines without a year or a time.
+    """
+
+    def __init__(self, tracker: ReasonTracker, reference: float) -> None:
+        self.entries = 0
+        self.has_dates = False
+        self.last_error = ""
+        self.harmless: dict[str, tuple[str, int]] = {}
+        self._tracker = tracker
+        self._clock = LogClock()
+        self._time = self._clock.seconds(datetime.fromtimestamp(reference, UTC).isoformat())
+        self._end: float | None = None
+        self._keys: dict[str, _Key] = {}  # the latest of each controller
+        self._stated: dict[_Key, _Stated] = {}
+
+    @property
+    def end(self) -> float:
+        """Unix time of the last line."""
+        return self._time if self._end is None else self._end
+
+    def scan(self, lines: Iterable[bytes]) -> Iterator[bytes]:
+        """Yield all lines; those that cannot state a failure are not decoded."""
+        for line in lines:
+            is_plain = b'"reconcileID"' in line and b'"error"' not in line and line.startswith(b'{"level":"')
+            start = line.find(b'"msg":"') + len('"msg":"')
+            is_notable = not is_plain or _is_notable(line[start : line.find(b'"', start)])
+            if is_notable or (self._stated and b"JobDeploymentStatus" in line):
+                self._add_entry(read_fields(line))
+            else:
+                self.entries += 1
+            yield line
+
+    def add_record(self, record: LogRecord) -> None:
+        """Add a record of the log's parser, which shows that a reconcile has followed an error."""
+        if record.name and record.subject not in _FROM_PARSER:
+            self._take_time(record.time)
+            self._tracker.add_record(record)
+
+    def _add_entry(self, fields: dict[str, Any]) -> None:
+        message = _get_text(fields, "msg").strip()
+        if not message:
+            return
+        self.entries += 1
+        self._read_time(fields.get("ts"))
+        key, reconcile_id = self._find_key(fields), _get_text(fields, RECONCILE_ID_FIELD)
+        if key in self._stated and _shows_progress(fields, self._stated[key].match.kind):
+            del self._stated[key]
+            self._tracker.add_record(self._make_record(Subject.END, key, f"after {reconcile_id}"))
+        if not reconcile_id and _RECONCILE_START.match(message):
+            self._tracker.add_record(self._make_record(Subject.LINE, key, str(self._time)))
+        error = _get_text(fields, "error", "err", "panic", "detail")
+        text = error if message in (*_EMPTY_MESSAGES, error) and error else ": ".join(filter(None, (message, error)))
+        statement = Statement(source=StatementSource.LOG, message=cut_message(text))
+        level = _get_text(fields, "level").lower()
+        match = match_statement(statement)
+        if match is None:
+            self._count_harmless(explain_harmless(statement) or "", text)
+        elif (level in _ERROR_LEVELS and " " in text) or _is_failure(match, level, has_error=bool(error)):
+            self._add_error(self._make_record(Subject.ERROR, key, reconcile_id, statement.message), match)
+
+    def _count_harmless(self, meaning: str, text: str) -> None:
+        first, count = self.harmless.get(meaning, (text, 0))
+        self.harmless[meaning] = first, count + 1
+
+    def _add_error(self, record: LogRecord, match: Match) -> None:
+        """Pass an error on, unless it only repeats or follows from one that its reconcile has logged."""
+        key = _Key(record.controller, record.namespace, record.name)
+        before = self._stated.get(key)
+        if before is not None and key.controller:
+            is_near = abs(record.time - before.time) < _SAME_RECONCILE_SECONDS
+            is_same = before.reconcile_id == record.reconcile_id if record.reconcile_id else is_near
+            if (is_same and match.rank >= before.match.rank) or (before.match.is_known and not match.is_known):
+                return
+        self._stated[key] = _Stated(record.reconcile_id, record.time, match)
+        if match.is_routine:
+            self._count_harmless(ROUTINE, record.detail)
+        elif match.kind is not ReasonKind.CLUSTER_NOT_READY:
+            self.last_error = record.detail
+        if match.kind in OPERATOR_FAILURES and not key.name:
+            self._tracker.add_record(self._make_record(Subject.FAILURE, _Key(), "", record.detail))
+        else:
+            self._tracker.add_error(record)
+
+    def _make_record(self, subject: Subject, key: _Key, reconcile_id: str, detail: str = "") -> LogRecord:
+        return LogRecord(time=self._time, subject=subject, reconcile_id=reconcile_id, detail=detail, **key._asdict())
+
+    def _read_time(self, stamp: object) -> None:
+        """Set the time of the current line; one without a readable time has that of the line before it."""
+        try:
+            if isinstance(stamp, KlogTime):
+                self._take_time(self._clock.seconds_without_year(*stamp), is_dated=False)
+            elif time := self._clock.seconds(stamp):
+                self._take_time(time)
+        except (ValueError, OverflowError):
+            return
+
+    def _take_time(self, time: float, *, is_dated: bool = True) -> None:
+        self._time = time
+        self.has_dates |= is_dated
+        if self._end is None or time > self._end:
+            self._end = time
+
+    def _find_key(self, fields: dict[str, Any]) -> _Key:
+        """Return the object that a line is about; old releases name it only in some lines of a reconcile."""
+        found = _CONTROLLER.search(_get_text(fields, "reconciler kind", "controllerKind", "logger", "controller"))
+        if found is None:
+            return _Key()
+        controller = found[0].lower()
+        latest = self._keys.get(controller, _Key(controller))
+        own = (value for field, value in fields.items() if field.lower() == controller)
+        for value in (*own, *map(fields.get, _KEY_FIELDS)):
+            if isinstance(value, dict):
+                value = f"{_get_text(value, 'namespace', 'Namespace')}/{_get_text(value, 'name', 'Name')}"  # noqa: PLW2901
+            if isinstance(value, str) and (named := re.fullmatch(r"(?:([a-z0-9-]*)/)?([a-z0-9.-]+)", value)):
+                namespace = named[1] or _get_text(fields, "namespace")
+                latest = _Key(controller, namespace or (latest.namespace if latest.name == named[2] else ""), named[2])
+                break
+        self._keys[controller] = latest
+        return latest
+
+
+def _is_failure(match: Match, level: str, *, has_error: bool) -> bool:
+    """Whether a line below the level of errors states a failure."""
+    by_message = match.kind in _STATED_BY_MESSAGE and not match.is_routine
+    return match.is_known and (has_error or level == "warn" or by_message)
+
+
+def _shows_progress(fields: dict[str, Any], kind: ReasonKind) -> bool:
+    """Whether a line shows that a RayJob has passed the step at which it failed or waited."""
+    state = _get_text(fields, "newJobDeploymentStatus", "JobDeploymentStatus")
+    if kind is ReasonKind.CLUSTER_NOT_READY:
+        return state not in _WAITING_STATES
+    return state == "Complete" or _get_text(fields, "newJobStatus") in ("RUNNING", "SUCCEEDED")
+
+
+def _get_text(fields: dict[str, Any], *names: str) -> str:
+    """Return the first of the fields that is a text."""
+    found = next((value for value in map(fields.get, names) if value and isinstance(value, str)), "")
+    return _SURROGATES.sub("\N{REPLACEMENT CHARACTER}", found)
+
+
+@lru_cache(maxsize=4096)
+def _is_notable(message: bytes) -> bool:
+    """Whether the catalogue knows a message, as a reason or as harmless."""
+    match = match_statement(Statement(source=StatementSource.LOG, message=message.decode("utf-8", "replace")))
+    return match is None or match.is_known

@@ -1,0 +1,166 @@
+"""Reads pasted texts and log files, and says what they state."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from itertools import islice
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from advisor.errors import InputFormatError
+from advisor.knowledge.reason_kinds import PAGES
+from advisor.knowledge.reason_patterns import explain_harmless, match_statement
+from advisor.model.formatting import format_names
+from advisor.model.inputs.facts import Facts, ProcessFacts
+from advisor.model.inputs.source_data import ReadNote
+from advisor.model.reason import Reason, ReasonKind
+from advisor.signals.objects.reasons import ReasonTracker
+from advisor.sources.logs.log_envelope import LOG_LIMIT, EnvelopeRemover, is_newest_first, oldest_first
+from advisor.sources.logs.log_excerpt import LogExcerpt, summarise_log
+from advisor.sources.pastes import judgement
+from advisor.sources.pastes.kubectl.blocks import KubectlOutput
+from advisor.sources.pastes.log_errors import ROUTINE, LogErrors
+from advisor.sources.pastes.log_lines import STAMP
+from advisor.sources.pastes.loose_messages import list_loose_messages
+from advisor.sources.pastes.objects import Snapshot, make_snapshot
+from advisor.sources.pastes.splitter import Splitter
+from advisor.sources.text.log_time import LogClock
+from advisor.sources.text.text_stream import LineReader
+
+_MAX_KEPT_LINES: Final = 20_000
+"""A longer file is read as a stream, and so cannot mix a log that has its newest line first with other text."""
+_MAX_EXCERPT_ENTRIES: Final = 200
+"""A longer log was not cut down to the lines that matter."""
+_MAX_QUOTED_CHARACTERS: Final = 200
+_MAX_NAMED: Final = 3
+_DATED: Final = re.compile(rf"({STAMP})|\b(1\d{{9}}\.\d+|1\.\d+e\+09)".encode())
+_MAX_TIME: Final = 1e10
+
+
+class Pasted(NamedTuple):
+    """What all texts state together."""
+
+    reasons: tuple[Reason, ...]
+    notes: tuple[ReadNote, ...]
+    facts: Facts
+    log_lines: int
+    all_clear: str  # what to say if there is no reason
+
+
+class PasteReader:
+    """Reads files one by one. The objects of all files are judged together, and each file's log on its own."""
+
+    def __init__(self) -> None:
+        self._output = KubectlOutput()
+        self._reasons: list[Reason] = []
+        self._notes: list[ReadNote] = []
+        self._names: list[str] = []
+        self._saved_at = 0.0
+        self._log_lines = 0
+        self._has_harmless = self._has_errors = False
+
+    def read(self, path: Path) -> LogExcerpt:
+        """Read a file, and return the figures of its log.
+
+        Raises:
+            InputError: the file cannot be read, or no part of it is known.
+        """
+        output, reader = self._output, LineReader(path, limit=LOG_LIMIT)
+        head = list(islice(LineReader(path, limit=LOG_LIMIT), _MAX_KEPT_LINES + 1))
+        self._saved_at = max(self._saved_at, path.stat().st_mtime)
+        parts, other_lines = len(output.objects) + len(output.events), len(output.other_lines)
+        splitter = Splitter(output)
+        if len(head) > _MAX_KEPT_LINES:
+            entries: Iterable[bytes] = splitter.split(reader.with_rest(oldest_first(reader)))
+        else:
+            kept = list(splitter.split(reader))
+            entries = reversed(kept) if is_newest_first(kept) else kept
+        tracker = ReasonTracker()
+        errors = LogErrors(tracker, _find_first_time(head) or self._saved_at)
+        excerpt = summarise_log(errors.scan(EnvelopeRemover().remove(entries)), errors.add_record)
+        others = output.other_lines[other_lines:]
+        has_objects = len(output.objects) + len(output.events) > parts
+        if not (errors.entries or has_objects or excerpt.facts != Facts() or any(list_loose_messages(others, 0.0))):
+            if any(line.startswith("No resources found") for line, _ in others):
+                hint = "if Pods are missing, give `kubectl describe rayjobs,rayservices,rayclusters`"
+                raise InputFormatError("only says that kubectl found nothing", where=str(path), hint=hint)
+            raise InputFormatError(
+                "is in no form that can be analysed" if any(map(bytes.strip, head)) else "has no text",
+                where=str(path),
+                hint="`kuberay-advisor docs analyze` lists the inputs",
+            )
+        reasons = judgement.judge_log(tracker, errors, is_excerpt=errors.entries <= _MAX_EXCERPT_ENTRIES)
+        self._reasons += reasons
+        self._log_lines += errors.entries
+        self._has_harmless |= bool(errors.harmless)
+        self._has_errors |= bool(errors.last_error)
+        self._names += [path.name] if has_objects else []
+        messages = (reader.problem, *_describe_log(errors, reasons, splitter.lines_left_out))
+        self._notes += [ReadNote(where=path.name, message=message) for message in messages if message]
+        return excerpt
+
+    def finish(self) -> Pasted:
+        """Return what the files state."""
+        snapshot = make_snapshot(self._output.objects, self._output.events, self._saved_at)
+        reasons = [*self._reasons, *judgement.judge_objects(snapshot)]
+        if all(PAGES[reason.kind].is_vague or reason.kind in judgement.SYMPTOMS for reason in reasons):
+            loose = list(list_loose_messages(self._output.other_lines, snapshot.now))
+            reasons += judgement.judge_objects(Snapshot(snapshot.now, changes=loose))
+        joined = judgement.join_reasons(reasons)
+        where = format_names(self._names, _MAX_NAMED) if self._names else ""
+        notes = [ReadNote(where=where, message=message) for message in _describe_objects(snapshot, joined)]
+        is_killed = any(reason.kind is ReasonKind.OPERATOR_OOM_KILLED for reason in joined)
+        facts = Facts(
+            process=ProcessFacts(memory_limit_bytes=snapshot.operator_memory_limit_bytes if is_killed else None)
+        )
+        is_harmless = self._has_harmless and not self._has_errors
+        all_clear = (
+            "The errors in the input are harmless"
+            if is_harmless
+            else "The input states nothing that holds an object up"
+        )
+        return Pasted(joined, (*self._notes, *notes), facts, self._log_lines, all_clear)
+
+
+def _find_first_time(lines: Iterable[bytes]) -> float | None:
+    """Return the first time with a year, which klog's lines lack."""
+    for line in lines:
+        if stamp := _DATED.search(line):
+            with suppress(ValueError, OverflowError):
+                time = LogClock().seconds(stamp[1].decode() if stamp[1] else float(stamp[2]))
+                if 0.0 < time < _MAX_TIME:
+                    return time
+    return None
+
+
+def _quote(text: str) -> str:
+    return f'"{text}"' if len(text) <= _MAX_QUOTED_CHARACTERS else f'"{text[:_MAX_QUOTED_CHARACTERS]}..."'
+
+
+def _describe_log(errors: LogErrors, reasons: Sequence[Reason], lines_left_out: int) -> Iterator[str]:
+    is_held = any(reason.is_ongoing for reason in reasons)
+    for meaning, (text, count) in errors.harmless.items():
+        if meaning == ROUTINE and is_held:  # it may be the reason by now
+            continue
+        yield f"harmless, {meaning}: {_quote(text)}" + (f" and {count - 1:,} more" if count > 1 else "")
+    if errors.last_error and not reasons:
+        yield f"an error that did not last longer than in a healthy start: {_quote(errors.last_error)}"
+    if lines_left_out:
+        yield f"{lines_left_out:,} lines of kubectl's output were not read; give fewer objects"
+
+
+def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator[str]:
+    if not reasons:
+        harmless = {explain_harmless(found): found for change in snapshot.changes for found in change.statements}
+        yield from (f"no reason, {meaning}: {_quote(found.text)}" for meaning, found in harmless.items() if meaning)
+        unready = (change for change in snapshot.changes if change.name and not change.ready)
+        if young := [
+            change.name
+            for change in unready
+            if any(map(match_statement, change.statements)) or change.state == "Initializing"
+        ]:
+            yield f"not ready, but for no longer than in a healthy start: {format_names(young, _MAX_NAMED)}"
+    troubled = [change.name for change in snapshot.unrelated if change.kind == "Pod" and change.statements]
+    if troubled:
+        named = format_names(troubled, _MAX_NAMED)
+        yield f"Pods that are not judged, since their names are not Ray's: {named}; describe one to have it judged"

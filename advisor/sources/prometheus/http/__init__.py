@@ -1,0 +1,1 @@
+"""Requests to a store: authentication, TLS, limits and failures."""

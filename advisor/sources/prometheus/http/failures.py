@@ -1,0 +1,316 @@
+"""Failures of requests to a store, described without secrets."""
+
+import html
+import re
+import socket
+import ssl
+import zlib
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from http.client import HTTPException
+from typing import Final, TypeVar
+
+import msgspec
+from requests.exceptions import ProxyError, RequestException
+from urllib3.exceptions import ConnectTimeoutError, HTTPError, ProtocolError, ReadTimeoutError
+
+from advisor.errors import StoreAccessError, StoreAnswerError, StoreError, StoreQueryError, StoreUnreachableError
+from advisor.sources.net.http_client import LONGEST, BodyError, Deadline, make_plain
+from advisor.sources.net.http_url import ForeignRedirectError
+from advisor.sources.prometheus.http.credentials import SentHeaders
+from advisor.sources.prometheus.http.response_envelope import Envelope, decode_envelope
+from advisor.sources.prometheus.http.tls import explain_tls_error
+
+OK: Final = 200
+OVERLOADED: Final = frozenset({429, 502, 503, 504})
+_INTERNAL: Final = 500
+_UNAUTHORISED: Final = 401
+_FORBIDDEN: Final = 403
+_ABSENT: Final = 404
+_TOO_LARGE: Final = 413
+_GATEWAY_TIMEOUT: Final = 504
+_TITLE: Final = re.compile(rb"<title[^>]*>(.*?)</title>", re.DOTALL | re.IGNORECASE)
+_SHOWN: Final = 200
+_LONGEST_TITLE: Final = 80
+_NO_API: Final = "check the path of the URL: it ends before /api/v1, Mimir's in /prometheus"
+_TOO_MUCH: Final = re.compile(
+    r"exceeded maximum resolution|too many (?:samples|points|chunks|series)|time(?:d )?out|deadline exceeded"
+    r"|exceed(?:s|ed) (?:the )?(?:maximum|limit|aggregated|estimated|series|chunks?|samples|bytes)|exceeds the limit"
+    r"|query hit the .*limit"
+    r"|-search\.max|cannot select more than|not enough memory|resource ?exhausted|max-(?:total-)?query-length",
+    re.IGNORECASE,
+)
+"""How stores refuse a query that asks for too much at once.
+
+Cortex, and Amazon's service that is built on it: cortexproject/cortex, pkg/frontend/transport/handler.go.
+"""
+
+_E = TypeVar("_E", bound=BaseException)
+
+EXPECTED = (RequestException, HTTPError, OSError, HTTPException, zlib.error, ForeignRedirectError)
+"""All exceptions of sending a request and reading its response."""
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """Why a request failed, and whether to send it ``again``, perhaps only ``once``."""
+
+    message: str
+    hint: str = ""
+    again: bool = False
+    too_much: bool = False
+    kind: type[StoreError] = StoreUnreachableError
+    once: bool = False
+    retry_after: float | None = None
+    """Seconds that the store asks to wait."""
+    status: int = 0
+    error_type: str = ""
+
+    def error(self, where: str, attempts: int) -> StoreError:
+        """Return the exception to raise."""
+        tried = f"after {attempts} attempts" if self.again and attempts > 1 else ""
+        hint = "; ".join(part for part in (tried, self.hint) if part)
+        error = self.kind(self.message, where=where, hint=hint, too_much=self.too_much)
+        if isinstance(error, StoreAnswerError):
+            error.status = self.status
+        elif isinstance(error, StoreQueryError):
+            error.error_type = self.error_type
+        return error
+
+
+def classify_exception(error: BaseException, deadline: Deadline, connect_seconds: float) -> Failure:
+    """Classify an exception, without its own text, which may contain secrets."""
+    failure = (
+        _direct(error)
+        or _classify_tls_error(error)
+        or _classify_timeout(error, deadline, connect_seconds)
+        or _classify_network_error(error)
+    )
+    if _find_cause(error, ProxyError) is not None:
+        message = f"through the proxy of the environment: {failure.message}"
+        return Failure(message, "check HTTP_PROXY, HTTPS_PROXY and NO_PROXY", again=failure.again)
+    return failure
+
+
+def _direct(error: BaseException) -> Failure | None:
+    body = _find_cause(error, BodyError)
+    if body is not None:
+        hint = "ask for a shorter time or fewer series" if body.too_much else ""
+        return Failure(body.text, hint, again=body.again, too_much=body.too_much, kind=StoreAnswerError)
+    if isinstance(error, ForeignRedirectError):
+        return Failure(
+            f"redirects to {error}, which is not followed: credentials are never sent to another host",
+            "if that is the store, give its address",
+            kind=StoreAnswerError,
+        )
+    if isinstance(error, zlib.error):
+        return Failure("the compressed answer is damaged", again=True, kind=StoreAnswerError)
+    return None
+
+
+def _classify_tls_error(error: BaseException) -> Failure | None:
+    tls = _find_cause(error, ssl.SSLError)
+    if tls is None:
+        return None
+    message, hint = explain_tls_error(tls)
+    return Failure(message, hint, again=isinstance(tls, ssl.SSLEOFError | ssl.SSLZeroReturnError))
+
+
+def _classify_timeout(error: BaseException, deadline: Deadline, connect_seconds: float) -> Failure | None:
+    # Of a name that does not exist, urllib3 says that no connection came about in time.
+    if _find_cause(error, socket.gaierror) is not None:
+        return None
+    if _find_cause(error, ConnectTimeoutError) is not None and _find_cause(error, TimeoutError) is not None:
+        return Failure(f"no connection within {connect_seconds:g} s", "check whether a firewall blocks it", again=True)
+    if _find_cause(error, TimeoutError) is None and _find_cause(error, ReadTimeoutError) is None:
+        return None
+    hint = "ask for a shorter time or fewer series"
+    if deadline.passed:
+        return Failure(f"no whole answer within {deadline.seconds:g} s", hint, too_much=True)
+    return Failure(f"nothing came for {deadline.silence_seconds:g} s", hint, too_much=True)
+
+
+def _classify_network_error(error: BaseException) -> Failure:
+    if _find_cause(error, socket.gaierror) is not None:
+        return Failure("the name of the host is not known", "check the host of the URL", again=True)
+    system = next((one for one in _chain(error) if isinstance(one, OSError) and one.strerror), None)
+    if isinstance(system, ConnectionRefusedError):
+        return Failure("the connection is refused", "check that the store runs, and its port", again=True)
+    if system is not None:
+        return Failure(f"the connection failed: {make_plain(str(system.strerror))}", again=True)
+    if _find_cause(error, ConnectionError) is not None:
+        return Failure("the connection was closed without an answer", again=True)
+    if _find_cause(error, HTTPException) is not None or _find_cause(error, ProtocolError) is not None:
+        return Failure(
+            "no HTTP answer that can be read",
+            "check the address of the store",
+            again=True,
+            kind=StoreAnswerError,
+        )
+    return Failure(f"the request failed: {type(error).__name__}")
+
+
+def _find_cause(error: BaseException, kind: type[_E]) -> _E | None:
+    return next((one for one in _chain(error) if isinstance(one, kind)), None)
+
+
+def _chain(error: BaseException) -> Iterator[BaseException]:
+    """Yield an exception and all that it wraps."""
+    waiting: list[BaseException] = [error]
+    seen: set[int] = set()
+    while waiting:
+        one = waiting.pop(0)
+        if id(one) in seen:
+            continue
+        seen.add(id(one))
+        yield one
+        inner = (getattr(one, "reason", None), *one.args, one.__cause__, one.__context__)
+        waiting.extend(found for found in inner if isinstance(found, BaseException))
+
+
+@dataclass(frozen=True, slots=True)
+class ReceivedResponse:
+    """A response; ``method`` and ``sent`` are those of its request, ``clean`` removes secrets from a text."""
+
+    method: str
+    status: int
+    reason: str
+    headers: Mapping[str, str]
+    body: bytearray
+    sent: SentHeaders
+    clean: Callable[[str], str]
+
+    def format_text(self, text: str, longest: int = LONGEST) -> str:
+        """Return a text of the response for people, cut after cleaning: half a secret is one too."""
+        return make_plain(self.clean(text), longest)
+
+    @property
+    def quote(self) -> str:
+        """Status and reason for messages."""
+        return f"status {self.status} {self.format_text(self.reason)}".rstrip()
+
+    @property
+    def kind(self) -> str:
+        """The content type without parameters."""
+        return self.headers.get("Content-Type", "").partition(";")[0].strip().lower()
+
+    @property
+    def is_page(self) -> bool:
+        """Whether it is HTML."""
+        return self.kind in ("text/html", "application/xhtml+xml") or (
+            not self.may_be_json and self.body.lstrip()[:1] == b"<"
+        )
+
+    @property
+    def may_be_json(self) -> bool:
+        """Whether the content type is JSON."""
+        return self.kind.endswith(("/json", "+json"))
+
+
+def classify_response(received: ReceivedResponse, purpose: str, credentials: str) -> Failure | None:
+    """Return why a response has no data of the API, None if it seems to have.
+
+    ``credentials`` describes those that were sent.
+    """
+    if received.status != OK:
+        return _classify_error_status(received, purpose, credentials)
+    if received.is_page:
+        return _classify_page(received)
+    if received.kind and not received.may_be_json:
+        return Failure(
+            f"the content type is {received.format_text(received.kind)}, which is not JSON",
+            _NO_API,
+            kind=StoreAnswerError,
+        )
+    return None if received.body else Failure("the answer is empty", again=True, kind=StoreAnswerError)
+
+
+def make_api_error(envelope: Envelope, received: ReceivedResponse, purpose: str) -> Failure:
+    """Return the failure that the API reports."""
+    status = received.status
+    sent_method = f"the query for {purpose}" if purpose else "the request"
+    text = received.format_text(envelope.error) or "no reason given"
+    kind = received.format_text(envelope.errorType) or "error"
+    timed_out = envelope.errorType == "timeout"
+    return Failure(
+        f"the store refuses {sent_method}: {kind}: {text}",
+        # The same again would take as long again.
+        again=not timed_out and (status in OVERLOADED or status == _INTERNAL),
+        once=status == _INTERNAL,
+        too_much=timed_out or _TOO_MUCH.search(envelope.error) is not None,
+        kind=StoreQueryError,
+        error_type=envelope.errorType,
+        status=status,
+    )
+
+
+def make_reading_error(error: Exception, received: ReceivedResponse) -> Failure:
+    """Return why the data of a response cannot be read."""
+    text = received.format_text(str(error))
+    if "truncated" in text:
+        return Failure("the answer is cut off: the JSON has no end", again=True, kind=StoreAnswerError)
+    hint = "check that the address is that of Prometheus or a compatible store"
+    return Failure(f"the answer is not that of the Prometheus API: {text}", hint, kind=StoreAnswerError)
+
+
+def _classify_page(received: ReceivedResponse) -> Failure:
+    title = _TITLE.search(received.body)
+    text = html.unescape(title[1].decode("utf-8", "replace")) if title else ""
+    text = received.format_text(text, _LONGEST_TITLE)
+    named = f' titled "{text}"' if text else ""
+    return Failure(
+        f"an HTML page{named} came in place of data, as from a login",
+        "check the URL, and give credentials that work without a browser",
+        kind=StoreAnswerError,
+    )
+
+
+def _classify_error_status(received: ReceivedResponse, purpose: str, credentials: str) -> Failure:
+    status = received.status
+    if status in (_UNAUTHORISED, _FORBIDDEN):
+        return _classify_access(received, credentials)
+    with suppress(msgspec.DecodeError, RecursionError):
+        envelope = decode_envelope(received.body)
+        if envelope.status == "error":
+            return make_api_error(envelope, received, purpose)
+    if status == _ABSENT:
+        return Failure(f"{received.quote}: no Prometheus API is there", _NO_API, kind=StoreAnswerError, status=status)
+    overloaded = status in OVERLOADED
+    excerpt = _excerpt(received)
+    return Failure(
+        f"{received.quote}{excerpt}",
+        again=overloaded or status == _INTERNAL,
+        once=status == _INTERNAL,
+        # A proxy before the store gave up waiting, or the store answers in plain text.
+        too_much=status in (_GATEWAY_TIMEOUT, _TOO_LARGE) or _TOO_MUCH.search(excerpt) is not None,
+        kind=StoreUnreachableError if overloaded else StoreAnswerError,
+        status=status,
+    )
+
+
+def _classify_access(received: ReceivedResponse, credentials: str) -> Failure:
+    said = received.quote
+    if not credentials:
+        return Failure(
+            f"{said}: the store needs credentials{_excerpt(received)}",
+            "give a token (--bearer-token-file), a user with a password, a client certificate, or for Mimir a tenant",
+            kind=StoreAccessError,
+        )
+    if received.status == _FORBIDDEN:
+        return Failure(
+            f"{said}: {credentials} may not read here{_excerpt(received)}",
+            "give its account permission to query",
+            kind=StoreAccessError,
+        )
+    return Failure(
+        f"{said}: {credentials} was refused{_excerpt(received)}", "check whether it has expired", kind=StoreAccessError
+    )
+
+
+def _excerpt(received: ReceivedResponse) -> str:
+    """Return the begin of a text, nothing of a page."""
+    if received.is_page:
+        return ""
+    text = received.format_text(received.body.decode("utf-8", "replace"), _SHOWN)
+    return f": {text}" if text else ""

@@ -1,0 +1,188 @@
+"""Decoder of the API's JSON responses."""
+
+import math
+from array import array
+from typing import Any, Final
+
+import msgspec
+
+from advisor.model.inputs.source_data import Series
+from advisor.sources.prometheus.http.query_result import Bucket, Histogram, HistogramSeries, Result
+
+QUERY_PATHS: Final = frozenset({"/api/v1/query", "/api/v1/query_range"})
+_NAME: Final = "__name__"
+_WITH_LOW: Final = (1, 3)
+_WITH_HIGH: Final = (0, 3)
+"""Codes for the bounds of a bucket: 0 open left, 1 open right, 2 open both, 3 closed both."""
+
+
+class Envelope(msgspec.Struct):
+    """Response with undecoded data."""
+
+    status: str
+    data: msgspec.Raw = msgspec.Raw(b"null")
+    errorType: str = ""
+    error: str = ""
+    warnings: list[str] | None = None
+    infos: list[str] | None = None
+    isPartial: bool = False
+
+    def remarks(self) -> tuple[str, ...]:
+        """Return warnings for the user."""
+        partial = ("the store's answer is partial: some of its nodes did not answer",) if self.isPartial else ()
+        return (*partial, *(self.warnings or ()), *(self.infos or ()))
+
+
+class _Data(msgspec.Struct):
+    resultType: str
+    result: msgspec.Raw
+
+
+_Value = tuple[float, float]
+_Text = tuple[float, str]
+
+
+class _Buckets(msgspec.Struct):
+    count: float
+    sum: float
+    buckets: list[tuple[int, float, float, float]] = []
+
+
+class _TextBuckets(msgspec.Struct):
+    count: str
+    sum: str
+    buckets: list[tuple[int, str, str, str]] = []
+
+
+class _EncodedSeries(msgspec.Struct):
+    """A series whose encoded values are all valid JSON numbers."""
+
+    metric: dict[str, str]
+    value: _Value | None = None
+    values: list[_Value] = []
+    histogram: tuple[float, _Buckets] | None = None
+    histograms: list[tuple[float, _Buckets]] = []
+
+
+class _TextEncodedSeries(msgspec.Struct):
+    """A series with values such as "+Inf", which are no JSON numbers."""
+
+    metric: dict[str, str]
+    value: _Text | None = None
+    values: list[_Text] = []
+    histogram: tuple[float, _TextBuckets] | None = None
+    histograms: list[tuple[float, _TextBuckets]] = []
+
+
+_ENVELOPE: Final = msgspec.json.Decoder(Envelope)
+_DATA: Final = msgspec.json.Decoder(_Data)
+_MANY: Final = msgspec.json.Decoder(list[msgspec.Raw] | None)
+_FOUND: Final = msgspec.json.Decoder(_EncodedSeries, strict=False)
+_FOUND_TEXT: Final = msgspec.json.Decoder(_TextEncodedSeries)
+_SCALAR: Final = msgspec.json.Decoder(_Text)
+_SERIES: Final = msgspec.json.Decoder(list[dict[str, str]] | None)
+
+
+def decode_envelope(body: bytearray) -> Envelope:
+    """Decode a response, except its data.
+
+    Raises:
+        DecodeError or RecursionError: it is no valid response.
+    """
+    return _ENVELOPE.decode(body)
+
+
+def decode_data(path: str, envelope: Envelope) -> Any:
+    """Decode the data of a response.
+
+    Returns:
+        For a query, ``resultType`` and a :class:`Result` as ``result``; for the index the labels of each series.
+
+    Raises:
+        DecodeError, ValueError or RecursionError: the data does not fit the path.
+    """
+    if path in QUERY_PATHS:
+        data = _DATA.decode(envelope.data)
+        return {"resultType": data.resultType, "result": _result(data)}
+    return _SERIES.decode(envelope.data) or []
+
+
+def _result(data: _Data) -> Result:
+    if data.resultType in ("vector", "matrix"):
+        reading = _SeriesCollector()
+        # One at a time, so that only one series is in memory in decoded form.
+        for raw in _MANY.decode(data.result) or ():
+            reading.add(_decode_series(raw))
+        return reading.result()
+    if data.resultType != "scalar":
+        raise ValueError(f"a result of type {data.resultType!r} holds no series")
+    time, text = _SCALAR.decode(data.result)
+    reading = _SeriesCollector()
+    reading.add(_EncodedSeries({}, value=(time, float(text))))
+    return reading.result()
+
+
+def _decode_series(raw: msgspec.Raw) -> _EncodedSeries:
+    try:
+        return _FOUND.decode(raw)
+    except msgspec.ValidationError:
+        text = _FOUND_TEXT.decode(raw)
+    return _EncodedSeries(
+        text.metric,
+        None if text.value is None else _number(text.value),
+        list(map(_number, text.values)),
+        None if text.histogram is None else (text.histogram[0], _numbers(text.histogram[1])),
+        [(time, _numbers(one)) for time, one in text.histograms],
+    )
+
+
+def _number(value: _Text) -> _Value:
+    return value[0], float(value[1])
+
+
+def _numbers(text: _TextBuckets) -> _Buckets:
+    buckets = [(rule, float(low), float(high), float(count)) for rule, low, high, count in text.buckets]
+    return _Buckets(float(text.count), float(text.sum), buckets)
+
+
+class _SeriesCollector:
+    """Collects series without NaN and infinite samples."""
+
+    def __init__(self) -> None:
+        self._series: list[Series] = []
+        self._histograms: list[HistogramSeries] = []
+        self._nan = 0
+        self._infinite = 0
+
+    def add(self, found: _EncodedSeries) -> None:
+        labels = found.metric
+        name = labels.pop(_NAME, "")
+        pairs = found.values if found.value is None else [found.value]
+        histograms = found.histograms if found.histogram is None else [found.histogram]
+        if pairs:
+            self._add_values(name, labels, pairs)
+        if histograms:
+            times = array("d", [time for time, _ in histograms])
+            self._histograms.append(HistogramSeries(name, labels, times, [_histogram(one) for _, one in histograms]))
+
+    def _add_values(self, name: str, labels: dict[str, str], pairs: list[_Value]) -> None:
+        values = array("d", [value for _, value in pairs])
+        # A finite sum proves that all values are finite, and is much faster than a check of each.
+        if not math.isfinite(sum(values)):
+            self._nan += sum(map(math.isnan, values))
+            self._infinite += sum(map(math.isinf, values))
+            pairs = [pair for pair in pairs if math.isfinite(pair[1])]
+            values = array("d", [value for _, value in pairs])
+        if pairs:
+            self._series.append(Series(name, labels, array("d", [time for time, _ in pairs]), values))
+
+    def result(self) -> Result:
+        return Result(tuple(self._series), tuple(self._histograms), self._nan, self._infinite)
+
+
+def _histogram(found: _Buckets) -> Histogram:
+    buckets = tuple(
+        Bucket(low, high, count, has_low=rule in _WITH_LOW, has_high=rule in _WITH_HIGH)
+        for rule, low, high, count in found.buckets
+    )
+    return Histogram(found.count, found.sum, buckets)

@@ -1,0 +1,265 @@
+"""Secrets from settings, files and commands."""
+
+import os
+import re
+import signal
+import subprocess
+import threading
+from collections.abc import Callable, Sequence
+from datetime import datetime
+from pathlib import Path
+from typing import Final, Protocol
+
+import msgspec
+
+from advisor.errors import StoreAccessError
+from advisor.sources.metrics.scraping import Clock
+
+TOKEN: Final = re.compile(r"[!-~]+")
+HEADER_VALUE: Final = re.compile(r"[!-~]+(?: +[!-~]+)*")
+PASSWORD: Final = re.compile(r"[^\x00-\x1f\x7f]+")
+_LARGEST_BYTES: Final = 1 << 16
+_COMMAND_SECONDS: Final = 10.0
+_OLDEST_SECONDS: Final = 300.0
+"""Time after which a token without a known expiry is renewed; tokens of all clouds live longer."""
+_MARGIN_SECONDS: Final = 30.0
+"""Time before the expiry at which a token is renewed, as a request may take that long to arrive."""
+
+
+class Secret:
+    """A text that only :meth:`reveal` returns, not ``repr``, ``str`` or formatting."""
+
+    __slots__ = ("_text",)
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+
+    def reveal(self) -> str:
+        """Return the text."""
+        return self._text
+
+    def __repr__(self) -> str:
+        return "Secret(***)"
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Secret) and self._text == other._text
+
+    def __hash__(self) -> int:
+        return hash(self._text)
+
+
+class Source(Protocol):
+    """Provides a secret."""
+
+    @property
+    def origin(self) -> str:
+        """Origin for messages, such as "from the file /x"."""
+        ...
+
+    def current(self) -> Secret:
+        """Return the current secret, or raise StoreAccessError."""
+        ...
+
+    def renew(self, refused: Secret) -> Secret:
+        """Return a new secret after a rejection, or the same if there is none."""
+        ...
+
+
+class FixedSource:
+    """A secret from the settings."""
+
+    def __init__(self, secret: Secret, origin: str) -> None:
+        self._secret = secret
+        self.origin = origin
+
+    def current(self) -> Secret:
+        """Return the secret."""
+        return self._secret
+
+    def renew(self, refused: Secret) -> Secret:
+        """Return the same secret."""
+        return self._secret
+
+
+class FileSource:
+    """A secret in a file, which is read again after each change."""
+
+    def __init__(self, path: Path, what: str, form: re.Pattern[str]) -> None:
+        self._path = path
+        self._what = what
+        self._form = form
+        self._lock = threading.Lock()
+        self._stamp: tuple[int, ...] = ()
+        self._secret = Secret("")
+        self.origin = f"from the file {path}"
+
+    def current(self) -> Secret:
+        """Return the secret in the file."""
+        with self._lock:
+            now = stamp(self._path)
+            if now != self._stamp:
+                self._secret = self._read()
+                self._stamp = now
+            return self._secret
+
+    def renew(self, refused: Secret) -> Secret:
+        """Read the file again, even if it seems unchanged."""
+        with self._lock:
+            self._stamp = ()
+        return self.current()
+
+    def _read(self) -> Secret:
+        try:
+            with self._path.open("rb") as file:
+                data = file.read(_LARGEST_BYTES)
+        except OSError as error:
+            raise _unreadable(self._path, error) from error
+        text = data.decode("utf-8", "replace").strip("\r\n")
+        if not self._form.fullmatch(text):
+            raise StoreAccessError(
+                f"holds no {self._what} of one line", where=str(self._path), hint="the file has to hold nothing else"
+            )
+        return Secret(text)
+
+
+def stamp(path: Path) -> tuple[int, ...]:
+    """Return a value that differs after the file was changed or replaced."""
+    try:
+        state = path.stat()
+    except OSError as error:
+        raise _unreadable(path, error) from error
+    return state.st_mtime_ns, state.st_ino, state.st_size
+
+
+def _unreadable(path: Path, error: OSError) -> StoreAccessError:
+    hint = "check the path and its permissions"
+    return StoreAccessError(f"cannot be read: {error.strerror}", where=str(path), hint=hint)
+
+
+class _Status(msgspec.Struct):
+    token: str
+    expirationTimestamp: str | None = None
+
+
+class _ExecCredential(msgspec.Struct):
+    """Token and expiry in the output of kubectl's credential plugins."""
+
+    status: _Status
+
+
+class CommandSource:
+    """A token that a command prints, plain or as an ExecCredential.
+
+    The command runs again before the token expires (after five minutes without an expiry) and after a rejection.
+    """
+
+    def __init__(
+        self, command: Sequence[str], clock: Clock, run: Callable[[Sequence[str]], bytes] | None = None
+    ) -> None:
+        self._command = tuple(command)
+        self._clock = clock
+        self._run = run or run_command
+        self._lock = threading.Lock()
+        self._secret: Secret | None = None
+        self._until = 0.0
+        # Arguments may be secrets themselves.
+        self.origin = f"from the command {command[0]}"
+
+    def current(self) -> Secret:
+        """Return the last token, or a new one when it expires."""
+        with self._lock:
+            if self._secret is None or self._clock.monotonic() >= self._until:
+                self._secret = self._token()
+            return self._secret
+
+    def renew(self, refused: Secret) -> Secret:
+        """Return a new token, unless another thread already renewed it."""
+        with self._lock:
+            if self._secret is None or self._secret == refused:
+                self._secret = self._token()
+            return self._secret
+
+    def _token(self) -> Secret:
+        text = self._run(self._command).decode("utf-8", "replace").strip()
+        seconds = _OLDEST_SECONDS
+        if text.startswith("{"):
+            status = self._status(text)
+            text = status.token
+            end = _unix_seconds(status.expirationTimestamp)
+            seconds = seconds if end is None else end - self._clock.wall() - _MARGIN_SECONDS
+        if not TOKEN.fullmatch(text):
+            raise StoreAccessError(
+                "the token command printed no token of one line",
+                where=self._command[0],
+                hint="it has to print a token alone, or an ExecCredential as JSON",
+            )
+        self._until = self._clock.monotonic() + seconds
+        return Secret(text)
+
+    def _status(self, text: str) -> _Status:
+        try:
+            return msgspec.json.decode(text, type=_ExecCredential).status
+        except (msgspec.DecodeError, RecursionError):
+            pass
+        # Outside of the handler, whose exception may contain the output.
+        raise StoreAccessError(
+            "the token command printed JSON without status.token",
+            where=self._command[0],
+            hint="as JSON it has to be an ExecCredential of Kubernetes",
+        )
+
+
+def _unix_seconds(text: str | None) -> float | None:
+    try:
+        moment = datetime.fromisoformat(text or "")
+    except ValueError:
+        return None
+    return moment.timestamp() if moment.tzinfo is not None else None
+
+
+def run_command(command: Sequence[str], seconds: float = _COMMAND_SECONDS) -> bytes:
+    """Run a command with a time limit, and return its output.
+
+    At the limit its whole process group is killed.
+
+    Raises:
+        StoreAccessError: it cannot be started, takes too long, or fails. The message never includes the output, which
+            may contain a secret.
+    """
+    try:
+        # In a new process group, so that its child processes can be killed as well.
+        process = subprocess.Popen(
+            command,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+    except OSError as error:
+        raise StoreAccessError(
+            f"the token command cannot be started: {error.strerror}", where=command[0], hint="check the path"
+        ) from error
+    with process:
+        output = _output(process, seconds)
+    hint = f"run {command[0]} by hand to see why"
+    if output is None:
+        raise StoreAccessError(f"the token command did not end within {seconds:g} s", where=command[0], hint=hint)
+    if process.returncode != 0:
+        raise StoreAccessError(
+            f"the token command failed with exit code {process.returncode}", where=command[0], hint=hint
+        )
+    return output
+
+
+def _output(process: "subprocess.Popen[bytes]", seconds: float) -> bytes | None:
+    """Return the output, None after a kill."""
+    ended = False
+    try:
+        output, _ = process.communicate(timeout=seconds)
+        ended = True
+    except subprocess.TimeoutExpired:
+        return None
+    finally:
+        if not ended:
+            os.killpg(process.pid, signal.SIGKILL)
+    return output

@@ -1,0 +1,154 @@
+"""Scrapes one Pod of the operator, through the API server's proxy or a port-forward."""
+
+from http import HTTPStatus
+from typing import Final
+
+import msgspec
+
+from advisor.model.inputs.source_data import ReadNote
+from advisor.model.inputs.source_data import Selection as SeriesSelection
+from advisor.sources.kubernetes.api.client import PORT_FORWARD_VERBS, KubeClient
+from advisor.sources.kubernetes.api.permissions import describe_failure, format_rule, is_forbidden
+from advisor.sources.kubernetes.api.reader import KubeError
+from advisor.sources.kubernetes.deployment import Pod
+from advisor.sources.kubernetes.kinds import PODS, Kind, Selection
+from advisor.sources.kubernetes.operators import InstalledOperator
+from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, Sample, UnusableExpositionError
+
+_PROXY, _PORT_FORWARD = "pods/proxy", "port-forward"
+_RULES: Final = {
+    _PROXY: format_rule(PODS, "get", "proxy"),
+    _PORT_FORWARD: format_rule(PODS, ", ".join(PORT_FORWARD_VERBS), "portforward"),
+}
+_FIRST_TIMEOUT_SECONDS: Final = 1.0
+"""The proxy hangs where a firewall keeps the control plane from the Pod's port, so its first request is short."""
+_TIMEOUT_SECONDS: Final = 10.0
+_CONTAINER_SERIES: Final = (b"container_cpu_", b"container_memory_working_set_bytes")
+_NODES: Final = Kind(name="Node", group="", plural="nodes")
+
+
+def make_target_samples(operator: InstalledOperator, pod: str, *, is_up: bool) -> list[Sample]:
+    """Return what Prometheus has of a Pod without its answer: ``up``, and its limits as in kube-state-metrics."""
+    labels = (("container", operator.container), ("instance", pod), ("namespace", operator.namespace), ("pod", pod))
+    return [
+        Sample("up", (("instance", pod),), float(is_up)),
+        *(
+            Sample("kube_pod_container_resource_limits", (*labels, ("resource", resource)), value)
+            for resource, value in operator.limits.items()
+        ),
+    ]
+
+
+class PodMetrics:
+    """The metrics of one Pod, and those of its container from the kubelet."""
+
+    def __init__(
+        self, client: KubeClient, operator: InstalledOperator, pod: str, selection: SeriesSelection | None
+    ) -> None:
+        self._client = client
+        self._operator = operator
+        self._pod = pod
+        self._selection = selection
+        self._routes = [_PROXY, _PORT_FORWARD]  # in the order in which they are tried
+        self._errors: dict[str, KubeError] = {}  # the last one of each route
+        self._node = ""
+        self._container_lines: list[bytes] = []  # not yet added to a scrape
+        self._container_error: KubeError | None = None
+        self._has_container_figures = False
+        self._malformed = 0
+        self.succeeded = 0
+        self.failed = 0
+
+    def scrape(self) -> tuple[float, Exposition | None]:
+        """Return the time of a scrape, and its samples if any route works."""
+        for route in tuple(self._routes):
+            if route in self._errors and is_forbidden(self._errors[route]):
+                continue
+            began = self._client.now()
+            try:
+                exposition = self._parse(self._fetch(route))
+            except KubeError as error:
+                self._errors[route] = error
+                self._routes = [*(other for other in self._routes if other != route), route]
+            else:
+                self.succeeded += 1
+                return began, exposition
+        self.failed += 1
+        return self._client.now(), None
+
+    def read_container(self) -> bool:
+        """Read CPU throttling and memory for the next scrape; return whether another attempt makes sense."""
+        marks = (f'pod="{self._pod}"'.encode(), f'container="{self._operator.container}"'.encode())
+        try:
+            self._node = self._node or self._find_node()
+            if not self._node:
+                return True
+            text = self._client.get_text(f"/api/v1/nodes/{self._node}/proxy/metrics/cadvisor", "Node/proxy")
+        except KubeError as error:
+            self._container_error = error
+            return not is_forbidden(error)
+        self._has_container_figures = True
+        self._container_lines = [
+            line + b"\n"
+            for line in text.split(b"\n")
+            if line.startswith(_CONTAINER_SERIES) and all(mark in line for mark in marks)
+        ]
+        return True
+
+    def list_notes(self, *, is_ready: bool) -> list[ReadNote]:
+        """Return what is missing so far, and why."""
+        where, notes = f"metrics of the Pod {self._operator.namespace}/{self._pod}", []
+        if self.failed:
+            total = self.failed + self.succeeded
+            outcome = f"{self.failed} of {total} scrapes failed" if self.succeeded else "not read"
+            notes.append(ReadNote(where=where, message=f"{outcome}: {self._describe_errors(is_ready=is_ready)}"))
+        elif not self.succeeded:
+            notes.append(ReadNote(where=where, message="not read: the Pod had not answered yet"))
+        if self._malformed:
+            notes.append(ReadNote(where=where, message=f"malformed lines skipped: {self._malformed}"))
+        if self._container_error is not None and self.succeeded and not self._has_container_figures:
+            message = describe_failure(self._container_error, format_rule(_NODES, "get", "proxy"))
+            notes.append(ReadNote(where="CPU throttling and memory of the container", message=message))
+        return notes
+
+    def _describe_errors(self, *, is_ready: bool) -> str:
+        errors = dict(self._errors)
+        proxy = errors[_PROXY]
+        if not is_ready and not is_forbidden(proxy) and proxy.status:
+            # The proxy has answered, so no permission would help.
+            return f"the Pod is not ready ({proxy.message})"
+        return "; ".join(
+            f"your user may not use {route}, which this rule allows: {_RULES[route]}"
+            if is_forbidden(error)
+            else f"{route}: {error.message}"
+            for route, error in errors.items()
+        )
+
+    def _fetch(self, route: str) -> bytes:
+        namespace, port = self._operator.namespace, self._operator.metrics_port
+        if route == _PORT_FORWARD:
+            return self._client.get_forwarded(namespace, self._pod, port, "/metrics", timeout_seconds=_TIMEOUT_SECONDS)
+        path = f"/api/v1/namespaces/{namespace}/pods/{self._pod}:{port}/proxy/metrics"
+        seconds = _TIMEOUT_SECONDS if self.succeeded or self.failed else _FIRST_TIMEOUT_SECONDS
+        return self._client.get_text(path, "Pod/proxy", timeout_seconds=seconds)
+
+    def _parse(self, text: bytes) -> Exposition:
+        parser = ExpositionParser(self._selection, self._pod)
+        try:
+            parser.feed(text)
+            # Alone first: with the container's figures any answer would look like a scrape.
+            parser.finish()
+            lines, self._container_lines = self._container_lines, []
+            parser.feed(b"".join((b"\n", *lines)))
+            exposition = parser.finish()
+        except UnusableExpositionError as error:
+            raise KubeError(str(error), status=HTTPStatus.BAD_GATEWAY) from error
+        self._malformed += exposition.malformed
+        return exposition
+
+    def _find_node(self) -> str:
+        answer = self._client.get(Selection(PODS, self._operator.namespace), self._pod)
+        try:
+            return msgspec.json.decode(answer, type=Pod).spec.node_name
+        except msgspec.DecodeError as error:
+            raise KubeError(f"the response is no Pod: {error}") from error

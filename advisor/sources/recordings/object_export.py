@@ -1,0 +1,210 @@
+"""Object changes from what kubectl prints: lists of objects and watch events, as JSON or YAML.
+
+The times come from the objects themselves: creation, status and deletion.
+"""
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from functools import partial
+from itertools import chain
+from typing import Any, Final, cast
+
+import msgspec
+
+from advisor.model.inputs.source_data import ObjectChange
+from advisor.sources.kubernetes.objects.statuses import PodStatus, RayStatus
+from advisor.sources.text.log_time import SECONDS_BELOW, to_seconds, to_unix_seconds
+from advisor.sources.text.text_stream import LineReader
+
+_FRONT: Final = re.compile(rb'\{"t":\s*\d')
+_LARGEST_BYTES: Final = 64 << 20
+"""Size of the largest document that is read as a whole."""
+_YAML: Final = re.compile(rb"(?:---|apiVersion:|kind:|items:|- apiVersion:)")
+_BLANKS: Final = re.compile(r"\s*")
+_EVENTS: Final = {"ADDED": "ADDED", "MODIFIED": "MODIFIED", "DELETED": "DELETED"}
+
+
+class _Metadata(msgspec.Struct, rename="camel"):
+    name: str
+    creation_timestamp: datetime
+    namespace: str = ""
+    generation: int | None = None
+    labels: dict[str, str] | None = None
+    deletion_timestamp: datetime | None = None
+
+
+class _Object(msgspec.Struct):
+    kind: str
+    metadata: _Metadata
+    status: dict[str, Any] | None = None
+
+
+class ChangeParser:
+    """Parses lines with object changes."""
+
+    reason = "not JSON of the expected form"
+
+    def __init__(self) -> None:
+        self.lines = 0
+        self.unreadable = 0
+        self.unit = "seconds"
+        self._decoder = msgspec.json.Decoder(ObjectChange)
+
+    def records(self, lines: Iterable[bytes]) -> Iterator[ObjectChange]:
+        """Yield the changes of all valid lines."""
+        for line in lines:
+            if not line:
+                continue
+            self.lines += 1
+            try:
+                change = self._decoder.decode(line)
+            except (msgspec.DecodeError, RecursionError):
+                self.unreadable += 1
+                continue
+            if change.t >= SECONDS_BELOW:
+                time, self.unit = to_seconds(change.t)
+                change = msgspec.structs.replace(change, t=time)
+            yield change
+
+
+class ChangeLines:
+    """Iterates over a file's lines, each with one object change; others stay as they are."""
+
+    def __init__(self, reader: LineReader) -> None:
+        self._reader = reader
+        self.is_snapshot = False  # whether the file is a list of objects, which lacks deleted ones; known at its end
+
+    def __iter__(self) -> Iterator[bytes]:
+        """Yield the lines; a document over several lines is read as a whole."""
+        lines = self._reader.whole_lines()
+        for line in lines:
+            if _FRONT.match(line) or not line:
+                yield line
+                continue
+            document = _decode(line)
+            if document is None and (_YAML.match(line) or line[:1] in (b"{", b"[")):
+                yield from self._read_whole(chain((line,), lines))
+            else:
+                yield from self._convert(document, line)
+        if self._reader.rest and not _FRONT.match(self._reader.rest):
+            rest, self._reader.rest = self._reader.rest, b""
+            yield from self._convert(_decode(rest), rest)
+
+    def _read_whole(self, lines: Iterable[bytes]) -> Iterator[bytes]:
+        """Yield the changes of the documents that the lines are together; the lines if they are none."""
+        kept: list[bytes] = []
+        size = 0
+        for line in lines:
+            kept.append(line)
+            size += len(line)
+            if size > _LARGEST_BYTES:
+                yield from kept
+                yield from lines
+                return
+        if self._reader.rest:
+            kept.append(self._reader.rest)
+            self._reader.rest = b""
+        documents = list(_decode_all(b"\n".join(kept)))
+        if not documents:
+            yield from kept
+        for document in documents:
+            yield from self._convert(document, b"?")
+
+    def _convert(self, document: Any, line: bytes) -> Iterable[bytes]:
+        """Return the changes that a document shows as lines; the line itself if it shows none."""
+        match document:
+            case {"t": str(time)}:
+                found = [_stated_change(document, time)]
+            case {"type": str(event), "object": dict(one)}:
+                found = [_change(one, _EVENTS.get(event))]
+            case {"items": list(items)} | list(items):
+                self.is_snapshot = True
+                found = [change for one in items for change in _history(one)]
+            case {"metadata": dict()}:
+                self.is_snapshot = True
+                found = _history(document)
+            case _:
+                return (line,)
+        changes = sorted((one for one in found if one is not None), key=lambda one: one.t)
+        return map(msgspec.json.encode, changes) if changes else (line,)
+
+
+def _decode(line: bytes) -> Any:
+    try:
+        return msgspec.json.decode(line)
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        return None
+
+
+def _decode_all(data: bytes) -> Iterator[Any]:
+    """Yield the JSON or YAML documents of a text, up to the first error."""
+    text = data.decode("utf-8", "replace")
+    position = _BLANKS.match(text).end()  # type: ignore[union-attr] # it always matches
+    if text[position : position + 1] in ("{", "["):
+        decoder = json.JSONDecoder()
+        while position < len(text):
+            try:
+                document, position = decoder.raw_decode(text, position)
+            except (ValueError, RecursionError):
+                return
+            yield document
+            position = _BLANKS.match(text, position).end()  # type: ignore[union-attr]
+        return
+    import yaml  # slow to import
+
+    try:
+        yield from yaml.load_all(text, Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    except (yaml.YAMLError, ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
+        return
+
+
+def _stated_change(document: dict[str, Any], time: str) -> ObjectChange | None:
+    """Return a change whose time is a text."""
+    try:
+        return msgspec.convert({**document, "t": to_unix_seconds(datetime.fromisoformat(time))}, ObjectChange)
+    except (msgspec.ValidationError, ValueError, OverflowError):
+        return None
+
+
+def _history(one: Any) -> list[ObjectChange | None]:
+    """Return an object's creation, and its present state with the time of that."""
+    return [_change(one, "ADDED"), _change(one, "MODIFIED")]
+
+
+def _change(document: Any, event: str | None) -> ObjectChange | None:
+    """Return an object's change; None where it cannot be understood."""
+    if event is None:
+        return None
+    try:
+        found = msgspec.convert(document, _Object, strict=False)
+        status_type = PodStatus if found.kind == "Pod" else RayStatus
+        status = cast("PodStatus | RayStatus", msgspec.convert(found.status or {}, status_type, strict=False))
+    except msgspec.ValidationError:
+        return None
+    metadata, is_new = found.metadata, event == "ADDED"
+    created, labels = metadata.creation_timestamp, metadata.labels or {}
+    deleted = metadata.deletion_timestamp if event == "DELETED" else None
+    change = partial(
+        ObjectChange,
+        t=(created if is_new else deleted or status.get_state_since(created) or created).timestamp(),
+        event=event,
+        kind=found.kind,
+        namespace=metadata.namespace,
+        name=metadata.name,
+        generation=metadata.generation,
+    )
+    if isinstance(status, PodStatus):
+        return change(
+            phase=None if is_new else status.phase,
+            ready=status.is_ready and not is_new,
+            cluster=labels.get("ray.io/cluster"),
+            node_type=labels.get("ray.io/node-type"),
+        )
+    return change(
+        state=None if is_new else status.any_state,
+        desired=status.desired_worker_replicas,
+        ready_workers=None if is_new else status.ready_worker_replicas,
+        observed=None if is_new else status.observed_generation,
+    )

@@ -1,0 +1,1 @@
+"""Text as it arrives: streams, encodings, times and strict YAML."""

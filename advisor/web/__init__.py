@@ -1,1 +1,0 @@
-"""The advisor service: analyses operators on a schedule and shows the results."""
