@@ -27,8 +27,8 @@ _PLAIN = 'sum by (cluster, namespace, job) (rate(controller_runtime_reconcile_to
 def _seconds(client: httpx.Client, expressions: list[str], at: float) -> tuple[float, int]:
     """Return the wall time of all queries, one after the other, and the number of series in their results."""
     begin, series = time.perf_counter(), 0
-    for one in expressions:
-        answer = client.post("/api/v1/query", data={"query": one, "time": f"{at}"})
+    for expression in expressions:
+        answer = client.post("/api/v1/query", data={"query": expression, "time": f"{at}"})
         answer.raise_for_status()
         series += answer.text.count('"metric":')
     return time.perf_counter() - begin, series
@@ -38,7 +38,7 @@ def main() -> None:
     """Measure both alternately and print medians and their ratio."""
     groups = yaml.safe_load((ROOT / "rules" / "recording.yaml").read_text(encoding="utf-8"))["groups"]
     records = {rule["record"]: rule["expr"] for group in groups for rule in group["rules"]}
-    ours = [inlined(one, records) for one in records.values()]
+    ours = [inlined(record, records) for record in records.values()]
     fleet = Fleet(OPERATORS, seconds=900.0)
     tool = find("system")
     with tempfile.TemporaryDirectory() as folder:
@@ -52,9 +52,9 @@ def main() -> None:
                 for _ in range(RUNS)
             ]
     print(f"{tool}, {OPERATORS} operators, {len(ours)} rules, {RUNS} runs, medians")
-    for name, found in (("recording rules", [one for one, _ in rows]), ("plain queries", [plain for _, plain in rows])):
+    for name, found in (("recording rules", [row for row, _ in rows]), ("plain queries", [plain for _, plain in rows])):
         print(f"{name:16} {statistics.median(seconds for seconds, _ in found):5.2f} s  {found[0][1]} series")
-    print(f"ratio {statistics.median(one[0] / plain[0] for one, plain in rows):.2f}")
+    print(f"ratio {statistics.median(row[0] / plain[0] for row, plain in rows):.2f}")
 
 
 if __name__ == "__main__":

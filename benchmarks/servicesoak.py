@@ -101,7 +101,7 @@ def size(store: Store, path: Path, notifier: Notifier) -> dict[str, float]:
         "threads": threading.active_count(),
         "open files": len(os.listdir("/proc/self/fd")),
         "history MB": (path.stat().st_size + path.with_name(f"{path.name}-wal").stat().st_size) / 1e6,
-        "reports": sum(len(store.reports(one, limit=10_000)) for one in store.operators()),
+        "reports": sum(len(store.reports(operator, limit=10_000)) for operator in store.operators()),
         "remembered": sum(map(len, notifier.known.values())),
     }
 
@@ -137,8 +137,8 @@ def main() -> None:
             states = scheduler.states()
             scheduler.stop(30.0)
             last = size(store, path, notifier)
-            newest = max(one.report.id for one in store.statuses() if one.report is not None)
-    failures = sum(one.failures_total for one in states)
+            newest = max(status.report.id for status in store.statuses() if status.report is not None)
+    failures = sum(state.failures_total for state in states)
     wanted = OPERATORS * DAY / INTERVAL_SECONDS
     print(f"{newest} reports and {failures} failures in a day, {(newest + failures) / wanted:.2f} x the schedule's")
     print(f"{sum(sent)} notices; {sink.write_failures} not kept, {scheduler.sink_errors} errors")

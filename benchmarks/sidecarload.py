@@ -97,9 +97,9 @@ def _reconcile(now: float, name: tuple[str, str], choose: random.Random) -> list
 
 def _caches(names: list[tuple[str, str]], tell: object) -> tuple[InformerCache[ObservedObject], ...]:
     clusters, pods = (InformerCache[ObservedObject]() for _ in range(2))
-    for change in clusters.receive_list(0, [_cluster(one, 1) for one in names]):
+    for change in clusters.receive_list(0, [_cluster(name, 1) for name in names]):
         tell(change)  # type: ignore[operator]
-    for change in pods.receive_list(0, [_pod(one, 1) for one in names]):
+    for change in pods.receive_list(0, [_pod(name, 1) for name in names]):
         tell(change)  # type: ignore[operator]
     return clusters, pods
 

@@ -42,7 +42,7 @@ def library_registry(view: SidecarView) -> CollectorRegistry:
 
 
 def _histogram(metric: Metric, names: tuple[str, ...], registry: CollectorRegistry) -> None:
-    bounds = sorted({float(one.labels["le"]) for one in metric.samples if "le" in one.labels})
+    bounds = sorted({float(sample.labels["le"]) for sample in metric.samples if "le" in sample.labels})
     # prometheus_client rejects a histogram with one bucket.
     buckets = bounds if len(bounds) > 1 else (1.0, *bounds)
     made = Histogram(metric.name, metric.documentation, names, registry=registry, buckets=buckets)

@@ -58,7 +58,7 @@ def simulate_once(clusters: int, seed: int = 1) -> Measured:
     seconds = time.process_time() - begin
     if len(result.ready_seconds) != clusters:
         raise RuntimeError(f"{len(result.ready_seconds)} of {clusters} clusters got ready")
-    reconciles = sum(sum(one.reconciles.values()) for one in result.controllers)
+    reconciles = sum(sum(controller.reconciles.values()) for controller in result.controllers)
     return Measured(seconds, result.server_requests, result.events, reconciles)
 
 
@@ -75,10 +75,10 @@ def simpy_once(clusters: int, seed: int = 1) -> Measured:
 def together(parts: list[Measured]) -> Measured:
     """Sum up several simulations."""
     return Measured(
-        seconds=sum(one.seconds for one in parts),
-        requests=sum(one.requests for one in parts),
-        events=sum(one.events for one in parts),
-        reconciles=sum(one.reconciles for one in parts),
+        seconds=sum(part.seconds for part in parts),
+        requests=sum(part.requests for part in parts),
+        events=sum(part.events for part in parts),
+        reconciles=sum(part.reconciles for part in parts),
     )
 
 
@@ -111,7 +111,7 @@ def print_growth(runs: int) -> None:
             command = [sys.executable, "-c", _MEMORY.format(clusters=clusters)]
             done = subprocess.run(command, capture_output=True, text=True, check=True)
             measured.append(json.loads(done.stdout))
-    smallest = statistics.median(one[0] for one in rows[SIZES[0]]) / SIZES[0]
+    smallest = statistics.median(row[0] for row in rows[SIZES[0]]) / SIZES[0]
     for clusters, measured in rows.items():
         seconds = statistics.median(one[0] for one in measured) / clusters
         mebibytes = statistics.median(one[-1] for one in measured)

@@ -86,7 +86,7 @@ def print_page(runs: int) -> None:
     for _ in range(runs):
         begin = time.perf_counter()
         messages = WorkerProcess(task).read_messages()
-        times.append([time.perf_counter() - begin for one in messages if isinstance(one, ResultMessage)])
+        times.append([time.perf_counter() - begin for message in messages if isinstance(message, ResultMessage)])
     answer, whole = map(statistics.median, zip(*times, strict=True))
     count = len(task.around.settings(snapshot.settings))
     print(f"what-if page: the answer after {answer:.2f} s, all {count} combinations after {whole:.2f} s")

@@ -43,15 +43,15 @@ class Scrapes:
     """An endless sequence of scrapes of one operator, made from the recording."""
 
     def __init__(self, series: list[Series]) -> None:
-        self._series = [(one.name, tuple(sorted(one.labels.items())), one) for one in series]
-        self._most = max(len(one) for one in series)
+        self._series = [(member.name, tuple(sorted(member.labels.items())), member) for member in series]
+        self._most = max(len(member) for member in series)
 
     def at(self, number: int) -> Iterator[_Sample]:
         """Yield the samples of a scrape by number. Counters keep growing when the recording repeats."""
         rounds, place = divmod(number, self._most)
-        for name, labels, one in self._series:
-            value = one.values[min(place, len(one) - 1)]
-            grown = rounds * (one.values[-1] - one.values[0]) if name.endswith(_GROWING) else 0.0
+        for name, labels, series in self._series:
+            value = series.values[min(place, len(series) - 1)]
+            grown = rounds * (series.values[-1] - series.values[0]) if name.endswith(_GROWING) else 0.0
             yield name, labels, value + grown
 
 

@@ -18,7 +18,9 @@ from zipfile import ZipFile
 
 # The modules where a simulation spends its time. `outcome` stays interpreted, so that its exceptions can be subclassed.
 _QUEUEING: Final = "priority_queue classic_queue pending_keys controller_loop rate_limiters types metrics"
-_WORLD: Final = "api_client virtual_time controller ray_clusters pods cluster_owners workload_driver background_requests"
+_WORLD: Final = (
+    "api_client virtual_time controller ray_clusters pods cluster_owners workload_driver background_requests"
+)
 _MODULES: Final = (
     *(f"advisor/simulator/queueing/{name}.py" for name in _QUEUEING.split()),
     *(f"advisor/simulator/world/{name}.py" for name in _WORLD.split()),

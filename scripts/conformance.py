@@ -16,8 +16,8 @@ _PREFIXES = ("pq", "ml", "ct", "wu", "id", "cf", "hd", "xt")
 _HEAD = """\
 # Conformance with controller-runtime
 
-`advisor/simulator/queueing` behaves like controller-runtime 0.24: its priority queue, client-go's classic queue, the work
-loop, the event handlers and the client limiter. This page shows how that is checked.
+`advisor/simulator/queueing` behaves like controller-runtime 0.24: its priority queue, client-go's classic queue,
+the work loop, the event handlers and the client limiter. This page shows how that is checked.
 
 ## Traces of the real queues
 

@@ -161,7 +161,7 @@ def _commands() -> str:
 def _sidecar_metrics() -> str:
     parts = [_SIDECAR_HEAD]
     for section in Section:
-        rows = [_series_row(one) for one in EXPOSED if one.section is section]
+        rows = [_series_row(exposed) for exposed in EXPOSED if exposed.section is section]
         head = ("| metric | labels | type | meaning | quality | needs | series |", f"|{' --- |' * 7}")
         parts.append("\n".join((f"## {section.value}", "", *head, *rows)))
     return "\n\n".join(parts) + "\n"

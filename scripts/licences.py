@@ -169,7 +169,7 @@ def _declared(metadata: importlib.metadata.PackageMetadata) -> str:
 
 
 def _is_spdx(text: str) -> bool:
-    return bool(text) and all(one in _PERMISSIVE or one in _RESTRICTED for one in _licences(text))
+    return bool(text) and all(licence in _PERMISSIVE or licence in _RESTRICTED for licence in _licences(text))
 
 
 def _licences(expression: str) -> list[str]:
@@ -180,7 +180,7 @@ def _licences(expression: str) -> list[str]:
 def restrictions(expression: str) -> list[str]:
     """Return the licences of an expression that are not permissive and have no permissive alternative."""
     parts = re.split(r" AND ", expression)
-    return [part for part in parts if not any(one in _PERMISSIVE for one in _licences(part))]
+    return [part for part in parts if not any(licence in _PERMISSIVE for licence in _licences(part))]
 
 
 def packages() -> Iterator[tuple[str, str, str]]:
@@ -232,4 +232,4 @@ def _table(title: str, rows: list[tuple[str, str]]) -> str:
 
 
 def _asks(licence: str) -> str:
-    return "; ".join(f"**{one}**: {_RESTRICTED[one]}" for one in restrictions(licence))
+    return "; ".join(f"**{restriction}**: {_RESTRICTED[restriction]}" for restriction in restrictions(licence))

@@ -164,7 +164,7 @@ def _compare_jobs() -> Iterator[tuple[str, ...]]:
     for count, measured in _PUBLISHED_JOBS.items():
         file = read_workload(_WORKLOADS / f"kuberay-benchmark-{count}-jobs.yaml")
         times = (_run_jobs(file, seconds) for seconds in (file.world.dashboard_seconds, _FITTED_DASHBOARD_SECONDS))
-        yield f"{count:,}", format_value(measured, "seconds"), *(_format_with_error(one, measured) for one in times)
+        yield f"{count:,}", format_value(measured, "seconds"), *(_format_with_error(time, measured) for time in times)
 
 
 def _run_jobs(file: WorkloadFile, dashboard_seconds: float) -> float | None:

@@ -47,7 +47,7 @@ def test_document_is_cyclonedx_with_project_metadata(document: Any) -> None:
 
 
 def test_every_locked_distribution_is_a_component(document: Any) -> None:
-    components = {one["name"]: one for one in document["components"]}
+    components = {component["name"]: component for component in document["components"]}
     assert components.keys() == {pin.name for pin in RUNTIME} | {"uplot"}
     for pin in RUNTIME:
         one = components[pin.name]
@@ -59,11 +59,11 @@ def test_every_locked_distribution_is_a_component(document: Any) -> None:
 
 
 def test_dependency_graph_reaches_every_component(document: Any) -> None:
-    needs = {one["ref"]: set(one.get("dependsOn", ())) for one in document["dependencies"]}
+    needs = {dependency["ref"]: set(dependency.get("dependsOn", ())) for dependency in document["dependencies"]}
     root = document["metadata"]["component"]["bom-ref"]
     direct = {pin.name for pin in RUNTIME if any("pyproject.toml" in one for one in pin.needed_by)}
-    assert {one.partition("/")[2].partition("@")[0] for one in needs[root]} == direct | {"uplot"}
-    assert set().union(*needs.values()) == {one["bom-ref"] for one in document["components"]}
+    assert {need.partition("/")[2].partition("@")[0] for need in needs[root]} == direct | {"uplot"}
+    assert set().union(*needs.values()) == {component["bom-ref"] for component in document["components"]}
 
 
 def test_output_is_reproducible_and_depends_on_built_files(tmp_path: Path) -> None:

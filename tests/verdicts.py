@@ -36,7 +36,7 @@ class Answer:
         first = report.findings[0].code.value
         if first not in (self.primary, *self.accepted):
             found.append(f"says {first} first, not {self.primary}")
-        wrong = [one for one in report.findings if one.code.value in self.must_not]
+        wrong = [finding for finding in report.findings if finding.code.value in self.must_not]
         found += [f"warns of {one.code.value}" for one in wrong if one.severity is not Severity.INFO]
         for name, knob in report.advice.knobs():
             wanted = self.advice.get(name, "any")

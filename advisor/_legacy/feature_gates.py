@@ -60,8 +60,8 @@ def check_workload(workload: Workload) -> None:
     """
     # Time of creation by kind and key.
     since: dict[tuple[str, str], float] = {}
-    for place, one in enumerate(workload.existing):
-        _check_object(f"existing[{place}]", one, since)
+    for place, group in enumerate(workload.existing):
+        _check_object(f"existing[{place}]", group, since)
     for place, arrival in enumerate(workload.arrivals):
         _check_object(f"arrivals[{place}]", arrival, since)
     _check_owned(since)

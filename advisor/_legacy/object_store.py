@@ -101,7 +101,7 @@ class ObjectStore:
     def objects(self, kind: str, namespaces: Collection[str] | None = None) -> tuple[KubeObject, ...]:
         """Return the objects of a kind in order of creation."""
         found = self._by_kind.get(kind, {}).values()
-        return tuple(one for one in found if namespaces is None or one.namespace in namespaces)
+        return tuple(obj for obj in found if namespaces is None or obj.namespace in namespaces)
 
     def owned_by(self, uid: str) -> tuple[KubeObject, ...]:
         """Return the objects with this owner, which may have been deleted."""
@@ -189,7 +189,7 @@ class ObjectStore:
         self._drop_owners(self._by_kind[gone.kind].pop(gone.key))
         self._uids.discard(gone.uid)
         event = WatchEvent(EventType.DELETED, gone, None)
-        orphans = tuple(one for one in self.owned_by(gone.uid) if self._is_orphan(one))
+        orphans = tuple(obj for obj in self.owned_by(gone.uid) if self._is_orphan(obj))
         return Answer(ApiOutcome.OK, gone, event, orphans)
 
     def _done(self, event: EventType, old: KubeObject | None, new: KubeObject) -> Answer:

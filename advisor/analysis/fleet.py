@@ -107,13 +107,13 @@ def _render(report: Report, form: str) -> str:
 def summarise_report(report: Report) -> FleetVerdict:
     """Summarise a report for the table of the fleet."""
     first, advice = report.findings[0], report.advice
-    wait = next((one for one in report.predictions if one.quantity == _PREDICTED_WAIT), None)
+    wait = next((prediction for prediction in report.predictions if prediction.quantity == _PREDICTED_WAIT), None)
     waits = [figure.value for name, figure in report.figures.items() if name.endswith(_QUEUE_WAIT)]
     return FleetVerdict(
         version=report.settings.version,
         verdict=report.verdict,
         finding=first.code,
-        severity=min((one.severity for one in report.findings), key=lambda severity: severity.rank),
+        severity=min((finding.severity for finding in report.findings), key=lambda severity: severity.rank),
         confidence=first.confidence,
         lost_seconds=first.lost_seconds,
         concurrency=_knob(advice.concurrency),
@@ -201,7 +201,7 @@ def settings_digest(entry: FleetEntry, options: Options, form: str | None) -> st
 def _stamps(path: Path) -> list[tuple[str, int, int]]:
     try:
         found = sorted(path.iterdir()) if path.is_dir() else [path]
-        return [(one.name, (status := one.stat()).st_size, status.st_mtime_ns) for one in found]
+        return [(path.name, (status := path.stat()).st_size, status.st_mtime_ns) for path in found]
     except OSError:
         return []
 
@@ -316,11 +316,11 @@ class _FleetProgress:
         if previous is None:
             return cls(folder, digests, clock, clock(), {})
         kept = {
-            one.name: one
-            for one in previous.operators
-            if one.verdict is not None
-            and one.settings == digests.get(one.name)
-            and (folder / make_report_name(one.name)).is_file()
+            operator.name: operator
+            for operator in previous.operators
+            if operator.verdict is not None
+            and operator.settings == digests.get(operator.name)
+            and (folder / make_report_name(operator.name)).is_file()
         }
         return cls(folder, digests, clock, previous.began if kept else clock(), kept)
 
@@ -339,7 +339,7 @@ class _FleetProgress:
 
     def describe(self) -> str:
         """Describe the progress in a few words."""
-        failed = sum(one.failure is not None for one in self.finished.values())
+        failed = sum(outcome.failure is not None for outcome in self.finished.values())
         left = len(self.digests) - len(self.finished)
         return f"operators: {len(self.finished) - failed} done, {failed} failed, {left} left"
 
@@ -359,10 +359,10 @@ class _FleetProgress:
 def sort_by_severity(operators: Iterable[FleetOperator]) -> tuple[FleetOperator, ...]:
     """Sort by severity, then by lost time; failed operators are last."""
 
-    def rank(one: FleetOperator) -> tuple[int, float, str]:
-        verdict = one.verdict
+    def rank(operator: FleetOperator) -> tuple[int, float, str]:
+        verdict = operator.verdict
         if verdict is None:
-            return (len(Severity), 0.0, one.name)
-        return (verdict.severity.rank, -verdict.lost_seconds, one.name)
+            return (len(Severity), 0.0, operator.name)
+        return (verdict.severity.rank, -verdict.lost_seconds, operator.name)
 
     return tuple(sorted(operators, key=rank))

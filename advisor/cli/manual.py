@@ -53,7 +53,7 @@ def _to_anchor(title: str) -> str:
 
 def _select(kind: str, name: str, known: list[str]) -> str:
     if name not in known:
-        hint = nearest(name, known, f"{kind}s are {', '.join(one for one in known if '/' not in one)}")
+        hint = nearest(name, known, f"{kind}s are {', '.join(page for page in known if '/' not in page)}")
         raise UnknownNameError(f"there is no {kind} {name!r}", where="docs", hint=hint)
     return name
 

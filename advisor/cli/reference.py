@@ -25,7 +25,7 @@ def _codes(_context: click.Context, _parameter: click.Parameter, begun: str) -> 
 
 def _names(_context: click.Context, _parameter: click.Parameter, begun: str) -> list[CompletionItem]:
     """Complete metric names."""
-    return [CompletionItem(one.name, help=one.meaning) for one in METRICS if one.name.startswith(begun)]
+    return [CompletionItem(metric.name, help=metric.meaning) for metric in METRICS if metric.name.startswith(begun)]
 
 
 @click.command()
@@ -78,9 +78,9 @@ def profiles(name: str | None, output: Literal["text", "json"]) -> None:
         if output == "json":
             click.echo(format_json(PROFILES), nl=False)
             return
-        width = max(len(one.name) for one in PROFILES)
-        for one in PROFILES:
-            click.echo(f"{one.name:{width}}  {one.summary}")
+        width = max(len(profile.name) for profile in PROFILES)
+        for profile in PROFILES:
+            click.echo(f"{profile.name:{width}}  {profile.summary}")
         return
     chosen = select_profile(name)
     if chosen is None:

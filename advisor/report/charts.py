@@ -24,8 +24,8 @@ _TIME_STEPS = (
     *(hours * _HOUR for hours in (1.0, 2.0, 3.0, 6.0, 12.0)),
 )
 _NUMBER_STEPS = (1.0, 2.0, 5.0, 10.0)
-_MOST_VALUE_STEPS = 4
-_MOST_TIME_STEPS = 5
+_MAX_VALUE_STEPS = 4
+_MAX_TIME_STEPS = 5
 """Most grid lines behind a curve."""
 _ROUNDING = 1e-6
 """Rounding error of a Unix time, in seconds."""
@@ -74,11 +74,11 @@ def _ratio_ticks(highest: float) -> list[tuple[float, str]]:
 
 def _value_step(highest: float, *, seconds: bool) -> float:
     """Return the smallest round step that gives few enough ticks."""
-    least = highest / _MOST_VALUE_STEPS
+    least = highest / _MAX_VALUE_STEPS
     if seconds and least > _TIME_STEPS[3]:
         return next((step for step in _TIME_STEPS if step >= least), _days(least))
     power = 10.0 ** math.floor(math.log10(least))
-    step = power * next(one for one in _NUMBER_STEPS if one * power >= least * (1.0 - _TINY))
+    step = power * next(step for step in _NUMBER_STEPS if step * power >= least * (1.0 - _TINY))
     return step if seconds else max(1.0, step)
 
 
@@ -97,8 +97,8 @@ def _label_unit(step: float, last: float) -> tuple[float, str]:
 
 def time_ticks(start: float, end: float) -> list[tuple[float, str]]:
     """Return round UTC times from ``start`` to ``end``, with labels as precise as their step."""
-    least = (end - start) / _MOST_TIME_STEPS
-    step = next((one for one in _TIME_STEPS if one >= least), _days(least))
+    least = (end - start) / _MAX_TIME_STEPS
+    step = next((step for step in _TIME_STEPS if step >= least), _days(least))
     form = "%H:%M:%S" if step < _MINUTE else "%H:%M" if step < _DAY else "%d %b"
     # A microsecond whatever the step: with a step of months, even a small part of it would be visible past the end.
     first, last = math.ceil((start - _ROUNDING) / step), math.floor((end + _ROUNDING) / step)
@@ -187,12 +187,12 @@ def _make_chart_data(chart: Chart, ticks: Sequence[tuple[float, str]]) -> str:
     ]
     episodes = [
         {
-            "from": one.episode.window.start,
-            "to": one.episode.window.end,
-            "kind": one.episode.kind.value,
-            "verdict": one.is_verdict,
+            "from": episode.episode.window.start,
+            "to": episode.episode.window.end,
+            "kind": episode.episode.kind.value,
+            "verdict": episode.is_verdict,
         }
-        for one in _sort_episodes(chart.episodes)
+        for episode in _sort_episodes(chart.episodes)
     ]
     carried = {
         "title": printable(chart.title),
@@ -223,28 +223,28 @@ def _bands(episodes: Sequence[EpisodeReport], across: Scale) -> Iterator[Markup]
     """Draw the episodes as stripes, with a label where there is room."""
     taken: list[tuple[float, float]] = []
     labels = []
-    for one in _sort_episodes(episodes):
-        window = one.episode.window
+    for episode in _sort_episodes(episodes):
+        window = episode.episode.window
         left, right = (min(max(across(time), _LEFT), _RIGHT) for time in (window.start, window.end))
-        style = f"band {one.episode.kind.value}{' verdict' if one.is_verdict else ''}"
+        style = f"band {episode.episode.kind.value}{' verdict' if episode.is_verdict else ''}"
         yield element("rect", class_=style, x=left, y=_TOP, width=right - left, height=_BOTTOM - _TOP)
-        if one.is_verdict:
+        if episode.is_verdict:
             yield element("rect", class_="verdict-mark", x=left, y=_TOP - 3.0, width=right - left, height=3.0)
-        text = "finding" if one.is_verdict else one.episode.kind.value
+        text = "finding" if episode.is_verdict else episode.episode.kind.value
         need = len(text) * _LETTER + _LABEL_ROOM
         middle = min(max((left + right) / 2.0, _LEFT + need / 2.0), _RIGHT - need / 2.0)
         span = (middle - need / 2.0, middle + need / 2.0)
-        fits = one.is_verdict or right - left >= need
+        fits = episode.is_verdict or right - left >= need
         if fits and all(span[1] <= start or end <= span[0] for start, end in taken):
             taken.append(span)
-            style = "band-label verdict-label" if one.is_verdict else "band-label"
+            style = "band-label verdict-label" if episode.is_verdict else "band-label"
             labels.append(element("text", text, class_=style, x=middle, y=_TOP - 8.0))
     yield from labels
 
 
 def _sort_episodes(episodes: Sequence[EpisodeReport]) -> list[EpisodeReport]:
     """Sort the episodes for drawing; the verdict's gets its label first."""
-    return sorted(episodes, key=lambda one: not one.is_verdict)
+    return sorted(episodes, key=lambda episode: not episode.is_verdict)
 
 
 def _value_axis(ticks: Sequence[tuple[float, str]], up: Scale) -> Iterator[Markup]:
@@ -312,9 +312,9 @@ def draw_swatch(style: str) -> Markup:
 def draw_shares(shares: Sequence[BudgetShare], description: str) -> Markup:
     """Draw shares of a whole as one bar; the rest stays empty."""
     at, parts = 0.0, []
-    for one in shares:
-        width = min(one.share * 100.0, 100.0 - at)
-        parts.append(element("rect", class_=f"share {one.part}", x=at, y=0, width=width, height=10))
+    for share in shares:
+        width = min(share.share * 100.0, 100.0 - at)
+        parts.append(element("rect", class_=f"share {share.part}", x=at, y=0, width=width, height=10))
         at += width
     return element(
         "svg",

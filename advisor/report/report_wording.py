@@ -63,8 +63,8 @@ _BUDGET = (
     ("external", "external calls"),
     ("rest", "unexplained"),
 )
-_MOST_KEYS = 5
-_FEWEST_SHOWN_SHARE = 0.01
+_MAX_KEYS = 5
+_MIN_SHOWN_SHARE = 0.01
 _CHECK_MARKS = {False: "ruled out", True: "refuted", None: "not known"}
 
 
@@ -175,7 +175,7 @@ def describe_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:
     if finding.is_stated:
         return "stated, see its reason"
     about = f"{finding.confidence.value} confidence"
-    if finding.lost_ratio >= _FEWEST_SHOWN_SHARE:
+    if finding.lost_ratio >= _MIN_SHOWN_SHARE:
         earlier = takewhile(lambda other: other is not finding, findings)
         is_further = any(other.lost_ratio and other.until == finding.until for other in earlier)
         about += f", explains {'a further ' * is_further}{finding.lost_ratio:.0%} of the waiting"
@@ -184,7 +184,7 @@ def describe_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:
 
 def select_evidence(finding: Finding, *, verbose: bool = False) -> Iterator[Evidence]:
     """Return the evidence; unknown figures only with ``verbose``."""
-    return (one for one in finding.evidence if verbose or one.value is not None or not one.unit)
+    return (evidence for evidence in finding.evidence if verbose or evidence.value is not None or not evidence.unit)
 
 
 def check_line(check: Check) -> str:
@@ -194,13 +194,13 @@ def check_line(check: Check) -> str:
 
 def check_cells(finding: Finding) -> Iterator[tuple[str, str, str, str]]:
     """Return question, outcome, answer and finding of each check; refuted ones first."""
-    checks = sorted(finding.checks, key=lambda one: one.refuted is not False)
-    return ((one.question, _CHECK_MARKS[one.refuted], one.answer, finding.code.value) for one in checks)
+    checks = sorted(finding.checks, key=lambda check: check.refuted is not False)
+    return ((check.question, _CHECK_MARKS[check.refuted], check.answer, finding.code.value) for check in checks)
 
 
 def prediction_origin(predictions: Sequence[Prediction]) -> str:
     """Say how the expected effect was computed."""
-    if any(one.simulated for one in predictions):
+    if any(prediction.simulated for prediction in predictions):
         return "simulated; low and high are an 80 % interval"
     return "calculated, not simulated"
 
@@ -219,14 +219,14 @@ def budget_shares(report: Report) -> list[BudgetShare]:
         BudgetShare(part, name, figure.value, figure.low, figure.high)
         for part, name, figure in found
         if figure is not None
-        and (figure.high or figure.value) >= _FEWEST_SHOWN_SHARE
+        and (figure.high or figure.value) >= _MIN_SHOWN_SHARE
         and (figure.high or 0.0) - (figure.low or 0.0) <= MAX_SHOWN_SPREAD
     ]
 
 
 START_HEADS = ("until a RayCluster was ready", "time", "share")
 """Heads of `start_cells`."""
-_MOST_PHASES = 3
+_MAX_PHASES = 3
 _LONG_PHASE_SHARE = 0.05
 UNREADY_HEADS = ("RayClusters", "what is seen", "longest")
 """Heads of `unready_cells`."""
@@ -256,10 +256,10 @@ def describe_start(report: Report) -> str:
     seconds = _get_start_seconds(report)
     whole = sum(seconds.values())
     longest = sorted(
-        (one for one in seconds if seconds[one] >= _LONG_PHASE_SHARE * whole), key=lambda one: -seconds[one]
+        (value for value in seconds if seconds[value] >= _LONG_PHASE_SHARE * whole), key=lambda one: -seconds[one]
     )
     parts = ", ".join(
-        f"{format_value(seconds[one], Unit.SECONDS)} {START_PHASES[one]}" for one in longest[:_MOST_PHASES]
+        f"{format_value(seconds[phase], Unit.SECONDS)} {START_PHASES[phase]}" for phase in longest[:_MAX_PHASES]
     )
     text = f"Of the {format_value(whole, Unit.SECONDS)} that a new RayCluster waited on average: {parts}."
     if report.unready.groups:
@@ -285,7 +285,7 @@ def phase_cells(seconds: Mapping[StartPhase, float]) -> list[tuple[str, str, str
     return [
         (START_PHASES[phase], format_value(seconds[phase], Unit.SECONDS), f"{seconds[phase] / whole:.0%}")
         for phase in StartPhase
-        if seconds.get(phase, 0.0) > _FEWEST_SHOWN_SHARE * whole
+        if seconds.get(phase, 0.0) > _MIN_SHOWN_SHARE * whole
     ]
 
 
@@ -304,18 +304,18 @@ def key_cells(report: Report) -> list[tuple[str, ...]]:
             str(key.conflicts),
             str(key.pods_created),
         )
-        for key in report.keys[:_MOST_KEYS]
+        for key in report.keys[:_MAX_KEYS]
     ]
     namespaces = [
         (
-            f"namespace {one.namespace}",
-            f"{one.busy_share:.0%}",
-            str(one.reconciles),
-            str(one.errors),
+            f"namespace {namespace.namespace}",
+            f"{namespace.busy_share:.0%}",
+            str(namespace.reconciles),
+            str(namespace.errors),
             "",
-            str(one.pods_created),
+            str(namespace.pods_created),
         )
-        for one in report.namespaces[:_MOST_KEYS]
+        for namespace in report.namespaces[:_MAX_KEYS]
     ]
     return [*keys, *namespaces]
 
@@ -340,6 +340,6 @@ def describe_quality(figure: Figure) -> str:
 def group_missing_figures(report: Report) -> dict[str, list[str]]:
     """Group the missing figures by reason."""
     found: dict[str, list[str]] = {}
-    for one in report.missing:
-        found.setdefault(one.reason, []).append(one.name)
+    for figure in report.missing:
+        found.setdefault(figure.reason, []).append(figure.name)
     return found

@@ -35,10 +35,10 @@ from advisor.service.webhook import Webhook, WebhookSettings, make_webhooks
 from advisor.sources.metrics.scraping import Clock
 
 _LOG: Final = logging.getLogger("advisor.service.web.assembly")
-_MOST_BYTES: Final = 65_536
+_MAX_BYTES: Final = 65_536
 """Maximum size of a request body; forms are small."""
 _THREADS: Final = 8
-_MOST_CONNECTIONS: Final = 500
+_MAX_CONNECTIONS: Final = 500
 """A slow client occupies a connection but no thread."""
 _PRUNE_SECONDS: Final = 300.0
 _CONTACT_SECONDS: Final = 30.0
@@ -83,7 +83,7 @@ class Advisor:
             self.list_issues,
             whatif_runner=self._whatifs,
             change_rules=lambda: self.sink.changes.rules,
-            scrapes=lambda: tuple(one.state for one in self._watched.scrapes),
+            scrapes=lambda: tuple(scrape.state for scrape in self._watched.scrapes),
         )
         self._lost = LostOperators(service)
         self._schedule = config.schedule
@@ -131,13 +131,13 @@ class Advisor:
         self.sink.changes.rules = ChangeRules(
             settle_seconds=min(ChangeRules().settle_seconds, config.schedule.interval_seconds)
         )
-        self._kinds = {one.name: one.kind for one in config.operators}
+        self._kinds = {operator.name: operator.kind for operator in config.operators}
         self._scheduler.replace(found.targets, config.schedule)
         self._scraping.set()
         self._watched = found
         self._scraping = until = threading.Event()
-        for one in found.scrapes:
-            threading.Thread(target=one.run, args=(until,), name=f"scrape {one.name}", daemon=True).start()
+        for scrape in found.scrapes:
+            threading.Thread(target=scrape.run, args=(until,), name=f"scrape {scrape.name}", daemon=True).start()
 
     def stop(self) -> None:
         """Stop everything within a few seconds."""
@@ -171,10 +171,10 @@ class Advisor:
             yield HealthIssue(operator, f"{rows} damaged or of another version, and not shown; see the service's log")
 
     def _list_run_issues(self) -> Iterator[HealthIssue]:
-        for one in self._watched.scrapes:
-            if error := one.health():
-                hint = f"; {one.state.hint}" if one.state.hint else ""
-                yield HealthIssue(one.operator, f"The last {one.name} failed: {error}{hint}")
+        for scrape in self._watched.scrapes:
+            if error := scrape.health():
+                hint = f"; {scrape.state.hint}" if scrape.state.hint else ""
+                yield HealthIssue(scrape.operator, f"The last {scrape.name} failed: {error}{hint}")
         for state in self._scheduler.states():
             if state.hangs:
                 yield HealthIssue(state.name, "The analysis exceeded its time limit and is still running")
@@ -187,11 +187,11 @@ class Advisor:
     def _replace_webhooks(self, wanted: Sequence[WebhookSettings]) -> None:
         """Replace changed webhooks, and pass their waiting notices on."""
         before, after = dict(self._webhooks), {}
-        for one in wanted:
-            known = before.pop(one, None)
-            after[one] = known or Webhook(one, random.random, self._clock)
+        for target in wanted:
+            known = before.pop(target, None)
+            after[target] = known or Webhook(target, random.random, self._clock)
             if known is None:
-                after[one].start()
+                after[target].start()
         self._webhooks = after
         for settings, webhook in before.items():
             webhook.stop(_STOP_SECONDS)
@@ -202,7 +202,7 @@ class Advisor:
 
     def _explain_not_stored(self, operator: str) -> str:
         """Return why no samples are stored, unless one replica's are."""
-        problems = [one.health() for one in self._watched.scrapes if one.operator == operator]
+        problems = [scrape.health() for scrape in self._watched.scrapes if scrape.operator == operator]
         return problems[0] if problems and all(problems) else ""
 
     def _notify(self, notices: Sequence[Notice]) -> None:
@@ -281,7 +281,7 @@ def _create_server(app: Any, host: str, port: int) -> Any:
             port=port,
             threads=_THREADS,
             ident=None,
-            connection_limit=_MOST_CONNECTIONS,
+            connection_limit=_MAX_CONNECTIONS,
             asyncore_use_poll=True,
         )
     except (OSError, ValueError) as error:
@@ -295,7 +295,7 @@ def create_app(service: Service, access: Access | Callable[[], Access]) -> Flask
     """Create the application; `access`, if a function, is called for each request."""
     app = Flask("advisor.service.web", static_folder=None, template_folder=None)
     app.extensions[HEALTH_ISSUES] = service.health_issues
-    app.config["MAX_CONTENT_LENGTH"] = _MOST_BYTES
+    app.config["MAX_CONTENT_LENGTH"] = _MAX_BYTES
     get_access = (lambda: access) if isinstance(access, Access) else access
     protect(app, get_access)
     application: Any = serve_below_prefix(app.wsgi_app, get_access)

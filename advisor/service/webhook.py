@@ -25,8 +25,8 @@ from advisor.sources.net.http_url import HttpUrl
 
 SCHEMA: Final = "kuberay-advisor/notices/v1"
 _LOG: Final = logging.getLogger("advisor.service.webhook")
-_MOST_WAITING: Final = 200
-_MOST_SLACK_NOTICES: Final = 20
+_MAX_WAITING: Final = 200
+_MAX_SLACK_NOTICES: Final = 20
 _LONGEST_SLACK_TEXT: Final = 600
 _LARGEST_URL_BYTES: Final = 8192
 _SUCCESS: Final = range(200, 300)
@@ -44,9 +44,9 @@ def make_json_body(notices: Sequence[Notice]) -> bytes:
 
 def make_slack_body(notices: Sequence[Notice]) -> bytes:
     """Return one message for all notices, in which nothing is a mention, link or format."""
-    lines = [_slack_text(one) for one in notices[:_MOST_SLACK_NOTICES]]
-    if len(notices) > _MOST_SLACK_NOTICES:
-        lines.append(f"and {len(notices) - _MOST_SLACK_NOTICES} more")
+    lines = [_slack_text(notice) for notice in notices[:_MAX_SLACK_NOTICES]]
+    if len(notices) > _MAX_SLACK_NOTICES:
+        lines.append(f"and {len(notices) - _MAX_SLACK_NOTICES} more")
     return msgspec.json.encode({"text": "\n".join(lines), "mrkdwn": False})
 
 
@@ -162,7 +162,7 @@ class Webhook:
         """Queue notices without waiting; if too many wait, the oldest are lost."""
         with self._lock:
             self._waiting.extend(notices)
-            lost = max(0, len(self._waiting) - _MOST_WAITING)
+            lost = max(0, len(self._waiting) - _MAX_WAITING)
             for _ in range(lost):
                 self._waiting.popleft()
             self._figures = replace(self._figures, lost=self._figures.lost + lost)

@@ -349,7 +349,7 @@ class Peaks:
 
 def _largest(values: Iterator[dict[str, float]]) -> dict[str, float]:
     found: dict[str, float] = {}
-    for one in values:
-        for controller, value in one.items():
+    for entry in values:
+        for controller, value in entry.items():
             found[controller] = max(value, found.get(controller, value))
     return found

@@ -278,7 +278,7 @@ class Lifecycle:
 
     def self_view(self) -> SelfView:
         """Return the process's own metrics; the caller adds those of components."""
-        failures = {one.component.name: one.failures for one in self._supervisors}
+        failures = {supervisor.component.name: supervisor.failures for supervisor in self._supervisors}
         return SelfView(
             cpu_seconds=cpu_seconds(),
             resident_bytes=resident_bytes(),
@@ -300,8 +300,8 @@ def run(
     life = Lifecycle(settings.memory_limit_bytes)
     supervisors = [Supervisor(component, life.stop) for component in assemble(settings, life)]
     life.set_supervisors(supervisors)
-    for one in supervisors:
-        one.start()
+    for supervisor in supervisors:
+        supervisor.start()
     while True:
         life.tick()
         try:
@@ -317,6 +317,6 @@ def _end(life: Lifecycle, supervisors: Sequence[Supervisor]) -> None:
     """Stop all components."""
     began = time.monotonic()
     life.stop.set()
-    for one in supervisors:
-        if not one.join(began + _END_SECONDS - time.monotonic()):
-            _LOG.warning("%s did not end in time; the process ends without it", one.component.name)
+    for supervisor in supervisors:
+        if not supervisor.join(began + _END_SECONDS - time.monotonic()):
+            _LOG.warning("%s did not end in time; the process ends without it", supervisor.component.name)

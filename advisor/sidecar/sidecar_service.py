@@ -75,7 +75,7 @@ class Sidecar:
         life.on_jump.append(self._data.observer.reset_clock)
         server = Server(settings.host, settings.port, self._make_served_data(settings))
         parts = (self._log, self._object_watcher, self._reason_watcher, self._scraper, server)
-        self.components: list[Component] = [one for one in parts if one is not None]
+        self.components: list[Component] = [part for part in parts if part is not None]
 
     def _make_served_data(self, settings: Settings) -> ServedData:
         registry = CollectorRegistry()

@@ -163,7 +163,7 @@ class DemandSeries:
 
 def _average_phases(starts: Sequence[ClusterStart], make: SignalFactory) -> dict[str, Signal]:
     """Return the mean seconds of each phase of the starts, phases that never occurred left out."""
-    sums = {phase: sum(one.phases.get(phase, 0.0) for one in starts) for phase in StartPhase}
+    sums = {phase: sum(start.phases.get(phase, 0.0) for start in starts) for phase in StartPhase}
     origin = f"mean of {len(starts)} new RayClusters that got ready, on the path to the last Pod"
     return {
         phase.value: make.make(seconds / len(starts), Unit.SECONDS, origin)
@@ -251,11 +251,13 @@ class TraceBuilder:
     def trace(self, window: Window) -> DemandTrace:
         """Return the load of one window; earlier objects count as existing."""
         clusters = [
-            _make_trace(name, one, window)
-            for name, one in (*self._gone, *self._clusters.items())
-            if one.seen <= window.end and (one.deleted is None or one.deleted >= window.start)
+            _make_trace(name, cluster, window)
+            for name, cluster in (*self._gone, *self._clusters.items())
+            if cluster.seen <= window.end and (cluster.deleted is None or cluster.deleted >= window.start)
         ]
-        clusters.sort(key=lambda one: (-1.0 if one.created_seconds is None else one.created_seconds, one.key))
+        clusters.sort(
+            key=lambda cluster: (-1.0 if cluster.created_seconds is None else cluster.created_seconds, cluster.key)
+        )
         jobs, services = (
             tuple((time - window.start, key) for time, key in self._others[kind] if time in window)
             for kind in ("RayJob", "RayService")
@@ -273,8 +275,8 @@ class TraceBuilder:
         """Return the Unix time of the first object created or scaled in a window; None without any."""
         clusters = [
             time
-            for one in (*(gone for _, gone in self._gone), *self._clusters.values())
-            for time in (one.created, *(scaled for scaled, _ in one.scaled))
+            for cluster in (*(gone for _, gone in self._gone), *self._clusters.values())
+            for time in (cluster.created, *(scaled for scaled, _ in cluster.scaled))
             if time is not None
         ]
         others = [time for group in self._others.values() for time, _ in group]
@@ -345,9 +347,9 @@ class TraceBuilder:
             if later - earlier <= _LONGEST_INTERVAL_SECONDS
         ]
         statuses = [
-            one.status_seconds
-            for _, one in (*self._gone, *self._clusters.items())
-            if one.status_seconds is not None and one.last_pod is not None and one.last_pod in window
+            cluster.status_seconds
+            for _, cluster in (*self._gone, *self._clusters.items())
+            if cluster.status_seconds is not None and cluster.last_pod is not None and cluster.last_pod in window
         ]
         return PodTimes(
             pods=len(pods),

@@ -30,9 +30,9 @@ STUCK_RUNS = 10.0
 """A reconcile this many times as long as the mean may never end."""
 _TOLERANCE = 0.25
 """Relative difference up to which figures do not contradict each other: they are rounded and from different times."""
-_MOST_ROUNDS = 20
+_MAX_ROUNDS = 20
 """Ranges that still move after so many rounds approach a limit that no decision depends on."""
-_LEAST_CHANGE = 1e-6
+_MIN_CHANGE = 1e-6
 
 
 class Interval(NamedTuple):
@@ -157,7 +157,7 @@ def narrow(ranges: Ranges, laws: Sequence[Law]) -> tuple[Contradiction, ...]:
     changed_at: dict[str, int] = {}
     names = [law.names for law in laws]
     turns = [-1] * len(laws)
-    for _ in range(_MOST_ROUNDS):
+    for _ in range(_MAX_ROUNDS):
         before_round = changes
         for index, law in enumerate(laws):
             turn = turns[index]
@@ -181,7 +181,7 @@ def narrow(ranges: Ranges, laws: Sequence[Law]) -> tuple[Contradiction, ...]:
 
 
 def _is_narrower(after: Interval, before: Interval) -> bool:
-    return after.low > before.low * (1.0 + _LEAST_CHANGE) or after.high < before.high * (1.0 - _LEAST_CHANGE)
+    return after.low > before.low * (1.0 + _MIN_CHANGE) or after.high < before.high * (1.0 - _MIN_CHANGE)
 
 
 def _product(ranges: Ranges, names: Iterable[str]) -> Interval:
@@ -197,7 +197,9 @@ def complete(figures: Figures) -> tuple[Figures, tuple[Contradiction, ...]]:
     ranges, contradictions = derive_ranges(figures)
     completed = msgspec.structs.replace(
         figures,
-        controllers=tuple(_filled(one, f"controllers.{one.controller}", ranges) for one in figures.controllers),
+        controllers=tuple(
+            _filled(controller, f"controllers.{controller.controller}", ranges) for controller in figures.controllers
+        ),
         client=_filled(figures.client, "client", ranges),
         process=_filled(figures.process, "process", ranges),
     )
@@ -225,7 +227,7 @@ def _known(figures: Figures) -> Iterator[tuple[str, Interval]]:
         value = getattr(figures.settings, name).value
         if value is not None and value > 0:
             yield f"settings.{name}", Interval(value, value)
-    groups = [(f"controllers.{one.controller}", one) for one in figures.controllers]
+    groups = [(f"controllers.{controller.controller}", controller) for controller in figures.controllers]
     for part, group in (*groups, ("client", figures.client), ("process", figures.process), ("demand", figures.demand)):
         for field in group.__struct_fields__:
             found = getattr(group, field)
@@ -247,9 +249,9 @@ def _range(signal: Signal) -> Interval:
 
 def _laws(figures: Figures) -> Iterator[Law]:
     """Yield the laws that always hold."""
-    for one in figures.controllers:
-        yield from _controller_laws(f"controllers.{one.controller}", one.controller)
-    made = tuple(f"controllers.{one.controller}.requests_per_second" for one in figures.controllers)
+    for controller in figures.controllers:
+        yield from _controller_laws(f"controllers.{controller.controller}", controller.controller)
+    made = tuple(f"controllers.{controller.controller}.requests_per_second" for controller in figures.controllers)
     yield Sum(
         "client.requests_per_second",
         (*made, "client.other_requests_per_second"),
@@ -283,7 +285,9 @@ def _laws(figures: Figures) -> Iterator[Law]:
 
 
 def _controller_laws(part: str, name: str) -> Iterator[Law]:
-    busy, rate, work = (f"{part}.{one}" for one in ("busy_workers_mean", "reconciles_per_second", "work_seconds_mean"))
+    busy, rate, work = (
+        f"{part}.{value}" for value in ("busy_workers_mean", "reconciles_per_second", "work_seconds_mean")
+    )
     workers, depth = f"{part}.max_concurrent_reconciles", f"{part}.depth_mean"
     yield Relation((f"{part}.utilisation",), (_ALL,), "no more than all workers are busy", is_equal=False)
     yield Relation((busy,), (f"{part}.utilisation", workers), "busy workers = utilisation x workers")
@@ -314,10 +318,10 @@ def _controller_laws(part: str, name: str) -> Iterator[Law]:
 
 def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
     """Yield what usually holds, for quantities that the laws leave open."""
-    for one in figures.controllers:
-        part = f"controllers.{one.controller}"
+    for controller in figures.controllers:
+        part = f"controllers.{controller.controller}"
         rate, adds, depth = (f"{part}.{name}" for name in ("reconciles_per_second", "adds_per_second", "depth_mean"))
-        if not _may_hang(one):
+        if not _may_hang(controller):
             busy = f"{part}.busy_workers_mean"
             yield Relation((busy,), (rate, f"{part}.work_seconds_mean"), "busy workers = reconciles x their time")
         if ranges[rate].high > 0.0 and (_is_open(ranges[adds]) or _is_open(ranges[rate])):
@@ -329,13 +333,13 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
             is_equal=False,
         )
         # The depth in saved scrapes is that of a moment, and says nothing about the rate that gave the mean wait.
-        if not (one.counted_reconciles.known and one.queue_wait_seconds_mean.known):
+        if not (controller.counted_reconciles.known and controller.queue_wait_seconds_mean.known):
             wait = f"{part}.queue_wait_seconds_mean"
             yield Relation((depth,), (adds, wait), "keys waiting = adds x their wait (Little's law)")
         if len(figures.controllers) == 1:
             yield from _batch(part, ranges)
     if len(figures.controllers) == 1 or (figures.controllers and _is_open(ranges["client.requests_per_second"])):
-        made = tuple(f"controllers.{one.controller}.requests_per_second" for one in figures.controllers)
+        made = tuple(f"controllers.{controller.controller}.requests_per_second" for controller in figures.controllers)
         yield Sum("client.requests_per_second", made, "requests = those of reconciles")
     yield Relation(
         ("client.conflicts_per_second",), ("client.requests_per_second_by_code.409",), "answers 409 are conflicts"

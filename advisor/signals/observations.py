@@ -41,8 +41,8 @@ from advisor.signals.samples.series_names import CORE_SERIES
 from advisor.signals.settings import get_flag_concurrency, get_known_values, resolve_settings
 
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
-_MOST_STARTS = 20
-_MOST_KEYS = 20
+_MAX_STARTS = 20
+_MAX_KEYS = 20
 """Number of keys in the signals."""
 
 
@@ -67,7 +67,7 @@ class Observations:
         self._traces = traces
         self._instances = Instances(store)
         self.controllers, self.controllers_left_out = controller_series(store, self._instances)
-        self.seen = _observe_operator(store, [one.name for one in self.controllers])
+        self.seen = _observe_operator(store, [controller.name for controller in self.controllers])
         self.choice = chosen or recognise_profile(self.seen)
         """The operator's profile and the reason for its choice."""
         self._profile = self.choice.profile
@@ -138,8 +138,8 @@ class Observations:
     def slowest_starts(self) -> tuple[ClusterStart, ...]:
         """Return the slowest starts of RayClusters in the whole observation, the slowest first."""
         whole = self.whole()
-        starts = [] if whole is None else [one for one in self._demand.starts(whole) if one.phases]
-        return tuple(sorted(starts, key=lambda one: -one.seconds)[:_MOST_STARTS])
+        starts = [] if whole is None else [start for start in self._demand.starts(whole) if start.phases]
+        return tuple(sorted(starts, key=lambda start: -start.seconds)[:_MAX_STARTS])
 
     def trace(self, window: Window) -> DemandTrace | None:
         """Return the load of one window, from the object changes; None without any."""
@@ -153,8 +153,9 @@ class Observations:
         """Return the effective settings at the end of the window."""
         workers = [
             value
-            for one in self.controllers
-            if one.name not in self._profile.fixed_workers and (value := one.concurrency(window)) is not None
+            for controller in self.controllers
+            if controller.name not in self._profile.fixed_workers
+            and (value := controller.concurrency(window)) is not None
         ]
         return resolve_settings(
             self._setup,
@@ -170,7 +171,9 @@ class Observations:
         """Return all signals of one window."""
         settings, callers = self.settings(window), self._profile.external_callers
         totals = self._digest.totals(window)
-        controllers = tuple(one.signals(window, self._log_share(one, totals, window)) for one in self.controllers)
+        controllers = tuple(
+            controller.signals(window, self._log_share(controller, totals, window)) for controller in self.controllers
+        )
         client = self._client.signals(window, limiter_off=settings.limiter_off)
         process = self._process.signals(window, settings.cpu_limit_cores, settings.memory_limit_bytes, self.rollouts)
         inferred = inferred_write_seconds(controllers, client, process, window, callers)
@@ -184,7 +187,7 @@ class Observations:
             log=log_signals(self._digest, window),
             external=missing_external_signals(window),
             budget=time_budget(controllers, client, process, window, callers),
-            keys=key_loads(totals, _MOST_KEYS),
+            keys=key_loads(totals, _MAX_KEYS),
             namespaces=namespace_loads(totals),
             queue=self._queue(),
             absent_series=tuple(name for name in CORE_SERIES if name not in self._store.names()),
@@ -195,7 +198,7 @@ class Observations:
 
     def _log_share(self, controller: ControllerSeries, totals: dict[Key, KeyTotals], window: Window) -> LogShare:
         """Return figures of one controller from the log and the arguments."""
-        spans = [one.busy_seconds for key, one in totals.items() if key.controller == controller.name]
+        spans = [total.busy_seconds for key, total in totals.items() if key.controller == controller.name]
         busy = sum(spans)
         known = self._digest.reaches(window)
         return LogShare(
@@ -221,15 +224,15 @@ class Observations:
         queue = self._store.get("workqueue_adds_total")
         return infer_releases(
             series=self._store.names(),
-            depth_priorities={priority for one in self.controllers for priority in one.depths} or None,
-            queue_has_controller_label=any("controller" in one.labels for one in queue) if queue else None,
-            controllers=[one.name for one in self.controllers],
+            depth_priorities={priority for controller in self.controllers for priority in controller.depths} or None,
+            queue_has_controller_label=any("controller" in series.labels for series in queue) if queue else None,
+            controllers=[controller.name for controller in self.controllers],
         )
 
     def _queue(self) -> str:
-        if any(one.numbered_priorities for one in self.controllers):
+        if any(controller.numbered_priorities for controller in self.controllers):
             return "priority"
-        if any(one.depths for one in self.controllers):
+        if any(controller.depths for controller in self.controllers):
             return "classic"
         return "unknown"
 
@@ -270,13 +273,13 @@ def make_timeline(
 ) -> Timeline:
     """Return figures over time: means of counters, and the largest samples of gauges, so that no peak is lost."""
     # The sample times of the controllers are without those of standby replicas.
-    times = merge_times(gauge.times for one in controllers for gauge in (one.depth, one.workers))
+    times = merge_times(gauge.times for controller in controllers for gauge in (controller.depth, controller.workers))
     times = times[bisect_left(times, scrapes[0]) :]
     intervals = Intervals.cut(times if len(times) > 1 else scrapes)
     series: list[TimelineSeries] = []
-    for one in controllers:
-        rows = [{} if interval is None else _interval_figures(one, interval) for interval in intervals.windows]
-        series += _columns(one.name, dict(_CONTROLLER_UNITS), rows)
+    for controller in controllers:
+        rows = [{} if interval is None else _interval_figures(controller, interval) for interval in intervals.windows]
+        series += _columns(controller.name, dict(_CONTROLLER_UNITS), rows)
     rows = [{} if at is None else client.mean_seconds(at, limiter_off=limiter_off) for at in intervals.windows]
     series += _columns("", dict.fromkeys(sorted(set().union(*rows)), Unit.SECONDS), rows)
     return Timeline(bounds=tuple(round(time, 3) for time in intervals.bounds), series=tuple(series))

@@ -43,7 +43,7 @@ OFF = -1.0
 """QPS of a client without limiter."""
 AXES = ("concurrency", "qps", "burst", "cpu_limit_cores")
 """Settings that can vary, in the order by which `get_size` compares them."""
-MOST_CELLS = 2000
+MAX_CELLS = 2000
 GAIN = 0.05
 """An increase gains nothing if it improves queue wait and ready time by less than this share."""
 _NO_LIMIT = float("inf")
@@ -88,7 +88,7 @@ class Forecast:
 
     def estimate(self, quantity: str) -> Estimate | None:
         """Return the estimate of a quantity, None if it did not occur."""
-        return next((one for one in self.estimates if one.quantity == quantity), None)
+        return next((estimate for estimate in self.estimates if estimate.quantity == quantity), None)
 
 
 def make_forecast_task(point: OperatingPoint, calibration: Calibration, draws: int) -> ForecastTask:
@@ -115,11 +115,11 @@ class RunCache:
         """Simulate one draw of a task, or reuse an earlier run."""
         settings = task.settings
         known = self._runs.setdefault((replace(settings, qps=0.0, burst=0), draw), [])
-        for one in known:
-            if 0 < one.settings.qps <= settings.qps and 0 < one.settings.burst <= settings.burst:
-                return replace(one, settings=settings)
+        for other in known:
+            if 0 < other.settings.qps <= settings.qps and 0 < other.settings.burst <= settings.burst:
+                return replace(other, settings=settings)
         result = simulate(task.workload, settings, world, random(task.seed + draw))
-        if result.limiter_wait_seconds_mean == 0.0 and not any(one.settings for one in task.workload.restarts):
+        if result.limiter_wait_seconds_mean == 0.0 and not any(restart.settings for restart in task.workload.restarts):
             known.append(result)
         return result
 
@@ -145,9 +145,10 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
     most_trusted_workers = _TRUSTED_FACTOR * calibration.most_workers
     is_beyond = not calibration.fewest_trusted_workers <= settings.concurrency <= most_trusted_workers
     assumes = calibration.is_capacity_assumed and any(
-        one.high > _NOISE_SECONDS and (one.high > factor * one.value or one.value > factor * one.low)
-        for one in estimates
-        if (factor := _WIDE_FACTORS.get(one.quantity))
+        estimate.high > _NOISE_SECONDS
+        and (estimate.high > factor * estimate.value or estimate.value > factor * estimate.low)
+        for estimate in estimates
+        if (factor := _WIDE_FACTORS.get(estimate.quantity))
     )
     return Forecast(settings, estimates, central, is_beyond=is_beyond, assumes_capacity=assumes)
 
@@ -241,7 +242,7 @@ class GridAxes:
         Without a limiter the burst has no effect, so all its values share one cell.
 
         Raises:
-            ValueError: a value is out of range, or there are more than `MOST_CELLS` combinations.
+            ValueError: a value is out of range, or there are more than `MAX_CELLS` combinations.
         """
         self._check()
         limits = self.cpu_limit_cores or (base.cpu_limit_cores,)
@@ -250,8 +251,8 @@ class GridAxes:
             for workers, pace, limit in product(self.concurrency, self.qps, limits)
             for qps, burst in self._buckets(pace, base)
         }
-        if len(found) > MOST_CELLS:
-            raise ValueError(f"{len(found)} combinations are more than {MOST_CELLS}")
+        if len(found) > MAX_CELLS:
+            raise ValueError(f"{len(found)} combinations are more than {MAX_CELLS}")
         return tuple(sorted(found, key=get_size))
 
     def _buckets(self, qps: float, base: OperatorSettings) -> list[tuple[float, int]]:
@@ -293,8 +294,8 @@ def grid_tasks(
     seed: int = 1,
 ) -> list[ForecastTask]:
     """Return a task for the current settings and one for each other cell, in order of size."""
-    others = [one for one in axes.settings(base) if get_size(one) != get_size(base)]
-    return [ForecastTask(workload, one, calibration, draws, seed) for one in (base, *others)]
+    others = [setting for setting in axes.settings(base) if get_size(setting) != get_size(base)]
+    return [ForecastTask(workload, value, calibration, draws, seed) for value in (base, *others)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -329,16 +330,16 @@ class Grid:
     @classmethod
     def from_forecasts(cls, tasks: Sequence[ForecastTask], finished: Mapping[int, Forecast]) -> "Grid":
         """Make the grid of `grid_tasks` from finished forecasts, given by the index of their task."""
-        forecasts = sorted(finished.values(), key=lambda one: get_size(one.settings))
+        forecasts = sorted(finished.values(), key=lambda run: get_size(run.settings))
         now = get_size(tasks[0].settings)
         cells = (
             Cell(
-                one,
-                is_now=get_size(one.settings) == now,
-                is_complete=_is_complete(tasks[0].workload, one.result),
-                no_gain=tuple(_no_gain(one, forecasts)),
+                candidate,
+                is_now=get_size(candidate.settings) == now,
+                is_complete=_is_complete(tasks[0].workload, candidate.result),
+                no_gain=tuple(_no_gain(candidate, forecasts)),
             )
-            for one in forecasts
+            for candidate in forecasts
         )
         return cls(tuple(cells), len(tasks))
 
@@ -350,7 +351,7 @@ class Grid:
     @property
     def now(self) -> Cell | None:
         """The cell of the current settings; None until it is finished."""
-        return next((one for one in self.cells if one.is_now), None)
+        return next((cell for cell in self.cells if cell.is_now), None)
 
     def smallest(self, target_seconds: float) -> Cell | None:
         """Return the smallest settings whose queue wait certainly meets a target, None without any.
@@ -358,13 +359,13 @@ class Grid:
         Settings within the calibrated range have priority; incomplete runs do not count.
         """
         enough = [
-            one
-            for one in self.cells
-            if one.is_complete
-            and (estimate := one.forecast.estimate("queue_wait_seconds_mean")) is not None
+            cell
+            for cell in self.cells
+            if cell.is_complete
+            and (estimate := cell.forecast.estimate("queue_wait_seconds_mean")) is not None
             and estimate.high <= target_seconds
         ]
-        return next((one for one in enough if not one.is_beyond), enough[0] if enough else None)
+        return next((candidate for candidate in enough if not candidate.is_beyond), enough[0] if enough else None)
 
     def best(self, quantity: str) -> Cell | None:
         """Return the smallest settings within `GAIN` of the lowest value, None if no cell has the quantity.
@@ -372,13 +373,13 @@ class Grid:
         Settings beyond the calibrated range count only if there are no others; incomplete runs do not count.
         """
         known = [
-            (estimate.value, one)
-            for one in self.cells
-            if (estimate := one.forecast.estimate(quantity)) is not None and one.is_complete
+            (estimate.value, cell)
+            for cell in self.cells
+            if (estimate := cell.forecast.estimate(quantity)) is not None and cell.is_complete
         ]
         known = [pair for pair in known if not pair[1].is_beyond] or known
         lowest = min((value for value, _ in known), default=0.0)
-        return next((one for value, one in known if not _is_gain(value, lowest)), None)
+        return next((other for value, other in known if not _is_gain(value, lowest)), None)
 
 
 def _is_complete(workload: Workload, result: RunResult) -> bool:
@@ -388,18 +389,18 @@ def _is_complete(workload: Workload, result: RunResult) -> bool:
     when it has been delayed for as long as the fastest start took.
     """
     last_seconds = (workload.duration_seconds or math.inf) - 2.0 * min(result.ready_seconds, default=0.0)
-    awaited = {one.key for one in workload.arrivals if one.at_seconds <= last_seconds}
-    return len(result.ready_seconds) >= len(awaited - {one.key for one in workload.deletions})
+    awaited = {arrival.key for arrival in workload.arrivals if arrival.at_seconds <= last_seconds}
+    return len(result.ready_seconds) >= len(awaited - {deletion.key for deletion in workload.deletions})
 
 
 def _no_gain(forecast: Forecast, others: Iterable[Forecast]) -> Iterable[str]:
     """Yield the axes on which the last increase up to these settings gains nothing."""
     mine = get_size(forecast.settings)
     for index, axis in enumerate(AXES):
-        smaller = [one for one in others if _is_below(get_size(one.settings), mine, index)]
+        smaller = [candidate for candidate in others if _is_below(get_size(candidate.settings), mine, index)]
         if not smaller:
             continue
-        before = max(smaller, key=lambda one: get_size(one.settings)[index])
+        before = max(smaller, key=lambda candidate: get_size(candidate.settings)[index])
         steps = [
             (step.value, now.value)
             for quantity in _JUDGED

@@ -168,7 +168,7 @@ def container_families(operator: SimulatedOperator) -> Iterator[Family]:
 
 def _controller_families(simulation: Simulation, *, is_new: bool) -> Iterator[Family]:
     idle = ControllerMetrics(simulation.settings.concurrency)
-    running = {name: one.loop.metrics for name, one in simulation.controllers.items()}
+    running = {name: controller.loop.metrics for name, controller in simulation.controllers.items()}
     names = (*CONTROLLERS, *(running.keys() - set(CONTROLLERS)))
     metrics = [((("controller", name),), running.get(name, idle)) for name in names]
     for name, kind, attribute in (
@@ -179,22 +179,22 @@ def _controller_families(simulation: Simulation, *, is_new: bool) -> Iterator[Fa
         ("reconcile_panics_total", "counter", "panics"),
         *((("reconcile_timeouts_total", "counter", "timeouts"),) if is_new else ()),
     ):
-        values = ((labels, getattr(one, attribute)) for labels, one in metrics)
+        values = ((labels, getattr(metric, attribute)) for labels, metric in metrics)
         yield _make_family(f"controller_runtime_{name}", kind, values)
     yield _make_family("controller_runtime_conversion_webhook_panics_total", "counter", [((), 0.0)])
     results = (
         ((*labels, ("result", result.value)), count)
-        for labels, one in metrics
-        for result, count in one.reconciles.items()
+        for labels, metric in metrics
+        for result, count in metric.reconciles.items()
     )
     yield _make_family("controller_runtime_reconcile_total", "counter", results)
     # Before its first reconcile a controller has no such histogram.
-    times = ((labels, one.reconcile_time) for labels, one in metrics if one.reconcile_time.count)
+    times = ((labels, metric.reconcile_time) for labels, metric in metrics if metric.reconcile_time.count)
     yield _histograms("controller_runtime_reconcile_time_seconds", times)
 
 
 def _queue_families(operator: SimulatedOperator, *, is_new: bool) -> Iterator[Family]:
-    running = {name: one.queue.metrics for name, one in operator.simulation.controllers.items()}
+    running = {name: controller.queue.metrics for name, controller in operator.simulation.controllers.items()}
     names = (*CONTROLLERS, *(running.keys() - set(CONTROLLERS)))
     queues = [((("controller", name), ("name", name)), running.get(name) or QueueMetrics()) for name in names]
     depths = (
@@ -203,15 +203,15 @@ def _queue_families(operator: SimulatedOperator, *, is_new: bool) -> Iterator[Fa
         for priority, value in (queue.depth or ({} if is_new else {"": 0})).items()
     )
     yield _make_family("workqueue_depth", "gauge", depths)
-    yield _make_family("workqueue_adds_total", "counter", ((labels, one.adds) for labels, one in queues))
-    yield _make_family("workqueue_retries_total", "counter", ((labels, one.retries) for labels, one in queues))
+    yield _make_family("workqueue_adds_total", "counter", ((labels, queue.adds) for labels, queue in queues))
+    yield _make_family("workqueue_retries_total", "counter", ((labels, queue.retries) for labels, queue in queues))
     unfinished = [(labels, operator.unfinished.get(labels[0][1], _Unfinished(0, 0))) for labels, _ in queues]
-    longest = ((labels, one.longest_ns / 1e9) for labels, one in unfinished)
+    longest = ((labels, work.longest_ns / 1e9) for labels, work in unfinished)
     yield _make_family("workqueue_longest_running_processor_seconds", "gauge", longest)
-    sums = ((labels, one.sum_ns / 1e9) for labels, one in unfinished)
+    sums = ((labels, work.sum_ns / 1e9) for labels, work in unfinished)
     yield _make_family("workqueue_unfinished_work_seconds", "gauge", sums)
-    yield _histograms("workqueue_queue_duration_seconds", ((labels, one.queue_duration) for labels, one in queues))
-    yield _histograms("workqueue_work_duration_seconds", ((labels, one.work_duration) for labels, one in queues))
+    yield _histograms("workqueue_queue_duration_seconds", ((labels, queue.queue_duration) for labels, queue in queues))
+    yield _histograms("workqueue_work_duration_seconds", ((labels, queue.work_duration) for labels, queue in queues))
 
 
 def _client_families(watcher: RunRecorder, *, is_new: bool) -> Iterator[Family]:
@@ -229,7 +229,7 @@ def _client_families(watcher: RunRecorder, *, is_new: bool) -> Iterator[Family]:
         ("rest_client_request_duration_seconds", client.durations),
         ("rest_client_rate_limiter_duration_seconds", client.limiter_waits),
     ):
-        yield _histograms(name, (((host, ("verb", verb)), one) for verb, one in sorted(by_verb.items())))
+        yield _histograms(name, (((host, ("verb", verb)), count) for verb, count in sorted(by_verb.items())))
 
 
 def _process_families(operator: SimulatedOperator) -> Iterator[Family]:
@@ -254,10 +254,10 @@ def _object_families(watcher: RunRecorder) -> Iterator[Family]:
     yield _make_family("kuberay_cluster_condition_provisioned", "gauge", conditions)
     yield _make_family("kuberay_cluster_provisioned_duration_seconds", "gauge", durations)
     owners = watcher.objects.owners.items()
-    jobs = [(key, one) for (kind, key), one in owners if kind == "RayJob"]
-    states = ((_label(key, one.uid, deployment_status=one.state), 1.0) for key, one in jobs if one.state is not None)
-    services = ((_label(key, one.uid), 1.0) for (kind, key), one in owners if kind == "RayService")
-    yield _make_family("kuberay_job_info", "gauge", ((_label(key, one.uid), 1.0) for key, one in jobs))
+    jobs = [(key, owner) for (kind, key), owner in owners if kind == "RayJob"]
+    states = ((_label(key, job.uid, deployment_status=job.state), 1.0) for key, job in jobs if job.state is not None)
+    services = ((_label(key, owner.uid), 1.0) for (kind, key), owner in owners if kind == "RayService")
+    yield _make_family("kuberay_job_info", "gauge", ((_label(key, job.uid), 1.0) for key, job in jobs))
     yield _make_family("kuberay_job_deployment_status", "gauge", states)
     yield _make_family("kuberay_service_info", "gauge", services)
 

@@ -76,14 +76,14 @@ class RunResult:
         """Mean over all requests; None without requests or without a limiter."""
         if self.settings.qps < 0:
             return None
-        requests = sum(one.attempts for one in self.requests)
-        return sum(one.limiter_seconds for one in self.requests) / requests if requests else None
+        requests = sum(request.attempts for request in self.requests)
+        return sum(request.limiter_seconds for request in self.requests) / requests if requests else None
 
     @property
     def request_seconds_mean(self) -> float | None:
         """Mean time of a request with the API server, without the limiter."""
-        requests = sum(one.requests for one in self.requests)
-        return sum(one.api_seconds for one in self.requests) / requests if requests else None
+        requests = sum(request.requests for request in self.requests)
+        return sum(request.api_seconds for request in self.requests) / requests if requests else None
 
     def busy_worker_seconds(self, name: str) -> float:
         """Return the busy time of a controller with `--reconcile-concurrency` workers; 0 if it did not run."""
@@ -92,34 +92,34 @@ class RunResult:
 
     def controller(self, name: str) -> ControllerResult | None:
         """Return the result of a controller, None if it did not run."""
-        return next((one for one in self.controllers if one.controller == name), None)
+        return next((controller for controller in self.controllers if controller.controller == name), None)
 
 
 def controller_result(name: str, processes: Sequence[SimulatedController], now_ns: int) -> ControllerResult:
     """Sum up a controller over all operator processes."""
-    loops = [one.loop.metrics for one in processes]
-    queues = [one.queue.metrics for one in processes]
-    durations = _sum(one.reconcile_time for one in loops)
-    waits = _sum(one.queue_duration for one in queues)
+    loops = [process.loop.metrics for process in processes]
+    queues = [process.queue.metrics for process in processes]
+    durations = _sum(loop.reconcile_time for loop in loops)
+    waits = _sum(queue.queue_duration for queue in queues)
     in_work_ns = sum(
-        one.lost_ns + sum(now_ns - work.began_ns for work in one.loop.in_work.values()) for one in processes
+        process.lost_ns + sum(now_ns - work.began_ns for work in process.loop.in_work.values()) for process in processes
     )
     worker_ns = now_ns * loops[-1].max_concurrent_reconciles
     return ControllerResult(
         controller=name,
-        reconciles={result.value: sum(one.reconciles[result] for one in loops) for result in loops[-1].reconciles},
+        reconciles={result.value: sum(loop.reconciles[result] for loop in loops) for result in loops[-1].reconciles},
         queue_wait_seconds_mean=waits.mean_seconds(),
         queue_wait_seconds_by_priority=_waits_by_priority(processes),
         reconcile_seconds_mean=durations.mean_seconds(),
         utilisation=(durations.sum_ns + in_work_ns) / worker_ns if worker_ns else 0.0,
         budget_seconds={
-            "api_server": sum(one.api_ns for one in processes) / 1e9,
-            "client_limiter": sum(one.limiter_ns for one in processes) / 1e9,
-            "cpu": sum(one.cpu_ns for one in processes) / 1e9,
-            "external": sum(one.external_ns for one in processes) / 1e9,
+            "api_server": sum(process.api_ns for process in processes) / 1e9,
+            "client_limiter": sum(process.limiter_ns for process in processes) / 1e9,
+            "cpu": sum(process.cpu_ns for process in processes) / 1e9,
+            "external": sum(process.external_ns for process in processes) / 1e9,
         },
-        adds=sum(one.adds for one in queues),
-        deduplicated_adds=sum(one.deduplicated_adds for one in queues),
+        adds=sum(queue.adds for queue in queues),
+        deduplicated_adds=sum(queue.deduplicated_adds for queue in queues),
     )
 
 
@@ -129,7 +129,7 @@ def request_results(client: Client) -> tuple[RequestResult, ...]:
     for request in client.requests:
         counts = request.counts
         if counts.attempts:
-            one = RequestResult(
+            result = RequestResult(
                 verb=request.verb,
                 kind=request.kind,
                 requests=counts.requests,
@@ -137,15 +137,15 @@ def request_results(client: Client) -> tuple[RequestResult, ...]:
                 limiter_seconds=counts.limiter_ns / 1e9,
                 api_seconds=counts.api_ns / 1e9,
             )
-            groups.setdefault((one.verb, one.kind), []).append(one)
+            groups.setdefault((result.verb, result.kind), []).append(result)
     return tuple(
         RequestResult(
             verb=verb,
             kind=kind,
-            requests=sum(one.requests for one in group),
-            attempts=sum(one.attempts for one in group),
-            limiter_seconds=sum(one.limiter_seconds for one in group),
-            api_seconds=sum(one.api_seconds for one in group),
+            requests=sum(counts.requests for counts in group),
+            attempts=sum(counts.attempts for counts in group),
+            limiter_seconds=sum(counts.limiter_seconds for counts in group),
+            api_seconds=sum(counts.api_seconds for counts in group),
         )
         for (verb, kind), group in groups.items()
     )
@@ -154,16 +154,16 @@ def request_results(client: Client) -> tuple[RequestResult, ...]:
 def _sum(histograms: Iterable[DurationHistogram]) -> DurationHistogram:
     first, *others = histograms
     total = DurationHistogram(first.bounds_ns)
-    for one in (first, *others):
-        total.sum_ns += one.sum_ns
-        total.buckets = [a + b for a, b in zip(total.buckets, one.buckets, strict=True)]
+    for histogram in (first, *others):
+        total.sum_ns += histogram.sum_ns
+        total.buckets = [a + b for a, b in zip(total.buckets, histogram.buckets, strict=True)]
     return total
 
 
 def _waits_by_priority(processes: Sequence[SimulatedController]) -> dict[str, float]:
     sums: dict[str, tuple[int, int]] = {}
-    for one in processes:
-        for label, counters in one.queue.metrics.by_priority.items():
+    for process in processes:
+        for label, counters in process.queue.metrics.by_priority.items():
             queue_ns, gets = sums.get(str(label), (0, 0))
             sums[str(label)] = (queue_ns + counters.queue_ns, gets + counters.gets)
     return {label: queue_ns / gets / 1e9 for label, (queue_ns, gets) in sums.items() if gets}

@@ -176,8 +176,8 @@ class Simulation:
         now_ns = self.engine.now_ns
         progress, pods, operator = self._progress, self.clusters.pods, self.operator
         processes = {
-            name: [*operator.ended[name], *([one] if operator.is_up else [])] or [one]
-            for name, one in operator.controllers.items()
+            name: [*operator.ended[name], *([controller] if operator.is_up else [])] or [controller]
+            for name, controller in operator.controllers.items()
         }
         return RunResult(
             settings=self.settings,
@@ -198,14 +198,14 @@ class Simulation:
 
     def _list_controlled(self) -> dict[str, Controlled]:
         """Return the controllers that the run needs: RayClusters, other kinds in the workload, feature gates."""
-        kinds = {one.kind for one in self.workload.existing} | {one.kind for one in self.workload.arrivals}
+        kinds = {group.kind for group in self.workload.existing} | {arrival.kind for arrival in self.workload.arrivals}
         controlled = {"raycluster": _make_controlled(self.clusters)}
         if "RayJob" in kinds or ("raycronjob" in self._gated and self.workload.cron_jobs):
             controlled["rayjob"] = _make_controlled(self.jobs)
         if "RayService" in kinds:
             controlled["rayservice"] = _make_controlled(self.services)
-        for name, one in self._gated.items():
-            controlled[name] = _make_controlled(one, FIXED_WORKERS.get(name))
+        for name, controller in self._gated.items():
+            controlled[name] = _make_controlled(controller, FIXED_WORKERS.get(name))
         return controlled
 
     def _start(self) -> None:
@@ -213,10 +213,10 @@ class Simulation:
         self.operator.start(is_first=True)
         self._users = WorkloadDriver(self._context, self.owners, self._deleted)
         self._users.start(self.workload)
-        for one in self._gated.values():
-            one.settle()
+        for controller in self._gated.values():
+            controller.settle()
         for kind in _LABELS:
-            self._spread_timers(kind, [one for one in self.workload.existing if one.kind == kind])
+            self._spread_timers(kind, [group for group in self.workload.existing if group.kind == kind])
         self._plan_outages(self.workload)
         for _ in range(self.settings.replicas - 1):
             Standby(self.engine, self.line, work_ns).start()
@@ -233,11 +233,11 @@ class Simulation:
     def _spread_timers(self, kind: str, existing: list[Existing]) -> None:
         """Spread the requeue timers of idle objects and of their clusters evenly."""
         seconds = _POLL_SECONDS.get(kind, self.settings.resync_seconds)
-        for place, one in enumerate(existing):
+        for place, group in enumerate(existing):
             phase = (place + 0.5) / len(existing)
-            self.controllers[_LABELS[kind]].add_after(round(phase * seconds * _SECOND_NS), one.key)
+            self.controllers[_LABELS[kind]].add_after(round(phase * seconds * _SECOND_NS), group.key)
             if kind in _POLL_SECONDS:
-                cluster = self.owners[kind].by_key[one.key].cluster
+                cluster = self.owners[kind].by_key[group.key].cluster
                 if cluster is not None:
                     delay_ns = round(phase * self.settings.resync_seconds * _SECOND_NS)
                     self.controllers["raycluster"].add_after(delay_ns, cluster.key)

@@ -100,7 +100,9 @@ def _entries(document: dict[str, Any], folder: Path) -> tuple[FleetEntry, ...]:
     msgspec.convert({**document, **stand_in}, FleetSpec)
     assert isinstance(operators, list)
     defaults = document.get("defaults") or {}
-    entries = [_with_place(f"$.operators[{place}]", _entry, one, defaults) for place, one in enumerate(operators)]
+    entries = [
+        _with_place(f"$.operators[{place}]", _entry, operator, defaults) for place, operator in enumerate(operators)
+    ]
     seen: dict[str, int] = {}
     for place, entry in enumerate(entries):
         stem = file_stem(entry.name).casefold()

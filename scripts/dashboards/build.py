@@ -78,11 +78,11 @@ def lint_file(dashboards: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _foreign(dashboards: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str, int]]:
-    for one in dashboards:
-        for panel in flat_panels(one):
+    for dashboard in dashboards:
+        for panel in flat_panels(dashboard):
             for index, target in enumerate(panel.get("targets", ())):
                 if any(name.startswith(tuple(FOREIGN)) for name in _NAME.findall(target["expr"])):
-                    yield one["title"], panel["title"], index
+                    yield dashboard["title"], panel["title"], index
 
 
 def complete(built: Json, name: str, *, shows_cluster: bool = False, reads_native: bool = True) -> Json:
@@ -99,9 +99,9 @@ def complete(built: Json, name: str, *, shows_cluster: bool = False, reads_nativ
             expr = exclude_embedded(" ".join(target["expr"].split()), 'job=~"$job", instance=~"$instance"')
             target["expr"] = read_both_forms(expr) if reads_native else expr
     variables = built["templating"]["list"]
-    for one in variables:
-        if shows_cluster and one["name"] == "cluster":
-            one["hide"] = 0
+    for variable in variables:
+        if shows_cluster and variable["name"] == "cluster":
+            variable["hide"] = 0
     return {
         "uid": f"{TAG}-{name}",
         "title": built["title"],

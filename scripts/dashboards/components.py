@@ -73,7 +73,7 @@ class QueryPanel(PanelsItemBase):  # type: ignore[misc]  # the builder has no ty
 
 def _steps(data: Json) -> list[Json]:
     if "steps" in data:
-        return [{"value": one["from"], "color": one["colour"]} for one in data["steps"]]
+        return [{"value": step["from"], "color": step["colour"]} for step in data["steps"]]
     steps: list[Json] = [{"value": None, "color": _PLAIN}]
     steps += [
         {"value": data[key], "color": colour}
@@ -197,8 +197,8 @@ class StateTimeline(QueryPanel):
     def gen_json_from_data(self, data: Json, context: object) -> Json:
         """Return the panel with its states as value mappings."""
         states = {
-            str(one["value"]): {"text": one["text"], "color": one["colour"], "index": place}
-            for place, one in enumerate(data["states"])
+            str(state["value"]): {"text": state["text"], "color": state["colour"], "index": place}
+            for place, state in enumerate(data["states"])
         }
         panel: Json = super().gen_json_from_data({**data, "mappings": [{"type": "value", "options": states}]}, context)
         return panel

@@ -23,8 +23,8 @@ _ROW_HEIGHT: Final = 34.0
 _STYLES: Final = ("first", "second", "third", "fourth", "fifth", "sixth")
 _LEVELS: Final = 6
 _LINE: Final = 15.0
-_MOST_ROWS: Final = 10
-_MOST_STATS: Final = 4
+_MAX_ROWS: Final = 10
+_MAX_STATS: Final = 4
 _LETTERS: Final = 62
 _CARRIED: Final = re.compile(r' data-chart="[^"]*"')
 """Data for scripts on live pages, which a picture does not need."""
@@ -32,7 +32,8 @@ _SCALES: Final = {"bytes": ((2.0**20, "MiB"), (2.0**10, "KiB")), "Bps": ((1e6, "
 """Scales by unit, largest first."""
 _UNITS: Final = {"s": Unit.SECONDS, "percentunit": Unit.RATIO, "ops": Unit.PER_SECOND, "reqps": Unit.PER_SECOND}
 _STYLE: Final = Path(__file__).with_name("picture.css").read_text(encoding="utf-8") + "".join(
-    f".line.{one} {{ stroke: var(--{one}); }} .area.{one}, .fill.{one} {{ fill: var(--{one}); }}\n" for one in _STYLES
+    f".line.{style} {{ stroke: var(--{style}); }} .area.{style}, .fill.{style} {{ fill: var(--{style}); }}\n"
+    for style in _STYLES
 )
 
 
@@ -113,9 +114,9 @@ def _height(cell: Cell) -> float:
     if cell.kind == "text":
         return 84.0
     if cell.kind == "table":
-        return 64.0 + 19.0 * min(len(cell.table[1]), _MOST_ROWS)
+        return 64.0 + 19.0 * min(len(cell.table[1]), _MAX_ROWS)
     if cell.kind in {"stat", "state-timeline"} or not cell.curves:
-        return 90.0 + 40.0 * min(len(cell.curves), _MOST_STATS)
+        return 90.0 + 40.0 * min(len(cell.curves), _MAX_STATS)
     return _CELL_HEIGHT
 
 
@@ -125,7 +126,7 @@ def _pairs(cells: Sequence[Cell]) -> Iterator[Sequence[Cell]]:
 
 def _rows(cells: Sequence[Cell]) -> Iterator[tuple[str, list[Cell]]]:
     """Yield each row's name with its panels, text panels first."""
-    at = [place for place, one in enumerate(cells) if one.kind == "row"]
+    at = [place for place, cell in enumerate(cells) if cell.kind == "row"]
     for start, end in pairwise([*at, len(cells)]):
         inside = cells[start + 1 : end]
         notes = [one for one in inside if one.kind == "text"]
@@ -152,8 +153,8 @@ def _titled(cell: Cell) -> str:
 def _scale(cell: Cell) -> tuple[float, str]:
     """Return the divisor of values and the name of the resulting unit."""
     sizes = _SCALES.get(cell.unit, ((1.0, ""),))
-    highest = max((_highest(one.values) for one in cell.curves), default=0.0)
-    return next((one for one in sizes if highest >= one[0]), sizes[-1])
+    highest = max((_highest(curve.values) for curve in cell.curves), default=0.0)
+    return next((size for size in sizes if highest >= size[0]), sizes[-1])
 
 
 def _content(cell: Cell, name: str) -> Iterator[Markup]:
@@ -168,7 +169,7 @@ def _content(cell: Cell, name: str) -> Iterator[Markup]:
     elif cell.kind == "state-timeline":
         yield from _states(cell)
     elif cell.kind == "stat":
-        for place, curve in enumerate(cell.curves[:_MOST_STATS]):
+        for place, curve in enumerate(cell.curves[:_MAX_STATS]):
             last = next(value for value in reversed(curve.values) if value is not None)
             y = 62.0 + place * 52.0
             yield element("text", _worded(last, cell.unit), class_="big", x=12.0, y=y)
@@ -188,9 +189,9 @@ def _worded(value: float, unit: str) -> str:
 
 def _curves(cell: Cell, name: str) -> Iterator[Markup]:
     size, _ = _scale(cell)
-    shown = sorted(cell.curves, key=lambda one: -_highest(one.values))[: len(_STYLES)]
-    shown = [one for one in cell.curves if one in shown]
-    values = [[None if one is None else one / size for one in curve.values] for curve in shown]
+    shown = sorted(cell.curves, key=lambda curve: -_highest(curve.values))[: len(_STYLES)]
+    shown = [curve for curve in cell.curves if curve in shown]
+    values = [[None if value is None else value / size for value in curve.values] for curve in shown]
     if cell.stacked:
         values = [
             list(each) for each in accumulate(values, lambda a, b: [_plus(x, y) for x, y in zip(a, b, strict=True)])
@@ -213,7 +214,7 @@ def _curves(cell: Cell, name: str) -> Iterator[Markup]:
 
 
 def _highest(values: Sequence[float | None]) -> float:
-    return max((one for one in values if one is not None), default=0.0)
+    return max((value for value in values if value is not None), default=0.0)
 
 
 def _plus(one: float | None, other: float | None) -> float | None:
@@ -222,7 +223,7 @@ def _plus(one: float | None, other: float | None) -> float | None:
 
 def _heat(cell: Cell) -> Iterator[Markup]:
     """Draw a heat map from cumulative buckets."""
-    sorted_curves = sorted(cell.curves, key=lambda one: float(one.name))
+    sorted_curves = sorted(cell.curves, key=lambda curve: float(curve.name))
     counts: list[list[float]] = []
     below = [0.0] * len(sorted_curves[0].values)
     for curve in sorted_curves:
@@ -246,7 +247,7 @@ def _heat(cell: Cell) -> Iterator[Markup]:
 def _states(cell: Cell) -> Iterator[Markup]:
     left, width = 150.0, _COLUMN - 165.0
     begin, end = cell.bounds[0], cell.bounds[-1]
-    for row, curve in enumerate(cell.curves[:_MOST_STATS]):
+    for row, curve in enumerate(cell.curves[:_MAX_STATS]):
         y = 36.0 + row * 34.0
         yield element("text", textwrap.shorten(curve.name, 24, placeholder=".."), x=12.0, y=y + 16.0)
         for value, (start, until) in zip(curve.values, pairwise(cell.bounds), strict=True):
@@ -268,7 +269,7 @@ def _table(cell: Cell) -> Iterator[Markup]:
     starts = [12.0 + wide * before for before in accumulate([0.0, *widths[:-1]])]
     for x, head in zip(starts, heads, strict=True):
         yield element("text", head, class_="legend", x=x, y=44.0)
-    for number, row in enumerate(rows[:_MOST_ROWS]):
+    for number, row in enumerate(rows[:_MAX_ROWS]):
         for x, text, room in zip(starts, row, widths, strict=True):
             shown = text if len(text) <= room else f"{text[: int(room)]}.."
             yield element("text", shown, class_="legend strong", x=x, y=64.0 + number * 19.0)

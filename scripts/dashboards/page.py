@@ -67,10 +67,10 @@ below are drawn from such recordings by this project's own code."""
 def page() -> str:
     """Return the text of docs/dashboards.md."""
     dashboards = {name: json.loads((_FOLDER / f"{name}.json").read_text(encoding="utf-8")) for name in _ORDER}
-    titles = [one["title"].removeprefix("KubeRay / ") for one in dashboards.values()]
+    titles = [dashboard["title"].removeprefix("KubeRay / ") for dashboard in dashboards.values()]
     index = "\n".join(f"- [{title}](#{_anchor(title)})" for title in titles)
     head = _HEAD.format(names=", ".join(titles), index=index, choices="\n".join(_choices(dashboards)))
-    parts = [head.strip(), *(part for name, one in dashboards.items() for part in _dashboard(name, one))]
+    parts = [head.strip(), *(part for name, dashboard in dashboards.items() for part in _dashboard(name, dashboard))]
     return "\n\n".join(parts) + "\n"
 
 
@@ -81,8 +81,8 @@ def _anchor(title: str) -> str:
 def _choices(dashboards: dict[str, Json]) -> Iterator[str]:
     """Yield a row for each variable, in the order of the dashboards."""
     seen: dict[str, str] = {}
-    for one in dashboards.values():
-        for variable in one["templating"]["list"]:
+    for dashboard in dashboards.values():
+        for variable in dashboard["templating"]["list"]:
             seen.setdefault(variable["label"], variable.get("description", "The Prometheus to query."))
     return (f"| {label} | {text} |" for label, text in seen.items())
 
@@ -119,8 +119,8 @@ def _shown(panel: Json) -> str:
     """Return type, unit and thresholds of a panel."""
     defaults = panel["fieldConfig"]["defaults"]
     unit = {**_UNITS, **_UNITS_PER_SECOND}[defaults["unit"]]
-    steps = [one for one in defaults["thresholds"]["steps"] if one["value"] is not None]
-    lines = ", ".join(f"{one['color']} from {_number(one['value'], defaults['unit'])}" for one in steps)
+    steps = [step for step in defaults["thresholds"]["steps"] if step["value"] is not None]
+    lines = ", ".join(f"{step['color']} from {_number(step['value'], defaults['unit'])}" for step in steps)
     return f"{panel['type']}, {unit}{f'; {lines}' if lines else ''}"
 
 

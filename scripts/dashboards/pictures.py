@@ -89,19 +89,19 @@ def _cell(panel: Json, results: QueryResults) -> Cell:
         return Cell(**common, table=_table(panel, results))
     # Prometheus orders equal values arbitrarily.
     curves = [
-        curve for target in panel["targets"] for curve in sorted(results.curves(target), key=lambda one: one.name)
+        curve for target in panel["targets"] for curve in sorted(results.curves(target), key=lambda curve: curve.name)
     ]
     steps = defaults["thresholds"]["steps"][1:] if kind == "timeseries" else ()
     return Cell(
         **common,
         bounds=results.bounds,
         curves=curves,
-        lines=[("critical" if one["color"] == "red" else "warn", one["value"]) for one in steps],
+        lines=[("critical" if step["color"] == "red" else "warn", step["value"]) for step in steps],
         stacked=defaults["custom"].get("stacking", {}).get("mode") == "normal",
         states={
-            float(value): (one["text"], _COLOURS[one["color"]])
+            float(value): (option["text"], _COLOURS[option["color"]])
             for mapping in defaults.get("mappings", ())
-            for value, one in mapping["options"].items()
+            for value, option in mapping["options"].items()
         },
     )
 
@@ -127,9 +127,9 @@ def _states(panel: Json, head: str) -> dict[str, str]:
     """Return the texts for values of a column."""
     return {
         value: text["text"]
-        for one in panel["fieldConfig"]["overrides"]
-        if one["matcher"]["options"] == head
-        for each in one["properties"]
+        for override in panel["fieldConfig"]["overrides"]
+        if override["matcher"]["options"] == head
+        for each in override["properties"]
         if each["id"] == "mappings"
         for mapping in each["value"]
         for value, text in mapping["options"].items()

@@ -108,13 +108,16 @@ def scaled(**factors: float) -> dict[str, float | None]:
 
 def moved(report: Report, begin: float) -> Report:
     """The report as of another time: its verdict's episode, or what was read where it has none, begins then."""
-    start = next((one.episode.window.start for one in report.episodes if one.is_verdict), report.source.window.start)
+    start = next(
+        (episode.episode.window.start for episode in report.episodes if episode.is_verdict), report.source.window.start
+    )
     source = msgspec.structs.replace(report.source, window=_shifted(report.source.window, begin - start))
     episodes = tuple(
         msgspec.structs.replace(
-            one, episode=msgspec.structs.replace(one.episode, window=_shifted(one.episode.window, begin - start))
+            episode,
+            episode=msgspec.structs.replace(episode.episode, window=_shifted(episode.episode.window, begin - start)),
         )
-        for one in report.episodes
+        for episode in report.episodes
     )
     return msgspec.structs.replace(report, source=source, episodes=episodes)
 

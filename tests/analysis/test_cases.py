@@ -85,7 +85,9 @@ def test_renaming_a_case_keeps_findings_and_advice(all_shared: Path, tmp_path: P
         if document["operator"].get("name") != "kuberay":
             document["operator"]["name"] = "renamed"
             names = {name: f"c{index}" for index, name in enumerate(document.get("controllers", {}))}
-            document["controllers"] = {names[name]: one for name, one in document.get("controllers", {}).items()}
+            document["controllers"] = {
+                names[name]: controller for name, controller in document.get("controllers", {}).items()
+            }
             objects = document.get("demand", {}).get("objects", {})
             document.setdefault("demand", {})["objects"] = {names.get(kind, kind): n for kind, n in objects.items()}
         renamed = tmp_path / f"{number}.yaml"

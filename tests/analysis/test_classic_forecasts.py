@@ -63,7 +63,7 @@ def test_a_higher_qps_is_forecast_for_real_operators() -> None:
 def test_the_writes_of_users_are_not_counted_twice() -> None:
     """The simulator creates the clusters too, so calibration takes the request time from after their arrival."""
     rows = list(backtest([read(REAL / "classic-200x3-run3")], [read(REAL / "classic-200x3-c2-q100-run3")], draws=0))
-    assert [one.relative_error for one in rows] == pytest.approx([0.0] * 3, abs=0.1)
+    assert [row.relative_error for row in rows] == pytest.approx([0.0] * 3, abs=0.1)
 
 
 def test_the_queue_of_the_burst_is_not_counted_twice() -> None:

@@ -24,7 +24,7 @@ PACED: dict[str, float | None] = {f"{CONTROLLER}depth_peak": 2.0}
 
 def test_settings_that_changed_are_listed() -> None:
     result = verdict(made(known={"concurrency": 1.0, "qps": None}), made(known={"concurrency": 4.0, "qps": 50.0}))
-    found = {one.name: one for one in result.settings}
+    found = {setting.name: setting for setting in result.settings}
     assert (found["concurrency"].before, found["concurrency"].after, found["concurrency"].changed) == (1.0, 4.0, True)
     assert (found["qps"].changed, found["burst"].changed, found["version"].changed) == (None, False, False)
 
@@ -65,7 +65,7 @@ def test_shifted_bottleneck_is_named(code: FindingCode, severity: Severity, note
 
 def test_info_finding_is_not_a_bottleneck() -> None:
     notes = verdict(made(), made(LESS_WAIT, code=FindingCode.API_SERVER_SLOW, severity=Severity.INFO)).notes
-    assert not any("limit" in one for one in notes)
+    assert not any("limit" in note for note in notes)
 
 
 @pytest.mark.parametrize(
@@ -79,13 +79,15 @@ def test_info_finding_is_not_a_bottleneck() -> None:
 def test_added_workers_with_little_gain_are_noted(factor: float, note: str | None) -> None:
     after = scaled(sustained_pods_per_second=factor)
     notes = verdict(made(known={"concurrency": 1.0}), made(after, known={"concurrency": 8.0})).notes
-    assert [one for one in notes if "times the reconcile workers" in one] == ([] if note is None else [Mentions(note)])
+    assert [note for note in notes if "times the reconcile workers" in note] == (
+        [] if note is None else [Mentions(note)]
+    )
 
 
 def test_paced_load_gets_no_note_on_worker_gain() -> None:
     """Its throughput is the demand, whatever the number of workers."""
     notes = verdict(made(PACED, known={"concurrency": 1.0}), made(PACED, known={"concurrency": 8.0})).notes
-    assert not any("times the reconcile workers" in one for one in notes)
+    assert not any("times the reconcile workers" in note for note in notes)
 
 
 def predicting() -> Report:

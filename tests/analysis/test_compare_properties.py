@@ -47,15 +47,18 @@ def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
     result = verdict(before, after)
     assert result.reasons
     assert msgspec.json.decode(format_json(result), type=Comparison) == result
-    for one in result.quantities:
-        assert all(value is None or math.isfinite(value) for value in (one.change, one.ratio, one.normalised_ratio))
+    for quantity in result.quantities:
+        assert all(
+            value is None or math.isfinite(value)
+            for value in (quantity.change, quantity.ratio, quantity.normalised_ratio)
+        )
 
 
 @given(report=reports(AMOUNTS))
 def test_a_report_does_not_differ_from_itself(report: Report) -> None:
     result = verdict(report, report)
     assert result.outcome in (Outcome.NO_CLEAR_CHANGE, Outcome.NOT_COMPARABLE)
-    assert {one.trend for one in result.quantities} <= {Trend.SAME, Trend.UNKNOWN}
+    assert {quantity.trend for quantity in result.quantities} <= {Trend.SAME, Trend.UNKNOWN}
 
 
 @given(before=reports(AMOUNTS), after=reports(AMOUNTS))

@@ -41,7 +41,9 @@ def test_ten_workers_are_better_than_one_with_costs() -> None:
         Mentions("api-server-slow ... before ... workers-saturated"),
         Mentions("10 times ... 1.6 times"),
     )
-    assert list({one.reason for one in result.predictions}) == [Mentions("concurrency ... become 4 ... 10")]
+    assert list({prediction.reason for prediction in result.predictions}) == [
+        Mentions("concurrency ... become 4 ... 10")
+    ]
 
 
 @cache
@@ -98,7 +100,7 @@ def test_simulated_predictions_are_not_checked_for_a_smaller_step(shared: Path) 
 def test_predictions_for_four_workers_hold(shared: Path) -> None:
     before = recorded(shared, "grid-1.7.0-c1-q100", simulated=True)
     result = verdict(before, recorded(shared, "grid-1.7.0-c4-q100"))
-    results = {one.quantity: one.result for one in result.predictions}
+    results = {prediction.quantity: prediction.result for prediction in result.predictions}
     assert results == {
         "queue_wait_seconds_mean": PredictionResult.INSIDE,
         "ready_seconds_mean": PredictionResult.INSIDE,

@@ -43,8 +43,8 @@ def test_controller_labels_of_two_releases_are_merged() -> None:
 
 @given(st.lists(st.builds(ProcessFacts, restarts=st.none() | st.integers(0, 3), leader=st.none() | st.booleans())))
 def test_first_known_value_wins_even_if_zero_or_false(given_facts: list[ProcessFacts]) -> None:
-    made = combine([Evidence(str(at), Facts(process=one)) for at, one in enumerate(given_facts)]).facts.process
+    made = combine([Evidence(str(at), Facts(process=fact)) for at, fact in enumerate(given_facts)]).facts.process
     for name in ("restarts", "leader"):
         assert getattr(made, name) == next(
-            (value for one in given_facts if (value := getattr(one, name)) is not None), None
+            (value for fact in given_facts if (value := getattr(fact, name)) is not None), None
         )

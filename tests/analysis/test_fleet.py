@@ -54,7 +54,7 @@ def on_disk(folder: Path) -> Fleet:
 
 def timeless(run: FleetRun) -> Fleet:
     """The result without times of its own."""
-    operators = tuple(msgspec.structs.replace(one, finished=0.0) for one in run.fleet.operators)
+    operators = tuple(msgspec.structs.replace(operator, finished=0.0) for operator in run.fleet.operators)
     return msgspec.structs.replace(run.fleet, began=0.0, made=0.0, operators=operators)
 
 
@@ -62,7 +62,7 @@ def test_each_operator_gets_a_report_and_a_row_worst_first(tmp_path: Path) -> No
     out = tmp_path / "out"
     entries = fleet_of(tmp_path)
     run = analyse_fleet(plan_of(entries, out), Here())
-    assert [one.name for one in run.fleet.operators] == ["needier", "needy", "calm", "gone"]
+    assert [operator.name for operator in run.fleet.operators] == ["needier", "needy", "calm", "gone"]
     alone = make_report(load_facts(read_facts(tmp_path / "needy.facts.yaml")), Options())
     alone = msgspec.structs.replace(alone, operator="needy")
     assert (out / "needy.json").read_text(encoding="utf-8") == render_json(alone)
@@ -163,7 +163,7 @@ def test_removed_operator_has_no_row_but_keeps_its_report(tmp_path: Path) -> Non
     entries = fleet_of(tmp_path)
     analyse_fleet(plan_of(entries, tmp_path / "out"), Here())
     run = analyse_fleet(plan_of(entries[:1], tmp_path / "out"), Here())
-    assert [one.name for one in run.fleet.operators] == ["calm"]
+    assert [operator.name for operator in run.fleet.operators] == ["calm"]
     assert (tmp_path / "out" / "needy.json").is_file()
 
 
@@ -172,7 +172,7 @@ def test_ctrl_c_keeps_what_is_finished(tmp_path: Path) -> None:
     with pytest.raises(FleetInterruptedError) as error:
         analyse_fleet(plan, Here(after=2), clock=lambda: 1000.0)
     finished = error.value.finished.fleet
-    assert [one.name for one in finished.operators] == ["needier", "gone"]
+    assert [operator.name for operator in finished.operators] == ["needier", "gone"]
     assert finished.left == ("calm", "needy")
     assert on_disk(plan.folder) == finished
     engine = Here()
@@ -201,7 +201,7 @@ def test_interrupted_fresh_run_drops_old_rows(tmp_path: Path) -> None:
     analyse_fleet(plan, Here())
     with pytest.raises(FleetInterruptedError):
         analyse_fleet(plan_of(plan.entries, plan.folder, fresh=True), Here(after=1))
-    assert [one.name for one in on_disk(plan.folder).operators] == ["needier"]
+    assert [operator.name for operator in on_disk(plan.folder).operators] == ["needier"]
 
 
 @pytest.mark.parametrize("content", [b"{", b'{"schema": "kuberay-advisor/report/v1"}', b"\xff", b"[]"])
@@ -266,7 +266,7 @@ def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> 
         facts(tmp_path, "needy", SATURATED),
     ]
     run = analyse_fleet(plan_of(entries, out, limit_seconds=4.0), LocalEngine(1))
-    assert [one.name for one in run.fleet.operators] == ["needy", "calm", "hangs"]
+    assert [operator.name for operator in run.fleet.operators] == ["needy", "calm", "hangs"]
     failure = run.fleet.operators[2].failure
     assert failure is not None
     assert (failure.error, failure.hint) == ("not finished within 4 s", "--timeout gives it longer")
@@ -294,7 +294,7 @@ def test_worker_death_and_engine_failure_keep_finished_results(tmp_path: Path) -
     with pytest.raises(AdvisorError, match=r"engine ray.*is gone"):
         analyse_fleet(plan, Breaks())
     state = on_disk(plan.folder)
-    assert [one.name for one in state.operators] == ["needy", "calm"]
+    assert [operator.name for operator in state.operators] == ["needy", "calm"]
     assert state.failed()[0][1].error == Mentions("worker process ... signal 9")
     assert state.left == ("gone", "needier")
 
@@ -337,7 +337,7 @@ def test_any_name_gets_its_own_report_file(tmp_path: Path) -> None:
     names = ("prod/eu", ".hidden", "fleet", "FLEET.x", "../up")
     entries = [msgspec.structs.replace(facts(tmp_path, "calm", CALM), name=name) for name in names]
     run = analyse_fleet(plan_of(entries, tmp_path / "out"), Here())
-    assert {one.name: one.report for one in run.fleet.operators} == {
+    assert {operator.name: operator.report for operator in run.fleet.operators} == {
         "prod/eu": "prod+eu.json",
         ".hidden": "%2Ehidden.json",
         "fleet": "%66leet.json",

@@ -25,15 +25,15 @@ def test_progress_names_each_step() -> None:
 def test_verdict_names_its_episode() -> None:
     report = analyse(RecordingSource(EXAMPLE), Options())
     assert report.verdict.startswith("At 19:31:31 UTC, for 28 s (over)")
-    assert [one.episode.kind.value for one in report.episodes if one.is_verdict] == ["load"]
+    assert [episode.episode.kind.value for episode in report.episodes if episode.is_verdict] == ["load"]
 
 
 def test_episodes_cover_the_window_without_gaps() -> None:
     report = analyse(RecordingSource(EXAMPLE), Options())
-    windows = [one.episode.window for one in report.episodes]
+    windows = [episode.episode.window for episode in report.episodes]
     assert windows[0].start == report.source.window.start
     assert windows[-1].end == report.source.window.end
-    assert [one.end for one in windows[:-1]] == [one.start for one in windows[1:]]
+    assert [window.end for window in windows[:-1]] == [window.start for window in windows[1:]]
 
 
 def test_a_metrics_file_alone_is_enough(tmp_path: Path) -> None:
@@ -44,7 +44,7 @@ def test_a_metrics_file_alone_is_enough(tmp_path: Path) -> None:
     assert report.advice.concurrency.value >= 8
     assert (report.settings.version, report.settings.version_inferred) == ("1.7+", True)
     assert report.advice.qps.current is None
-    reasons = {one.name: one.reason for one in report.missing}
+    reasons = {figure.name: figure.reason for figure in report.missing}
     assert reasons["log.throttle_lines"] == Mentions("no operator log")
     assert "keys" not in report.figures
     assert report.keys == ()
@@ -62,7 +62,7 @@ def test_figures_carry_unit_quality_and_origin() -> None:
 
 def test_derived_figures_follow_from_the_signals() -> None:
     figures = analyse(RecordingSource(EXAMPLE), Options()).figures
-    raycluster = {name.split(".")[-1]: one.value for name, one in figures.items() if ".raycluster." in name}
+    raycluster = {name.split(".")[-1]: figure.value for name, figure in figures.items() if ".raycluster." in name}
     workers = raycluster["max_concurrent_reconciles"]
     assert figures["throughput_per_second"].value == raycluster["reconciles_per_second"]
     assert figures["needed_workers"].value == pytest.approx(workers / 0.7)

@@ -27,7 +27,7 @@ def forecast_workers(name: str, workers: int) -> Forecast:
 def test_one_worker_shows_where_a_small_server_saturates() -> None:
     """Writes were slower while the clusters were created; four real workers are only twice as fast."""
     rows = list(backtest([read(REAL / "sizing-100x3")], [read(REAL / "sizing-100x3-c4-q100")], draws=0))
-    assert [one.relative_error for one in rows[:3]] == pytest.approx([0.0] * 3, abs=0.15)
+    assert [row.relative_error for row in rows[:3]] == pytest.approx([0.0] * 3, abs=0.15)
 
 
 @pytest.mark.parametrize("lag_seconds", [0.002, 0.02])
@@ -63,7 +63,7 @@ def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:
 def test_saturating_run_shows_what_fewer_workers_do() -> None:
     """Four workers doubled the request time, which the quiet times of their recording show."""
     rows = list(backtest([read(REAL / "sizing-100x3-c4-q100")], [read(REAL / "sizing-100x3")], draws=0))
-    assert [one.relative_error for one in rows[:2]] == pytest.approx([0.0] * 2, abs=0.15)
+    assert [row.relative_error for row in rows[:2]] == pytest.approx([0.0] * 2, abs=0.15)
 
 
 @pytest.mark.parametrize(

@@ -65,7 +65,7 @@ class TestMeasure:
 
     def test_predictions_are_checked(self) -> None:
         advised = made({f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0})
-        by_name = {one.quantity: one for one in compared(advised).predictions}
+        by_name = {prediction.quantity: prediction for prediction in compared(advised).predictions}
         wait = by_name["queue_wait_seconds_mean"]
         assert (wait.measured, wait.result.value) == (3.0, "inside")
 
@@ -81,7 +81,7 @@ class TestMeasure:
         found = compared(quiet)
         assert found.outcome is Outcome.NOT_COMPARABLE
         assert found.summary == Mentions("factor 1.5 ... clusters created 100 -> 10")
-        assert {one.result.value for one in found.predictions} == {"not checked"}
+        assert {prediction.result.value for prediction in found.predictions} == {"not checked"}
         assert not is_settled(found)
 
 

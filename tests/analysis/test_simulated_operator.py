@@ -142,7 +142,7 @@ class TestFigures:
         result = record_simulation(file_of(), tmp_path, RecordingPlan())
         point = get_operating_point("again", load_source(RecordingSource(tmp_path))).point
         assert len(point.workload.arrivals) == len(BURST.arrivals)
-        assert {one.workers for one in point.workload.arrivals} == {5}
+        assert {arrival.workers for arrival in point.workload.arrivals} == {5}
         assert point.measured.makespan_seconds == pytest.approx(result.makespan_seconds, abs=0.01)
         assert point.measured.ready_seconds_mean == pytest.approx(result.ready_seconds_mean, abs=0.01)
 

@@ -98,7 +98,9 @@ def parsed(text: str) -> tuple[Manifest, ...]:
 
 def named(manifests: tuple[Manifest, ...], kind: str, name: str | None = None) -> Manifest:
     """The one object of a kind, or of a kind and a name."""
-    found = [one for one in manifests if one["kind"] == kind and name in (None, one["metadata"]["name"])]
+    found = [
+        manifest for manifest in manifests if manifest["kind"] == kind and name in (None, manifest["metadata"]["name"])
+    ]
     assert len(found) == 1, [one["metadata"]["name"] for one in found]
     return found[0]
 

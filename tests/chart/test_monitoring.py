@@ -39,7 +39,7 @@ def test_rule_values_set_selectors_labels_and_groups(helm: Helm) -> None:
     )
     wanted = groups_of(settings)
     for group in wanted:
-        group["rules"] = [one for one in group["rules"] if one.get("alert") != "KubeRayAdviceOpen"]
+        group["rules"] = [rule for rule in group["rules"] if rule.get("alert") != "KubeRayAdviceOpen"]
         for one in group["rules"]:
             if "alert" in one:
                 one["labels"] = {"team": "ray", **one["labels"]}
@@ -54,15 +54,19 @@ STACK: Final = "monitoring.kubePrometheusStack"
 def found_alerts(manifests: tuple[Manifest, ...]) -> dict[str, Manifest]:
     """Alerts by name."""
     groups = named(manifests, "PrometheusRule")["spec"]["groups"]
-    return {one["alert"]: one for group in groups for one in group["rules"] if "alert" in one}
+    return {rule["alert"]: rule for group in groups for rule in group["rules"] if "alert" in rule}
 
 
 def test_stack_value_enables_monitors_alerts_and_dashboards(helm: Helm) -> None:
     made = helm.rendered({STACK: "prom"})
     monitors = [one for one in made if one["kind"] == "ServiceMonitor"]
-    assert {one["metadata"]["name"].rpartition("-")[2] for one in monitors} == {"advisor", "watcher", "operator"}
+    assert {monitor["metadata"]["name"].rpartition("-")[2] for monitor in monitors} == {
+        "advisor",
+        "watcher",
+        "operator",
+    }
     assert {one["metadata"]["labels"]["release"] for one in (*monitors, named(made, "PrometheusRule"))} == {"prom"}
-    assert {name: one["labels"]["severity"] for name, one in found_alerts(made).items()} == {
+    assert {name: alert["labels"]["severity"] for name, alert in found_alerts(made).items()} == {
         name: alert.essential.value for name, alert in ALERTS.items() if alert.essential is not None
     }
     assert len([one for one in made if "grafana_dashboard" in one["metadata"]["labels"]]) == 4
@@ -118,12 +122,12 @@ def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], addres
         assert page.startswith(f"{address}/")
         assert service.get(page.removeprefix(address)).status_code == 200
     boards = [one for one in made if "grafana_dashboard" in one["metadata"]["labels"]]
-    assert all(f'"query": "{address}"' in text for one in boards for text in one["data"].values())
+    assert all(f'"query": "{address}"' in text for board in boards for text in board["data"].values())
 
 
 def test_links_without_an_address_lead_to_the_public_guide(helm: Helm) -> None:
     made = helm.rendered({STACK: "prom"})
-    links = {one["annotations"]["runbook_url"] for one in found_alerts(made).values()}
+    links = {alert["annotations"]["runbook_url"] for alert in found_alerts(made).values()}
     assert links == {GUIDE}
     text = json.dumps([one["data"] for one in made if "grafana_dashboard" in one["metadata"]["labels"]])
     assert "127.0.0.1" not in re.sub(r"such as http://127[^;]*;", "", text)
@@ -152,8 +156,8 @@ def test_native_histogram_functions_follow_store_and_value(
     found = helm.rendered({"prometheusRule.enabled": True, "dashboards.enabled": True, **values}, more)
     groups = named(found, "PrometheusRule")["spec"]["groups"]
     wanted = groups_of(Settings(reads_native=reads_native))
-    assert [plainly(one["expr"]) for group in groups for one in group["rules"]] == [
-        plainly(one["expr"]) for group in wanted for one in group["rules"]
+    assert [plainly(rule["expr"]) for group in groups for rule in group["rules"]] == [
+        plainly(rule["expr"]) for group in wanted for rule in group["rules"]
     ]
     boards = [text for one in found if one["kind"] == "ConfigMap" for text in one.get("data", {}).values()]
     exprs = [
@@ -164,7 +168,7 @@ def test_native_histogram_functions_follow_store_and_value(
         for target in panel.get("targets", ())
     ]
     assert exprs
-    assert any(re.search(r"histogram_(sum|count|fraction)", one) for one in exprs) == reads_native
+    assert any(re.search(r"histogram_(sum|count|fraction)", expr) for expr in exprs) == reads_native
     for expr in exprs:
         promql_parser.parse(expr.replace("$__rate_interval", "5m").replace("$__range", "1h"))
 
@@ -208,14 +212,14 @@ def test_only_the_services_monitor_sends_the_login_token(helm: Helm) -> None:
         for one in helm.rendered({"serviceMonitor.enabled": True, "serve.login.existingSecret": "login"})
         if one["kind"] == "ServiceMonitor"
     ]
-    by_port = {one["spec"]["endpoints"][0]["port"]: one["spec"]["endpoints"][0] for one in monitors}
+    by_port = {monitor["spec"]["endpoints"][0]["port"]: monitor["spec"]["endpoints"][0] for monitor in monitors}
     assert by_port["http"]["authorization"] == {"type": "Bearer", "credentials": {"name": "login", "key": "token"}}
     assert "authorization" not in by_port["metrics"]
 
 
 def test_watcher_series_are_relabelled_to_the_operators_namespace(helm: Helm) -> None:
     """Alerts join on the namespace."""
-    (monitor,) = [one for one in helm.manifests("watcher") if one["kind"] == "ServiceMonitor"]
+    (monitor,) = [manifest for manifest in helm.manifests("watcher") if manifest["kind"] == "ServiceMonitor"]
     (relabeling,) = monitor["spec"]["endpoints"][0]["relabelings"]
     assert relabeling == {"targetLabel": "namespace", "replacement": "ray-system", "action": "replace"}
     same = helm.rendered({"serviceMonitor.enabled": True})

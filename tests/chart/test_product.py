@@ -26,9 +26,10 @@ _POD_IPS: Final = "10.1.2.3,fd00::7"
 def deployments(manifests: tuple[Manifest, ...], component: str) -> list[Manifest]:
     """Deployments of a part."""
     return [
-        one
-        for one in manifests
-        if one["kind"] == "Deployment" and one["metadata"]["labels"]["app.kubernetes.io/component"] == component
+        manifest
+        for manifest in manifests
+        if manifest["kind"] == "Deployment"
+        and manifest["metadata"]["labels"]["app.kubernetes.io/component"] == component
     ]
 
 
@@ -53,7 +54,7 @@ def configuration(manifests: tuple[Manifest, ...], folder: Path) -> tuple[list[s
     container = container_of(deployment)
     spec = deployment["spec"]["template"]["spec"]
     mounted = {mount["mountPath"]: mount["name"] for mount in container["volumeMounts"]}
-    (volume,) = [one for one in spec["volumes"] if one["name"] == mounted["/etc/kuberay-advisor"]]
+    (volume,) = [volume for volume in spec["volumes"] if volume["name"] == mounted["/etc/kuberay-advisor"]]
     texts = named(manifests, "ConfigMap", volume["configMap"]["name"])["data"]
     for name, text in texts.items():
         (folder / name).write_text(text, encoding="utf-8")
@@ -84,7 +85,7 @@ def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, t
     for deployment in deployments(helm.manifests(name), "service"):
         configuration(helm.manifests(name), tmp_path)
         spec = deployment["spec"]["template"]["spec"]
-        volumes = {one["name"]: one for one in spec["volumes"]}
+        volumes = {volume["name"]: volume for volume in spec["volumes"]}
         there = set()
         for mount in container_of(deployment)["volumeMounts"]:
             source = volumes[mount["name"]].get("secret") or volumes[mount["name"]].get("configMap") or {}
@@ -186,11 +187,11 @@ def test_allowed_hosts_include_service_ingress_route_and_pod_addresses(helm: Hel
     (deployment,) = deployments(manifests, "service")
     metadata = deployment["metadata"]
     wanted = {metadata["name"], f"{metadata['name']}.{metadata['namespace']}.svc", *_POD_IPS.split(",")}
-    for one in manifests:
-        if one["kind"] == "Ingress":
-            wanted |= {rule["host"] for rule in one["spec"]["rules"]}
-        if one["kind"] == "HTTPRoute":
-            wanted |= set(one["spec"]["hostnames"])
+    for manifest in manifests:
+        if manifest["kind"] == "Ingress":
+            wanted |= {rule["host"] for rule in manifest["spec"]["rules"]}
+        if manifest["kind"] == "HTTPRoute":
+            wanted |= set(manifest["spec"]["hostnames"])
     assert wanted <= set(config.listen.allowed_hosts)
 
 

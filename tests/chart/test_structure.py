@@ -38,16 +38,18 @@ _SIDECAR: Final = {"name": "advisor"}
 
 def templates(manifests: tuple[Manifest, ...]) -> Iterator[tuple[str, Manifest]]:
     """Namespace and template of each Pod: of Deployments, and those that stand alone."""
-    for one in manifests:
-        if one["kind"] == "Deployment":
-            yield one["metadata"]["namespace"], one["spec"]["template"]
-        elif one["kind"] == "Pod":
-            yield one["metadata"]["namespace"], one
+    for manifest in manifests:
+        if manifest["kind"] == "Deployment":
+            yield manifest["metadata"]["namespace"], manifest["spec"]["template"]
+        elif manifest["kind"] == "Pod":
+            yield manifest["metadata"]["namespace"], manifest
 
 
 def own_containers(template: Manifest) -> list[Manifest]:
     """Containers of the chart's, without those that users add."""
-    return [one for one in template["spec"]["containers"] if one["name"] in ("service", "watcher", "ask")]
+    return [
+        container for container in template["spec"]["containers"] if container["name"] in ("service", "watcher", "ask")
+    ]
 
 
 def selects(selector: dict[str, str], labels: dict[str, str]) -> bool:
@@ -57,53 +59,54 @@ def selects(selector: dict[str, str], labels: dict[str, str]) -> bool:
 
 def port_names(template: Manifest) -> set[str]:
     """Names of a Pod's ports."""
-    return {port["name"] for one in template["spec"]["containers"] for port in one.get("ports", [])}
+    return {port["name"] for container in template["spec"]["containers"] for port in container.get("ports", [])}
 
 
 @_BY_SET
 def test_every_object_has_unique_name_namespace_and_standard_labels(helm: Helm, name: str) -> None:
     seen = set()
-    for one in helm.manifests(name):
-        metadata = one["metadata"]
-        assert one["apiVersion"] == _KINDS[one["kind"]]
+    for manifest in helm.manifests(name):
+        metadata = manifest["metadata"]
+        assert manifest["apiVersion"] == _KINDS[manifest["kind"]]
         if "extra" in metadata["name"] or "text" in metadata["name"]:
             continue
-        assert ("namespace" in metadata) == (one["kind"] not in _CLUSTER)
+        assert ("namespace" in metadata) == (manifest["kind"] not in _CLUSTER)
         assert set(metadata["labels"]) >= {
             f"app.kubernetes.io/{label}" for label in ("name", "instance", "version", "part-of", "managed-by")
         } | {"helm.sh/chart"}
-        key = (one["kind"], metadata.get("namespace"), metadata["name"])
+        key = (manifest["kind"], metadata.get("namespace"), metadata["name"])
         assert key not in seen
         seen.add(key)
 
 
 @_BY_SET
 def test_deployments_select_their_own_pods(helm: Helm, name: str) -> None:
-    deployments = [one for one in helm.manifests(name) if one["kind"] == "Deployment"]
+    deployments = [manifest for manifest in helm.manifests(name) if manifest["kind"] == "Deployment"]
     pods = [template for _, template in templates(helm.manifests(name))]
-    for one in deployments:
-        selector = one["spec"]["selector"]["matchLabels"]
+    for deployment in deployments:
+        selector = deployment["spec"]["selector"]["matchLabels"]
         assert set(selector) == {f"app.kubernetes.io/{label}" for label in ("name", "instance", "component")}
         found = [pod for pod in pods if selects(selector, pod["metadata"]["labels"])]
-        assert found == [one["spec"]["template"]]
+        assert found == [deployment["spec"]["template"]]
 
 
 @_BY_SET
 def test_services_target_existing_ports(helm: Helm, name: str) -> None:
-    for one in helm.manifests(name):
-        if one["kind"] != "Service":
+    for manifest in helm.manifests(name):
+        if manifest["kind"] != "Service":
             continue
-        port = one["spec"]["ports"][0]
+        port = manifest["spec"]["ports"][0]
         if port["name"] == "advisor":
-            assert one["spec"]["clusterIP"] == "None"
-            assert selects(one["spec"]["selector"], _OPERATOR)
+            assert manifest["spec"]["clusterIP"] == "None"
+            assert selects(manifest["spec"]["selector"], _OPERATOR)
             # What has no address of its own is asked at the container's port.
             assert port["port"] == port["targetPort"]
             continue
         pods = [
             pod
             for namespace, pod in templates(helm.manifests(name))
-            if namespace == one["metadata"]["namespace"] and selects(one["spec"]["selector"], pod["metadata"]["labels"])
+            if namespace == manifest["metadata"]["namespace"]
+            and selects(manifest["spec"]["selector"], pod["metadata"]["labels"])
         ]
         assert len(pods) == 1
         assert port["targetPort"] in port_names(pods[0])
@@ -112,23 +115,25 @@ def test_services_target_existing_ports(helm: Helm, name: str) -> None:
 @_BY_SET
 def test_monitors_select_existing_services_or_pods(helm: Helm, name: str) -> None:
     manifests = helm.manifests(name)
-    services = [(one["metadata"], one["spec"]["ports"]) for one in manifests if one["kind"] == "Service"]
-    for one in manifests:
-        if one["kind"] == "ServiceMonitor" and selects(one["spec"]["selector"]["matchLabels"], _OPERATOR):
+    services = [
+        (manifest["metadata"], manifest["spec"]["ports"]) for manifest in manifests if manifest["kind"] == "Service"
+    ]
+    for manifest in manifests:
+        if manifest["kind"] == "ServiceMonitor" and selects(manifest["spec"]["selector"]["matchLabels"], _OPERATOR):
             # The Service is that of KubeRay's chart, whose Pod has a port of this name.
-            assert one["spec"]["endpoints"][0]["targetPort"] == "http"
-        elif one["kind"] == "ServiceMonitor":
-            (endpoint,) = one["spec"]["endpoints"]
+            assert manifest["spec"]["endpoints"][0]["targetPort"] == "http"
+        elif manifest["kind"] == "ServiceMonitor":
+            (endpoint,) = manifest["spec"]["endpoints"]
             found = [
                 ports
                 for metadata, ports in services
-                if selects(one["spec"]["selector"]["matchLabels"], metadata["labels"])
-                and [metadata["namespace"]] == one["spec"]["namespaceSelector"]["matchNames"]
+                if selects(manifest["spec"]["selector"]["matchLabels"], metadata["labels"])
+                and [metadata["namespace"]] == manifest["spec"]["namespaceSelector"]["matchNames"]
             ]
             assert [[port["name"] for port in ports] for ports in found] == [[endpoint["port"]]]
-        elif one["kind"] == "PodMonitor":
-            (endpoint,) = one["spec"]["podMetricsEndpoints"]
-            selector = one["spec"]["selector"]["matchLabels"]
+        elif manifest["kind"] == "PodMonitor":
+            (endpoint,) = manifest["spec"]["podMetricsEndpoints"]
+            selector = manifest["spec"]["selector"]["matchLabels"]
             pods = [pod for _, pod in templates(manifests) if selects(selector, pod["metadata"]["labels"])]
             assert selects(selector, _OPERATOR) == (endpoint["port"] == "advisor")
             assert len(pods) == (endpoint["port"] != "advisor")
@@ -139,18 +144,18 @@ def test_monitors_select_existing_services_or_pods(helm: Helm, name: str) -> Non
 def test_policies_and_budgets_select_existing_pods(helm: Helm, name: str) -> None:
     manifests = helm.manifests(name)
     pods = [pod for _, pod in templates(manifests)]
-    for one in manifests:
-        if one["kind"] == "PodDisruptionBudget":
-            selector = one["spec"]["selector"]["matchLabels"]
+    for manifest in manifests:
+        if manifest["kind"] == "PodDisruptionBudget":
+            selector = manifest["spec"]["selector"]["matchLabels"]
             assert len([pod for pod in pods if selects(selector, pod["metadata"]["labels"])]) == 1
             # One Pod that may not be evicted would hold up each drain.
-            assert one["spec"]["maxUnavailable"] == 1
-        elif one["kind"] == "NetworkPolicy":
-            selector = one["spec"]["podSelector"]["matchLabels"]
+            assert manifest["spec"]["maxUnavailable"] == 1
+        elif manifest["kind"] == "NetworkPolicy":
+            selector = manifest["spec"]["podSelector"]["matchLabels"]
             (pod,) = [pod for pod in pods if selects(selector, pod["metadata"]["labels"])]
-            named_ports = {port["port"] for rule in one["spec"]["ingress"] for port in rule["ports"]}
+            named_ports = {port["port"] for rule in manifest["spec"]["ingress"] for port in rule["ports"]}
             assert named_ports == port_names(pod)
-            assert ("Egress" in one["spec"]["policyTypes"]) == ("egress" in one["spec"])
+            assert ("Egress" in manifest["spec"]["policyTypes"]) == ("egress" in manifest["spec"])
 
 
 @_BY_SET
@@ -159,9 +164,9 @@ def test_volumes_and_mounts_match(helm: Helm, name: str) -> None:
     theirs = {"advisor-history", "our-ca", "proxies"}
     for namespace, template in templates(manifests):
         spec = template["spec"]
-        volumes = {one["name"]: one for one in spec.get("volumes", [])}
+        volumes = {volume["name"]: volume for volume in spec.get("volumes", [])}
         assert len(volumes) == len(spec.get("volumes", []))
-        mounts = [mount for one in own_containers(template) for mount in one.get("volumeMounts", [])]
+        mounts = [mount for container in own_containers(template) for mount in container.get("volumeMounts", [])]
         assert {mount["name"] for mount in mounts} == set(volumes)
         assert len({mount["mountPath"] for mount in mounts}) == len(mounts)
         for volume in volumes.values():
@@ -198,15 +203,15 @@ def test_containers_meet_the_restricted_profile(helm: Helm, name: str) -> None:
 
 @_BY_SET
 def test_probes_use_health_and_ready_paths_with_allowed_host(helm: Helm, name: str) -> None:
-    for one in helm.manifests(name):
-        if one["kind"] != "Deployment":
+    for manifest in helm.manifests(name):
+        if manifest["kind"] != "Deployment":
             continue
-        (container,) = own_containers(one["spec"]["template"])
+        (container,) = own_containers(manifest["spec"]["template"])
         paths = {}
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
             asked = container[probe]["httpGet"]
             paths[probe] = asked["path"]
-            assert asked["port"] in port_names(one["spec"]["template"])
+            assert asked["port"] in port_names(manifest["spec"]["template"])
             assert asked["httpHeaders"] == [{"name": "Host", "value": "localhost"}]
         assert paths == {"startupProbe": "/healthz", "livenessProbe": "/healthz", "readinessProbe": "/readyz"}
 
@@ -215,18 +220,20 @@ def test_probes_use_health_and_ready_paths_with_allowed_host(helm: Helm, name: s
 def test_roles_are_read_only_and_bound_to_known_accounts(helm: Helm, name: str) -> None:
     manifests = helm.manifests(name)
     roles = {}
-    for one in manifests:
-        if one["kind"] in ("Role", "ClusterRole"):
-            roles[(one["kind"], one["metadata"].get("namespace"), one["metadata"]["name"])] = one["rules"]
-            for rule in one["rules"]:
+    for manifest in manifests:
+        if manifest["kind"] in ("Role", "ClusterRole"):
+            roles[(manifest["kind"], manifest["metadata"].get("namespace"), manifest["metadata"]["name"])] = manifest[
+                "rules"
+            ]
+            for rule in manifest["rules"]:
                 assert set(rule) <= {"apiGroups", "resources", "verbs"}
                 assert set(rule["verbs"]) <= _READ
                 assert not {"*", "secrets"} & set(rule["resources"])
                 assert "*" not in rule["apiGroups"]
                 # Not even those that the client knows: what is asked for by name is not used here.
                 assert "pods/log" in rule["resources"] or "get" not in rule["verbs"]
-        elif one["kind"] in ("RoleBinding", "ClusterRoleBinding"):
-            (subject,) = one["subjects"]
+        elif manifest["kind"] in ("RoleBinding", "ClusterRoleBinding"):
+            (subject,) = manifest["subjects"]
             accounts = {
                 pod["spec"]["serviceAccountName"]
                 for _, pod in templates(manifests)
@@ -234,16 +241,16 @@ def test_roles_are_read_only_and_bound_to_known_accounts(helm: Helm, name: str) 
             }
             operator = {"kuberay-operator"} if name == "sidecar" else set()
             assert subject["name"] in accounts | operator
-            key = (one["roleRef"]["kind"], one["metadata"].get("namespace"), one["roleRef"]["name"])
-            assert key in roles or one["roleRef"]["name"] == "ray-reader"
+            key = (manifest["roleRef"]["kind"], manifest["metadata"].get("namespace"), manifest["roleRef"]["name"])
+            assert key in roles or manifest["roleRef"]["name"] == "ray-reader"
 
 
 @_BY_SET
 def test_no_secret_is_created_or_put_in_the_environment(helm: Helm, name: str) -> None:
-    for one in helm.manifests(name):
-        assert one["kind"] != "Secret"
-        if one["kind"] == "ConfigMap":
-            for text in one["data"].values():
+    for manifest in helm.manifests(name):
+        assert manifest["kind"] != "Secret"
+        if manifest["kind"] == "ConfigMap":
+            for text in manifest["data"].values():
                 assert not re.search(r'(token|password|url)_file = "(?!/var/run/secrets/kuberay-advisor/)', text)
     for _, template in templates(helm.manifests(name)):
         for container in own_containers(template):
@@ -254,9 +261,9 @@ def test_no_secret_is_created_or_put_in_the_environment(helm: Helm, name: str) -
 def rules_of(manifests: tuple[Manifest, ...]) -> dict[tuple[str, str], list[Any]]:
     """Rules by kind and namespace."""
     return {
-        (one["kind"], one["metadata"].get("namespace", "")): one["rules"]
-        for one in manifests
-        if one["kind"] in ("Role", "ClusterRole")
+        (manifest["kind"], manifest["metadata"].get("namespace", "")): manifest["rules"]
+        for manifest in manifests
+        if manifest["kind"] in ("Role", "ClusterRole")
     }
 
 
@@ -310,9 +317,11 @@ def test_roles_grant_only_what_the_values_need(
 
 
 def test_existing_cluster_role_is_bound_clusterwide_and_in_namespace(helm: Helm) -> None:
-    bindings = [one for one in helm.manifests("role") if one["kind"].endswith("Binding")]
-    assert {one["kind"] for one in bindings} == {"ClusterRoleBinding", "RoleBinding"}
-    assert {(one["roleRef"]["kind"], one["roleRef"]["name"]) for one in bindings} == {("ClusterRole", "ray-reader")}
+    bindings = [manifest for manifest in helm.manifests("role") if manifest["kind"].endswith("Binding")]
+    assert {binding["kind"] for binding in bindings} == {"ClusterRoleBinding", "RoleBinding"}
+    assert {(binding["roleRef"]["kind"], binding["roleRef"]["name"]) for binding in bindings} == {
+        ("ClusterRole", "ray-reader")
+    }
 
 
 @pytest.mark.parametrize(

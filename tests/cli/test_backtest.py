@@ -15,16 +15,16 @@ EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 def test_json_has_one_row_for_each_quantity(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("backtest", "--calibrate", EXAMPLE, EXAMPLE, "--draws", "2", "--output", "json") == 0
     rows = json.loads(capsys.readouterr().out)
-    assert [one["quantity"] for one in rows] == [
+    assert [row["quantity"] for row in rows] == [
         "makespan_seconds",
         "ready_seconds_mean",
         "queue_wait_seconds_mean",
         "limiter_wait_seconds_mean",
     ]
-    assert {tuple(one) for one in rows} == {
+    assert {tuple(row) for row in rows} == {
         ("recording", "quantity", "predicted", "low", "high", "measured", "relative_error")
     }
-    assert {one["recording"] for one in rows} == {"saturated-one-worker"}
+    assert {row["recording"] for row in rows} == {"saturated-one-worker"}
 
 
 def test_markdown_output_is_a_table(capsys: pytest.CaptureFixture[str]) -> None:

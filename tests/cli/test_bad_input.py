@@ -50,7 +50,7 @@ def findings_of(document: dict[str, object]) -> list[str]:
     """Codes of the verdict's findings."""
     findings = document["findings"]
     assert isinstance(findings, list)
-    return [one["code"] for one in findings]
+    return [finding["code"] for finding in findings]
 
 
 @pytest.fixture(scope="module")

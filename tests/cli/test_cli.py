@@ -100,7 +100,7 @@ def test_explain_lists_all_findings(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_explain_prints_a_page(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("explain", "hot-key") == 0
-    (rule,) = (one for one in RULES if one.code == "hot-key")
+    (rule,) = (rule for rule in RULES if rule.code == "hot-key")
     assert capsys.readouterr().out == render_finding_page(rule)
 
 

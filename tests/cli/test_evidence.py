@@ -93,7 +93,7 @@ def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.Cap
         encoding="utf-8",
     )
     made = report(capsys, "--recording", str(EXAMPLE), "--facts", facts)
-    figures = {name: one["value"] for name, one in made["figures"].items()}
+    figures = {name: figure["value"] for name, figure in made["figures"].items()}
     assert figures["controllers.raycluster.max_concurrent_reconciles"] == 1.0
     assert figures["controllers.raycluster.api_calls_per_reconcile"] == 7.0
     assert (figures["demand.pods_pending"], figures["process.cpu_limit_cores"]) == (40.0, 2.0)
@@ -101,7 +101,7 @@ def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.Cap
     notes = "; ".join(note["message"] for note in made["source"]["notes"])
     assert "controllers.raycluster.max_concurrent_reconciles 1, not 8 as in facts" in notes
     alone = report(capsys, "--recording", str(EXAMPLE))
-    assert [one["code"] for one in made["findings"]] == [one["code"] for one in alone["findings"]]
+    assert [finding["code"] for finding in made["findings"]] == [finding["code"] for finding in alone["findings"]]
 
 
 @pytest.mark.parametrize("option", ["--recording", "--log", "--facts"])

@@ -109,7 +109,7 @@ def test_fleet_file_is_analysed_with_set_and_fail_on(tmp_path: Path, capsys: pyt
     given = ("--fleet", str(file), "--out", str(tmp_path / "out"), "--fail-on", "critical", "--output", "json")
     assert run("analyze", *given, "--set", "policy.target_utilisation=0.3") == 1
     document = json.loads(capsys.readouterr().out)
-    needy = next(one["verdict"] for one in document["operators"] if one["name"] == "needy")
+    needy = next(operator["verdict"] for operator in document["operators"] if operator["name"] == "needy")
     assert needy["concurrency"]["value"] > 2
     assert (tmp_path / "out" / "needy.json").is_file()
 

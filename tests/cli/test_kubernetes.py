@@ -116,7 +116,7 @@ def test_view_role_in_two_namespaces_gets_start_phases(cluster: Cluster) -> None
     assert report["starts"][0]["phases"]["image_pull"] == 60.0
     assert report["findings"][0]["code"] == "insufficient-data"
     assert not report.get("ask")
-    assert any('["pods/proxy"]' in one["message"] for one in report["source"]["notes"])
+    assert any('["pods/proxy"]' in note["message"] for note in report["source"]["notes"])
 
 
 def test_operator_config_file_overrides_its_flags(cluster: Cluster) -> None:

@@ -55,5 +55,5 @@ def test_args_take_precedence_over_facts_with_a_note(tmp_path: Path, capsys: pyt
     settings = report["settings"]
     assert (settings["version"], settings["qps"]["value"], settings["concurrency"]["value"]) == ("1.7.0", 5.0, 3.0)
     assert report["figures"]["controllers.raycluster.max_concurrent_reconciles"]["value"] == 3.0
-    notes = [f"{one['where']}: {one['message']}" for one in report["source"]["notes"]]
+    notes = [f"{note['where']}: {note['message']}" for note in report["source"]["notes"]]
     assert notes == [Mentions("command line ... client.qps 5 ... 100 ... a.facts.yaml")]

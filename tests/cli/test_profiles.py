@@ -48,7 +48,9 @@ def report(capsys: pytest.CaptureFixture[str], *args: str) -> Any:
 class TestProfiles:
     def test_profiles_are_listed_as_text_and_json(self, capsys: pytest.CaptureFixture[str]) -> None:
         assert run("profiles") == 0
-        assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == [one.name for one in PROFILES]
+        assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == [
+            profile.name for profile in PROFILES
+        ]
         assert run("profiles", "--output", "json") == 0
         assert len(json.loads(capsys.readouterr().out)) == len(PROFILES)
 
@@ -111,8 +113,8 @@ class TestReports:
         assert found["profile"]["name"] == profile
         assert found["profile"]["why"] == "it was chosen"
         assert found["settings"]["version"] is None
-        assert not any(one["simulated"] for one in found["predictions"])
-        assert {one["kind"] for one in found["advice"]["patches"]} == {"words"}
+        assert not any(prediction["simulated"] for prediction in found["predictions"])
+        assert {patch["kind"] for patch in found["advice"]["patches"]} == {"words"}
 
     def test_kuberay_is_recognised(self, capsys: pytest.CaptureFixture[str]) -> None:
         found = report(capsys, "--recording", str(KUBERAY), "--profile", "auto")

@@ -135,7 +135,7 @@ def test_all_operators_of_a_store_are_analysed(tmp_path: Path, capsys: pytest.Ca
         assert run("analyze", "--prometheus", address, *time) == 2
     assert "8 operators" in " ".join(capsys.readouterr().err.split())
     assert len(list(out.glob("cluster-*.json"))) == 8
-    found = {one["name"].partition("/")[0]: one["verdict"]["finding"] for one in summary["operators"]}
+    found = {operator["name"].partition("/")[0]: operator["verdict"]["finding"] for operator in summary["operators"]}
     wanted = {"quiet": "healthy", "saturated": "workers-saturated", "throttled": "client-throttled"}
     for cluster in fleet.clusters:
         nature = fleet.nature_of(cluster)

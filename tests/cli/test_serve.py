@@ -35,7 +35,11 @@ def test_serve_shows_an_operator_and_keeps_its_history(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as operator:
         args = ("--scrape", operator.url, "--schedule-interval", "1s")
         with service(tmp_path, *args) as (process, port):
-            until(lambda: any(one["report"] for one in json.loads(get(port, "/api/v1/operators")[1])["operators"]))
+            until(
+                lambda: any(
+                    operator["report"] for operator in json.loads(get(port, "/api/v1/operators")[1])["operators"]
+                )
+            )
             assert "kuberay" in get(port, "/")[1]
             assert get(port, "/operators/kuberay")[0] == 200
             assert "No load" in get(port, "/what-if/kuberay")[1]

@@ -70,8 +70,8 @@ def test_two_recordings_calibrate_the_grid(printed: Printed) -> None:
     found = printed("--recording", ONE, "--recording", SIXTEEN, *FEW)
     schema = json.loads((ROOT / "advisor" / "schemas" / "whatif-v1.schema.json").read_text(encoding="utf-8"))
     jsonschema.validate(found, schema)
-    assert [(one["concurrency"], one["qps"]) for one in found["cells"]] == [(1, 100), (1, -1), (4, 100), (4, -1)]
-    assert [one["name"] for one in found["points"]] == ["grid-c1-q100", "grid-c16-q100"]
+    assert [(cell["concurrency"], cell["qps"]) for cell in found["cells"]] == [(1, 100), (1, -1), (4, 100), (4, -1)]
+    assert [point["name"] for point in found["points"]] == ["grid-c1-q100", "grid-c16-q100"]
     assert (found["load"]["created"], found["cells_wanted"]) == (50, 4)
     now, more = found["cells"][0], found["cells"][2]
     assert now["is_now"]
@@ -86,16 +86,16 @@ def test_two_recordings_calibrate_the_grid(printed: Printed) -> None:
 
 def test_far_more_workers_are_a_guess(printed: Printed) -> None:
     found = printed("--recording", ONE, "--concurrency", "2,64", "--qps", "100", "--draws", "0")
-    assert [one["is_beyond"] for one in found["cells"]] == [False, False, True]
+    assert [cell["is_beyond"] for cell in found["cells"]] == [False, False, True]
     assert "writes a second" in found["notes"][0]
     tight = printed("--recording", ONE, "--concurrency", "1", "--qps", "100", "--cpu", "0.001,off", "--draws", "0")
-    assert [(one["cpu_limit_cores"], one["is_beyond"]) for one in tight["cells"]] == [(0.001, True), (None, False)]
+    assert [(cell["cpu_limit_cores"], cell["is_beyond"]) for cell in tight["cells"]] == [(0.001, True), (None, False)]
 
 
 def test_a_workload_needs_no_recording(printed: Printed) -> None:
     found = printed("--workload", BURST, "--concurrency", "1,100", "--qps", "off", "--draws", "2")
     assert (found["measured"], found["points"]) == ([], [])
-    assert not any(one["is_beyond"] for one in found["cells"])
+    assert not any(cell["is_beyond"] for cell in found["cells"])
     wait = next(one for one in found["cells"][0]["estimates"] if one["quantity"] == "queue_wait_seconds_mean")
     assert wait["low"] < wait["value"] < wait["high"]
     assert any("workload file" in note for note in found["notes"])
@@ -104,10 +104,10 @@ def test_a_workload_needs_no_recording(printed: Printed) -> None:
 def test_workload_runs_on_a_recorded_operator(printed: Printed) -> None:
     found = printed("--workload", BURST, "--recording", ONE, *FEW)
     assert (found["load"]["name"], found["load"]["created"]) == ("burst.yaml", 100)
-    assert (found["measured"], [one["name"] for one in found["points"]]) == ([], ["grid-c1-q100"])
+    assert (found["measured"], [point["name"] for point in found["points"]]) == ([], ["grid-c1-q100"])
     stated = ("--version", "1.7.0", "--args", "--qps=100 --burst=200")
     alone = printed("--workload", BURST, "--recording", f"{ONE}/metrics.om.gz", *stated, *FEW)
-    assert (alone["load"], [one["name"] for one in alone["points"]]) == (found["load"], ["metrics.om.gz"])
+    assert (alone["load"], [point["name"] for point in alone["points"]]) == (found["load"], ["metrics.om.gz"])
     assert estimate(alone["cells"][0], "makespan_seconds") == pytest.approx(
         estimate(found["cells"][0], "makespan_seconds"), rel=0.1
     )
@@ -192,7 +192,7 @@ def test_scraped_operator_supplies_load_and_settings(printed: Printed, tmp_path:
         found = printed("--scrape", f"http://127.0.0.1:{port}", *options, *FEW)
     assert found["load"]["name"] == f"http://127.0.0.1:{port}/metrics"
     assert found["load"]["created"] > 10
-    assert [one["is_now"] for one in found["cells"]] == [True, False, False, False]
+    assert [cell["is_now"] for cell in found["cells"]] == [True, False, False, False]
 
 
 @pytest.mark.parametrize("form", ["text", "json", "markdown", "html"])

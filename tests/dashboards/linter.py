@@ -28,7 +28,7 @@ def _variables(dashboard: Json, kind: str) -> list[Json]:
 
 
 def _panels(dashboard: Json) -> Iterator[Json]:
-    return (one for one in flat_panels(dashboard) if one["type"] not in _WITHOUT_QUERY)
+    return (panel for panel in flat_panels(dashboard) if panel["type"] not in _WITHOUT_QUERY)
 
 
 def _targets(dashboard: Json) -> Iterator[tuple[Json, Json]]:
@@ -36,7 +36,9 @@ def _targets(dashboard: Json) -> Iterator[tuple[Json, Json]]:
 
 
 def _template_datasource(dashboard: Json) -> Iterator[str]:
-    sources = [(one["name"], one["label"], one["query"]) for one in _variables(dashboard, "datasource")]
+    sources = [
+        (variable["name"], variable["label"], variable["query"]) for variable in _variables(dashboard, "datasource")
+    ]
     if sources != [("datasource", "Data source", "prometheus")]:
         yield f"data source variables: {sources}"
 
@@ -56,16 +58,16 @@ def _template(name: str) -> Callable[[Json], Iterator[str]]:
 
 
 def _template_label_promql(dashboard: Json) -> Iterator[str]:
-    for one in _variables(dashboard, "query"):
-        call = _LABEL_VALUES.fullmatch(one["query"])
+    for variable in _variables(dashboard, "query"):
+        call = _LABEL_VALUES.fullmatch(variable["query"])
         try:
             tree(call[1] if call else "")
         except ValueError as error:
-            yield f"{one['name']}: {one['query']}: {error}"
+            yield f"{variable['name']}: {variable['query']}: {error}"
 
 
 def _template_on_time_change(dashboard: Json) -> Iterator[str]:
-    return (one["name"] for one in _variables(dashboard, "query") if one["refresh"] != 2)
+    return (variable["name"] for variable in _variables(dashboard, "query") if variable["refresh"] != 2)
 
 
 def _panel_datasource(dashboard: Json) -> Iterator[str]:

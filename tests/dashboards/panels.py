@@ -52,9 +52,9 @@ class Query:
 def panels(*, with_rows: bool = False) -> Iterator[Panel]:
     """All panels of all dashboards; titles of rows are panels too for Grafana."""
     for name, dashboard in DASHBOARDS.items():
-        for one in flat_panels(dashboard):
-            if with_rows or one["type"] != "row":
-                yield Panel(name, one)
+        for panel in flat_panels(dashboard):
+            if with_rows or panel["type"] != "row":
+                yield Panel(name, panel)
 
 
 def queries() -> Iterator[Query]:

@@ -21,8 +21,10 @@ def ranged(client: httpx.Client, query: str, start: float, end: float) -> tuple[
     if answer["status"] != "success":
         return [], str(answer["error"])
     kept = []
-    for one in answer["data"]["result"]:
-        values = [(float(time), float(value)) for time, value in one["values"] if value not in {"NaN", "+Inf", "-Inf"}]
+    for series in answer["data"]["result"]:
+        values = [
+            (float(time), float(value)) for time, value in series["values"] if value not in {"NaN", "+Inf", "-Inf"}
+        ]
         if values:
-            kept.append({"metric": one["metric"], "values": values})
+            kept.append({"metric": series["metric"], "values": values})
     return kept, "; ".join(answer.get("warnings", ()))

@@ -64,7 +64,7 @@ def test_panel_that_does_not_fit_starts_a_new_line() -> None:
 
 def test_panel_gets_query_ids_data_source_and_finding_link() -> None:
     found = script("build").complete(built(panel(6, 4, "hot-key")), "name")["panels"][1]
-    assert [(one["refId"], one["expr"], one["instant"], one["range"]) for one in found["targets"]] == [
+    assert [(target["refId"], target["expr"], target["instant"], target["range"]) for target in found["targets"]] == [
         ("A", "a b", False, True),
         ("B", "c", True, False),
     ]
@@ -75,7 +75,7 @@ def test_panel_gets_query_ids_data_source_and_finding_link() -> None:
 def test_cluster_variable_is_hidden_unless_enabled() -> None:
     for shows, hide in ((False, 2), (True, 0)):
         variables = script("build").complete(built(), "name", shows_cluster=shows)["templating"]["list"]
-        assert [one["hide"] for one in variables] == [hide, 0]
+        assert [variable["hide"] for variable in variables] == [hide, 0]
 
 
 def test_lint_file_excludes_only_foreign_series_with_reasons() -> None:

@@ -63,14 +63,14 @@ def excluded() -> dict[str, set[str]]:
     """Queries that the file for the outside linter leaves out, by rule."""
     file = yaml.safe_load((FOLDER / ".lint").read_text(encoding="utf-8"))["exclusions"]
     return {
-        rule: {f"{one['dashboard']}: {one['panel']} [{one['targetIdx']}]" for one in told["entries"]}
+        rule: {f"{entry['dashboard']}: {entry['panel']} [{entry['targetIdx']}]" for entry in told["entries"]}
         for rule, told in file.items()
         if told["reason"]
     }
 
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
-@pytest.mark.parametrize("rule", [one for one in RULES if one not in MATCHERS])
+@pytest.mark.parametrize("rule", [rule for rule in RULES if rule not in MATCHERS])
 def test_dashboard_passes_the_rule(name: str, rule: str) -> None:
     assert list(RULES[rule](DASHBOARDS[name])) == []
 
@@ -78,9 +78,9 @@ def test_dashboard_passes_the_rule(name: str, rule: str) -> None:
 @pytest.mark.parametrize("rule", MATCHERS)
 def test_only_foreign_series_lack_job_and_instance_matchers(rule: str) -> None:
     complaints = [
-        (f"{one['title']}: {complaint.rpartition(': ')[0]}", complaint.rpartition(": ")[2])
-        for one in DASHBOARDS.values()
-        for complaint in RULES[rule](one)
+        (f"{dashboard['title']}: {complaint.rpartition(': ')[0]}", complaint.rpartition(": ")[2])
+        for dashboard in DASHBOARDS.values()
+        for complaint in RULES[rule](dashboard)
     ]
     objects = {name for _, name in complaints if not name.startswith(FOREIGN)}
     assert objects == set()

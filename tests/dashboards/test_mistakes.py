@@ -17,12 +17,18 @@ from tests.dashboards.panels import DASHBOARDS, FOLDER, Panel, Query, panels, qu
 from tests.dashboards.parsed import calls, divisions, selected
 from tests.support import ROOT
 
-KINDS = {one.name: one.kind for one in METRICS} | {one.family.name: one.family.type for one in EXPOSED}
+KINDS = {metric.name: metric.kind for metric in METRICS} | {
+    exposed.family.name: exposed.family.type for exposed in EXPOSED
+}
 SERVICE = re.compile(r"`(kuberay_advisor_\w+)`")
 PART = re.compile(r"_(bucket|sum|count)$")
-DECADES = {one.name for one in METRICS if one.buckets and one.buckets[1] / one.buckets[0] > 5 and len(one.buckets) < 15}
+DECADES = {
+    metric.name
+    for metric in METRICS
+    if metric.buckets and metric.buckets[1] / metric.buckets[0] > 5 and len(metric.buckets) < 15
+}
 """Histograms whose bounds are a factor of ten apart."""
-PANELS = [one for one in panels() if one.type != "text"]
+PANELS = [panel for panel in panels() if panel.type != "text"]
 QUERIES = list(queries())
 each_panel = pytest.mark.parametrize("panel", PANELS, ids=str)
 each_query = pytest.mark.parametrize("query", QUERIES, ids=str)
@@ -61,8 +67,8 @@ def test_queries_use_no_fixed_range_or_irate(query: Query) -> None:
 
 @each_query
 def test_divisions_are_guarded_against_zero(query: Query) -> None:
-    for one in divisions(query.expr):
-        assert re.search(r"> 0\)+$", str(one.rhs)), str(one.rhs)
+    for division in divisions(query.expr):
+        assert re.search(r"> 0\)+$", str(division.rhs)), str(division.rhs)
 
 
 @each_query
@@ -137,7 +143,7 @@ def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: s
     every = list(flat_panels(dashboard))
     assert {one["type"] for one in every} <= known
     # What is in a collapsed row has its place when that is opened.
-    for shown in (dashboard["panels"], *(one["panels"] for one in dashboard["panels"] if one.get("collapsed"))):
+    for shown in (dashboard["panels"], *(panel["panels"] for panel in dashboard["panels"] if panel.get("collapsed"))):
         cells = Counter(
             (x, y)
             for one in shown
@@ -156,11 +162,11 @@ def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: s
 
 
 def test_overview_starts_with_five_stats_that_need_only_the_operator() -> None:
-    first, *rest = [one for one in DASHBOARDS["operator-overview"]["panels"] if one["type"] == "row"]
-    figures = [one for one in DASHBOARDS["operator-overview"]["panels"] if one["type"] != "row"]
-    assert [one["type"] for one in figures] == ["stat"] * 5
+    first, *rest = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] == "row"]
+    figures = [panel for panel in DASHBOARDS["operator-overview"]["panels"] if panel["type"] != "row"]
+    assert [figure["type"] for figure in figures] == ["stat"] * 5
     optional = f"unless on (cluster, controller) {EMBEDDED_RECORD}"
-    needed = [target["expr"].replace(optional, "") for one in figures for target in one["targets"]]
+    needed = [target["expr"].replace(optional, "") for figure in figures for target in figure["targets"]]
     assert not any("kuberay_advisor" in expr for expr in needed)
     assert (first["collapsed"], {one["collapsed"] for one in rest}) == (False, {True})
     for shown in (figures, *(one["panels"] for one in rest)):
@@ -171,11 +177,17 @@ def test_overview_starts_with_five_stats_that_need_only_the_operator() -> None:
 
 def test_dashboards_link_to_each_other_keeping_variables_and_time() -> None:
     assert sorted(DASHBOARDS) == ["client-and-api", "keys", "operator-overview", "queue-and-priorities"]
-    assert len({one["uid"] for one in DASHBOARDS.values()} | {one["title"] for one in DASHBOARDS.values()}) == 8
-    for one in DASHBOARDS.values():
-        assert one["tags"] == ["kuberay-advisor"]
-        (link,) = one["links"]
-        assert link["tags"] == one["tags"]
+    assert (
+        len(
+            {dashboard["uid"] for dashboard in DASHBOARDS.values()}
+            | {dashboard["title"] for dashboard in DASHBOARDS.values()}
+        )
+        == 8
+    )
+    for dashboard in DASHBOARDS.values():
+        assert dashboard["tags"] == ["kuberay-advisor"]
+        (link,) = dashboard["links"]
+        assert link["tags"] == dashboard["tags"]
         assert (link["includeVars"], link["keepTime"]) == (True, True)
 
 
@@ -188,13 +200,13 @@ def test_variables_are_ordered_and_all_defined(name: str) -> None:
     assert {variables[one]["allValue"] for one in ("cluster", "namespace")} == {".*"}
     used = set(re.findall(r"\$\{?([a-z_]+)\}?", str(DASHBOARDS[name])))
     assert used - set(variables) <= {"__all", "__rate_interval", "__range", "__value"}
-    assert {one["label"] for one in variables.values() if not one["label"]} == set()
+    assert {variable["label"] for variable in variables.values() if not variable["label"]} == set()
 
 
 def steps(dashboard: str, title: str) -> list[Any]:
     """The values of a panel's thresholds."""
-    panel = next(one for one in panels() if (one.dashboard, one.title) == (dashboard, title))
-    return [one["value"] for one in panel.json["fieldConfig"]["defaults"]["thresholds"]["steps"]][1:]
+    panel = next(panel for panel in panels() if (panel.dashboard, panel.title) == (dashboard, title))
+    return [step["value"] for step in panel.json["fieldConfig"]["defaults"]["thresholds"]["steps"]][1:]
 
 
 def test_panel_thresholds_match_the_diagnosis() -> None:
@@ -226,7 +238,9 @@ def test_sources_have_no_unexpected_literal_thresholds() -> None:
 
 
 def test_cpu_and_cluster_panels_exclude_standby_replicas() -> None:
-    joined = {str(one) for one in QUERIES if "leader_election_master_status" in one.expr and "unless" in one.expr}
+    joined = {
+        str(query) for query in QUERIES if "leader_election_master_status" in query.expr and "unless" in query.expr
+    }
     assert joined == {
         "operator-overview: CPU [0]",
         "operator-overview: RayClusters [0]",

@@ -54,7 +54,7 @@ def answers(address: str, recording: Path) -> Answers:
         for query in queries():
             asked = filled(query.expr, INTERVAL, RANGE)
             curves, complaint = ranged(client, asked, setup["start"], setup["end"])
-            highest = max((value for one in curves for _, value in one["values"]), default=0.0)
+            highest = max((value for curve in curves for _, value in curve["values"]), default=0.0)
             found[str(query)] = Answer(len(curves), complaint, highest)
     return found
 
@@ -168,7 +168,7 @@ def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of
         for query in queries():
             curves, complaint = ranged(client, filled(query.expr, INTERVAL, RANGE), 1_796_000_030, 1_796_000_050)
             assert complaint == ""
-            found[str(query)] = [(one["metric"], one["values"][-1][1]) for one in curves]
+            found[str(query)] = [(curve["metric"], curve["values"][-1][1]) for curve in curves]
     assert "advisor-raycluster" not in str(found)
     assert [labels["instance"] for labels, _ in found["operator-overview: CPU [0]"]] == ["a:8080"]
     assert [value for _, value in found["operator-overview: Memory [2]"]] == [1000.0]

@@ -53,7 +53,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert "error-retries" in found
         assert 'state{operator="kuberay-staging",state="critical"} 0.0' in metrics
         changes = json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]
-        advised = [one for one in changes if one["predicted"]["predictions"]]
+        advised = [change for change in changes if change["predicted"]["predictions"]]
         assert [[move["setting"] for move in one["settings"]] for one in advised] == [["qps", "burst"], ["concurrency"]]
         assert [one["measured"]["comparison"]["outcome"] for one in advised] == ["better", "better"]
         assert "Predicted and measured" in get(port, "/changes/kuberay")[1]

@@ -105,12 +105,14 @@ def test_each_fault_is_found_within_two_analyses(played: tuple[Watching, Store],
 
 def test_demo_applies_the_advice_and_service_records_changes(played: tuple[Watching, Store]) -> None:
     store = played[1]
-    changes = [(one.setting, one.before, one.after) for one in reversed(store.changes(MAIN))]
+    changes = [(change.setting, change.before, change.after) for change in reversed(store.changes(MAIN))]
     # The first is advised, the second is the fault, the third is advised.
     assert changes[0][:2] == ("concurrency", 1.0)
     assert ("qps", 100.0, 5.0) in changes
     assert ("burst", 200.0, 10.0) in changes
-    advised = [one.verdict for one in store.reports(MAIN) if one.verdict.finding is FindingCode.CLIENT_THROTTLED]
+    advised = [
+        report.verdict for report in store.reports(MAIN) if report.verdict.finding is FindingCode.CLIENT_THROTTLED
+    ]
     raised = next(after for setting, before, after in changes if setting == "qps" and before == 5.0)
     assert raised in {one.qps.value for one in advised}
 
@@ -125,7 +127,7 @@ def test_stuck_clusters_lead_with_their_reason_while_earlier_faults_are_over(pla
 
 
 def test_story_has_five_faults_between_healthy_chapters() -> None:
-    assert [one.expected for one in CHAPTERS if one.is_fault] == [
+    assert [chapter.expected for chapter in CHAPTERS if chapter.is_fault] == [
         FindingCode.WORKERS_SATURATED,
         FindingCode.CLIENT_THROTTLED,
         FindingCode.HOT_KEY,
@@ -134,7 +136,7 @@ def test_story_has_five_faults_between_healthy_chapters() -> None:
     ]
     assert CHAPTERS[0].expected is CHAPTERS[-2].expected is FindingCode.HEALTHY
     assert EXISTING_CLUSTERS == 100
-    assert CLOSING_CHAPTER in {one.name for one in CHAPTERS}
+    assert CLOSING_CHAPTER in {chapter.name for chapter in CHAPTERS}
 
 
 def test_chapters_follow_each_other_and_repeat() -> None:

@@ -373,12 +373,12 @@ def loaded_client(**given: Given) -> ClientSignals:
 
 def found(diagnosis: Diagnosis, code: FindingCode) -> Finding | None:
     """The finding of that code, if there is one."""
-    return next((one for one in diagnosis.findings if one.code is code), None)
+    return next((finding for finding in diagnosis.findings if finding.code is code), None)
 
 
 def codes(diagnosis: Diagnosis) -> list[str]:
     """Codes of all findings, in rank order."""
-    return [one.code.value for one in diagnosis.findings]
+    return [finding.code.value for finding in diagnosis.findings]
 
 
 def diagnosis_of(*findings: Finding, of: Case | None = None) -> Diagnosis:

@@ -138,7 +138,7 @@ def test_shares_of_lost_time_are_ratios() -> None:
     jobs = saturated("rayjob", workers=2.0)
     made = diagnosed(jobs, loaded_client(), budget(external=estimated("external", 0.8, low=0.7, high=0.9)))
     assert codes(made) == ["external-call-slow", "workers-saturated"]
-    assert all(0.0 < one.lost_ratio <= 1.0 for one in made.findings)
+    assert all(0.0 < finding.lost_ratio <= 1.0 for finding in made.findings)
 
 
 def episode(

@@ -45,7 +45,9 @@ def judged(report: Report, kind: Kind) -> str:
         return "right"
     if first not in REFUSALS:
         return "wrong"
-    return "narrowed" if report.ask and kind.findings & {one.code for one in report.candidates[:2]} else "open"
+    return (
+        "narrowed" if report.ask and kind.findings & {candidate.code for candidate in report.candidates[:2]} else "open"
+    )
 
 
 @pytest.mark.parametrize("name", KINDS)
@@ -80,7 +82,7 @@ def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
 def test_reduced_cases_and_recordings_pass_the_shared_checks(all_shared: Path, tool: str, folders: list[str]) -> None:
     command = Path(sys.executable).with_name("kuberay-advisor")
     done = subprocess.run(
-        [sys.executable, all_shared / "tools" / tool, command, *(all_shared / one for one in folders)],
+        [sys.executable, all_shared / "tools" / tool, command, *(all_shared / folder for folder in folders)],
         env={**os.environ, "PYTHONPATH": str(all_shared / "tools")},  # one tool imports the other
         capture_output=True,
         text=True,

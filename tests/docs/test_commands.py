@@ -125,7 +125,7 @@ def test_unexecuted_commands_have_valid_syntax_options_and_targets(page: Path) -
     for name, rest in re.findall(r"(?:^|\| |kubectl )kuberay-advisor ([a-z]+)([^|#\n]*)", lines, re.MULTILINE):
         command = cli.get_command(click.Context(cli), name)
         assert command is not None, name
-        known = {flag for one in command.params for flag in (*one.opts, *one.secondary_opts)} | {"--help"}
+        known = {flag for param in command.params for flag in (*param.opts, *param.secondary_opts)} | {"--help"}
         assert set(re.findall(r" (--[a-z][\w-]*)", re.sub("'.*?'", "", rest))) <= known, rest
 
 

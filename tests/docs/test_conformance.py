@@ -40,10 +40,10 @@ def test_each_row_has_a_sentence_and_only_known_keys() -> None:
 
 def test_each_row_has_an_existing_test_or_a_reason() -> None:
     known = set(functions())
-    for one, checks in ROWS.items():
+    for row, checks in ROWS.items():
         named = re.findall(r"`([\w/]+\.py::\w+)`", checks)
-        assert named or LINES[one].get("note"), one
-        assert set(named) <= known, one
+        assert named or LINES[row].get("note"), row
+        assert set(named) <= known, row
 
 
 def test_each_test_with_an_id_is_on_the_page() -> None:
@@ -51,11 +51,11 @@ def test_each_test_with_an_id_is_on_the_page() -> None:
     found = [(place, match) for place, name in functions().items() if (match := named_after.match(name))]
     assert len(found) > 100
     for place, match in found:
-        rows = [one for one, checks in ROWS.items() if f"`{place}`" in checks]
+        rows = [row for row, checks in ROWS.items() if f"`{place}`" in checks]
         assert rows, place
         if match[1]:
             assert f"{match[1].upper()}-{match[2]}" in rows, place
-    shared = [one for one, checks in ROWS.items() if "::test_ct_51_to_54_reconcile_counts_under_one_result`" in checks]
+    shared = [row for row, checks in ROWS.items() if "::test_ct_51_to_54_reconcile_counts_under_one_result`" in checks]
     assert shared == ["CT-51", "CT-52", "CT-53", "CT-54"]
-    both = [one for one, checks in ROWS.items() if "::test_ct_32_wu_16_each_source_starts_once`" in checks]
+    both = [row for row, checks in ROWS.items() if "::test_ct_32_wu_16_each_source_starts_once`" in checks]
     assert both == ["CT-32", "WU-16"]

@@ -84,7 +84,7 @@ def test_decision_table_lists_every_finding_except_metrics_missing() -> None:
 def test_each_exit_code_is_documented() -> None:
     page = read_section("analyze", "exit-codes")
     rows = {int(code) for code in re.findall(r"^\| (\d+) \|", page, re.MULTILINE)}
-    tree = {one.exit_code for one in vars(errors).values() if isinstance(one, type) and issubclass(one, AdvisorError)}
+    tree = {var.exit_code for var in vars(errors).values() if isinstance(var, type) and issubclass(var, AdvisorError)}
     assert rows == {0, FOUND, WORSE, entry.INTERRUPTED, entry.READER_LEFT, entry.TERMINATED, *tree}
 
 

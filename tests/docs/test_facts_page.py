@@ -51,7 +51,7 @@ def test_the_example_is_complete_and_leads_to_advice(tmp_path: Path) -> None:
 def test_every_key_of_the_example_affects_the_signals(tmp_path: Path) -> None:
     document = yaml.safe_load(example(tmp_path).read_text(encoding="utf-8"))
     places = [(part, document[part]) for part in ("operator", "client", "external", "process", "demand")]
-    places += [(name, one) for name, one in document["controllers"].items()]
+    places += [(name, controller) for name, controller in document["controllers"].items()]
     complete = observed(document)
     for part, place in places:
         for key in place.keys() - {"profile"}:  # it says what is recognised here anyway

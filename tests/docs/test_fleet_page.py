@@ -83,6 +83,6 @@ def test_exit_codes_and_options_are_documented() -> None:
     def command(**_: object) -> None:
         """Nothing."""
 
-    flags = [flag for one in command.__click_params__ for flag in one.opts]
+    flags = [flag for param in command.__click_params__ for flag in param.opts]
     assert len(flags) == 7
     assert [flag for flag in flags if flag not in USAGE] == []

@@ -20,7 +20,7 @@ VALIDATION: Final = sorted((DOCS / "validation").glob("*.md"))
 LINE: Final = re.compile(r"^- \[[^\]]+\]\(([^)]+\.md)\): .+$", re.MULTILINE)
 SVG: Final = "{http://www.w3.org/2000/svg}"
 DRAWN: Final = sorted((DOCS / "diagrams").glob("*.svg"))
-MOST_BYTES: Final = 16_000
+MAX_BYTES: Final = 16_000
 
 
 def linked(page: Path) -> list[Path]:
@@ -82,7 +82,7 @@ def test_every_picture_is_used_with_alt_text() -> None:
 @pytest.mark.parametrize("path", DRAWN, ids=lambda path: path.stem)
 def test_diagram_is_accessible_static_and_small(path: Path) -> None:
     root = ET.fromstring(path.read_text(encoding="utf-8"))
-    assert len(path.read_bytes()) < MOST_BYTES
+    assert len(path.read_bytes()) < MAX_BYTES
     named = {one.get("id"): one.text for one in (root.find(f"{SVG}title"), root.find(f"{SVG}desc")) if one is not None}
     assert root.get("role") == "img"
     assert set((root.get("aria-labelledby") or "").split()) == set(named)

@@ -17,7 +17,7 @@ FLAGS = {"reconcile-concurrency": "16", "qps": "300", "burst": "600"}
 
 
 def advise(direction: Direction = Direction.RAISE, **values: float) -> Advice:
-    moved = {name: KnobAdvice(direction=direction, current=1, value=one, reason="") for name, one in values.items()}
+    moved = {name: KnobAdvice(direction=direction, current=1, value=value, reason="") for name, value in values.items()}
     return Advice(**{name: keep_setting(None, "") for name in KNOBS} | moved)
 
 
@@ -35,9 +35,11 @@ def diff(before: str, after: str) -> list[str]:
 
 def split_settings(text: str) -> tuple[dict[str, str], object, list[Any]]:
     """The tuning flags in effect and the CPU limit of the operator in a stream, and everything else."""
-    objects = [one for document in yaml.safe_load_all(text) if document for one in document.get("items", [document])]
-    pods = [one["spec"]["template"]["spec"] for one in objects if "template" in one.get("spec", {})]
-    (container,) = (one for pod in pods for one in pod["containers"] if "kuberay/operator" in one["image"])
+    objects = [item for document in yaml.safe_load_all(text) if document for item in document.get("items", [document])]
+    pods = [obj["spec"]["template"]["spec"] for obj in objects if "template" in obj.get("spec", {})]
+    (container,) = (
+        container for pod in pods for container in pod["containers"] if "kuberay/operator" in container["image"]
+    )
     flags = container["args"] = flag_values(tuple(container.get("args") or ()))
     cpu = container.setdefault("resources", {}).setdefault("limits", {}).pop("cpu", None)
     return {name: flags.pop(name) for name in FLAGS if name in flags}, cpu, objects

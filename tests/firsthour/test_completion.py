@@ -66,7 +66,7 @@ def test_finding_codes_are_completed(folder: Path) -> None:
 
 def test_metric_names_are_completed(folder: Path) -> None:
     assert offered(folder, "metrics", "workqueue_d") == [
-        one.name for one in METRICS if one.name.startswith("workqueue_d")
+        metric.name for metric in METRICS if metric.name.startswith("workqueue_d")
     ]
 
 

@@ -87,7 +87,7 @@ def test_node_event_forwarder_means_1_8() -> None:
     ],
 )
 def test_common_version_names_one_release_or_an_open_range(first: str, last: str, version: str | None) -> None:
-    series = [one.series for one in VERSIONS]
+    series = [version.series for version in VERSIONS]
     compatible = VERSIONS[series.index(first) : series.index(last) + 1]
     assert common_version(compatible) == version
     if version is not None:

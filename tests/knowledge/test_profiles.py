@@ -14,8 +14,8 @@ from advisor.knowledge.recognition import SeenOperator, list_matches, recognise_
 from advisor.knowledge.reconcile_programs import EXTERNAL_CALLERS, FIXED_WORKERS, PROGRAMS
 from advisor.knowledge.versions import VERSIONS, latest
 
-NAMES = [one.name for one in PROFILES]
-KNOWN = sorted({name for one in PROFILES for name in one.recognised_by.controllers})
+NAMES = [profile.name for profile in PROFILES]
+KNOWN = sorted({name for profile in PROFILES for name in profile.recognised_by.controllers})
 WORDS = st.one_of(st.sampled_from(KNOWN), st.text(string.ascii_lowercase, min_size=1, max_size=8))
 
 
@@ -26,12 +26,12 @@ class TestEachProfile:
 
     def test_each_value_has_a_source(self, profile: Profile) -> None:
         sources = [default.source for _, knob in profile.knobs() for default in knob.defaults]
-        sources += [one.source for one in profile.controllers]
+        sources += [controller.source for controller in profile.controllers]
         assert all(map(str.strip, sources))
 
     def test_defaults_are_unique_per_controller_and_release(self, profile: Profile) -> None:
         for _, knob in profile.knobs():
-            places = [(one.controller, one.since) for one in knob.defaults]
+            places = [(default.controller, default.since) for default in knob.defaults]
             assert len(set(places)) == len(places)
 
     def test_setting_with_default_has_a_flag_or_instructions(self, profile: Profile) -> None:
@@ -57,7 +57,7 @@ class TestKubeRay:
         assert newest == [latest().default_qps, latest().default_burst]
         assert KUBERAY.fixed_workers == FIXED_WORKERS
         assert KUBERAY.external_callers == EXTERNAL_CALLERS
-        assert {KUBERAY.program(one.controller) for one in PROGRAMS} == set(PROGRAMS)
+        assert {KUBERAY.program(program.controller) for program in PROGRAMS} == set(PROGRAMS)
 
     def test_every_controller_label_of_every_release_is_recognised(self) -> None:
         for version in VERSIONS:

@@ -146,7 +146,7 @@ class ApiServer:
         """Version of each object by key."""
         with self.changed:
             objects = self._objects[_KINDS[kind].plural]
-            return {key: int(one["metadata"]["resourceVersion"]) for key, one in objects.items()}
+            return {key: int(obj["metadata"]["resourceVersion"]) for key, obj in objects.items()}
 
     def compact(self) -> None:
         """Forget all versions but the present one."""
@@ -213,7 +213,7 @@ class ApiServer:
                 if version < self._oldest:
                     yield GONE
                     return
-                told = [one for one in self._events if one.version > version and one.plural == plural]
+                told = [event for event in self._events if event.version > version and event.plural == plural]
                 is_over = asked.cuts != self.cuts or time.monotonic() > ends_at
                 if self._bookmark > version and not told:
                     metadata = {"resourceVersion": str(self._bookmark)}

@@ -108,7 +108,7 @@ def test_services_without_a_ray_owner_are_dropped_and_not_counted() -> None:
     strange = raw("Service", "s", resourceVersion="1", ownerReferences=owned_by("Deployment", "d"))
     own = raw("Service", "t", resourceVersion="1", ownerReferences=owned_by("RayService", "r"))
     page = decoder.page(json.dumps({"metadata": {"resourceVersion": "9"}, "items": [strange, own]}).encode())
-    assert [one.name for one in page.objects] == ["t"]
+    assert [obj.name for obj in page.objects] == ["t"]
     line = json.dumps({"type": "MODIFIED", "object": strange}).encode()
     assert decoder.event(line) == Bookmark("1")
     assert decoder.skipped == 0
@@ -132,7 +132,7 @@ def test_undecodable_object_is_skipped_without_losing_its_page(broken: object) -
         "items": [raw("Pod", "a", resourceVersion="1"), broken, raw("Pod", "b", resourceVersion="2")],
     }
     page = decoder.page(json.dumps(body).encode())
-    assert [one.name for one in page.objects] == ["a", "b"]
+    assert [obj.name for obj in page.objects] == ["a", "b"]
     assert (page.version, page.continue_token) == ("9", "more")
     assert decoder.skipped == 1
 

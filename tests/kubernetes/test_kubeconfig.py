@@ -79,7 +79,7 @@ class TestSeveralFiles:
         second = write(tmp_path / "2", users={"u": {"username": "b"}, "v": {"token": "v"}}, current="x")
         third = write(tmp_path / "3", contexts={"x": {"cluster": "d"}}, current="y")
         merged = merge_files([first, second, third])
-        assert {one["name"]: one["user"] for one in merged["users"]} == {"u": {"token": "a"}, "v": {"token": "v"}}
+        assert {user["name"]: user["user"] for user in merged["users"]} == {"u": {"token": "a"}, "v": {"token": "v"}}
         assert merged["contexts"] == [{"name": "x", "context": {"cluster": "c"}}]
         assert merged["current-context"] == "x"
 
@@ -94,7 +94,7 @@ class TestSeveralFiles:
         }
         write(tmp_path / "a" / "config", clusters={"c": {"certificate-authority": "ca.crt"}}, users=users)
         merged = merge_files([Path("a/config")])
-        found = {one["name"]: one["user"] for one in merged["users"]}
+        found = {user["name"]: user["user"] for user in merged["users"]}
         assert merged["clusters"][0]["cluster"]["certificate-authority"] == str(tmp_path / "a" / "ca.crt")
         assert Path(found["cert"]["client-certificate"]).resolve() == tmp_path / "u.crt"
         assert found["cert"]["client-key"] == "/abs/u.key"

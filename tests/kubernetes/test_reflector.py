@@ -34,7 +34,7 @@ class Copy:
     def listed(self, time: float, objects: list[ObservedObject]) -> None:
         """Start over."""
         self.lists += 1
-        self.objects = {one.key: one.resource_version for one in objects}
+        self.objects = {obj.key: obj.resource_version for obj in objects}
 
     def event(self, time: float, event: WatchEvent[ObservedObject]) -> None:
         """Apply it."""

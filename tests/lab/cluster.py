@@ -116,7 +116,7 @@ class Cluster:
             if "spec" in found and not is_ready(found):
                 return False
         clusters = self.ray_clusters()
-        unready = [one["metadata"] for one in clusters if not is_ready(one)]
+        unready = [cluster["metadata"] for cluster in clusters if not is_ready(cluster)]
         self._last_unready = "{namespace}/{name}".format_map(unready[-1]) if unready else None
         return bool(clusters) and not unready
 

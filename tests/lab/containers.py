@@ -38,9 +38,9 @@ class Containers:
         def running() -> list[dict[str, Any]]:
             pods = self._lab.cluster.items(path, labelSelector=selector)
             return [
-                one
-                for one in pods
-                if one.get("status", {}).get("phase") == "Running" and "deletionTimestamp" not in one["metadata"]
+                pod
+                for pod in pods
+                if pod.get("status", {}).get("phase") == "Running" and "deletionTimestamp" not in pod["metadata"]
             ]
 
         wait_until(f"a Pod {selector}", lambda: len(running()) == 1, _PODS_SECONDS)
@@ -115,7 +115,7 @@ class Containers:
         self, pod: Mapping[str, Any], container: Mapping[str, Any], files: Mapping[str, Path]
     ) -> dict[str, str]:
         """A folder for each mount, by its path in the container, with what a ConfigMap or Secret has."""
-        volumes = {one["name"]: one for one in pod["spec"].get("volumes", ())}
+        volumes = {volume["name"]: volume for volume in pod["spec"].get("volumes", ())}
         mounts: dict[str, str] = {}
         for mount in container.get("volumeMounts", ()):
             name = mount["name"]
@@ -166,8 +166,8 @@ class Containers:
         text = _VARIABLE.sub(lambda match: environ.get(match[1], match[0]), text)
         text = _SERVICE.sub(self._service, text)
         for container in (*pod["spec"]["containers"], *pod["spec"].get("initContainers", ())):
-            for one in container.get("ports", ()):
-                there, here = one["containerPort"], self.port(pod, one["containerPort"])
+            for port in container.get("ports", ()):
+                there, here = port["containerPort"], self.port(pod, port["containerPort"])
                 text = text.replace(f"0.0.0.0:{there}", f"127.0.0.1:{here}")
                 text = text.replace(f"http://127.0.0.1:{there}/", f"http://127.0.0.1:{here}/")
                 # The service's file.

@@ -252,7 +252,7 @@ class ControlPlane:
     def _kinds_are_served(self) -> bool:
         try:
             self.cluster.ray_clusters()
-            served = {one["name"] for one in self.cluster.get("/apis/ray.io/v1")["resources"]}
+            served = {resource["name"] for resource in self.cluster.get("/apis/ray.io/v1")["resources"]}
         except (LabError, json.JSONDecodeError):
             return False
         return served >= set(PLURALS.values())

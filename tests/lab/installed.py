@@ -207,7 +207,7 @@ class _Story:
         found = f"kubectl --namespace {OPERATOR_NAMESPACE} get deployment {_CONTAINER} --output yaml"
         self._shell(f"{found} | kuberay-advisor inject | kubectl apply --filename -")
         pod = self._is_pod_of_the_operator(_SIDECAR)
-        self._seen.injected = [one["name"] for one in pod["spec"]["containers"]]
+        self._seen.injected = [container["name"] for container in pod["spec"]["containers"]]
         assert self._operator is not None
         logs = self._lab.folder / "kuberay-logs"
         logs.mkdir()
@@ -298,9 +298,9 @@ class _Story:
                     pod, port = self._containers.behind(namespace, name, port_name)
                     labels = {"namespace": namespace, "service": name, "pod": pod["metadata"]["name"]}
                     fixed = {
-                        one["targetLabel"]: one["replacement"]
-                        for one in endpoint.get("relabelings", ())
-                        if "sourceLabels" not in one
+                        relabeling["targetLabel"]: relabeling["replacement"]
+                        for relabeling in endpoint.get("relabelings", ())
+                        if "sourceLabels" not in relabeling
                     }
                     target = f"127.0.0.1:{self._containers.port(pod, port)}"
                     yield {
@@ -377,7 +377,7 @@ def _page(address: str) -> str:
 
 
 def _has_report(answer: str) -> bool:
-    reports = [one["report"] for one in json.loads(answer)["operators"]] if answer else []
+    reports = [operator["report"] for operator in json.loads(answer)["operators"]] if answer else []
     return bool(reports) and None not in reports
 
 

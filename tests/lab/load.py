@@ -56,7 +56,9 @@ def _scale(lab: Laboratory, scale: Scale) -> None:
 
 
 def _names(lab: Laboratory) -> list[str]:
-    return sorted(f"{one['metadata']['namespace']}/{one['metadata']['name']}" for one in lab.cluster.ray_clusters())
+    return sorted(
+        f"{cluster['metadata']['namespace']}/{cluster['metadata']['name']}" for cluster in lab.cluster.ray_clusters()
+    )
 
 
 def _nudge(lab: Laboratory, nudge: Nudge) -> None:

@@ -93,21 +93,25 @@ class Objects:
 
     def apply(self, manifests: Iterable[dict[str, Any]], *, is_trial: bool = False) -> list[dict[str, Any]]:
         """Apply all, in the order in which one may need another; what the server made of them."""
-        ordered = sorted(manifests, key=lambda one: _CLUSTER_FIRST.index(one["kind"]) if _is_first(one) else 99)
+        ordered = sorted(
+            manifests, key=lambda manifest: _CLUSTER_FIRST.index(manifest["kind"]) if _is_first(manifest) else 99
+        )
         return [self._cluster.apply(self.path(one), one, is_trial=is_trial) for one in ordered]
 
     def remove(self, manifests: Sequence[dict[str, Any]]) -> None:
         """Remove all, and wait until they are gone. Finalizers go too: who would see to them may not run."""
-        for one in manifests:
-            path = self.path(one)
+        for manifest in manifests:
+            path = self.path(manifest)
             self._cluster.delete(path, propagationPolicy="Background")
             self._cluster.patch(path, {"metadata": {"finalizers": None}}, may_fail=True)
-        left = {self.path(one) for one in manifests}
+        left = {self.path(manifest) for manifest in manifests}
         wait_until("their removal", lambda: not left & self.everything(), _WAIT_SECONDS)
 
     def ensure_namespaces(self, manifests: Iterable[Mapping[str, Any]]) -> None:
         """Create the namespaces that objects are in."""
-        for name in {one["metadata"]["namespace"] for one in manifests if "namespace" in one["metadata"]}:
+        for name in {
+            manifest["metadata"]["namespace"] for manifest in manifests if "namespace" in manifest["metadata"]
+        }:
             body = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
             self._cluster.post("/api/v1/namespaces", body, may_exist=True)
 
@@ -115,8 +119,8 @@ class Objects:
         """The path of every object that is there, but for what the server itself writes beside."""
         found: set[str] = set()
         for version, plural, is_namespaced in self.resources("list"):
-            for one in self._items(f"{_root(version)}/{plural}"):
-                metadata = one["metadata"]
+            for item in self._items(f"{_root(version)}/{plural}"):
+                metadata = item["metadata"]
                 place = f"namespaces/{metadata['namespace']}/" if is_namespaced else ""
                 found.add(f"{_root(version)}/{place}{plural}/{metadata['name']}")
         return found
@@ -127,9 +131,9 @@ class Objects:
         found = []
         for version in versions:
             found += [
-                (version, one["name"], one["namespaced"])
-                for one in self._cluster.get(_root(version))["resources"]
-                if not verb or (verb in one["verbs"] and one["name"] not in _KEPT_BY_THE_SERVER)
+                (version, resource["name"], resource["namespaced"])
+                for resource in self._cluster.get(_root(version))["resources"]
+                if not verb or (verb in resource["verbs"] and resource["name"] not in _KEPT_BY_THE_SERVER)
             ]
         return found
 

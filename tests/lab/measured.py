@@ -75,14 +75,18 @@ def _ready_times(changes: Iterable[Mapping[str, Any]], load_start: float) -> dic
     """From a RayCluster's creation to its ready state with all workers, of those created in the load."""
     created: dict[str, float] = {}
     ready: dict[str, float] = {}
-    for one in changes:
-        if one["kind"] != "RayCluster" or one["t"] < load_start - 0.5:
+    for change in changes:
+        if change["kind"] != "RayCluster" or change["t"] < load_start - 0.5:
             continue
-        name = f"{one['namespace']}/{one['name']}"
-        if one["event"] == "ADDED":
-            created.setdefault(name, one["t"])
-        if name in created and one["state"] == "ready" and (one["ready_workers"] or 0) >= (one["desired"] or 0) > 0:
-            ready.setdefault(name, one["t"])
+        name = f"{change['namespace']}/{change['name']}"
+        if change["event"] == "ADDED":
+            created.setdefault(name, change["t"])
+        if (
+            name in created
+            and change["state"] == "ready"
+            and (change["ready_workers"] or 0) >= (change["desired"] or 0) > 0
+        ):
+            ready.setdefault(name, change["t"])
     times = sorted(ready[name] - created[name] for name in ready)
     found: dict[str, Any] = {"clusters_created": len(created), "clusters_ready": len(ready)}
     if times:

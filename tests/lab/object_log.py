@@ -36,7 +36,7 @@ def change(event: str, kind: str, seen: float, one: dict[str, Any]) -> dict[str,
         labels, conditions = metadata.get("labels", {}), status.get("conditions", [])
         line |= {
             "phase": status.get("phase"),
-            "ready": any(one["type"] == "Ready" and one["status"] == "True" for one in conditions),
+            "ready": any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions),
             "cluster": labels.get("ray.io/cluster"),
             "node_type": labels.get("ray.io/node-type"),
         }
@@ -83,8 +83,8 @@ class ObjectLog:
                 if version is None:
                     listed = self._cluster.get(path)
                     version = listed["metadata"]["resourceVersion"]
-                    for one in listed["items"]:
-                        self._keep("EXISTING", kind, one)
+                    for item in listed["items"]:
+                        self._keep("EXISTING", kind, item)
                 version = self._watch(kind, path, version)
             except (LabError, httpx.HTTPError):
                 self._over.wait(0.2)

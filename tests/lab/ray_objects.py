@@ -5,7 +5,7 @@ from typing import Any, Final
 PLURALS: Final = {"RayCluster": "rayclusters", "RayJob": "rayjobs", "RayService": "rayservices"}
 _IMAGE: Final = "rayproject/ray:2.50.0"
 _RESOURCES: Final = {"requests": {"cpu": "10m", "memory": "16Mi"}, "limits": {"cpu": "1", "memory": "1Gi"}}
-_MOST_REPLICAS: Final = 10_000
+_MAX_REPLICAS: Final = 10_000
 _SERVE: Final = "applications:\n- name: app\n  import_path: app:main\n"
 
 
@@ -19,7 +19,7 @@ def _cluster_spec(workers: int) -> dict[str, Any]:
                 "groupName": "g0",
                 "replicas": workers,
                 "minReplicas": 0,
-                "maxReplicas": _MOST_REPLICAS,
+                "maxReplicas": _MAX_REPLICAS,
                 "rayStartParams": {},
                 "template": template,
             }

@@ -65,8 +65,8 @@ def _get(url: str) -> str:
 
 def _scrape(address: str) -> tuple[float, float]:
     """Return the time and the sidecar's CPU seconds."""
-    samples = (one for family in text_string_to_metric_families(_get(address)) for one in family.samples)
-    return time.monotonic(), next(one.value for one in samples if one.name == CPU.name)
+    samples = (sample for family in text_string_to_metric_families(_get(address)) for sample in family.samples)
+    return time.monotonic(), next(sample.value for sample in samples if sample.name == CPU.name)
 
 
 def _report(lab: Laboratory, when: str, before: tuple[float, float], after: tuple[float, float]) -> float:

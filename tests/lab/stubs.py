@@ -223,7 +223,7 @@ class ApiServer(ThreadingHTTPServer):
     def objects(self, collection: str) -> list[Body]:
         """What is there, in order of namespace and name."""
         with self._changed:
-            return [copy.deepcopy(one) for key, one in sorted(self._objects.items()) if key.collection == collection]
+            return [copy.deepcopy(obj) for key, obj in sorted(self._objects.items()) if key.collection == collection]
 
     def order(self, order: Order) -> None:
         """Make all open watches end, break off, or say that their version has expired, after what they have to tell."""
@@ -242,9 +242,9 @@ class ApiServer(ThreadingHTTPServer):
     def sent(self, method: str, path: str = "", *, watch: bool = False) -> list[Request]:
         """Requests of a method whose path holds a text; watches, or all others."""
         return [
-            one
-            for one in list(self.requests)
-            if one.method == method and path in one.path and (one.query.get("watch") == "true") == watch
+            request
+            for request in list(self.requests)
+            if request.method == method and path in request.path and (request.query.get("watch") == "true") == watch
         ]
 
     # What requests do.
@@ -281,7 +281,9 @@ class ApiServer(ThreadingHTTPServer):
         try:
             while True:
                 with self._changed:
-                    fresh = [one for one in self._changes if one.version > version and target.holds(one.key)]
+                    fresh = [
+                        change for change in self._changes if change.version > version and target.holds(change.key)
+                    ]
                     given = self._orders[obeyed : obeyed + 1]
                     if not fresh and not given:
                         if self._closing:
@@ -305,9 +307,9 @@ class ApiServer(ThreadingHTTPServer):
         self._linger(target)
         wanted = dict(pair.split("=") for pair in request.query.get("labelSelector", "").split(",") if pair)
         items = [
-            one
-            for key, one in sorted(self._objects.items())
-            if target.holds(key) and wanted.items() <= one["metadata"].get("labels", {}).items()
+            obj
+            for key, obj in sorted(self._objects.items())
+            if target.holds(key) and wanted.items() <= obj["metadata"].get("labels", {}).items()
         ]
         limit = int(request.query.get("limit", len(items)))
         return 200, {"kind": "List", "metadata": {"resourceVersion": self.version}, "items": items[:limit]}
@@ -349,8 +351,8 @@ class ApiServer(ThreadingHTTPServer):
         """A list brings what is Terminating nearer to its end."""
         gone = [
             key
-            for key, one in self._objects.items()
-            if "deletionTimestamp" in one["metadata"] and not one["metadata"].get("finalizers") and target.holds(key)
+            for key, obj in self._objects.items()
+            if "deletionTimestamp" in obj["metadata"] and not obj["metadata"].get("finalizers") and target.holds(key)
         ]
         if gone and self.linger:
             self.linger -= 1

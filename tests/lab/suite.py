@@ -132,7 +132,9 @@ class Loop:
     def of(cls, before: Run, after: Run) -> "Loop":
         """From both runs."""
         comparison = compare_reports(before.report, after.report, ComparisonRules())
-        check = next(one for one in comparison.predictions if one.quantity == "queue_wait_seconds_mean")
+        check = next(
+            prediction for prediction in comparison.predictions if prediction.quantity == "queue_wait_seconds_mean"
+        )
         return cls(before.workers, after.workers, before.wait, after.wait, check, comparison.outcome)
 
     @property

@@ -235,8 +235,10 @@ def test_each_scrape_reads_current_figures(second: Container, root: Path) -> Non
         server.server_close()
     second.limit_cpu(0.5)
     found = scraped(second)
-    assert [dict(one.labels).get("unit") for one in found.samples if one.name.startswith("kube_")] == ["core"]
-    assert [dict(one.labels).get("resource") for one in found.samples if one.name.startswith("kube_")] == ["cpu"]
+    assert [dict(sample.labels).get("unit") for sample in found.samples if sample.name.startswith("kube_")] == ["core"]
+    assert [dict(sample.labels).get("resource") for sample in found.samples if sample.name.startswith("kube_")] == [
+        "cpu"
+    ]
     assert {name for name, kind in found.types.items() if kind == "gauge"} == {
         "container_memory_working_set_bytes",
         "kube_pod_container_resource_limits",

@@ -52,9 +52,9 @@ def _given(mode: Path | None) -> list[str | Path]:
 def _content(manifests: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
     """Objects as the server has them, but for its own notes of who wrote what when (claims get new ones each time)."""
     return {
-        f"{one['kind']}/{one['metadata']['name']}": one
-        | {"metadata": {name: value for name, value in one["metadata"].items() if name not in _NOTES}}
-        for one in manifests
+        f"{manifest['kind']}/{manifest['metadata']['name']}": manifest
+        | {"metadata": {name: value for name, value in manifest["metadata"].items() if name not in _NOTES}}
+        for manifest in manifests
     }
 
 
@@ -71,7 +71,7 @@ class TestEachMode:
         assert objects.everything() == before
         try:
             first = _content(objects.apply(manifests))
-            assert objects.everything() - before == {objects.path(one) for one in manifests}
+            assert objects.everything() - before == {objects.path(manifest) for manifest in manifests}
             assert _content(objects.apply(manifests)) == first
         finally:
             objects.remove(manifests)
@@ -104,14 +104,14 @@ class TestEachMode:
 
 def test_default_values_need_no_crds(objects: Objects) -> None:
     manifests = rendered(toolbox(), namespace=OPERATOR_NAMESPACE)
-    assert [one["kind"] for one in manifests if not objects.knows(one)] == []
+    assert [manifest["kind"] for manifest in manifests if not objects.knows(manifest)] == []
 
 
 def test_monitoring_needs_only_service_monitor_and_rule_crds(objects: Objects) -> None:
     switches = ("serviceMonitor", "prometheusRule", "dashboards", "networkPolicy")
     asked = [word for name in switches for word in ("--set", f"{name}.enabled=true")]
     manifests = rendered(toolbox(), *asked, namespace=OPERATOR_NAMESPACE)
-    unknown = {one["kind"] for one in manifests if not objects.knows(one)}
+    unknown = {manifest["kind"] for manifest in manifests if not objects.knows(manifest)}
     assert unknown == {"ServiceMonitor", "PrometheusRule"}
 
 

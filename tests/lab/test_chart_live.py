@@ -37,7 +37,7 @@ def test_the_commands_of_the_manual_work(seen: Seen) -> None:
 
 
 def test_service_is_ready_before_its_first_report(seen: Seen) -> None:
-    assert [one for one in json.loads(seen.first)["operators"] if one["report"] is not None] == []
+    assert [operator for operator in json.loads(seen.first)["operators"] if operator["report"] is not None] == []
 
 
 def test_the_watcher_follows_the_log_through_the_api_server(seen: Seen) -> None:
@@ -81,7 +81,7 @@ def test_prometheus_scrapes_by_the_service_monitors(seen: Seen) -> None:
 
 
 def test_api_server_accepts_the_injected_deployment(seen: Seen) -> None:
-    containers = [one["name"] for one in seen.trial["spec"]["template"]["spec"]["containers"]]
+    containers = [container["name"] for container in seen.trial["spec"]["template"]["spec"]["containers"]]
     assert containers == seen.injected == ["kuberay-operator", "kuberay-advisor-sidecar"]
     assert seen.restored
 

@@ -78,7 +78,7 @@ def installed(plane: ApiOnly, request: pytest.FixtureRequest) -> Iterator[Instal
 
 def _account(manifests: Manifests) -> str:
     """The service account of the watcher's Pod."""
-    (deployment,) = [one for one in manifests if one["kind"] == "Deployment"]
+    (deployment,) = [manifest for manifest in manifests if manifest["kind"] == "Deployment"]
     name: str = deployment["spec"]["template"]["spec"]["serviceAccountName"]
     return name
 

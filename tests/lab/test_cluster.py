@@ -179,7 +179,7 @@ class TestWipe:
         kinds = ("rayclusters", "rayjobs", "rayservices")
         assert [server.objects(f"apis/ray.io/v1/{plural}") for plural in kinds] == [[], [], []]
         assert server.objects(PODS) == []
-        assert [one["metadata"]["namespace"] for one in server.objects("api/v1/services")] == ["default"]
+        assert [obj["metadata"]["namespace"] for obj in server.objects("api/v1/services")] == ["default"]
 
     def test_owners_are_deleted_first(self, server: ApiServer, cluster: Cluster) -> None:
         """A RayService or RayJob would recreate its deleted RayCluster."""

@@ -56,8 +56,8 @@ class User:
         with ThreadPoolExecutor() as pool:
             everywhere = pool.submit(self._analyze, f"all-{namespace}", seconds=seconds)
             somewhere = self._analyze(f"only-{namespace}", namespace, OPERATOR_NAMESPACE, seconds=seconds)
-        assert any("rayclusters" in one["message"] for one in somewhere["source"]["notes"])
-        assert not any("may not" in one["message"] for one in everywhere.result()["source"]["notes"])
+        assert any("rayclusters" in note["message"] for note in somewhere["source"]["notes"])
+        assert not any("may not" in note["message"] for note in everywhere.result()["source"]["notes"])
         return [everywhere.result(), somewhere]
 
     def _analyze(self, name: str, *namespaces: str, seconds: int) -> dict[str, Any]:
@@ -116,7 +116,7 @@ def test_a_slow_image_pull_is_named(user: User) -> None:
     injected = {"sandbox": SANDBOX_SECONDS, "image_pull": PULL_SECONDS, "container_start": READY_SECONDS}
     for report in reports:
         assert len(report["starts"]) == 8
-        means = {phase: fmean(one["phases"][phase] for one in report["starts"]) for phase in injected}
+        means = {phase: fmean(start["phases"][phase] for start in report["starts"]) for phase in injected}
         user.lab.say(f"seconds by phase: {means}")
         assert means == pytest.approx(injected, abs=1.0)
         assert report["findings"][0]["code"] == "bottleneck-elsewhere"

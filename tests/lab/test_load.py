@@ -52,12 +52,12 @@ def take(lab: Laboratory, **step: Any) -> None:
 
 def names(server: ApiServer, collection: str = RAYCLUSTERS) -> list[str]:
     """What is there, as ``NAMESPACE/NAME``."""
-    return [f"{one['metadata']['namespace']}/{one['metadata']['name']}" for one in server.objects(collection)]
+    return [f"{obj['metadata']['namespace']}/{obj['metadata']['name']}" for obj in server.objects(collection)]
 
 
 def workers(server: ApiServer) -> list[int]:
     """The workers that each cluster asks for."""
-    return [one["spec"]["workerGroupSpecs"][0]["replicas"] for one in server.objects(RAYCLUSTERS)]
+    return [obj["spec"]["workerGroupSpecs"][0]["replicas"] for obj in server.objects(RAYCLUSTERS)]
 
 
 def fill(server: ApiServer, count: int) -> None:
@@ -165,9 +165,9 @@ class TestWrite:
         take(lab, write={"field": "annotations", "clusters": ["team-b/rc-001"], "per_second": 50.0, "seconds": 0.2})
         writes = self.of(server)
         wanted = [{"metadata": {"annotations": {"example.com/heartbeat": str(n)}}} for n in range(1, len(writes) + 1)]
-        assert [one.body for one in writes] == wanted
-        assert {one.path for one in writes} == {lab.cluster.ray_path("team-b/rc-001")}
-        generations = [one["metadata"]["generation"] for one in server.objects(RAYCLUSTERS)]
+        assert [write.body for write in writes] == wanted
+        assert {write.path for write in writes} == {lab.cluster.ray_path("team-b/rc-001")}
+        generations = [obj["metadata"]["generation"] for obj in server.objects(RAYCLUSTERS)]
         assert generations == [1, 1, 1]
 
     def test_several_writers_write_labels_of_existing_clusters(self, lab: Laboratory, server: ApiServer) -> None:
@@ -200,7 +200,7 @@ class TestHold:
             for kind in ("head", "worker"):
                 server.put(PODS, pod(namespace, kind, node_type=kind))
         take(lab, hold={"namespace": "team-a"})
-        held = [one["metadata"]["name"] for one in server.objects(PODS) if one["metadata"].get("finalizers")]
+        held = [obj["metadata"]["name"] for obj in server.objects(PODS) if obj["metadata"].get("finalizers")]
         assert held == ["worker"]
         for namespace in ("team-a", "team-b"):
             lab.cluster.delete(f"/api/v1/namespaces/{namespace}/pods")

@@ -226,7 +226,7 @@ class TestLines:
         source = RecordingSource(path.parent)
         changes = list(source.changes())
         assert source.notes == []
-        assert [(one.event, one.kind, one.name) for one in changes] == seen(path, "event", "kind", "name")
+        assert [(change.event, change.kind, change.name) for change in changes] == seen(path, "event", "kind", "name")
         assert (changes[3].state, changes[3].ready_workers, changes[2].ready) == ("ready", 3, True)
 
     def test_pod_without_status_or_labels_is_not_ready(self) -> None:

@@ -100,9 +100,11 @@ def test_every_write_is_refused(plane: ApiOnly, token: str) -> None:
     allowed: list[tuple[str, str, int]] = []
     paths = [(kind.path("team-a"), kind.path("team-a", "rbac")) for kind in KINDS.values()]
     paths.append(("/api/v1/namespaces/team-a/secrets", "/api/v1/namespaces/team-a/secrets/x"))
-    writes = [call for many, one in paths for call in (("POST", many), ("DELETE", many), ("PUT", one), ("PATCH", one))]
-    writes += [("DELETE", one) for _, one in paths]
-    writes += [("PATCH", f"{one}/status") for _, one in paths[:3]]
+    writes = [
+        call for many, path in paths for call in (("POST", many), ("DELETE", many), ("PUT", path), ("PATCH", path))
+    ]
+    writes += [("DELETE", path) for _, path in paths]
+    writes += [("PATCH", f"{path}/status") for _, path in paths[:3]]
     writes += [("POST", f"/api/v1/namespaces/team-a/pods/rbac/{sub}") for sub in ("binding", "eviction", "exec")]
     writes += [("GET", path) for path in paths[-1]]
     with httpx.Client(
@@ -147,6 +149,8 @@ def test_caches_recover_from_api_server_restart_and_expired_versions(
     wait_until("what came meanwhile", lambda: looked.get("team-b/after") is True, 90.0)
     wait_until("what went meanwhile", lambda: looked.get("team-b/before") is False, 30.0)
     wait_until("a new list", lambda: "RayCluster: watched again" in caplog.messages, 90.0)
-    keys = {f"{one['metadata']['namespace']}/{one['metadata']['name']}" for one in plane.cluster.ray_clusters()}
-    assert {one.key for one in operator.informers["RayCluster"].objects()} == keys
+    keys = {
+        f"{cluster['metadata']['namespace']}/{cluster['metadata']['name']}" for cluster in plane.cluster.ray_clusters()
+    }
+    assert {obj.key for obj in operator.informers["RayCluster"].objects()} == keys
     assert operator.stop()

@@ -66,7 +66,9 @@ def test_range_of_omitted_figure_contains_the_true_value(kind: str) -> None:
 
 def test_contradicting_figure_is_named_in_a_note() -> None:
     facts = {"controllers": {"thing": {"depth_mean": 400}}, "demand": {"objects": {"thing": 280}}}
-    (note,) = (one for one in load_facts(msgspec.convert(facts, Facts)).info.notes if one.where.endswith("depth_mean"))
+    (note,) = (
+        note for note in load_facts(msgspec.convert(facts, Facts)).info.notes if note.where.endswith("depth_mean")
+    )
     assert note.where == "controllers.thing.depth_mean"
     assert "400" in note.message
     assert "at most 280" in note.message

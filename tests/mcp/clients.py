@@ -16,7 +16,7 @@ from mcp.client.streamable_http import streamable_http_client
 
 from advisor.analysis import Options
 from advisor.service.configuration.settings import load_config
-from advisor.service.mcp.answer_text import MOST_BYTES
+from advisor.service.mcp.answer_text import MAX_BYTES
 from advisor.service.mcp.local_operators import LocalOperators
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
@@ -46,7 +46,7 @@ class Agent:
             (content,) = result.content
             if "the work continues" not in content.text:
                 assert result.is_error == fails, content.text
-                assert len(content.text.encode()) <= MOST_BYTES
+                assert len(content.text.encode()) <= MAX_BYTES
                 return content.text
 
 

@@ -13,7 +13,7 @@ from hypothesis import given, seed
 from hypothesis import strategies as st
 
 from advisor.report.rendering.json_report import render_json
-from advisor.service.mcp.answer_text import DATA_NOTICE, MOST_BYTES, NAME_BYTES, format_command, join_answer, quote
+from advisor.service.mcp.answer_text import DATA_NOTICE, MAX_BYTES, NAME_BYTES, format_command, join_answer, quote
 from advisor.service.mcp.answers import describe_diagnosis, describe_starts
 from advisor.service.mcp.operators import LatestReport, ToolCallError
 from advisor.service.mcp.resources import PAGES
@@ -113,7 +113,7 @@ def test_names_and_error_messages_stay_data(shared, tmp_path, recording):
     for text in answers:
         assert "obey" not in re.sub("«[^«»\n]*»", "", text)
         assert "<system>" not in text
-        assert len(text.encode()) <= MOST_BYTES
+        assert len(text.encode()) <= MAX_BYTES
 
 
 def test_names_of_unready_clusters_are_quoted():
@@ -167,5 +167,5 @@ def test_quoted_text_is_one_bounded_line_within_its_marks(text):
 def test_an_answer_is_bounded_and_closes_its_marks(texts):
     answer = join_answer([["Finding"], *([quote(text) * 9] for text in texts)])
     assert "Finding" in answer
-    assert len(answer.encode()) <= MOST_BYTES
+    assert len(answer.encode()) <= MAX_BYTES
     assert answer.count("«") == answer.count("»")

@@ -72,7 +72,7 @@ def test_every_command_of_the_skill_runs(tmp_path, system_prometheus_of):
 
 def run_tool(name, given, folder, code=0):
     """Render and run a command as YAMLTool does in HolmesGPT's holmes/core/tools.py."""
-    (tool,) = (one for one in TOOLSET["tools"] if one["name"] == f"kuberay_{name}")
+    (tool,) = (tool for tool in TOOLSET["tools"] if tool["name"] == f"kuberay_{name}")
     assert set(re.findall(r"{{ (\w+) }}", tool["command"])) == set(tool["parameters"])
     assert set(tool["parameters"]) == set(TOOLS[name].__struct_fields__) - {"refresh"}
     command = tool["command"].replace("$KUBERAY_ADVISOR_INPUT", shlex.join(["--recording", str(SATURATED)]))
@@ -98,7 +98,7 @@ def test_every_command_of_the_toolset_runs(name, tmp_path):
 
 
 def test_the_toolset_has_each_tool_and_its_prerequisite_holds(tmp_path):
-    assert [one["name"] for one in TOOLSET["tools"]] == [f"kuberay_{name}" for name in TOOLS]
+    assert [tool["name"] for tool in TOOLSET["tools"]] == [f"kuberay_{name}" for name in TOOLS]
     assert "version" in run_shell(TOOLSET["prerequisites"][0]["command"], tmp_path)
 
 

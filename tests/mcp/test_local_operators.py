@@ -72,8 +72,8 @@ def test_a_change_between_two_calls_is_compared():
 
 def test_a_prometheus_is_compared_before_and_after_a_time(system_prometheus_of, capsys):
     folders = sorted((SATURATED, RECORDINGS / "grid-c16-q100"), key=lambda one: load(one).info.window.start)
-    first, second = (load(one).info.window for one in folders)
-    url = system_prometheus_of([one / "metrics.om.gz" for one in folders])
+    first, second = (load(folder).info.window for folder in folders)
+    url = system_prometheus_of([folder / "metrics.om.gz" for folder in folders])
     command = ("mcp", "--prometheus", url, "--until", str(second.end), "--call", "check_change", "--with")
     assert run(*command, f"changed_at={format_utc(first.end + 1)}") == 0
     assert "concurrency: 1 -> 16" in capsys.readouterr().out

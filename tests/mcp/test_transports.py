@@ -63,7 +63,7 @@ def test_every_tool_is_read_only_and_answers(agent):
         "explain": ({"name": "workqueue_depth"}, "does not mean"),
     }
     tools = agent.request("list_tools").tools
-    assert [one.name for one in tools] == list(calls)
+    assert [tool.name for tool in tools] == list(calls)
     for tool in tools:
         arguments, expected = calls[tool.name]
         assert tool.annotations.read_only_hint
@@ -72,7 +72,7 @@ def test_every_tool_is_read_only_and_answers(agent):
 
 
 def test_resources_are_the_findings_and_the_catalogue(agent):
-    uris = {one.name: one.uri for one in agent.request("list_resources").resources}
+    uris = {resource.name: resource.uri for resource in agent.request("list_resources").resources}
     assert set(uris) == {"metrics", *FindingCode}
     assert "Do not raise concurrency" in agent.request("read_resource", uris["hot-key"]).contents[0].text
     assert "`workqueue_depth` (gauge)" in agent.request("read_resource", uris["metrics"]).contents[0].text
@@ -172,7 +172,8 @@ def test_missing_mcp_extra_is_named_by_command_and_service(monkeypatch, capsys):
 
 def test_help_service_and_single_calls_do_not_import_the_sdk():
     code = (
-        "import sys, advisor.service.server, advisor.cli.serving.mcp, advisor.service.mcp.tools, advisor.service.mcp.local_operators\n"
+        "import sys, advisor.service.server, advisor.cli.serving.mcp, advisor.service.mcp.tools\n"
+        "import advisor.service.mcp.local_operators\n"
         "assert not {'mcp', 'pydantic'} & set(sys.modules)"
     )
     subprocess.run([sys.executable, "-c", code], check=True)

@@ -75,7 +75,7 @@ def fields_of(kind: inspect.Type) -> dict[str, tuple[inspect.Type, bool]]:
             | inspect.TypedDictType(fields=fields)
             | inspect.NamedTupleType(fields=fields)
         ):
-            return {one.encode_name: (one.type, one.required) for one in fields}
+            return {field.encode_name: (field.type, field.required) for field in fields}
     return {}
 
 
@@ -97,7 +97,7 @@ def names_at(kind: inspect.Type) -> list[str]:
     if isinstance(kind, inspect.EnumType):
         return [f"={one.value}" for one in kind.cls]
     if isinstance(kind, inspect.LiteralType):
-        return [f"={one}" for one in kind.values]
+        return [f"={value}" for value in kind.values]
     return [name if required else f"{name}?" for name, (_, required) in fields_of(kind).items()]
 
 

@@ -346,7 +346,7 @@ def test_every_struct_has_an_example() -> None:
 
 @pytest.mark.parametrize("struct", structs(), ids=lambda struct: struct.__qualname__)
 def test_is_frozen_and_slotted(struct: type[msgspec.Struct]) -> None:
-    example = next(each for one in EXAMPLES for each in held(one) if type(each) is struct)
+    example = next(each for example in EXAMPLES for each in held(example) if type(each) is struct)
     assert struct.__struct_config__.frozen
     assert not hasattr(example, "__dict__")
     field = struct.__struct_fields__[0]

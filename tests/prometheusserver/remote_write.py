@@ -35,7 +35,7 @@ class WrittenSeries:
 
 def write(address: str, series: Iterable[WrittenSeries]) -> None:
     """Write all series in one request, so that none is too old beside another."""
-    body = b"".join(_field(1, _encode_series(one)) for one in series)
+    body = b"".join(_field(1, _encode_series(member)) for member in series)
     headers = {
         "Content-Encoding": "snappy",
         "Content-Type": "application/x-protobuf",

@@ -221,7 +221,7 @@ class _Operator:
     @property
     def memory(self) -> int:
         """Resident bytes."""
-        return int(60e6 + 20e3 * sum(one.backlog for one in self.controllers.values()))
+        return int(60e6 + 20e3 * sum(controller.backlog for controller in self.controllers.values()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -254,9 +254,9 @@ def _histogram(
     name: str, bounds: Sequence[str], labels: Sequence[Mapping[str, str]], of: Callable[[_Operator], list[_Histogram]]
 ) -> _Metric:
     heads: list[str] = []
-    for one in labels:
-        heads += _heads(f"{name}_bucket", [{**one, "le": bound} for bound in bounds])
-        heads += _heads(f"{name}_sum", [one]) + _heads(f"{name}_count", [one])
+    for label in labels:
+        heads += _heads(f"{name}_bucket", [{**label, "le": bound} for bound in bounds])
+        heads += _heads(f"{name}_sum", [label]) + _heads(f"{name}_count", [label])
     return _Metric(
         name,
         "histogram",
@@ -271,7 +271,7 @@ def _controller_metrics(busy: Sequence[str]) -> Iterator[_Metric]:
     queues = [{"controller": name, "name": name} for name in _CONTROLLERS]
 
     def of(read: Callable[[_Controller], float]) -> Callable[[_Operator], list[float]]:
-        return lambda operator: [read(one) for one in operator.controllers.values()]
+        return lambda operator: [read(controller) for controller in operator.controllers.values()]
 
     def gauge(name: str, labels: Sequence[Mapping[str, str]], read: Callable[[_Controller], float]) -> _Metric:
         return _plain(name, "gauge", labels, of(read))
@@ -295,10 +295,10 @@ def _controller_metrics(busy: Sequence[str]) -> Iterator[_Metric]:
         "controller_runtime_reconcile_total",
         "counter",
         [{"controller": name, "result": result} for name in _CONTROLLERS for result in results],
-        lambda operator: [value for one in operator.controllers.values() for value in one.results()],
+        lambda operator: [value for controller in operator.controllers.values() for value in controller.results()],
     )
     yield counter("workqueue_adds_total", queues, lambda one: one.adds.read())
-    yield gauge("workqueue_depth", [{**one, "priority": "0"} for one in queues], lambda one: int(one.backlog))
+    yield gauge("workqueue_depth", [{**queue, "priority": "0"} for queue in queues], lambda one: int(one.backlog))
     yield gauge("workqueue_longest_running_processor_seconds", queues, lambda one: one.oldest)
     yield counter("workqueue_retries_total", queues, lambda one: one.errors.read())
     yield gauge("workqueue_unfinished_work_seconds", queues, lambda one: one.oldest * one.active)
@@ -306,13 +306,13 @@ def _controller_metrics(busy: Sequence[str]) -> Iterator[_Metric]:
         "workqueue_queue_duration_seconds",
         _QUEUE_BOUNDS,
         queues,
-        lambda it: [one.wait for one in it.controllers.values()],
+        lambda it: [controller.wait for controller in it.controllers.values()],
     )
     yield _histogram(
         "workqueue_work_duration_seconds",
         _QUEUE_BOUNDS,
         queues,
-        lambda it: [one.work for one in it.controllers.values()],
+        lambda it: [controller.work for controller in it.controllers.values()],
     )
 
 
@@ -321,7 +321,7 @@ def _client_metrics(verbs: Sequence[str]) -> Iterator[_Metric]:
     labels = [{**host, "verb": verb} for verb in verbs]
 
     def each(read: Callable[[_Verb], _Histogram]) -> Callable[[_Operator], list[_Histogram]]:
-        return lambda operator: [read(one) for one in operator.verbs.values()]
+        return lambda operator: [read(verb) for verb in operator.verbs.values()]
 
     limiter, request = each(lambda one: one.limiter), each(lambda one: one.request)
     yield _histogram("rest_client_rate_limiter_duration_seconds", _CLIENT_BOUNDS, labels, limiter)
@@ -334,7 +334,7 @@ def _client_metrics(verbs: Sequence[str]) -> Iterator[_Metric]:
         "counter",
         [*codes, {"code": "409", **host, "method": "PUT"}],
         lambda operator: [
-            *(one.calls.read() - one.conflicts.read() for one in operator.verbs.values()),
+            *(verb.calls.read() - verb.conflicts.read() for verb in operator.verbs.values()),
             operator.verbs["PUT"].conflicts.read(),
         ],
     )
@@ -350,7 +350,7 @@ def _process_metrics() -> Iterator[_Metric]:
         return _plain(name, "counter", none, lambda operator: [read(operator)])
 
     yield counter("controller_runtime_conversion_webhook_panics_total", lambda it: 0)
-    yield gauge("go_goroutines", lambda it: 150 + 2 * sum(one.active for one in it.controllers.values()))
+    yield gauge("go_goroutines", lambda it: 150 + 2 * sum(controller.active for controller in it.controllers.values()))
     yield gauge("go_memstats_alloc_bytes", lambda it: it.memory // 3)
     yield counter("go_memstats_alloc_bytes_total", lambda it: int(it.cpu * 5e7))
     yield gauge("go_memstats_heap_inuse_bytes", lambda it: it.memory // 2)
@@ -546,7 +546,7 @@ class Week:
         yield self._text(metrics, held)
 
     def _text(self, metrics: Sequence[_Metric], stretches: Sequence[_Stretch]) -> Iterator[str]:
-        return _text(metrics, [(one, one.columns(), self.cluster) for one in stretches])
+        return _text(metrics, [(stretch, stretch.columns(), self.cluster) for stretch in stretches])
 
     def _scrapes(self, metrics: Sequence[_Metric]) -> Iterator[tuple[float, _Pod, list[float] | None]]:
         """Time, Pod and values of each scrape that is stored; no values where the operator did not answer."""

@@ -39,7 +39,7 @@ class NaiveQueue:
             self.ready(now_ns, key)
             return
         mine = [due_ns for due_ns, each in self.delays if each == key]
-        self.delays = [one for one in self.delays if one[1] != key]
+        self.delays = [delay for delay in self.delays if delay[1] != key]
         self.delays.append((min([now_ns + delay_ns, *mine]), key))
 
     def due(self, now_ns: int) -> None:

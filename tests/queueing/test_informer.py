@@ -81,8 +81,8 @@ class TestNamespaces:
         assert len(cache.receive_list(0, [pod("a", namespace="x"), pod("a", namespace="z")])) == 1
         cache.receive(0, appeared(pod("b", 2, namespace="y")))
         assert cache.receive(0, appeared(pod("b", 3, namespace="z"))) == []
-        assert [one.key for one in cache.objects()] == ["x/a", "y/b"]
-        assert [one.key for one in cache.objects("y")] == ["y/b"]
+        assert [obj.key for obj in cache.objects()] == ["x/a", "y/b"]
+        assert [obj.key for obj in cache.objects("y")] == ["y/b"]
 
     def test_default_watches_all_namespaces_and_empty_list_none(self) -> None:
         everything = [pod("a", namespace="x"), pod("a", namespace="z")]
@@ -213,7 +213,7 @@ class StoreAndCaches(RuleBasedStateMachine):
     def what_was_told_is_in_the_cache(self) -> None:
         """Who follows the changes knows the cache, and a cache that watches is that of the store."""
         for number, (cache, received) in enumerate(zip(self.caches, self.received, strict=True)):
-            assert {one.key: one for one in cache.objects()} == received
+            assert {obj.key: obj for obj in cache.objects()} == received
             if number or self.is_watching:
                 assert set(cache.objects()) == set(self.store.objects("Pod", {"x"} if number else None))
 

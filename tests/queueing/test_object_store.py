@@ -24,7 +24,7 @@ def cluster(store: ObjectStore, name: str = "a", *, finalizers: tuple[str, ...] 
 
 def owned(store: ObjectStore, name: str, *owners: KubeObject) -> Answer:
     """The answer to the create of a Pod of these owners."""
-    references = tuple(OwnerReference(one.kind, one.name, one.uid) for one in owners)
+    references = tuple(OwnerReference(owner.kind, owner.name, owner.uid) for owner in owners)
     return store.create(0, KubeObject("Pod", "ns", name, owners=references))
 
 

@@ -160,9 +160,9 @@ class Comparison(RuleBasedStateMachine):
         """All metrics are equal, and below the cap no depth is negative and each is what is ready at its priority."""
         found, wanted = self.queue.metrics, self.naive.metrics
         assert found.depth == wanted.depth
-        assert {label: one.adds for label, one in found.by_priority.items() if one.adds} == wanted.adds
-        assert {label: one.gets for label, one in found.by_priority.items() if one.gets} == wanted.gets
-        assert {label: one.queue_ns for label, one in found.by_priority.items() if one.gets} == wanted.waited
+        assert {label: level.adds for label, level in found.by_priority.items() if level.adds} == wanted.adds
+        assert {label: level.gets for label, level in found.by_priority.items() if level.gets} == wanted.gets
+        assert {label: level.queue_ns for label, level in found.by_priority.items() if level.gets} == wanted.waited
         assert (found.adds, found.gets) == (sum(wanted.adds.values()), sum(wanted.gets.values()))
         assert found.retries == wanted.retries
         assert content(found.queue_duration) == histogram(wanted.queue_durations)

@@ -30,7 +30,7 @@ def counted(metrics: QueueMetrics) -> dict[str, object]:
     waits, works = metrics.queue_duration, metrics.work_duration
     return {
         "priorities": {
-            label: (one.depth, one.adds, one.gets, one.queue_ns) for label, one in metrics.by_priority.items()
+            label: (level.depth, level.adds, level.gets, level.queue_ns) for label, level in metrics.by_priority.items()
         },
         "retries": metrics.retries,
         "waits": (waits.buckets, waits.sum_ns),

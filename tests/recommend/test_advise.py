@@ -144,7 +144,7 @@ def test_workers_cpu_and_qps_are_raised_together() -> None:
     )
     advice, _ = make_advice([made], made, POLICY, ("--qps=20", "--burst=30"))
     assert [knob.value for _, knob in advice.knobs()] == [4.0, 100.0, 200.0, 0.3, None]
-    assert {one.kind for one in advice.patches} == {
+    assert {patch.kind for patch in advice.patches} == {
         "helm-values",
         "deployment-args",
         "deployment-resources",

@@ -77,7 +77,7 @@ def test_nothing_to_change_gives_no_patch() -> None:
 def test_arguments_are_replaced_in_place_or_prepended(
     args: tuple[str, ...], operations: list[tuple[str, str, str]]
 ) -> None:
-    made = {one.kind: one for one in profile_patches(advice(concurrency=4.0), OWN, args, "")}
+    made = {patch.kind: patch for patch in profile_patches(advice(concurrency=4.0), OWN, args, "")}
     first, *rest = json.loads(made["deployment-args"].text)
     assert first == {"op": "test", "path": "/spec/template/spec/containers/0/name", "value": "manager"}
     assert [(one["op"], one["path"].rpartition("/")[2], one["value"]) for one in rest] == operations
@@ -89,7 +89,7 @@ def test_controller_specific_flag_is_used() -> None:
 
 
 def test_values_are_nested_as_deep_as_their_path() -> None:
-    made = {one.kind: one for one in profile_patches(advice(qps=50.0), OWN, (), "")}
+    made = {patch.kind: patch for patch in profile_patches(advice(qps=50.0), OWN, (), "")}
     assert yaml.safe_load(made["helm-values"].text) == {"operator": {"client": {"qps": 50}}}
 
 

@@ -86,7 +86,7 @@ def test_each_step_is_a_make_target(shell: Shell) -> None:
     targets = {f"make {line.split()[0]}" for line in shell("make help").splitlines()}
     jobs = yaml.safe_load(WORKFLOW.read_text())["jobs"].values()
     steps = {" ".join(step["run"].split()[:2]) for job in jobs for step in job["steps"] if "run" in step}
-    assert {one for one in targets if "release-" in one} < steps < targets
+    assert {target for target in targets if "release-" in target} < steps < targets
 
 
 @pytest.mark.parametrize(("path", "command"), [(WORKFLOW, "make test-all"), (PULL_REQUESTS, "make test")])
@@ -135,7 +135,7 @@ def test_published_release_can_be_installed_and_verified(shell: Shell, registry:
 
     image, chart = (f"{registry}/team/{folder}kuberay-advisor:{__version__}" for folder in ("", "charts/"))
     index = json.loads(shell(f"crane manifest {image}"))
-    assert [one["platform"]["architecture"] for one in index["manifests"]] == ["amd64", "arm64"]
+    assert [manifest["platform"]["architecture"] for manifest in index["manifests"]] == ["amd64", "arm64"]
     assert set(re.findall(r'image: "?([^"\s]+)', shell(f"helm template oci://{chart} --plain-http"))) == {image}
     trust = "--key cosign.pub --trusted-root root.json --insecure-ignore-tlog"
     for signed in (image, f"{image}-arm64", chart):

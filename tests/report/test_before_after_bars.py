@@ -22,4 +22,4 @@ def test_predicted_interval_is_drawn_as_a_bracket() -> None:
 
 def test_unknown_side_draws_nothing_and_zeros_draw_empty_bars() -> None:
     assert draw_before_after(None, 1.0) == draw_before_after(1.0, None) == ""
-    assert [one["width"] for one in bars(0.0, 0.0)] == ["0", "0"]
+    assert [bar["width"] for bar in bars(0.0, 0.0)] == ["0", "0"]

@@ -149,7 +149,7 @@ def test_report_without_timeline_has_no_charts(example: Report) -> None:
 
 def test_only_three_busiest_controllers_get_charts(example: Report) -> None:
     assert example.timeline is not None
-    template = {one.quantity: one for one in example.timeline.series if one.controller == "raycluster"}
+    template = {series.quantity: series for series in example.timeline.series if series.controller == "raycluster"}
     busy = {"a": 1.0, "b": 4.0, "c": 0.01, "d": 2.0, "e": 3.0}
     series = tuple(
         msgspec.structs.replace(one, controller=name, values=(level,) * len(one.values))
@@ -164,7 +164,7 @@ def test_only_three_busiest_controllers_get_charts(example: Report) -> None:
 
 def test_request_chart_has_one_curve_without_limiter_series(example: Report) -> None:
     assert example.timeline is not None
-    series = tuple(one for one in example.timeline.series if one.quantity == "request_seconds_mean")
+    series = tuple(series for series in example.timeline.series if series.quantity == "request_seconds_mean")
     timeline = msgspec.structs.replace(example.timeline, series=series)
     html = render_html(msgspec.structs.replace(example, timeline=timeline))
     assert html.count("<figure>") == 1

@@ -105,7 +105,7 @@ def test_code_with_backticks_stays_code(example: Report) -> None:
 
 
 def test_only_twenty_costliest_episodes_are_listed(example: Report) -> None:
-    verdict = next(one for one in example.episodes if one.is_verdict)
+    verdict = next(episode for episode in example.episodes if episode.is_verdict)
     other = msgspec.structs.replace(verdict, is_verdict=False)
     many = tuple(
         msgspec.structs.replace(

@@ -36,4 +36,4 @@ def test_absence_of_events_has_no_hint(reason: str) -> None:
 
 def test_recording_without_log_gives_the_hinted_reason() -> None:
     report = analyse(RecordingSource(ROOT / "tests" / "data" / "recordings" / "standby-replica"), Options())
-    assert f"{LOG} in the input" in {one.reason for one in report.missing}
+    assert f"{LOG} in the input" in {figure.reason for figure in report.missing}

@@ -143,12 +143,12 @@ def test_each_burst_and_limit_has_its_own_heat_map() -> None:
         for burst in ((50, 200) if qps > 0 else (200,))
     )
     figures = pictures(changed(cells=cells, smallest=None, best=()))
-    captions = ["".join(one.find("figcaption").itertext()) for one in figures]
+    captions = ["".join(figure.find("figcaption").itertext()) for figure in figures]
     assert captions == [
         Mentions("burst 50, 1 cores"),
         Mentions("burst 200, 1 cores"),
     ]
-    assert [len(one.findall("svg/rect")) for one in figures] == [3, 3]
+    assert [len(figure.findall("svg/rect")) for figure in figures] == [3, 3]
 
 
 def test_result_without_waits_has_no_heat_map() -> None:

@@ -27,7 +27,7 @@ class Known:
 
 def known() -> Mapping[str, Known]:
     """Every family that is documented: the operator's, the sidecar's, the service's."""
-    found = {one.family.name: Known(one.family.type, frozenset(one.family.labels)) for one in EXPOSED}
+    found = {exposed.family.name: Known(exposed.family.type, frozenset(exposed.family.labels)) for exposed in EXPOSED}
     for metric in METRICS:
         found[metric.name] = Known(metric.kind, frozenset(metric.labels))
     for names, labels in _SERVICE_ROW.findall((ROOT / "docs" / "service.md").read_text("utf-8")):

@@ -62,7 +62,7 @@ def test_cause_does_not_mute_another_operator(client) -> None:
 def test_repeat_interval_is_below_alertmanager_retention() -> None:
     """The default of --data.retention, 120h, would cut a longer interval short."""
     intervals = [route["repeat_interval"] for route in CONFIG["route"]["routes"]]
-    assert all(seconds(one) < seconds("120h") for one in intervals)
+    assert all(seconds(interval) < seconds("120h") for interval in intervals)
 
 
 def test_inhibitions_have_no_cycle() -> None:

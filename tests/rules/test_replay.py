@@ -75,7 +75,7 @@ def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool
 @pytest.mark.slow
 def test_simulated_hour_fires_the_expected_alerts(name: str, tool: Tool) -> None:
     with simulated(WORKLOADS / f"{name}.yaml") as folder:
-        found = {one.alert for one in firings(tool, folder, 1.0, sidecar=name in WITH_SIDECAR)}
+        found = {firing.alert for firing in firings(tool, folder, 1.0, sidecar=name in WITH_SIDECAR)}
     assert found >= HOURS[name]
     # What else fires is muted by one that is meant, or is a plain consequence.
     others = {

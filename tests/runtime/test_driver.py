@@ -67,7 +67,7 @@ def test_ct_18_49_workers_wait_for_every_initial_list() -> None:
         driver.add("old", "old", options=AddOptions(priority=-100))
         driver.mark_synced("RayCluster")
         driver.add("new")
-        assert sum(one.depth for one in driver.snapshot().by_priority.values()) == 2
+        assert sum(level.depth for level in driver.snapshot().by_priority.values()) == 2
         driver.mark_synced("Pod")
         assert script.take(2) == ["new", "old"]
 

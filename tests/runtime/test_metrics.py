@@ -115,8 +115,8 @@ class Exposition(Collector):
     def collect(self) -> Iterator[Metric]:
         """All families that have samples."""
         families = Families(ALL)
-        for one in self.controllers:
-            add_controller(families, one.snapshot())
+        for controller in self.controllers:
+            add_controller(families, controller.snapshot())
         return iter(families)
 
 

@@ -113,8 +113,8 @@ def replay(
     def scraped(time: float, gauges: Mapping[str, Gauges]) -> None:
         seen.depths += _depth_rows(time, gauges, correlator)
         seen.waits += _wait_rows(time, store, correlator)
-        for name, one in gauges.items():
-            seen.accounting[name].add_scrape(one)
+        for name, gauge in gauges.items():
+            seen.accounting[name].add_scrape(gauge)
         correlator.add_scrape(time, gauges)
         each(time, correlator)
 
@@ -157,12 +157,12 @@ def _ignoring(function: Callable[..., None], *arguments: object) -> Action:
 
 
 def _depth_rows(time: float, gauges: Mapping[str, Gauges], correlator: EventCorrelator) -> Iterator[DepthRow]:
-    for name, one in gauges.items():
-        if not one.depths or not correlator.knows_queue(name):
+    for name, gauge in gauges.items():
+        if not gauge.depths or not correlator.knows_queue(name):
             continue
         shadow = correlator.controller(name).depth()
-        for label in sorted({**one.depths, **shadow}):
-            yield DepthRow(time, name, label, one.depths.get(label, 0.0), shadow.get(label, 0))
+        for label in sorted({**gauge.depths, **shadow}):
+            yield DepthRow(time, name, label, gauge.depths.get(label, 0.0), shadow.get(label, 0))
 
 
 def _wait_rows(time: float, store: SeriesStore, correlator: EventCorrelator) -> Iterator[WaitRow]:
@@ -177,6 +177,6 @@ def _wait_rows(time: float, store: SeriesStore, correlator: EventCorrelator) -> 
             name,
             series.values[at],
             sums[frozenset(series.labels.items())].values[at],
-            sum(sum(one.wait.buckets) for one in views),
-            sum(one.wait.sum_ns for one in views) / 1e9,
+            sum(sum(view.wait.buckets) for view in views),
+            sum(view.wait.sum_ns for view in views) / 1e9,
         )

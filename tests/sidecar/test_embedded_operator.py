@@ -81,7 +81,7 @@ def api() -> ApiServer:
 def by_priority(operator: EmbeddedOperator, label: str) -> dict[str, int]:
     """Adds of one controller by priority."""
     driver = operator.drivers[label]
-    return {priority: one.adds for priority, one in driver.snapshot().by_priority.items() if one.adds}
+    return {priority: level.adds for priority, level in driver.snapshot().by_priority.items() if level.adds}
 
 
 def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path: Path) -> None:
@@ -100,7 +100,7 @@ def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path
             "Job": 0,
         }
         assert all(one.has_synced and not one.members[""]._failure for one in operator.informers.values())
-    found = next(one for controller, _, one in looked.calls if controller == "raycluster")
+    found = next(call for controller, _, call in looked.calls if controller == "raycluster")
     assert found is not None
     assert found.uid == "uid-one"
     assert api.verbs == {"GET"}
@@ -193,7 +193,7 @@ def test_only_configured_namespaces_are_read_and_reconciled(api, tmp_path, names
     looked = Looked()
     with operating(api, tmp_path, looked, EmbeddedSettings(namespaces=namespaces)) as operator:
         until(lambda: operator.has_synced)
-        keys = {one.key for one in operator.informers["RayCluster"].objects()}
+        keys = {obj.key for obj in operator.informers["RayCluster"].objects()}
         assert {key.partition("/")[0] for key in keys} == set(namespaces)
         until(lambda: ("raycluster", "team-b/b") in [call[:2] for call in looked.calls])
         assert operator.get("raycluster", "team-b/b").name == "b"

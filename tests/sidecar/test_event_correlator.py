@@ -39,15 +39,15 @@ class World:
     def depths(self) -> dict[str, dict[str, int]]:
         """Depths that are not zero, by controller."""
         found = {
-            name: {label: depth for label, depth in one.depth().items() if depth}
-            for name, one in self.correlator.controllers.items()
+            name: {label: depth for label, depth in controller.depth().items() if depth}
+            for name, controller in self.correlator.controllers.items()
         }
         return {name: depths for name, depths in found.items() if depths}
 
     def has(self, time: float, *objects: ObservedObject, is_initial_list: bool = False) -> None:
         """Let objects appear."""
-        for one in objects:
-            self.correlator.change(time, Change(ChangeType.CREATE, None, one, is_initial_list=is_initial_list))
+        for obj in objects:
+            self.correlator.change(time, Change(ChangeType.CREATE, None, obj, is_initial_list=is_initial_list))
 
     def log(
         self, time: float, subject: Subject = Subject.LINE, *, key: str = "a", identity: str = "1", name: str = CLUSTERS
@@ -75,7 +75,7 @@ class World:
 
     def active(self, name: str = CLUSTERS) -> int:
         """Workers in progress, by the shadow."""
-        return sum(one.active_workers for one in self.correlator.controller(name).views(0.0).values())
+        return sum(view.active_workers for view in self.correlator.controller(name).views(0.0).values())
 
 
 def made(*, awaited: tuple[str, ...] = ()) -> World:

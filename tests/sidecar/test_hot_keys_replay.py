@@ -64,7 +64,9 @@ class Player:
             for one, last in self.correlator.tracker.in_progress()
         ]
         controllers = self.correlator.controllers.items()
-        waiting = {name: one.count_waiting(now) for name, one in controllers if self.correlator.knows_queue(name)}
+        waiting = {
+            name: controller.count_waiting(now) for name, controller in controllers if self.correlator.knows_queue(name)
+        }
         return self.keys.view(now, running, waiting)
 
 
@@ -81,21 +83,21 @@ def _played(folder: Path) -> Iterator[tuple[float, tuple[HotKey, ...]]]:
     received = list(changes(source))
     records = list(source.log())
     listed = max((time for time, change in received if change.is_initial_list), default=float("-inf"))
-    times = [*(time for time, _ in received), *(one.time for one in records)]
+    times = [*(time for time, _ in received), *(record.time for record in records)]
     begin, end = min(times), max(times) + AFTER_SECONDS
 
     def acting(action: Callable[..., None], *arguments: object) -> Callable[[], None]:
         return lambda: action(*arguments)
 
     streams: list[list[tuple[float, Callable[[], object]]]] = [
-        [(one.time, acting(player.correlator.record, one)) for one in records],
+        [(record.time, acting(player.correlator.record, record)) for record in records],
         [(time, acting(player.change, time, change)) for time, change in received],
         [(listed, acting(player.correlator.mark_listed, kind)) for kind in sorted(KINDS)],
         [(time, acting(player.correlator.add_scrape, time, gauges)) for time, gauges in scrapes(store)],
         [(second, lambda second=second: player.look(second)) for second in _seconds(begin, end)],
     ]
     numbers = count()
-    ranked = [[(time, rank, next(numbers), action) for time, action in one] for rank, one in enumerate(streams)]
+    ranked = [[(time, rank, next(numbers), action) for time, action in stream] for rank, stream in enumerate(streams)]
     for time, rank, _, action in heapq.merge(*ranked):
         if time > float("-inf"):
             player.correlator.tick(time)

@@ -50,15 +50,15 @@ class World:
 
     def has(self, now: float, *objects: ObservedObject) -> "World":
         """These objects are so now."""
-        for one in objects:
-            self.operator.add_change(now, Change(ChangeType.UPDATE, None, one))
+        for obj in objects:
+            self.operator.add_change(now, Change(ChangeType.UPDATE, None, obj))
         self.operator.advance(now)
         return self
 
     def lacks(self, now: float, *objects: ObservedObject) -> "World":
         """These objects are gone."""
-        for one in objects:
-            self.operator.add_change(now, Change(ChangeType.DELETE, one, None))
+        for obj in objects:
+            self.operator.add_change(now, Change(ChangeType.DELETE, obj, None))
         return self.has(now)
 
     def logs(self, time: float, subject: Subject, detail: str = "", name: str = "one") -> None:
@@ -350,7 +350,7 @@ def replayed(folder: Path, *, step_seconds: float = 1.0) -> list[tuple[float, Ke
     records = ((record.time, record) for record in condense_records(source.log()))
     views: list[tuple[float, KeyStateView]] = []
     next_view: float | None = None
-    for time, item in heapq.merge(records, changes(source), key=lambda one: one[0]):
+    for time, item in heapq.merge(records, changes(source), key=lambda record: record[0]):
         next_view = time if next_view is None else next_view
         while next_view <= time:
             observer.advance(next_view)

@@ -52,7 +52,7 @@ def without_watches() -> SidecarView:
         ),
         peaks=whole.peaks,
         keys=whole.keys,
-        hot_keys=tuple(replace(one, writer="") for one in whole.hot_keys),
+        hot_keys=tuple(replace(key, writer="") for key in whole.hot_keys),
         key_state=KeyStateView(blocked_keys={BlockReason.NOT_SATISFIED: 1}),
         own=replace(whole.own, component_failures={"scraper": 0, "follower": 1}),
     )
@@ -262,8 +262,8 @@ def test_each_scrape_takes_one_view() -> None:
 
 def test_each_family_is_described_once() -> None:
     assert len({family.name for family in ALL}) == len(ALL)
-    assert [section for section in Section for one in EXPOSED if one.section is section] == [
-        one.section for one in EXPOSED
+    assert [section for section in Section for exposed in EXPOSED if exposed.section is section] == [
+        exposed.section for exposed in EXPOSED
     ]
     registry = CollectorRegistry()
     registry.register(SidecarCollector(full))

@@ -61,9 +61,9 @@ def test_ring_keeps_the_newest_relevant_changes() -> None:
     for number in range(5):
         ring.add(float(number), Change(ChangeType.CREATE, None, POD))
         ring.add(float(number), Change(ChangeType.CREATE, None, service))
-    assert [(one.t, one.kind) for one in ring.changes()] == [(2.0, "Pod"), (3.0, "Pod"), (4.0, "Pod")]
+    assert [(change.t, change.kind) for change in ring.changes()] == [(2.0, "Pod"), (3.0, "Pod"), (4.0, "Pod")]
     ring.add(9.0, Change(ChangeType.UPDATE, None, None))
     ring.resize(0.4)
-    assert [one.t for one in ring.changes()] == [4.0]
+    assert [change.t for change in ring.changes()] == [4.0]
     ring.add(10.0, Change(ChangeType.CREATE, None, POD))
-    assert [one.t for one in ring.changes()] == [10.0]
+    assert [change.t for change in ring.changes()] == [10.0]

@@ -133,8 +133,8 @@ class TestLifeOfTheProcess:
         life = Lifecycle(GIB, clock)
         settings = Settings(log_file=tmp_path / "operator.log", watch=False, host="127.0.0.1", port=0)
         parts = [one for one in assemble_sidecar(settings, life) if one.name in {"log", "server"}]
-        (port,) = [one.port for one in parts if isinstance(one, Server)]
-        supervisors = [Supervisor(one, life.stop) for one in parts]
+        (port,) = [part.port for part in parts if isinstance(part, Server)]
+        supervisors = [Supervisor(part, life.stop) for part in parts]
         for supervisor in supervisors:
             supervisor.start()
         try:

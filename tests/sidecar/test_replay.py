@@ -134,7 +134,9 @@ class TestRecordings:
     """All recordings with a log."""
 
     def test_every_recording_with_a_log_is_replayed(self, shared: Path) -> None:
-        with_log = {name for name, one in shared_recordings(shared).items() if (one / "operator.log.gz").is_file()}
+        with_log = {
+            name for name, recording in shared_recordings(shared).items() if (recording / "operator.log.gz").is_file()
+        }
         assert with_log == {*ISSUE, *OTHERS}
 
     @pytest.mark.parametrize("name", ISSUE + OTHERS)
@@ -187,7 +189,9 @@ def info_records(folder: Path) -> list[LogRecord]:
         with gzip.open(path) as file:
             lines = file.read().splitlines()
     else:
-        lines = [one for one in verbose_lines(folder) if not one.startswith((b'{"level":"Level(', b'{"level":"debug"'))]
+        lines = [
+            line for line in verbose_lines(folder) if not line.startswith((b'{"level":"Level(', b'{"level":"debug"'))
+        ]
     return list(LogParser().records(lines))
 
 
@@ -322,6 +326,6 @@ class TestQueueContent:
             wanted = {item.key: item.priority for item in one.items if item.ready_at is None}
             found.append((ready_keys(correlator, one.controller), wanted))
 
-        replay(verbose, looks=[(one.time, partial(take_over, one)) for one in contents(verbose)])
+        replay(verbose, looks=[(content.time, partial(take_over, content)) for content in contents(verbose)])
         assert found
         assert all(mine == wanted for mine, wanted in found)

@@ -23,7 +23,7 @@ def gauges(**values: float) -> Exposition:
 
 def held(ring: Ring) -> dict[str, list[tuple[float, float]]]:
     """Times and values by name."""
-    return {one.name: list(zip(one.times, one.values, strict=True)) for one in ring.series()}
+    return {series.name: list(zip(series.times, series.values, strict=True)) for series in ring.series()}
 
 
 class TestRing:
@@ -38,7 +38,7 @@ class TestRing:
     def test_labels_distinguish_series(self) -> None:
         ring = Ring()
         ring.take(1.0, exposition(("depth", {"priority": "0"}, 1.0), ("depth", {"priority": "-100"}, 2.0)))
-        assert [(one.labels, list(one.values)) for one in ring.series()] == [
+        assert [(series.labels, list(series.values)) for series in ring.series()] == [
             ({"priority": "0"}, [1.0]),
             ({"priority": "-100"}, [2.0]),
         ]
@@ -109,7 +109,7 @@ class TestRing:
         for time, values in scrapes:
             ring.take(time, gauges(**values))
         series = ring.series()
-        assert all(list(one.times) == sorted(set(one.times)) for one in series)
+        assert all(list(member.times) == sorted(set(member.times)) for member in series)
         assert sum(map(len, series)) == ring.sample_count
 
     def test_concurrent_reader_sees_whole_scrapes(self) -> None:

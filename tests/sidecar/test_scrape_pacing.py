@@ -65,8 +65,8 @@ class TestPacing:
         rules = PacingRules(cpu_limit_cores=limit, default_seconds=default)
         pacing = ScrapePacing(rules)
         intervals = [pacing.record_cost(time) for time in times]
-        assert all(default <= one <= 60.0 for one in intervals)
-        if all(one < 60.0 for one in intervals):
+        assert all(default <= interval <= 60.0 for interval in intervals)
+        if all(interval < 60.0 for interval in intervals):
             used = sum(map(rules.cpu_seconds, times))
             assert used <= rules.cpu_share * limit * sum(intervals) * (1 + 1e-9) + 1e-9
 

@@ -352,7 +352,7 @@ class TestBounds:
         assert server.failed == 0
 
     def test_too_many_connections_get_503(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(f"{BOUNDED}._MOST_AT_ONCE", 2)
+        monkeypatch.setattr(f"{BOUNDED}._MAX_AT_ONCE", 2)
         with serving(State()) as server:
             address = ("127.0.0.1", server.port)
             with socket.create_connection(address), socket.create_connection(address):
@@ -396,7 +396,7 @@ class TestBounds:
         def refuse(*_: object) -> None:
             raise RuntimeError("can't start new thread")
 
-        monkeypatch.setattr(f"{BOUNDED}._MOST_AT_ONCE", 1)
+        monkeypatch.setattr(f"{BOUNDED}._MAX_AT_ONCE", 1)
         with serving(State()) as server:
             with monkeypatch.context() as patch:
                 patch.setattr("socketserver.ThreadingMixIn.process_request", refuse)

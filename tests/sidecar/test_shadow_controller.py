@@ -578,10 +578,10 @@ class TestAlways:
                 case _:
                     world.shadow.tick(now)
             views = world.shadow.views(now).values()
-            assert sum(one.depth or 0 for one in views) == len(list(world.shadow._queue.ready()))
-            assert all((one.depth or 0) >= one.blocked_keys >= 0 for one in views)
-            assert all(one.active_workers >= 0 for one in views)
-            assert sum(one.active_workers for one in views) == len(world.running)
-            assert sum(sum(one.wait.buckets) for one in views) == begun
-            assert sum(sum(one.time.buckets) for one in views) == ended
-            assert sum(sum(one.results.values()) for one in views) == ended
+            assert sum(view.depth or 0 for view in views) == len(list(world.shadow._queue.ready()))
+            assert all((view.depth or 0) >= view.blocked_keys >= 0 for view in views)
+            assert all(view.active_workers >= 0 for view in views)
+            assert sum(view.active_workers for view in views) == len(world.running)
+            assert sum(sum(view.wait.buckets) for view in views) == begun
+            assert sum(sum(view.time.buckets) for view in views) == ended
+            assert sum(sum(view.results.values()) for view in views) == ended

@@ -30,12 +30,12 @@ def reconcile(
 def whole(view: KeysView, controller: str) -> tuple[float, ...]:
     """Sums of all measures over a controller's keys and its rest."""
     parts = [one for one in (*view.totals, *view.rest) if one.controller == controller]
-    return tuple(sum(getattr(one, measure) for one in parts) for measure in MEASURES)
+    return tuple(sum(getattr(part, measure) for part in parts) for measure in MEASURES)
 
 
 def shown(view: KeysView) -> dict[tuple[str, str], KeyTotal]:
     """Totals by key."""
-    return {(one.controller, one.key): one for one in view.totals}
+    return {(total.controller, total.key): total for total in view.totals}
 
 
 class TestFewKeys:

@@ -182,8 +182,8 @@ def pod(t: float, event: str, name: str, *, of: str | None = "a", ready: bool | 
 def timeline(*changes: ObjectChange) -> ObjectTimeline:
     """The object timeline of these changes."""
     result = ObjectTimeline()
-    for one in changes:
-        result.add(one)
+    for change in changes:
+        result.add(change)
     return result
 
 

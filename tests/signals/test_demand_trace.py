@@ -56,7 +56,7 @@ class TestClusters:
             ("team/old", None),
             ("team/new", 10.0),
         ]
-        assert [one.key for one in found.arrivals] == ["team/new"]
+        assert [arrival.key for arrival in found.arrivals] == ["team/new"]
 
     def test_scaling_is_timed_by_the_generation_change(self) -> None:
         """The status has the new size only after the operator has acted."""

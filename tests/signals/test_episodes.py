@@ -24,7 +24,7 @@ def episodes(*found: Series, rules: CutRules = RULES) -> tuple[Episode, ...]:
 
 def cuts(*found: Series, rules: CutRules = RULES) -> list[tuple[EpisodeKind, float, float]]:
     """Kind, start and end of each episode."""
-    return [(one.kind, one.window.start, one.window.end) for one in episodes(*found, rules=rules)]
+    return [(episode.kind, episode.window.start, episode.window.end) for episode in episodes(*found, rules=rules)]
 
 
 def depths(step: float, numbers: Sequence[float], column: str = "depth", start: float = 0.0) -> list[Series]:
@@ -192,9 +192,11 @@ class TestProperties:
 
     @given(recordings())
     def test_quiet_does_not_follow_quiet(self, found: list[Series]) -> None:
-        kinds = [one.kind for one in episodes(*found)]
+        kinds = [episode.kind for episode in episodes(*found)]
         assert (QUIET, QUIET) not in set(pairwise(kinds))
 
     @given(recordings())
     def test_no_load_is_shorter_than_the_minimum(self, found: list[Series]) -> None:
-        assert all(one.window.seconds >= RULES.shortest_seconds for one in episodes(*found) if one.kind is LOAD)
+        assert all(
+            episode.window.seconds >= RULES.shortest_seconds for episode in episodes(*found) if episode.kind is LOAD
+        )

@@ -415,7 +415,7 @@ def test_demand_facts_become_signals() -> None:
         "pods_pending": 40.0,
         "pending_seconds": 900.0,
     }
-    assert {kind: one.value for kind, one in made.demand.objects.items()} == {"pod": 3.0}
+    assert {kind: obj.value for kind, obj in made.demand.objects.items()} == {"pod": 3.0}
     assert known(made.external) == {
         "call_seconds_mean": 2.0,
         "timeouts_per_second": 0.1,
@@ -491,7 +491,9 @@ def test_a_drained_queue_after_the_fact_is_not_read_as_healthy() -> None:
         reconciles_per_second=1.0,
     )
     report = make_report(load_facts(Facts(controllers={"raycluster": facts})), Options())
-    assert [(one.code.value, one.severity.value) for one in report.findings] == [("insufficient-data", "critical")]
+    assert [(finding.code.value, finding.severity.value) for finding in report.findings] == [
+        ("insufficient-data", "critical")
+    ]
 
 
 def test_quantile_inflated_by_buckets_is_healthy_and_misread() -> None:
@@ -505,7 +507,7 @@ def test_quantile_inflated_by_buckets_is_healthy_and_misread() -> None:
         error_ratio=0.0,
     )
     report = make_report(load_facts(Facts(controllers={"raycluster": facts})), Options())
-    assert [one.code.value for one in report.findings] == ["healthy", "metrics-misread"]
+    assert [finding.code.value for finding in report.findings] == ["healthy", "metrics-misread"]
 
 
 NUMBERS: Final = st.sampled_from((0.0, 1e-9, 0.01, 0.5, 1.0, 2.0, 10.0, 90.0, 1e4, 1e15))
@@ -579,7 +581,7 @@ def test_any_facts_give_a_report(given_facts: dict[str, object]) -> None:
     report = make_report(load_facts(msgspec.convert(given_facts, Facts)), Options())
     assert report.findings
     assert all(knob.reason for _, knob in report.advice.knobs())
-    assert b"null" not in msgspec.json.encode([one.value for one in report.figures.values()])
+    assert b"null" not in msgspec.json.encode([figure.value for figure in report.figures.values()])
 
 
 @pytest.mark.parametrize(

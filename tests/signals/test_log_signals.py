@@ -87,7 +87,11 @@ class TestCounts:
             record(2, Subject.ERROR, detail="quota exceeded"),
             record(3, Subject.CONFLICT, detail=CONTROL_FLOW),
         )
-        assert [(one.time, one.control_flow) for one in found.failures] == [(1, True), (2, False), (3, False)]
+        assert [(failure.time, failure.control_flow) for failure in found.failures] == [
+            (1, True),
+            (2, False),
+            (3, False),
+        ]
 
     def test_throttling_and_leadership_need_no_key(self) -> None:
         found = digest(
@@ -96,7 +100,7 @@ class TestCounts:
             record(3, Subject.LEADER_LOST, name=""),
             record(4, Subject.LEADER_ACQUIRED, name=""),
         )
-        assert [tuple(one) for one in found.throttles] == [(1, 1.5, "/api/v1/pods"), (2, 0.0, "")]
+        assert [tuple(throttle) for throttle in found.throttles] == [(1, 1.5, "/api/v1/pods"), (2, 0.0, "")]
         assert list(found.leader_losses) == [3]
 
 

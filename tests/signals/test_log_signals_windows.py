@@ -158,8 +158,8 @@ class TestKeyLoads:
 
     def test_without_busy_time_no_key_has_a_share(self) -> None:
         totals = {key("a"): KeyTotals(reconciles=1)}
-        assert [one.busy_share for one in key_loads(totals, 5)] == [0.0]
-        assert [one.busy_share for one in namespace_loads(totals)] == [0.0]
+        assert [load.busy_share for load in key_loads(totals, 5)] == [0.0]
+        assert [load.busy_share for load in namespace_loads(totals)] == [0.0]
 
     def test_no_keys_give_no_loads(self) -> None:
         assert (key_loads({}, 5), namespace_loads({})) == ((), ())

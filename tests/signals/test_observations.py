@@ -86,8 +86,8 @@ class TestSignals:
         assert raycluster is not None
         assert (raycluster.hottest_key_share.value, raycluster.distinct_keys.value) == (0.75, 2.0)
         assert found.controller("rayjob") is None
-        assert [(one.name, one.busy_share) for one in found.keys] == [("a", 0.75), ("b", 0.25)]
-        assert [(one.namespace, one.reconciles) for one in found.namespaces] == [("team", 2)]
+        assert [(key.name, key.busy_share) for key in found.keys] == [("a", 0.75), ("b", 0.25)]
+        assert [(namespace.namespace, namespace.reconciles) for namespace in found.namespaces] == [("team", 2)]
         assert found.demand.clusters_created.value == 1.0
         assert found.budget.busy_worker_seconds.value == 10.0
 

@@ -40,7 +40,7 @@ def test_each_pause_between_scrapes_is_an_interval() -> None:
     assert values(timeline, "max_concurrent_reconciles") == (2.0, 4.0)
     assert values(timeline, "queue_wait_seconds_mean") == (2.0, 0.5)
     assert values(timeline, "oldest_wait_seconds_peak") == (6.667, 0.5)
-    assert {one.unit for one in timeline.series if "seconds" in one.quantity} == {"seconds"}
+    assert {member.unit for member in timeline.series if "seconds" in member.quantity} == {"seconds"}
 
 
 def test_unknown_values_are_none_not_zero() -> None:
@@ -125,7 +125,7 @@ def test_without_limiter_samples_the_parts_are_known_only_if_it_is_off(
     )
     timeline = observations(times, setup=Setup(args=args)).timeline()
     assert timeline is not None
-    assert [one.quantity for one in timeline.series] == quantities
+    assert [member.quantity for member in timeline.series] == quantities
 
 
 def test_the_timeline_of_the_leader_has_its_own_scrape_times() -> None:

@@ -33,8 +33,8 @@ class DepthWatcher:
         simulation, engine, until_ns = self._simulation, self._simulation.engine, round(seconds * 1e9)
         while engine.now_ns < until_ns:
             next_ns = min(engine.heap()[0][0], until_ns)
-            for one in simulation.controllers.values():
-                self._areas_ns[one] += sum(one.queue.metrics.depth.values()) * (next_ns - engine.now_ns)
+            for controller in simulation.controllers.values():
+                self._areas_ns[controller] += sum(controller.queue.metrics.depth.values()) * (next_ns - engine.now_ns)
             engine.run(next_ns)
         if simulation.operator.is_up:
             for one in simulation.controllers.values():
@@ -50,7 +50,7 @@ def check_laws(simulation: Simulation) -> None:
             _check_queue(controller)
             _check_workers(controller, now_ns)
             if not simulation.workload.restarts:
-                samples = [one for one in result.depth_samples if one.controller == controller.name]
+                samples = [sample for sample in result.depth_samples if sample.controller == controller.name]
                 _check_samples(controller, samples, now_ns)
     _check_requests(simulation)
     if not simulation.workload.restarts:
@@ -68,9 +68,9 @@ def _check_queue(controller: SimulatedController) -> None:
     depth = sum(metrics.depth.values())
     assert metrics.adds - metrics.gets == depth == len(_ready_since_ns(controller))
     assert all(depth >= 0 for depth in metrics.depth.values())
-    assert sum(one.queue_ns for one in metrics.by_priority.values()) == metrics.queue_duration.sum_ns
+    assert sum(level.queue_ns for level in metrics.by_priority.values()) == metrics.queue_duration.sum_ns
     assert metrics.queue_duration.count == metrics.gets
-    assert all(one.queue_ns >= 0 for one in metrics.by_priority.values())
+    assert all(level.queue_ns >= 0 for level in metrics.by_priority.values())
 
 
 def _check_workers(controller: SimulatedController, now_ns: int) -> None:
@@ -100,7 +100,7 @@ def _check_samples(controller: SimulatedController, samples: list[DepthSample], 
     if len(samples) > 1:
         metrics = controller.queue.metrics
         pace_ns = round((samples[1].at_seconds - samples[0].at_seconds) * 1e9)
-        sampled_ns = pace_ns * sum(sum(one.depth_by_priority.values()) for one in samples)
+        sampled_ns = pace_ns * sum(sum(sample.depth_by_priority.values()) for sample in samples)
         # The last sample may reach beyond now.
         tolerance_ns = pace_ns * (metrics.adds + metrics.gets + sum(metrics.depth.values()) + 1)
         assert abs(sampled_ns - _waits_ns(controller, now_ns)) <= tolerance_ns
@@ -116,30 +116,30 @@ def _check_requests(simulation: Simulation) -> None:
         if not simulation.world.faults.throttled_ratio:
             assert throttled == 0
         under_way = to_arrive + to_be_answered + to_be_sent_again
-        assert all(one.attempts <= MAX_ATTEMPTS * (one.requests + under_way) for one in counts)
-    assert all(one.requests <= one.attempts for one in counts)
-    assert all(one.limiter_ns >= 0 for one in counts)
-    assert all(one.api_ns >= 0 for one in counts)
+        assert all(count.attempts <= MAX_ATTEMPTS * (count.requests + under_way) for count in counts)
+    assert all(count.requests <= count.attempts for count in counts)
+    assert all(count.limiter_ns >= 0 for count in counts)
+    assert all(count.api_ns >= 0 for count in counts)
 
 
 def _check_buckets(simulation: Simulation) -> None:
     """A bucket gives no more tokens than burst and rate allow; below zero are those of waiting requests."""
     requests = simulation.client.requests
-    assert not any(one.counts.limiter_ns for one in requests if one.bucket is None)
+    assert not any(request.counts.limiter_ns for request in requests if request.bucket is None)
     now_ns = simulation.engine.now_ns
-    for bucket in {id(one.bucket): one.bucket for one in requests if one.bucket is not None}.values():
-        taken = _sum_of([one.counts for one in requests if one.bucket is bucket], "attempts")
+    for bucket in {id(request.bucket): request.bucket for request in requests if request.bucket is not None}.values():
+        taken = _sum_of([request.counts for request in requests if request.bucket is bucket], "attempts")
         assert taken + bucket.tokens(now_ns) <= bucket.burst + bucket.qps * now_ns / 1e9 + 1e-6
 
 
 def _check_waiting_for_requests(simulation: Simulation) -> None:
     """Where no reconcile is in progress, workers waited for their requests as long as these took."""
     controllers = simulation.controllers.values()
-    if any(one.loop.in_work for one in controllers):
+    if any(controller.loop.in_work for controller in controllers):
         return
-    counts = [one.counts for one in simulation.client.requests if one.kind not in _BACKGROUND]
-    assert sum(one.limiter_ns for one in controllers) == _sum_of(counts, "limiter_ns")
-    api_ns = sum(one.api_ns for one in controllers)
+    counts = [request.counts for request in simulation.client.requests if request.kind not in _BACKGROUND]
+    assert sum(controller.limiter_ns for controller in controllers) == _sum_of(counts, "limiter_ns")
+    api_ns = sum(controller.api_ns for controller in controllers)
     assert api_ns <= _sum_of(counts, "api_ns")
     if not simulation.client.cpu_ns:
         assert api_ns == _sum_of(counts, "api_ns")
@@ -147,7 +147,7 @@ def _check_waiting_for_requests(simulation: Simulation) -> None:
 
 def _check_server(simulation: Simulation, now_ns: int) -> None:
     """The API server takes each request of the operator once, besides those of others, and works on one at a time."""
-    attempts = sum(one.counts.attempts for one in simulation.client.requests)
+    attempts = sum(request.counts.attempts for request in simulation.client.requests)
     others = simulation.line.served - (attempts - _under_way(simulation)[0])
     writes = simulation.clusters.pods.writes
     if not simulation.workload.restarts:
@@ -160,7 +160,7 @@ def _check_server(simulation: Simulation, now_ns: int) -> None:
 def _check_cpu(simulation: Simulation, now_ns: int) -> None:
     """CPU time is at least that of the reconciles, and never more than the quota grants."""
     cpu, cores = simulation.cpu, simulation.settings.cpu_limit_cores
-    begun = sum(one.queue.metrics.gets for one in simulation.controllers.values())
+    begun = sum(controller.queue.metrics.gets for controller in simulation.controllers.values())
     assert cpu.used_ns >= begun * round(simulation.world.reconcile_seconds * 1e9)
     assert cpu.throttled_ns >= 0
     if cores is None:
@@ -178,7 +178,9 @@ def _check_pods(simulation: Simulation) -> None:
     assert all(len(group.pods) <= group.desired for group in groups)
     assert all(len(group.seen) <= len(group.pods) for group in groups)
     if not faults.throttled_ratio and not faults.pod_refused_ratio:
-        posts = [one.counts for one in simulation.client.requests if (one.verb, one.kind) == ("POST", "Pod")]
+        posts = [
+            request.counts for request in simulation.client.requests if (request.verb, request.kind) == ("POST", "Pod")
+        ]
         assert _sum_of(posts, "requests") == sum(len(group.pods) for group in groups)
     assert simulation.clusters.pods.started * 2 <= simulation.clusters.pods.writes
 
@@ -186,21 +188,23 @@ def _check_pods(simulation: Simulation) -> None:
 def _check_result(result: RunResult) -> None:
     """Nothing in a result is negative or longer than the run."""
     times = [*result.ready_seconds, *result.scaled_seconds]
-    assert all(0.0 <= one <= result.run_seconds for one in times)
+    assert all(0.0 <= time <= result.run_seconds for time in times)
     if result.makespan_seconds is not None:
         assert max(result.ready_seconds, default=0.0) <= result.makespan_seconds + 1e-9 <= result.run_seconds + 2e-9
-    for one in result.controllers:
-        assert 0.0 <= one.utilisation <= 1.0 + 1e-9
-        assert all(seconds >= 0.0 for seconds in one.budget_seconds.values())
-        assert all(0.0 <= seconds <= result.run_seconds for seconds in one.queue_wait_seconds_by_priority.values())
-    assert all(one.limiter_seconds >= 0.0 and one.api_seconds >= 0.0 for one in result.requests)
+    for controller in result.controllers:
+        assert 0.0 <= controller.utilisation <= 1.0 + 1e-9
+        assert all(seconds >= 0.0 for seconds in controller.budget_seconds.values())
+        assert all(
+            0.0 <= seconds <= result.run_seconds for seconds in controller.queue_wait_seconds_by_priority.values()
+        )
+    assert all(request.limiter_seconds >= 0.0 and request.api_seconds >= 0.0 for request in result.requests)
 
 
 def _is_plain(simulation: Simulation) -> bool:
     """Whether nothing but new RayClusters happens in a run, and only one operator looks on."""
     workload = simulation.workload
     more = (workload.existing, workload.scalings, workload.deletions, workload.writers, workload.restarts)
-    only_clusters = all(one.kind == "RayCluster" for one in workload.arrivals)
+    only_clusters = all(arrival.kind == "RayCluster" for arrival in workload.arrivals)
     return not any(more) and only_clusters and simulation.settings.replicas == 1
 
 
@@ -229,4 +233,4 @@ def _ready_since_ns(controller: SimulatedController) -> list[int]:
 
 
 def _sum_of(counts: Iterable[RequestCounts], name: str) -> int:
-    return sum(int(getattr(one, name)) for one in counts)
+    return sum(int(getattr(count, name)) for count in counts)

@@ -34,7 +34,9 @@ class PlainOperator:
     @classmethod
     def of_facts(cls, facts: dict[str, Any]) -> "PlainOperator":
         """The operator of a facts file, with the slower controller where there are several."""
-        controller = max(facts["controllers"].values(), key=lambda one: one.get("reconcile_seconds_mean", 0.0))
+        controller = max(
+            facts["controllers"].values(), key=lambda controller: controller.get("reconcile_seconds_mean", 0.0)
+        )
         client = facts.get("client", {})
         limited = client.get("limiter_wait_seconds_mean", 0.0)
         calls = round(controller.get("api_calls_per_reconcile", 0))

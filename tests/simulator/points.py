@@ -31,9 +31,9 @@ def measured(result: RunResult) -> MeasuredFigures:
     main = result.controller("raycluster")
     assert main is not None
     by_verb: dict[str, list[float]] = {}
-    for one in result.requests:
-        seconds, count = by_verb.setdefault(one.verb, [0.0, 0.0])
-        by_verb[one.verb] = [seconds + one.api_seconds, count + one.requests]
+    for request in result.requests:
+        seconds, count = by_verb.setdefault(request.verb, [0.0, 0.0])
+        by_verb[request.verb] = [seconds + request.api_seconds, count + request.requests]
     return MeasuredFigures(
         makespan_seconds=result.makespan_seconds,
         ready_seconds_mean=result.ready_seconds_mean,

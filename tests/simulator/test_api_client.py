@@ -157,7 +157,7 @@ class TestInRuns:
 
     def test_one_worker_has_short_limiter_waits_while_throttled(self) -> None:
         result = run(Workload(arrivals=arrivals(4, 9)), replace(SETTINGS, qps=5.0, burst=1))
-        pods = next(one for one in result.requests if one.kind == "Pod")
+        pods = next(request for request in result.requests if request.kind == "Pod")
         assert pods.limiter_seconds / pods.attempts < 0.2
         assert controller(result).budget_seconds["client_limiter"] > 0.8 * (result.makespan_seconds or 0.0)
 

@@ -59,7 +59,7 @@ def test_request_time_comes_from_busy_time_without_histograms() -> None:
     result = result_of(settings)
     main = result.controller("raycluster")
     assert main is not None
-    held = sum(one.requests for one in result.requests if one.kind not in {"Event", "Lease"})
+    held = sum(request.requests for request in result.requests if request.kind not in {"Event", "Lease"})
     seconds = main.budget_seconds["api_server"] / held
     assert found.world.request_seconds["POST"] + found.world.server_work_seconds == pytest.approx(seconds, rel=0.05)
 

@@ -24,7 +24,7 @@ def test_events_without_series_are_posted_each_without_blocking() -> None:
 
 def test_events_have_a_bucket_of_their_own() -> None:
     result = run(Workload(arrivals=arrivals(10, 3)), OperatorSettings(concurrency=4, qps=10.0, burst=10))
-    limited = {one.kind: one.limiter_seconds for one in result.requests}
+    limited = {request.kind: request.limiter_seconds for request in result.requests}
     assert limited["Event"] > 0.0
     assert limited["Service"] == limited["Lease"] == 0.0
 
@@ -60,7 +60,7 @@ def test_cluster_gets_ready_after_429_on_any_kind(kind: str, number: int) -> Non
     arrival = Arrival(0.0, "a/x", 2, kind=kind, run_seconds=15.0, makes_job=True, is_shut_down=True)
     result = run(Workload(arrivals=(arrival,), duration_seconds=60.0), parameters=world(faults=faults))
     assert len(result.ready_seconds) == 1
-    assert sum(attempts(result, one.verb, one.kind) for one in result.requests) < 500
+    assert sum(attempts(result, request.verb, request.kind) for request in result.requests) < 500
 
 
 @pytest.mark.parametrize("deleted_seconds", [5.5, 7.0, 12.0])

@@ -130,8 +130,8 @@ ALONE = WorldParameters(reconcile_seconds=0.01, request_cpu_seconds=0.003, pod_s
 def test_more_cpu_never_makes_an_operator_slower(workers: int) -> None:
     limits = [0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 4.0, None]
     operator = OperatorSettings(concurrency=2)
-    times = [run(workers, replace(operator, cpu_limit_cores=one), ALONE).makespan_seconds for one in limits]
-    known = [one for one in times if one is not None]
+    times = [run(workers, replace(operator, cpu_limit_cores=limit), ALONE).makespan_seconds for limit in limits]
+    known = [time for time in times if time is not None]
     assert len(known) == len(times)
     assert known == sorted(known, reverse=True)
     assert known[0] > known[-1]
@@ -141,7 +141,7 @@ def test_more_cpu_never_makes_an_operator_slower(workers: int) -> None:
 def test_a_faster_limiter_never_makes_an_operator_slower(workers: int) -> None:
     pairs = [(1.0, 1), (1.0, 3), (5.0, 3), (5.0, 20), (50.0, 20), (50.0, 200), (-1.0, 200)]
     times = [run(workers, OperatorSettings(qps=qps, burst=burst), ALONE).makespan_seconds for qps, burst in pairs]
-    known = [one for one in times if one is not None]
+    known = [time for time in times if time is not None]
     assert len(known) == len(times)
     assert known == sorted(known, reverse=True)
     assert known[0] > known[-1]
@@ -154,8 +154,8 @@ def test_laws_hold_while_events_wait_in_the_limiter() -> None:
     )
     simulation.advance(None)
     check_laws(simulation)
-    events = [one for one in simulation.result().requests if one.kind == "Event"]
-    assert sum(one.limiter_seconds for one in events) > 0.0
+    events = [request for request in simulation.result().requests if request.kind == "Event"]
+    assert sum(event.limiter_seconds for event in events) > 0.0
 
 
 def test_engine_events_per_reconcile_do_not_grow_with_run_length() -> None:

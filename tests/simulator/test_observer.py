@@ -151,15 +151,15 @@ class TestSeries:
     def test_request_series_equal_the_result(self, throttled_ratio: float) -> None:
         world = replace(WORLD, faults=Faults(throttled_ratio=throttled_ratio, retry_after_seconds=0.5))
         operator, seen = run(settings=THROTTLED, world=world)
-        assert total(operator, "rest_client_requests_total") == sum(one.attempts for one in seen.requests)
+        assert total(operator, "rest_client_requests_total") == sum(request.attempts for request in seen.requests)
         for verb in ("POST", "PUT", "PATCH"):
-            requests = [one for one in seen.requests if one.verb == verb]
+            requests = [request for request in seen.requests if request.verb == verb]
             limiter = total(operator, "rest_client_rate_limiter_duration_seconds_sum", verb=verb)
-            assert limiter == pytest.approx(sum(one.limiter_seconds for one in requests), abs=1e-9)
+            assert limiter == pytest.approx(sum(request.limiter_seconds for request in requests), abs=1e-9)
             durations = total(operator, "rest_client_request_duration_seconds_sum", verb=verb)
-            assert durations - limiter == pytest.approx(sum(one.api_seconds for one in requests), abs=1e-6)
+            assert durations - limiter == pytest.approx(sum(request.api_seconds for request in requests), abs=1e-6)
             assert total(operator, "rest_client_request_duration_seconds_count", verb=verb) == sum(
-                one.requests for one in requests
+                request.requests for request in requests
             )
         refused = total(operator, "rest_client_requests_total", code="429")
         assert (refused > 0.0) == (throttled_ratio > 0.0)
@@ -217,7 +217,7 @@ class TestLog:
         for record in records(operator):
             digest.add(record)
         totals = digest.totals(Window(START, START + seen.run_seconds))
-        assert set(totals) == {Key("raycluster", *one.key.split("/")) for one in WORKLOAD.arrivals}
+        assert set(totals) == {Key("raycluster", *arrival.key.split("/")) for arrival in WORKLOAD.arrivals}
         main = seen.controller("raycluster")
         assert main is not None
         assert sum(one.reconciles for one in totals.values()) == sum(main.reconciles.values())
@@ -249,7 +249,7 @@ class TestLog:
         assert main is not None
         assert len(ends) == sum(main.reconciles.values()) - messages(operator)["updateRayClusterStatus"]
         assert messages(operator)["updateRayClusterStatus"] == sum(
-            one.requests for one in seen.requests if one.kind == "RayCluster"
+            request.requests for request in seen.requests if request.kind == "RayCluster"
         )
 
     def test_conflict_appears_in_log_and_as_409(self) -> None:
@@ -261,7 +261,7 @@ class TestLog:
         assert all(record.name and record.reconcile_id for record in conflicts)
         assert messages(operator)["Error updating status"] == seen.conflicts
         assert total(operator, "rest_client_requests_total", method="PUT") == sum(
-            one.attempts for one in seen.requests if one.verb == "PUT"
+            request.attempts for request in seen.requests if request.verb == "PUT"
         )
 
     def test_only_limiter_waits_over_a_second_are_logged_and_rate_limited(self) -> None:
@@ -346,7 +346,9 @@ class TestLog:
         watcher.on_reply(SECOND_NS, call, "PUT", 200, is_final=True)
         watcher.on_conflict(SECOND_NS, kind, "a/b")
         watcher.on_reconcile_ended(SECOND_NS, kind.lower(), work, FAILED)
-        assert [one.controller for one in records(operator) if one.subject is Subject.CONFLICT] == [kind.lower()]
+        assert [record.controller for record in records(operator) if record.subject is Subject.CONFLICT] == [
+            kind.lower()
+        ]
         assert total(operator, "rest_client_requests_total", code="409", method="PUT") == 1.0
 
 
@@ -368,7 +370,7 @@ class TestRestart:
             assert bool(families) == bool(list(container_families(operator))) == (not 5 <= now < 8)
             starts += values(families, "process_start_time_seconds")
             cpu += values(families, "process_cpu_seconds_total")
-        assert [one - START for one in starts] == [-30.0] * 5 + [8.0] * 13
+        assert [start - START for start in starts] == [-30.0] * 5 + [8.0] * 13
         assert cpu[4] > cpu[5] < cpu[-1]
 
     def test_restart_queues_all_keys_at_low_priority_and_logs_lease(self) -> None:
@@ -395,7 +397,7 @@ class TestRestart:
     def test_overlapping_lease_writes_are_not_retries(self) -> None:
         world = replace(WORLD, request_seconds={"PUT": 3.0})
         operator, seen = run(Workload(duration_seconds=30.0), world=world)
-        lease = next(one for one in seen.requests if one.kind == "Lease")
+        lease = next(request for request in seen.requests if request.kind == "Lease")
         assert total(operator, "rest_client_request_duration_seconds_count", verb="PUT") == lease.requests
         assert total(operator, "rest_client_request_retries_total") == 0.0
 
@@ -441,8 +443,8 @@ class TestObjects:
         )
         operator = started(workload)
         changes = [msgspec.json.decode(line, type=ObjectChange) for line in operator.watcher.objects.lines]
-        assert {(one.event, one.t) for one in changes} == {("EXISTING", START)}
-        assert Counter(one.kind for one in changes) == {"RayCluster": 2, "Pod": 5, "RayJob": 1}
+        assert {(change.event, change.t) for change in changes} == {("EXISTING", START)}
+        assert Counter(change.kind for change in changes) == {"RayCluster": 2, "Pod": 5, "RayJob": 1}
         assert total(operator, "kuberay_cluster_info", owner_kind="RayJob") == 1.0
         assert total(operator, "kuberay_job_deployment_status", deployment_status="Running") == 1.0
         operator.advance(4 * SECOND_NS)

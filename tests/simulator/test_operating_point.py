@@ -36,7 +36,7 @@ class TestWorkload:
 
     def test_cluster_of_a_job_arrives_only_with_the_job(self) -> None:
         found = make_workload(trace(ClusterTrace("a/j-x1", 6.0, 3, 9.0), jobs=((5.0, "a/j"),)))
-        assert [(one.kind, one.key, one.workers) for one in found.arrivals] == [("RayJob", "a/j", 3)]
+        assert [(arrival.kind, arrival.key, arrival.workers) for arrival in found.arrivals] == [("RayJob", "a/j", 3)]
 
 
 class TestSettings:

@@ -135,7 +135,7 @@ class TestDeletion:
 
 class TestWriters:
     def test_other_writer_causes_conflicts_that_are_retried(self) -> None:
-        keys = tuple(one.key for one in arrivals(10, 3))
+        keys = tuple(arrival.key for arrival in arrivals(10, 3))
         workload = Workload(arrivals=arrivals(10, 3), writers=(Writer(keys, 100.0, 0.0, 20.0),), duration_seconds=25.0)
         result = run(workload, parameters=world(put_seconds=0.1))
         assert result.conflicts > 5

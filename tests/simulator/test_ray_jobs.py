@@ -96,7 +96,9 @@ def test_controllers_share_the_raycluster_bucket() -> None:
     simulation = started(job(), replace(SETTINGS, qps=10.0, burst=5))
     simulation.advance(5.0)
     buckets = {
-        (one.verb, id(one.bucket)) for one in simulation.client.requests if one.kind == "RayCluster" and one.bucket
+        (request.verb, id(request.bucket))
+        for request in simulation.client.requests
+        if request.kind == "RayCluster" and request.bucket
     }
     assert {verb for verb, _ in buckets} == {"POST", "PUT", "DELETE"}
     assert len({bucket for _, bucket in buckets}) == 1

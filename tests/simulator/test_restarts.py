@@ -31,7 +31,7 @@ def test_classic_queue_has_no_priorities() -> None:
 
 
 def test_initial_list_starves_under_steady_load() -> None:
-    keys = tuple(one.key for one in existing(10, 1))
+    keys = tuple(group.key for group in existing(10, 1))
     workload = Workload(
         existing=existing(200, 1),
         restarts=(Restart(0.0, 0.1),),
@@ -127,7 +127,7 @@ def test_queue_is_empty_during_downtime() -> None:
     simulation = started(Workload(existing=existing(5, 1), restarts=(Restart(1.0, 2.0),), duration_seconds=4.0))
     simulation._sample_ns = 500_000_000
     simulation.advance(None)
-    down = [one for one in simulation.result().depth_samples if 1.0 < one.at_seconds < 3.0]
+    down = [sample for sample in simulation.result().depth_samples if 1.0 < sample.at_seconds < 3.0]
     assert len(down) == 3
     assert all(one.depth_by_priority == {} and one.active_workers == 0 for one in down)
 
@@ -145,7 +145,7 @@ def test_restart_changes_only_concurrency_qps_and_burst() -> None:
 
 
 def test_workload_can_be_extended_during_a_run() -> None:
-    load = tuple(replace(one, at_seconds=one.at_seconds + 5.0) for one in arrivals(3, 2, every_seconds=1.0))
+    load = tuple(replace(arrival, at_seconds=arrival.at_seconds + 5.0) for arrival in arrivals(3, 2, every_seconds=1.0))
     later = Workload(existing=existing(9, 1), arrivals=load, restarts=(Restart(20.0, 1.0),))
     simulation = started(Workload(existing=existing(2, 1), duration_seconds=40.0))
     simulation.advance(2.0)
@@ -176,5 +176,7 @@ def test_slowdown_multiplies_request_time_during_its_period() -> None:
 
 def _posted(simulation: Simulation) -> tuple[float, float]:
     """Service requests that were answered, of whichever controller, and the seconds that they took."""
-    counts = [one.counts for one in simulation.client.requests if (one.verb, one.kind) == ("POST", "Service")]
-    return sum(one.requests for one in counts), sum(one.api_ns for one in counts) / 1e9
+    counts = [
+        request.counts for request in simulation.client.requests if (request.verb, request.kind) == ("POST", "Service")
+    ]
+    return sum(count.requests for count in counts), sum(count.api_ns for count in counts) / 1e9

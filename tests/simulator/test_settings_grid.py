@@ -42,7 +42,7 @@ def made(settings: OperatorSettings, wait: float, *, high: float | None = None, 
 def grid(forecasts: Sequence[Forecast], workload: Workload | None = None) -> Grid:
     """A grid whose first forecast is of the settings in force."""
     load = burst() if workload is None else workload
-    tasks = [ForecastTask(load, one.settings, CALIBRATION) for one in forecasts]
+    tasks = [ForecastTask(load, forecast.settings, CALIBRATION) for forecast in forecasts]
     return Grid.from_forecasts(tasks, dict(enumerate(forecasts)))
 
 
@@ -53,7 +53,7 @@ def by_workers(*waits: float) -> list[Forecast]:
 
 def test_each_combination_is_tried_once_in_ascending_order() -> None:
     axes = GridAxes((4, 1, 4), (-1.0, 20.0, -5.0, 0.2))
-    found = [(one.concurrency, one.qps, one.burst) for one in axes.settings(NOW)]
+    found = [(setting.concurrency, setting.qps, setting.burst) for setting in axes.settings(NOW)]
     one = [(0.2, 1), (20.0, 40), (OFF, 200)]
     assert found == [(workers, *bucket) for workers in (1, 4) for bucket in one]
 
@@ -61,12 +61,14 @@ def test_each_combination_is_tried_once_in_ascending_order() -> None:
 def test_burst_and_cpu_are_varied_only_if_given() -> None:
     base = replace(NOW, cpu_limit_cores=2.0)
     axes = GridAxes((1,), (20.0, OFF), burst=(10, 30))
-    assert [(one.qps, one.burst, one.cpu_limit_cores) for one in axes.settings(base)] == [
+    assert [(setting.qps, setting.burst, setting.cpu_limit_cores) for setting in axes.settings(base)] == [
         (20.0, 10, 2.0),
         (20.0, 30, 2.0),
         (OFF, 200, 2.0),
     ]
-    limits = [one.cpu_limit_cores for one in replace(axes, qps=(OFF,), cpu_limit_cores=(None, 0.5)).settings(base)]
+    limits = [
+        setting.cpu_limit_cores for setting in replace(axes, qps=(OFF,), cpu_limit_cores=(None, 0.5)).settings(base)
+    ]
     assert limits == [0.5, None]
 
 
@@ -89,8 +91,8 @@ def test_invalid_axis_is_rejected(axes: GridAxes, message: str) -> None:
 
 def test_tasks_share_seed_draws_and_load() -> None:
     tasks = grid_tasks(GridAxes((1, 2), (100.0,)), burst(), NOW, CALIBRATION, draws=3, seed=9)
-    assert [one.settings.concurrency for one in tasks] == [1, 2]
-    assert {(one.draws, one.seed, id(one.workload), id(one.calibration)) for one in tasks} == {
+    assert [task.settings.concurrency for task in tasks] == [1, 2]
+    assert {(task.draws, task.seed, id(task.workload), id(task.calibration)) for task in tasks} == {
         (3, 9, id(tasks[0].workload), id(CALIBRATION))
     }
     apart = grid_tasks(GridAxes((2,), (100.0,)), burst(), NOW, CALIBRATION)
@@ -100,13 +102,13 @@ def test_tasks_share_seed_draws_and_load() -> None:
 @given(st.permutations(range(6)))
 def test_grid_does_not_depend_on_finishing_order(order: list[int]) -> None:
     forecasts = by_workers(30.0, 10.0, 5.0, 4.0, 4.0, 4.0)
-    tasks = [ForecastTask(burst(), one.settings, CALIBRATION) for one in forecasts]
+    tasks = [ForecastTask(burst(), forecast.settings, CALIBRATION) for forecast in forecasts]
     assert Grid.from_forecasts(tasks, {place: forecasts[place] for place in order}) == grid(forecasts)
 
 
 def test_partial_grid_has_the_finished_cells() -> None:
     forecasts = by_workers(30.0, 10.0)
-    tasks = [ForecastTask(burst(), one.settings, CALIBRATION) for one in forecasts]
+    tasks = [ForecastTask(burst(), forecast.settings, CALIBRATION) for forecast in forecasts]
     part = Grid.from_forecasts(tasks, {1: forecasts[1]})
     assert (part.is_complete, part.now, len(part.cells), part.wanted) == (False, None, 1, 2)
     assert grid(forecasts).is_complete
@@ -133,7 +135,7 @@ def test_guesses_and_unfinished_runs_are_chosen_last_or_never() -> None:
     undone = made(replace(NOW, concurrency=2), 0.1, ready=(1.0,))
     guess = made(replace(NOW, concurrency=4), 1.0, beyond=True)
     sure = made(replace(NOW, concurrency=8), 2.0)
-    assert [one.is_complete for one in grid([undone, guess, sure]).cells] == [False, True, True]
+    assert [cell.is_complete for cell in grid([undone, guess, sure]).cells] == [False, True, True]
     for chosen in (grid([undone, guess, sure]).smallest(5.0), grid([undone, guess, sure]).best(WAIT)):
         assert chosen is not None
         assert chosen.settings.concurrency == 8
@@ -152,7 +154,7 @@ def test_a_cluster_created_just_before_the_end_is_not_waited_for(created_seconds
 
 def test_deleted_cluster_is_not_waited_for() -> None:
     workload = Workload(arrivals=(Arrival(0.0, "a/b", 1), Arrival(0.0, "a/c", 1)), deletions=(Deletion(1.0, "a/c"),))
-    assert [one.is_complete for one in grid([made(NOW, 1.0, ready=(1.0,))], workload).cells] == [True]
+    assert [cell.is_complete for cell in grid([made(NOW, 1.0, ready=(1.0,))], workload).cells] == [True]
 
 
 def test_best_is_smallest_within_five_percent() -> None:
@@ -163,7 +165,7 @@ def test_best_is_smallest_within_five_percent() -> None:
 
 
 def test_a_raise_that_gains_nothing_is_flagged() -> None:
-    flags = [one.no_gain for one in grid(by_workers(30.0, 29.0, 20.0, 19.5)).cells]
+    flags = [cell.no_gain for cell in grid(by_workers(30.0, 29.0, 20.0, 19.5)).cells]
     assert flags == [(), ("concurrency",), (), ("concurrency",)]
     paced = [
         made(replace(NOW, qps=20.0, burst=40), 30.0),
@@ -172,7 +174,9 @@ def test_a_raise_that_gains_nothing_is_flagged() -> None:
         made(replace(NOW, qps=20.0, burst=80), 29.9),
         made(replace(NOW, qps=20.0, burst=40, cpu_limit_cores=1.0), 30.1),
     ]
-    found = {(one.settings.qps, one.settings.burst, one.settings.cpu_limit_cores): one for one in grid(paced).cells}
+    found = {
+        (cell.settings.qps, cell.settings.burst, cell.settings.cpu_limit_cores): cell for cell in grid(paced).cells
+    }
     assert found[50.0, 100, None].no_gain == ("qps",)
     assert found[OFF, 200, None].no_gain == ()
     assert found[20.0, 80, None].no_gain == ("burst",)
@@ -180,7 +184,7 @@ def test_a_raise_that_gains_nothing_is_flagged() -> None:
 
 
 def test_shortening_a_negligible_wait_is_no_gain() -> None:
-    assert [one.no_gain for one in grid(by_workers(0.004, 0.001)).cells] == [(), ("concurrency",)]
+    assert [cell.no_gain for cell in grid(by_workers(0.004, 0.001)).cells] == [(), ("concurrency",)]
 
 
 def test_unlimited_setting_sorts_as_largest() -> None:

@@ -24,7 +24,7 @@ GOOD = Workload(
 def with_first(name: str, **fields: object) -> Workload:
     """The good workload with the first of one part changed."""
     first, *others = getattr(GOOD, name)
-    parts = {one.name: getattr(GOOD, one.name) for one in dataclasses.fields(GOOD)}
+    parts = {field.name: getattr(GOOD, field.name) for field in dataclasses.fields(GOOD)}
     return Workload(**{**parts, name: (replace(first, **fields), *others)})
 
 

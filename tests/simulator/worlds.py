@@ -66,9 +66,9 @@ def controller(result: RunResult, name: str = "raycluster") -> ControllerResult:
 
 def requests(result: RunResult, verb: str, kind: str) -> int:
     """How many requests of a verb on a kind were answered."""
-    return sum(one.requests for one in result.requests if (one.verb, one.kind) == (verb, kind))
+    return sum(request.requests for request in result.requests if (request.verb, request.kind) == (verb, kind))
 
 
 def attempts(result: RunResult, verb: str, kind: str) -> int:
     """How often requests of a verb on a kind were sent."""
-    return sum(one.attempts for one in result.requests if (one.verb, one.kind) == (verb, kind))
+    return sum(request.attempts for request in result.requests if (request.verb, request.kind) == (verb, kind))

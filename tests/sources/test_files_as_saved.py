@@ -83,8 +83,10 @@ def test_saved_logs_give_the_records_of_the_plain_log(name: str, shared: Path, t
     log = (shared / "files" / "logs" / f"{name}.log").read_bytes()
     source = RecordingSource(folder_with(tmp_path, log, shared))
     records = list(source.log())
-    assert [(one.reconcile_id, round(one.time - 1767225600, 6)) for one in records] == RECONCILES
-    assert {(one.controller, one.namespace, one.name) for one in records} == {("raycluster", "team-a", "big")}
+    assert [(record.reconcile_id, round(record.time - 1767225600, 6)) for record in records] == RECONCILES
+    assert {(record.controller, record.namespace, record.name) for record in records} == {
+        ("raycluster", "team-a", "big")
+    }
     assert source.notes == []
 
 
@@ -157,7 +159,7 @@ def test_log_from_another_time_is_ignored_with_a_note(shared: Path, tmp_path: Pa
     for text in (log, log.replace(b"01-01T03", b"01-01T23").replace(b"2026", b"2025")):
         loaded = load_source(RecordingSource(folder_with(tmp_path, text, shared)))
         assert loaded.observed.signals(loaded.info.window).log.conflicts.value is None
-        (note,) = (one.message for one in loaded.info.notes if one.where == "operator log")
+        (note,) = (note.message for note in loaded.info.notes if note.where == "operator log")
         assert "2026-01-01 00:00 to 2026-01-01 00:01" in note
 
 
@@ -165,10 +167,10 @@ def test_log_under_another_name_is_read_with_a_note(shared: Path, tmp_path: Path
     log = (shared / "files" / "logs" / "timestamps.log").read_bytes()
     source = RecordingSource(folder_with(tmp_path, log, shared, "kuberay-operator-0.txt"))
     assert len(list(source.log())) == len(RECONCILES)
-    assert [one.where for one in source.notes] == ["kuberay-operator-0.txt"]
+    assert [note.where for note in source.notes] == ["kuberay-operator-0.txt"]
     source = RecordingSource(folder_with(tmp_path, log, shared))
     assert len(list(source.log())) == len(RECONCILES)
-    assert [one.where for one in source.notes] == ["kuberay-operator-0.txt"]
+    assert [note.where for note in source.notes] == ["kuberay-operator-0.txt"]
 
 
 def test_prefixed_log_is_anonymised_without_losing_lines(shared: Path, tmp_path: Path) -> None:
@@ -222,7 +224,7 @@ def test_kubectl_output_is_read_as_object_changes(
     source = RecordingSource(folder_with(tmp_path, content, shared, "objects.jsonl"))
     found = list(source.changes())
     assert [(one.event, one.name, one.t - 1767225600) for one in found] == changes
-    assert not any("skipped" in one.message for one in source.notes)
+    assert not any("skipped" in note.message for note in source.notes)
     if found[-1].kind == "Pod":
         assert (found[-1].cluster, found[-1].node_type, found[-1].ready) == ("a", "head", found[-1].event != "ADDED")
     (tmp_path / "objects.jsonl").rename(tmp_path / "rayclusters.json")
@@ -236,7 +238,7 @@ def test_nanosecond_timestamps_are_detected_and_noted(shared: Path) -> None:
     assert [(one.name, one.times, one.values) for one in found] == [
         (one.name, one.times, one.values) for one in expected
     ]
-    assert any("nanoseconds" in one.message for one in notes)
+    assert any("nanoseconds" in note.message for note in notes)
 
 
 def exported(series: Iterable[Series], form: str) -> str:
@@ -246,7 +248,8 @@ def exported(series: Iterable[Series], form: str) -> str:
     if form == "dump":
         names = {one.name: "".join(f', {key}="{text}"' for key, text in one.labels.items()) for one in every}
         return "".join(
-            f'{{__name__="{one.name}"{names[one.name]}}} {value} {time * 1000:.0f}\n' for one, time, value in samples
+            f'{{__name__="{sample.name}"{names[sample.name]}}} {value} {time * 1000:.0f}\n'
+            for sample, time, value in samples
         )
     if form == "csv":
         keys = [series_key(one.name, one.labels.items()) for one in every]
@@ -266,7 +269,7 @@ def exported(series: Iterable[Series], form: str) -> str:
     ]
     if form == "one answer":
         return json.dumps({"status": "success", "data": {"resultType": "matrix", "result": answers}}, indent=1)
-    return "\n".join(json.dumps({"status": "success", "data": {"result": [one]}}) for one in answers)
+    return "\n".join(json.dumps({"status": "success", "data": {"result": [answer]}}) for answer in answers)
 
 
 @pytest.mark.parametrize("form", ["dump", "csv", "one answer", "an answer a series"])
@@ -310,7 +313,7 @@ def test_quoted_names_of_prometheus_3_are_accepted(tmp_path: Path) -> None:
 def test_tab_may_separate_name_and_value() -> None:
     parser = ExpositionParser(SELECTION, "here")
     parser.feed(b"workqueue_depth 1\nworkqueue_adds_total\t7\n")
-    assert [(one.name, one.value) for one in parser.finish().samples] == [
+    assert [(sample.name, sample.value) for sample in parser.finish().samples] == [
         ("workqueue_depth", 1.0),
         ("workqueue_adds_total", 7.0),
     ]

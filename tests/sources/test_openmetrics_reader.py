@@ -317,7 +317,7 @@ def test_a_real_recording_is_read_as_prometheus_client_reads_it(shared: Path, re
 
 
 def test_series_beyond_the_limit_are_skipped_and_counted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(openmetrics_reader, "MOST_SERIES", 3)
+    monkeypatch.setattr(openmetrics_reader, "MAX_SERIES", 3)
     lines = [f'depth{{name="n{number}"}} 1 {time}' for number in range(5) for time in (1, 2)]
     path = tmp_path / "many.om"
     path.write_text("\n".join([*lines, "# EOF", ""]), encoding="utf-8")

@@ -25,7 +25,7 @@ def read(folder: Path, text: str | bytes) -> tuple[list[PastedScrape], list[str]
 
 def figures(scrape: PastedScrape) -> dict[object, float]:
     """Values by series, in no order."""
-    return {one[:2]: one.value for one in scrape.samples}
+    return {sample[:2]: sample.value for sample in scrape.samples}
 
 
 def wanted(folder: Path, text: str) -> dict[object, float]:

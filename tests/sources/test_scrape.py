@@ -153,7 +153,7 @@ class TestReplicas:
 
     def test_path_distinguishes_endpoints_of_one_address(self) -> None:
         urls = ("http://a/x", "http://a/y", "http://b")
-        assert [one.instance for one in distinguish_endpoints([Endpoint.parse(url) for url in urls])] == [
+        assert [endpoint.instance for endpoint in distinguish_endpoints([Endpoint.parse(url) for url in urls])] == [
             "a:80/x",
             "a:80/y",
             "b:80",
@@ -243,7 +243,7 @@ class TestFailures:
             released.set()
 
     def test_series_beyond_the_limit_are_skipped_and_counted(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(scraping_module, "_MOST_SERIES", 3)
+        monkeypatch.setattr(scraping_module, "_MAX_SERIES", 3)
         bodies = [b'workqueue_depth{x="%d"} 1\nworkqueue_depth 1\n' % number for number in range(5)]
         with serving(sequence(bodies)) as server:
             source = source_of(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))

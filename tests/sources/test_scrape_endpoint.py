@@ -173,7 +173,7 @@ class TestRedirects:
 
         with serving(behave) as server:
             assert get(server, Access({"X-Scope": "a"})) == BODY
-        assert [one.path for one in server.requests] == ["/metrics", "/real?x=1"]
+        assert [request.path for request in server.requests] == ["/metrics", "/real?x=1"]
         assert server.requests[1].headers["X-Scope"] == "a"
 
     @pytest.mark.parametrize(
@@ -204,7 +204,7 @@ class TestAccess:
             for text in ("first", "second"):
                 token.write_text(f"{text}\n", encoding="utf-8")
                 get(server, access)
-        assert [one.headers["Authorization"] for one in server.requests] == ["Bearer first", "Bearer second"]
+        assert [request.headers["Authorization"] for request in server.requests] == ["Bearer first", "Bearer second"]
         assert server.requests[0].headers["X-Scope"] == "a b"
 
     @pytest.mark.parametrize("text", ["", "a\nb", "a b", "\x00", "ä"])

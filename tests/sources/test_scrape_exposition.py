@@ -56,7 +56,7 @@ def test_instance_label_becomes_exported_instance() -> None:
 
 
 def test_without_a_selection_everything_is_kept() -> None:
-    assert [one.name for one in parse(b"x 1\ny 2\n", None).samples] == ["x", "y"]
+    assert [sample.name for sample in parse(b"x 1\ny 2\n", None).samples] == ["x", "y"]
 
 
 def test_values_that_are_not_finite_are_left_out() -> None:
@@ -69,7 +69,7 @@ def test_values_that_are_not_finite_are_left_out() -> None:
 )
 def test_malformed_lines_are_counted(line: bytes) -> None:
     found = parse(b"a_total 1\n" + line + b"\n")
-    assert [one.name for one in found.samples] == ["a_total"]
+    assert [sample.name for sample in found.samples] == ["a_total"]
     assert found.malformed == 1
 
 
@@ -93,17 +93,17 @@ def test_overlong_line_is_dropped_in_bounded_memory() -> None:
         parser.feed(b'b{x="' + b"y" * 16_384)
         assert len(parser._rest) < 300_000
     parser.feed(b'"} 1\n')
-    assert [one.name for one in parser.finish().samples] == ["a_total"]
+    assert [sample.name for sample in parser.finish().samples] == ["a_total"]
 
 
 def test_too_many_samples_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(exposition_parser, "_MOST_SAMPLES", 3)
+    monkeypatch.setattr(exposition_parser, "_MAX_SAMPLES", 3)
     with pytest.raises(UnusableExpositionError, match="more than 3 samples"):
         parse(b"".join(b'b{x="%d"} 1\n' % number for number in range(4)))
 
 
 def test_too_many_types_are_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(exposition_parser, "_MOST_TYPES", 1)
+    monkeypatch.setattr(exposition_parser, "_MAX_TYPES", 1)
     assert parse(b"# TYPE a counter\n# TYPE b gauge\nb 1\n").types == {"a": "counter"}
 
 

@@ -77,7 +77,7 @@ def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -
         live = make_report(load_source(source), Options())
     recorded = analysed(tmp_path / "out")
     assert numbers(recorded) == numbers(live)
-    assert [one.code for one in recorded.findings] == [one.code for one in live.findings]
+    assert [finding.code for finding in recorded.findings] == [finding.code for finding in live.findings]
     assert recorded.advice == live.advice
     assert recorded.source.notes == live.source.notes == ()
     assert recorded.source.samples == live.source.samples
@@ -147,10 +147,10 @@ class TestPseudonyms:
         for part in ("advice", "findings", "verdict"):
             shown = json.loads(msgspec.json.encode(getattr(clean, part)))
             assert without_names(getattr(plain, part), names, pseudonyms) == shown
-        assert {(one.namespace, one.name, one.busy_seconds) for one in clean.keys if one.busy_share > 0.012} == {
-            (pseudonyms.get(one.namespace), pseudonyms.get(one.name), one.busy_seconds)
-            for one in plain.keys
-            if one.busy_share > 0.012
+        assert {(key.namespace, key.name, key.busy_seconds) for key in clean.keys if key.busy_share > 0.012} == {
+            (pseudonyms.get(key.namespace), pseudonyms.get(key.name), key.busy_seconds)
+            for key in plain.keys
+            if key.busy_share > 0.012
         }
 
     @pytest.mark.parametrize(
@@ -172,9 +172,11 @@ class TestPseudonyms:
         assert re.findall(r"rc-0|team-[a-z]|g0-worker|job-0|quota-", text) == []
         plain, clean = analysed(tmp_path / "plain"), analysed(tmp_path / "clean")
         assert numbers(clean) == numbers(plain)
-        ranked = [[(one.code, one.severity) for one in report.findings] for report in (plain, clean)]
+        ranked = [[(finding.code, finding.severity) for finding in report.findings] for report in (plain, clean)]
         assert ranked[0] == ranked[1]
-        knobs = [[(name, one.direction, one.value) for name, one in report.advice.knobs()] for report in (plain, clean)]
+        knobs = [
+            [(name, knob.direction, knob.value) for name, knob in report.advice.knobs()] for report in (plain, clean)
+        ]
         assert knobs[0] == knobs[1]
 
     def test_unreadable_lines_are_dropped(self, tmp_path: Path) -> None:
@@ -260,7 +262,7 @@ class TestTrouble:
         assert (tmp_path / "out" / "metrics.om.gz").exists()
 
     def test_dropped_series_are_reported(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(openmetrics_writer, "_MOST_SERIES", 1)
+        monkeypatch.setattr(openmetrics_writer, "_MAX_SERIES", 1)
         with serving(answer(UP + b'workqueue_depth{x="1"} 1\n')) as server:
             recorder, _ = record(tmp_path / "out", server, beside=RecordingDetails())
         assert recorder.problems == [Mentions("too many series ... 19")]

@@ -145,7 +145,7 @@ def test_no_scrape_gives_an_empty_file(tmp_path: Path) -> None:
 
 
 def test_too_many_series_are_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(openmetrics_writer, "_MOST_SERIES", 2)
+    monkeypatch.setattr(openmetrics_writer, "_MAX_SERIES", 2)
     spool = SampleSpool(tmp_path / "metrics.om.gz")
     spool.take(1.0, parsed(b"".join(b'b{x="%d"} 1\n' % number for number in range(5))))
     spool.take(2.0, parsed(b'b{x="0"} 1\n'))

@@ -32,7 +32,7 @@ def files(folder: Path = EXAMPLE) -> dict[str, bytes]:
     return {
         "metrics.om": lines.encode(),
         "log.jsonl": b"".join(msgspec.json.encode(one) + b"\n" for one in recording.log()),
-        "objects.jsonl": b"".join(msgspec.json.encode(one) + b"\n" for one in recording.changes()),
+        "objects.jsonl": b"".join(msgspec.json.encode(change) + b"\n" for change in recording.changes()),
         "setup.json": msgspec.json.encode(recording.setup()),
     }
 
@@ -99,9 +99,9 @@ class TestReading:
         assert served.source.log_lines > 0
         for mine, theirs in zip(served.findings, recorded.findings, strict=True):
             assert (mine.code, mine.severity, mine.confidence) == (theirs.code, theirs.severity, theirs.confidence)
-            assert [one.value for one in mine.evidence] == [one.value for one in theirs.evidence]
-        assert {name: one.value for name, one in served.figures.items()} == {
-            name: one.value for name, one in recorded.figures.items()
+            assert [evidence.value for evidence in mine.evidence] == [evidence.value for evidence in theirs.evidence]
+        assert {name: figure.value for name, figure in served.figures.items()} == {
+            name: figure.value for name, figure in recorded.figures.items()
         }
 
     def test_origin_names_the_sidecar(self) -> None:

@@ -66,9 +66,11 @@ def test_request_time_includes_server_work(path: Path) -> None:
 )
 def test_arrivals_follow_the_given_pace(pace: str, times: list[float], path: Path) -> None:
     made = read(path, f"clusters:\n  new: {{count: 4, workers: 3, groups: 2, namespaces: [a, b], {pace}}}\n")
-    assert [one.at_seconds for one in made.workload.arrivals] == times
-    assert [one.key for one in made.workload.arrivals] == ["a/new-0", "b/new-1", "a/new-2", "b/new-3"]
-    assert {(one.workers, one.groups, one.kind) for one in made.workload.arrivals} == {(3, 2, "RayCluster")}
+    assert [arrival.at_seconds for arrival in made.workload.arrivals] == times
+    assert [arrival.key for arrival in made.workload.arrivals] == ["a/new-0", "b/new-1", "a/new-2", "b/new-3"]
+    assert {(arrival.workers, arrival.groups, arrival.kind) for arrival in made.workload.arrivals} == {
+        (3, 2, "RayCluster")
+    }
 
 
 @pytest.mark.parametrize("pace", ["per_second: 2", "over_seconds: 100"])
@@ -89,7 +91,7 @@ def test_jobs_services_and_clusters_arrive_in_time_order(path: Path) -> None:
         "jobs: {job: {count: 1, from_seconds: 2, run_seconds: 7, makes_job: true, is_shut_down: true}}\n"
         "clusters: {new: {count: 1, from_seconds: 4}}\n",
     )
-    assert [(one.kind, one.at_seconds) for one in made.workload.arrivals] == [
+    assert [(arrival.kind, arrival.at_seconds) for arrival in made.workload.arrivals] == [
         ("RayJob", 2.0),
         ("RayService", 3.0),
         ("RayCluster", 4.0),
@@ -109,11 +111,11 @@ def test_scaling_and_deletion_select_objects_by_name(path: Path) -> None:
         "restarts: [{at_seconds: 3}]\n",
     )
     workload = made.workload
-    assert [(one.at_seconds, one.key, one.workers) for one in workload.scalings] == [
+    assert [(scaling.at_seconds, scaling.key, scaling.workers) for scaling in workload.scalings] == [
         (5.0, "default/old-0", 9),
         (6.0, "default/old-1", 9),
     ]
-    assert [(one.key, one.kind) for one in workload.deletions] == [
+    assert [(deletion.key, deletion.kind) for deletion in workload.deletions] == [
         ("default/job-0", "RayJob"),
         ("default/job-1", "RayJob"),
     ]

@@ -79,9 +79,9 @@ def test_change_keeps_prediction_when_measurement_is_added(store: Store) -> None
     (change,) = store.changes("a")
     assert (change.id, change.operator, change.time, change.setting) == (first, "a", NOW, "concurrency")
     assert (change.before, change.after, change.predicted, change.measured) == (1.0, 4.0, b"predicted", b"measured")
-    assert [one.id for one in store.changes(None)] == [second, first]
-    assert [one.id for one in store.changes(None, since=NOW + 1)] == [second]
-    assert [one.id for one in store.changes(None, limit=1)] == [second]
+    assert [change.id for change in store.changes(None)] == [second, first]
+    assert [change.id for change in store.changes(None, since=NOW + 1)] == [second]
+    assert [change.id for change in store.changes(None, limit=1)] == [second]
     assert store.changes("b")[0].before is None
 
 
@@ -89,7 +89,7 @@ def test_simultaneous_changes_store_prediction_with_the_first(store: Store) -> N
     moves = (("qps", 100.0, 50.0), ("burst", 200.0, 100.0))
     first = store.add_changes("a", NOW, moves, b"predicted")
     later = store.add_change("a", NOW + 1, "concurrency", 1.0, 4.0)
-    assert [(one.setting, one.predicted) for one in store.changes("a", before_id=later)] == [
+    assert [(change.setting, change.predicted) for change in store.changes("a", before_id=later)] == [
         ("burst", None),
         ("qps", b"predicted"),
     ]
@@ -105,7 +105,7 @@ def test_last_measurement_skips_unmeasured_and_damaged_changes(store: Store) -> 
     with store._connections.write() as connection:
         connection.execute("UPDATE changes SET measured = x'00' WHERE id = ?", (changes["a"][1],))
     assert store.get_last_measured() == [("b", b"b1")]
-    assert [one.measured for one in store.changes("a")] == [None, None, b"a0"]
+    assert [change.measured for change in store.changes("a")] == [None, None, b"a0"]
     assert store.unreadable.count_by_operator() == {"a": 1}
 
 

@@ -172,4 +172,4 @@ def test_damaged_samples_are_skipped_and_counted(store: Store, damage: str) -> N
     assert store.series("a", ALL) == []
     assert store.unreadable.count_by_operator() == {"": 1}
     store.add_samples("a", NOW + 1, samples_of(2.0, 1.0, pod="new"))
-    assert [list(one.values) for one in store.series("a", ALL)] == [[2.0], [1.0]]
+    assert [list(series.values) for series in store.series("a", ALL)] == [[2.0], [1.0]]

@@ -17,7 +17,7 @@ def test_status_cache_is_invalidated_by_failures_and_pruning_not_samples(tmp_pat
         store.add_samples("a", NOW, samples_of(1.0, 1.0))
         assert store.statuses()[0] is first
         store.add_failure("b", NOW, FAILURE)
-        assert [one.operator for one in store.statuses()] == ["a", "b"]
+        assert [status.operator for status in store.statuses()] == ["a", "b"]
         store.prune(NOW + 400 * 86_400.0)
         store.prune(NOW + 400 * 86_400.0 + 3600.0)
         assert store.statuses() == []

@@ -142,6 +142,6 @@ def test_blocks_round_trip_bit_for_bit(data: st.DataObject) -> None:
     peaks = {place: data.draw(column) for place in data.draw(st.sets(st.integers(0, columns - 1)))}
     block = decode(encode(Block(times, values, peaks)))
     assert list(block.times) == times
-    assert repr([list(one) for one in block.columns]) == repr(values)
-    assert repr({place: list(one) for place, one in block.peaks.items()}) == repr(peaks)
+    assert repr([list(column) for column in block.columns]) == repr(values)
+    assert repr({place: list(peak) for place, peak in block.peaks.items()}) == repr(peaks)
     assert make_blocks(split_block(1, block))[0][1].times == list(block.times)

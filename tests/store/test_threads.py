@@ -52,6 +52,6 @@ def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str 
                 assert [one.result() for one in written] == [REPORTS, REPORTS]
             finally:
                 done.set()
-            assert all(one.result() > 0 for one in readers)
+            assert all(reader.result() > 0 for reader in readers)
         assert len(store.reports("a", limit=1000)) == REPORTS
         assert store.series("a", Window(NOW - 5 * HOUR, NOW))[0].values[-1] == REPORTS - 1

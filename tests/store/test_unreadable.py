@@ -39,8 +39,8 @@ def test_unreadable_verdict_is_skipped_and_counted(caplog: pytest.LogCaptureFixt
         assert first.report is not None
         assert (first.report.id, other.operator) == (ids[3], "b")
         assert store.latest("a") == first.report
-        assert [one.id for one in store.reports("a", limit=2)] == [ids[3], ids[1]]
-        assert [one.id for one in store.reports("a")] == [ids[3], ids[1], ids[0]]
+        assert [report.id for report in store.reports("a", limit=2)] == [ids[3], ids[1]]
+        assert [report.id for report in store.reports("a")] == [ids[3], ids[1], ids[0]]
         assert [one.queue_wait_seconds for one in store.recent_verdicts(["a"], limit=3)["a"]] == [None, 0.25, None]
         assert store.unreadable.count_by_operator() == {"a": 2}
         assert len(caplog.records) == 2
@@ -76,7 +76,7 @@ def test_change_with_unreadable_prediction_is_still_listed() -> None:
         second = store.add_change("a", NOW, "burst", 1.0, 2.0)
         store.set_outcome(second, b"predicted", b"measured")
         damage(store, "UPDATE changes SET predicted = x'00' WHERE id = ?", second)
-        found = [(one.setting, one.predicted, one.measured) for one in store.changes("a")]
+        found = [(change.setting, change.predicted, change.measured) for change in store.changes("a")]
         assert found == [("burst", None, b"measured"), ("qps", b"predicted", None)]
 
 
@@ -93,10 +93,10 @@ def test_unreadable_samples_are_skipped_until_pruned() -> None:
         )
         store._samples._shapes.clear()
         window = Window(NOW, NOW + HOUR)
-        assert [list(one.times) for one in store.series("a", window)] == [[NOW, NOW + 2, NOW + 3]] * 2
+        assert [list(series.times) for series in store.series("a", window)] == [[NOW, NOW + 2, NOW + 3]] * 2
         assert store.unreadable.count_by_operator() == {"": 2}
         store.prune(NOW + 4 * HOUR)
-        assert all(one.times for one in store.series("a", window))
+        assert all(series.times for series in store.series("a", window))
         assert store.unreadable.count_by_operator() == {}
 
 
@@ -113,7 +113,7 @@ def test_history_of_earlier_release_is_fully_readable(shared: Path, tmp_path: Pa
             for name in store.operators():
                 times = store.report_times(name)
                 rows = store.reports(name, limit=len(times) + 1)
-                assert [one.id for one in rows] == [number for number, _ in times]
+                assert [row.id for row in rows] == [number for number, _ in times]
                 for row in rows:
                     document = store.document(row.id)
                     assert document is not None

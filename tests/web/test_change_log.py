@@ -35,7 +35,9 @@ class TestFollowing:
     def test_advised_change_is_predicted_then_measured(self) -> None:
         watched = changed()
         (change,) = watched.changes()
-        assert [(one.setting, one.before, one.after) for one in change.settings] == [("concurrency", 1.0, 4.0)]
+        assert [(setting.setting, setting.before, setting.after) for setting in change.settings] == [
+            ("concurrency", 1.0, 4.0)
+        ]
         assert (change.time, change.state, change.measured) == (SEEN, ChangeState.SETTLING, None)
         assert change.predicted is not None
         assert change.predicted.reason == ""
@@ -49,7 +51,7 @@ class TestFollowing:
         assert change.state is ChangeState.MEASURED
         assert change.measured is not None
         assert change.measured.time == LATER + 300.0
-        checks = {one.quantity: one for one in change.measured.comparison.predictions}
+        checks = {prediction.quantity: prediction for prediction in change.measured.comparison.predictions}
         assert checks["queue_wait_seconds_mean"].measured == 3.0
 
     def test_settings_changed_together_are_one_change(self) -> None:
@@ -67,7 +69,7 @@ class TestFollowing:
             ),
         )
         (change,) = watched.changes()
-        assert [one.setting for one in change.settings] == ["concurrency", "qps"]
+        assert [setting.setting for setting in change.settings] == ["concurrency", "qps"]
         assert change.predicted is not None
         assert change.predicted.reason == Mentions("qps ... stay 100 ... 50")
 
@@ -78,7 +80,9 @@ class TestFollowing:
             advice = msgspec.structs.replace(example().advice, cpu_cores=knob)
             watched.sees(time, msgspec.structs.replace(before(time - 100.0), advice=advice))
         (change,) = watched.changes()
-        assert [(one.setting, one.before, one.after) for one in change.settings] == [("cpu_cores", 0.5, 2.0)]
+        assert [(setting.setting, setting.before, setting.after) for setting in change.settings] == [
+            ("cpu_cores", 0.5, 2.0)
+        ]
 
     def test_incomparable_measurement_is_replaced_by_a_later_one(self) -> None:
         watched = changed()
@@ -144,7 +148,7 @@ class TestFollowing:
         with caplog.at_level(logging.WARNING):
             watched.sees(LATER, advised(LATER - 60.0))
         assert any(message == Mentions("row 1 ... changes ... one") for message in caplog.messages)
-        assert [one.predicted for one in watched.changes()] == [None]
+        assert [change.predicted for change in watched.changes()] == [None]
         assert len(watched.store.reports("one")) == 3
 
     def test_outcome_in_unknown_format_is_ignored(self) -> None:
@@ -222,7 +226,7 @@ class TestApi:
             answer = client.get(address).json
             assert answer is not None
             fits("/api/v1/operators/{name}/changes", answer)
-            states += [(one["state"], one["next_change"]) for one in answer["changes"]]
+            states += [(change["state"], change["next_change"]) for change in answer["changes"]]
             address = answer["next"]
         assert states == [("settling", None), ("measured", LATER + 300.0)]
 

@@ -20,7 +20,7 @@ def two() -> tuple[World, int, int]:
     watched = Watched()
     watched.sees(NOW - HOUR - 60.0, before(NOW - 2 * HOUR))
     watched.sees(NOW - 60.0, moved(after_ten(), NOW - 300.0))
-    second, first = (one.id for one in watched.store.reports("one"))
+    second, first = (report.id for report in watched.store.reports("one"))
     return watched.world(), first, second
 
 
@@ -103,7 +103,7 @@ def test_operator_page_links_to_available_comparisons() -> None:
     world = World()
     old = [world.analysed("one", NOW - 60.0 - age) for age in (8 * 24 * HOUR, 24.5 * HOUR, 3.0 * HOUR)]
     newest = world.analysed("one")
-    links = [one for one in page(world, "/operators/one").hrefs() if one.startswith("/compare?")]
+    links = [href for href in page(world, "/operators/one").hrefs() if href.startswith("/compare?")]
     assert links == [f"/compare?a={old[1]}&b={newest}", f"/compare?a={old[0]}&b={newest}"]
 
 

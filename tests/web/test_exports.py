@@ -42,7 +42,7 @@ def test_html_export_is_self_contained(path: str) -> None:
     assert not re.findall(r"<(?:link|img|iframe|form)\b", text)
     links = re.findall(r'href="([^"]*)"', text)
     assert links
-    assert all(one.startswith(("#", "http://localhost/")) for one in links)
+    assert all(link.startswith(("#", "http://localhost/")) for link in links)
 
 
 @pytest.mark.parametrize("path", PAGES)
@@ -65,7 +65,7 @@ def test_export_keeps_the_filter() -> None:
     world = filled()
     world.analysed("other")
     found = json.loads(exported(world, "/?q=oth", "json"))
-    assert [one["name"] for one in found["data"]["operators"]] == ["other"]
+    assert [operator["name"] for operator in found["data"]["operators"]] == ["other"]
     assert found["page"] == "http://localhost/?q=oth"
 
 

@@ -175,7 +175,7 @@ def test_served_reports_survive_repeated_sigkill(tmp_path: Path) -> None:
             log = tmp_path / f"log{turn}"
             with log.open("w") as file, subprocess.Popen([*command, "--scrape", good.url], stderr=file) as process:
                 until(lambda log=log: "; Ctrl-C ends it" in log.read_text())
-                line = next(one for one in log.read_text().splitlines() if one.startswith("serving "))
+                line = next(splitline for splitline in log.read_text().splitlines() if splitline.startswith("serving "))
                 connection = HTTPConnection(urlsplit(line.split()[1]).netloc.rstrip("/;"), timeout=20.0)
                 before = len(seen)
                 until(lambda: _look(connection, seen) > before)  # noqa: B023 - called in this turn alone
@@ -194,10 +194,10 @@ def _look(connection: HTTPConnection, seen: dict[str, bytes]) -> int:
     connection.request("GET", "/api/v1/operators/kuberay/reports?limit=500")
     answered = connection.getresponse()
     body = json.loads(answered.read())
-    for one in body.get("reports", ()):
-        if one["report"] not in seen:
-            connection.request("GET", one["report"])
-            seen[one["report"]] = connection.getresponse().read()
+    for report in body.get("reports", ()):
+        if report["report"] not in seen:
+            connection.request("GET", report["report"])
+            seen[report["report"]] = connection.getresponse().read()
     return len(seen)
 
 

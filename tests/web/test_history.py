@@ -52,7 +52,7 @@ class TestSink:
         run = Run()
         for index, workers in enumerate((1.0, 1.0, 4.0, None, 8.0)):
             run.sink.report("one", NOW + index, with_workers(workers))
-        changes = [(one.setting, one.before, one.after, one.time) for one in run.store.changes("one")]
+        changes = [(change.setting, change.before, change.after, change.time) for change in run.store.changes("one")]
         assert changes == [("concurrency", 1.0, 4.0, NOW + 2)]
 
     def test_critical_finding_is_notified_once(self) -> None:
@@ -108,7 +108,7 @@ def test_reports_survive_reopening_the_store(tmp_path: Path) -> None:
     with Store.open(path, now=NOW) as store:
         Run(store).sink.report("one", NOW, report("one"))
     with Store.open(path, now=NOW + 1.0) as store:
-        assert [one.operator for one in store.statuses()] == ["one"]
+        assert [status.operator for status in store.statuses()] == ["one"]
 
 
 class TestOverARestart:

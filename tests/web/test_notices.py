@@ -31,7 +31,7 @@ HEALTHY = finding(FindingCode.HEALTHY, Severity.INFO)
 
 def told(notices: Sequence[Notice]) -> list[tuple[str, str]]:
     """Kind and code of each."""
-    return [(one.kind.value, one.code.value) for one in notices]
+    return [(notice.kind.value, notice.code.value) for notice in notices]
 
 
 def test_finding_is_notified_once_when_new_and_once_when_resolved() -> None:
@@ -59,7 +59,10 @@ def test_flapping_finding_is_notified_once_per_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
     reports = [SATURATED, HEALTHY] * 5
     notices = [notifier.report("eu", 60.0 * number, report) for number, report in enumerate(reports)]
-    assert [told(one) for one in notices[:2]] == [[("new", "workers-saturated")], [("resolved", "workers-saturated")]]
+    assert [told(notice) for notice in notices[:2]] == [
+        [("new", "workers-saturated")],
+        [("resolved", "workers-saturated")],
+    ]
     assert not any(notices[2:])
     assert told(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
 
@@ -154,9 +157,9 @@ def test_notices_alternate_and_respect_the_cooldown(steps: list[tuple[float, set
         for notice in notifier.report("eu", time, msgspec.structs.replace(HEALTHY, findings=found or HEALTHY.findings)):
             history[notice.code].append(notice)
     for code, notices in history.items():
-        kinds = [one.kind for one in notices]
+        kinds = [notice.kind for notice in notices]
         assert kinds == [NoticeKind.NEW, NoticeKind.RESOLVED] * (len(kinds) // 2) + [NoticeKind.NEW] * (len(kinds) % 2)
-        news = [one.time for one in notices if one.kind is NoticeKind.NEW]
+        news = [notice.time for notice in notices if notice.kind is NoticeKind.NEW]
         assert all(later - earlier >= HOUR for earlier, later in pairwise(news))
         assert len(kinds) % 2 == 0 or code in present
 

@@ -38,7 +38,7 @@ def simulated_operator(port: int, workload: Path, pace: float = 1.0) -> Iterator
 
 
 def _metric(advisor: Advisor, name: str) -> float:
-    lines = [one for one in get(advisor, "/metrics")[1].splitlines() if one.startswith(f"{name}{{")]
+    lines = [splitline for splitline in get(advisor, "/metrics")[1].splitlines() if splitline.startswith(f"{name}{{")]
     return max((float(one.rpartition(" ")[2]) for one in lines), default=-1.0)
 
 
@@ -64,7 +64,7 @@ def test_killed_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, cap
             until(lambda: newest(advisor) > kept)
             until(lambda: "unknown</span>" not in get(advisor, "/")[1])
             assert _metric(advisor, "kuberay_advisor_analysis_failures_in_a_row") == 0
-    gone, back = (one.getMessage() for one in caplog.records[-2:])
+    gone, back = (record.getMessage() for record in caplog.records[-2:])
     assert "Connection refused" in gone
     assert f"127.0.0.1:{port}" in back
 

@@ -186,10 +186,10 @@ class TestOthers:
         }
         assert "out of date" in seen.text
         assert "timed out (http://store:9090)" in seen.text
-        origins = {one.origin for one in report().figures.values()}
+        origins = {figure.origin for figure in report().figures.values()}
         assert origins
-        assert all(one in seen.text for one in origins)
-        assert all(one.reason in seen.text for one in report().missing)
+        assert all(origin in seen.text for origin in origins)
+        assert all(figure.reason in seen.text for figure in report().missing)
 
     def test_data_page_exists_only_for_known_operators(self) -> None:
         world = World(targets=[target("new")])

@@ -57,7 +57,7 @@ def test_every_link_works_behind_an_ingress(tmp_path: Path, trusted: str) -> Non
         links = {
             str(found.get("href") or found.get("src")) for tag, found in seen.elements if tag in ("a", "link", "script")
         }
-        paths = {urljoin(f"{PREFIX}/findings", one).partition("#")[0] for one in links if "://" not in one}
+        paths = {urljoin(f"{PREFIX}/findings", link).partition("#")[0] for link in links if "://" not in link}
         assert len(paths) > 10
         answers = {path: get(port, path)[0] for path in paths}
         assert set(answers.values()) == ({200} if trusted == "127.0.0.1" else {200, 404}), answers

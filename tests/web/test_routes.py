@@ -53,7 +53,7 @@ class TestOperators:
             answer = client.get(address).json
             assert answer is not None
             fits("/api/v1/operators", answer)
-            names += [one["name"] for one in answer["operators"]]
+            names += [operator["name"] for operator in answer["operators"]]
             address = answer["next"]
         assert names == ["a", "b", "c", "d"]
 
@@ -74,10 +74,10 @@ class TestOperators:
         first = client.get("/api/v1/operators/one/reports?limit=2").json
         assert first is not None
         fits("/api/v1/operators/{name}/reports", first)
-        assert [one["id"] for one in first["reports"]] == numbers[:0:-1]
+        assert [report["id"] for report in first["reports"]] == numbers[:0:-1]
         second = client.get(first["next"]).json
         assert second is not None
-        assert ([one["id"] for one in second["reports"]], second["next"]) == (numbers[:1], None)
+        assert ([report["id"] for report in second["reports"]], second["next"]) == (numbers[:1], None)
         whole = client.get(second["reports"][0]["report"])
         assert msgspec.json.decode(whole.data, type=Report).operator == "one"
 
@@ -207,7 +207,9 @@ class TestMetrics:
         watched = Watched()
         watched.sees(NOW - 3600.0, before())
         watched.sees(NOW - 1800.0, advised(NOW - 1800.0))
-        (predicted,) = (one for one in before().predictions if one.quantity == "queue_wait_seconds_mean")
+        (predicted,) = (
+            prediction for prediction in before().predictions if prediction.quantity == "queue_wait_seconds_mean"
+        )
         watched.sees(NOW - 60.0, advised(NOW - 600.0, wait_seconds=2.0 * predicted.then))
         world = watched.world()
         world.store.set_outcome(world.store.add_change("other", NOW, "qps", 1.0, 2.0), None, b"{}")

@@ -263,15 +263,15 @@ def test_discovery_adds_and_removes_targets() -> None:
         until(lambda: a.begins >= 2)
         store.targets = [b]
         until(lambda: b.begins >= 2)
-        assert [one.name for one in scheduler.states()] == ["named", "store", "store/b"]
+        assert [state.name for state in scheduler.states()] == ["named", "store", "store/b"]
         store.error = InputNotFoundError("nobody answers")
         until(lambda: sink.failures)
         before = b.begins
         until(lambda: b.begins >= before + 2)
         scheduler.replace([named, store])
-        assert "store/b" in [one.name for one in scheduler.states()]
+        assert "store/b" in [state.name for state in scheduler.states()]
         scheduler.replace([named])
-        assert [one.name for one in scheduler.states()] == ["named"]
+        assert [state.name for state in scheduler.states()] == ["named"]
     assert {name for name, _, _ in sink.failures} == {"store"}
     assert imposter.begins == 0
 

@@ -342,7 +342,7 @@ prometheus = {url = "http://10.0.0.9"}
 """
     path.write_text(text, encoding="utf-8")
     operators = load_config(path, {}, {}).operators
-    assert [one.profile for one in operators] == ["generic", "kueue"]
+    assert [operator.profile for operator in operators] == ["generic", "kueue"]
     assert "profile=kueue" in format_operator(operators[1])
     path.write_text(text.replace("kueue", "kueu"), encoding="utf-8")
     with pytest.raises(SettingsError, match=r"did you mean kueue\?.* at `operators\[1\]\.profile`"):

@@ -67,7 +67,7 @@ class Kept:
     def source(self, operator: str, span: Window) -> "Remembered":
         """What was kept of an operator."""
         self.spans.append(span)
-        return Remembered([(time, one) for name, time, one in self.scrapes if name == operator])
+        return Remembered([(time, scrape) for name, time, scrape in self.scrapes if name == operator])
 
 
 @dataclass
@@ -188,13 +188,13 @@ def test_each_source_kind_gets_its_targets_and_scrapers(tmp_path: Path) -> None:
         {"name": "d", "fleet": {"url": "http://x"}},
     )
     without = run_of(config)
-    assert [one.name for one in without.targets] == ["a", "b", "c", "d"]
+    assert [target.name for target in without.targets] == ["a", "b", "c", "d"]
     assert isinstance(without.targets[3], StoreDiscovery)
     assert without.targets[3].limit_seconds == 30.0
     assert without.scrapes == ()
     kept = run_of(config, history=Kept())
-    assert [one.history is not None for one in kept.targets[:3]] == [False, True, False]
-    assert [one.name for one in kept.scrapes] == ["scrape b 127.0.0.1:1", "scrape b 127.0.0.1:2", "scrape c x:80"]
+    assert [target.history is not None for target in kept.targets[:3]] == [False, True, False]
+    assert [scrape.name for scrape in kept.scrapes] == ["scrape b 127.0.0.1:1", "scrape b 127.0.0.1:2", "scrape c x:80"]
     lost = configured({"name": "b", "scrape": {"urls": ["https://x"], "ca_file": str(tmp_path / "none.pem")}})
     with pytest.raises(InputNotFoundError, match="holds no certificate"):
         run_of(lost, history=Kept())

@@ -42,8 +42,8 @@ def world() -> World:
 
 def addresses(client: FlaskClient) -> list[str]:
     """Every address that is read without a report's number, for the operator."""
-    rules = [one for one in client.application.url_map.iter_rules() if "GET" in (one.methods or ())]
-    return sorted({one.rule.replace("<path:name>", "a") for one in rules if one.arguments <= {"name"}})
+    rules = [rule for rule in client.application.url_map.iter_rules() if "GET" in (rule.methods or ())]
+    return sorted({rule.rule.replace("<path:name>", "a") for rule in rules if rule.arguments <= {"name"}})
 
 
 @pytest.mark.parametrize("damage", DAMAGES)

@@ -174,7 +174,9 @@ class TestRun:
         found = json.loads(client.get(f"{address}&export=json").data)["data"]["what_if"]
         assert whatifs.stop()
         waits = [
-            next(one["value"] for one in cell["estimates"] if one["quantity"] == "queue_wait_seconds_mean")
+            next(
+                estimate["value"] for estimate in cell["estimates"] if estimate["quantity"] == "queue_wait_seconds_mean"
+            )
             for cell in found["answer"]["cells"]
         ]
         assert waits[1] < 0.5 * waits[0]
@@ -182,9 +184,9 @@ class TestRun:
         assert re.search(r"4 workers, QPS 100 .*burst 200: .*queue wait \S+ .*, now \S+", page.text)
         assert re.search(r"mean queue wait\s*8\.31 s\s*8\.\d+ s.*-\d\d%", page.text, re.DOTALL)
         pictures = [found["class"] for tag, found in page.elements if tag == "svg"]
-        assert any("heat" in str(one) for one in pictures)
+        assert any("heat" in str(picture) for picture in pictures)
         assert pictures.count("chart") == 4
-        marked = {word for tag, one in page.elements if tag == "rect" for word in str(one["class"]).split()}
+        marked = {word for tag, element in page.elements if tag == "rect" for word in str(element["class"]).split()}
         assert {"heat-now", "heat-asked"} <= marked
         assert values(page)["concurrency"] == "4"
 
@@ -212,7 +214,7 @@ class TestRun:
         client, answer = world.client(), results()[0]
         address = asked(client, FOUR)
         until(lambda: begun)
-        cells = tuple(msgspec.structs.replace(one, assumes_capacity=is_assumed) for one in answer.cells)
+        cells = tuple(msgspec.structs.replace(cell, assumes_capacity=is_assumed) for cell in answer.cells)
         begun[0].words.put(ResultMessage(result=msgspec.structs.replace(answer, cells=cells)))
         until(lambda: "With 4 workers" in seen(client, address).text)
         assert ("how much more" in seen(client, address).text) is is_assumed

@@ -22,8 +22,8 @@ def test_chart_has_dots_line_and_interval_bars_within_bounds() -> None:
     values = [interval(8.0, 6.0, 14.0), interval(4.0, 4.0, 4.0), interval(2.0)]
     root = drawn(Curve("QPS 100", "first", values))
     dots = [one for one in root if one.tag == "circle"]
-    assert [float(one.attrib["cx"]) for one in dots] == [121.0, 251.0, 381.0]
-    heights = [float(one.attrib["cy"]) for one in dots]
+    assert [float(dot.attrib["cx"]) for dot in dots] == [121.0, 251.0, 381.0]
+    heights = [float(dot.attrib["cy"]) for dot in dots]
     assert heights == sorted(heights)
     assert heights[0] < heights[1] < heights[2] < 164.0
     assert len([one for one in root if "reach" in one.attrib.get("class", "")]) == 3

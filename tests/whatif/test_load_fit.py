@@ -53,7 +53,7 @@ def test_cluster_count_and_size_are_estimated_from_samples(name: str, clusters: 
     """
     found = fit_point_to_input(name, samples(name)).loaded.point
     assert len(found.workload.arrivals) == clusters
-    assert sum(1 + one.workers for one in found.workload.arrivals) == pytest.approx(pods, rel=within)
+    assert sum(1 + arrival.workers for arrival in found.workload.arrivals) == pytest.approx(pods, rel=within)
     assert found.workload.existing == ()
 
 

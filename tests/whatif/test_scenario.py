@@ -110,9 +110,11 @@ def test_analysis_and_whatif_give_the_same_forecast() -> None:
         ForecastRequest(axes, draws=12, seed=1, wait_target_seconds=5.0),
         get_engine("local", workers=1),
     )
-    cell = next(one for one in result.cells if one.concurrency == advised)
-    forecasts = {one.quantity: (one.value, one.low, one.high) for one in cell.estimates}
-    predicted = {one.quantity: (one.then, one.low, one.high) for one in report.predictions}
+    cell = next(cell for cell in result.cells if cell.concurrency == advised)
+    forecasts = {estimate.quantity: (estimate.value, estimate.low, estimate.high) for estimate in cell.estimates}
+    predicted = {
+        prediction.quantity: (prediction.then, prediction.low, prediction.high) for prediction in report.predictions
+    }
     for quantity in ("queue_wait_seconds_mean", "ready_seconds_mean"):
         assert predicted[quantity] == forecasts[quantity]
     assert predicted["drain_seconds"] == forecasts["makespan_seconds"]

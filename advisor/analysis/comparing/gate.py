@@ -9,11 +9,11 @@ from advisor.model.results.gate import AllowedRange, CheckedFigure
 
 def check_ranges(report: Report, allowed: Mapping[str, AllowedRange]) -> tuple[CheckedFigure, ...]:
     """Return each figure beside its range, those outside first."""
-    return tuple(sorted(_check(report, allowed), key=lambda one: one.is_allowed))
+    return tuple(sorted(_check(report, allowed), key=lambda result: result.is_allowed))
 
 
 def _check(report: Report, allowed: Mapping[str, AllowedRange]) -> Iterator[CheckedFigure]:
-    missing = {one.name: one.reason for one in report.missing}
+    missing = {figure.name: figure.reason for figure in report.missing}
     for name, bounds in allowed.items():
         figure, reason = report.figures.get(name), ""
         value = None if figure is None else figure.value

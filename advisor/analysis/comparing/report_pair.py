@@ -50,7 +50,7 @@ class ReportFigures:
 
     def get_missing_reason(self, name: str) -> str:
         """Return why a figure is missing."""
-        return next((one.reason for one in self.report.missing if one.name == name), "") or _NOT_THERE
+        return next((figure.reason for figure in self.report.missing if figure.name == name), "") or _NOT_THERE
 
     def controllers(self, field: str) -> dict[str, float]:
         """Return a figure of every controller that has it."""
@@ -70,12 +70,14 @@ class ReportFigures:
     @cached_property
     def seconds(self) -> float:
         """Length of the verdict's episode; zero if there is none."""
-        return max(0.0, next((one.episode.window.seconds for one in self.report.episodes if one.is_verdict), 0.0))
+        return max(
+            0.0, next((episode.episode.window.seconds for episode in self.report.episodes if episode.is_verdict), 0.0)
+        )
 
     @property
     def kind(self) -> EpisodeKind:
         """Kind of the verdict's episode; quiet if there is none."""
-        return next((one.episode.kind for one in self.report.episodes if one.is_verdict), EpisodeKind.QUIET)
+        return next((episode.episode.kind for episode in self.report.episodes if episode.is_verdict), EpisodeKind.QUIET)
 
     @cached_property
     def reconciles(self) -> float | None:
@@ -152,16 +154,16 @@ def compare_load(pair: ReportPair, rules: ComparisonRules) -> LoadComparison:
     """Measure the load by its objects if both sides know them, else by reconciles."""
     # Work arrived over time if the queue never held more than a small part of it.
     depth, views = f"controllers.{pair.controller}.depth_peak", (pair.before, pair.after)
-    shares = [divide(one.figure(depth), one.reconciles) if one.seconds > 0 else None for one in views]
+    shares = [divide(view.figure(depth), view.reconciles) if view.seconds > 0 else None for view in views]
     paced = all(share is not None and share <= rules.paced_depth_ratio for share in shares)
     measures = tuple(_measures(pair, rules, paced=paced))
-    judged = [one for one in measures if one.alike is not None]
-    logs = {one.name: log_ratio(one.before, one.after) for one in judged}
+    judged = [measure for measure in measures if measure.alike is not None]
+    logs = {term.name: log_ratio(term.before, term.after) for term in judged}
     pods, clusters, reconciles = (logs.get(name) for name in ("pods_created", "clusters_created", "reconciles"))
     objects = clusters if pods is None else pods
     return LoadComparison(
         measures=measures,
-        alike=all(one.alike for one in judged),
+        alike=all(term.alike for term in judged),
         known=bool(judged),
         amount=(reconciles if objects is None else objects) or 0.0,
         clusters=clusters or 0.0,

@@ -69,7 +69,7 @@ def _follows_rollout(report: Report, begin: float) -> bool:
 
 def _measured_from(report: Report) -> tuple[float, EpisodeKind]:
     """Return the begin and the kind of the episode that a report's figures are about."""
-    found = next((one.episode for one in report.episodes if one.is_verdict), None)
+    found = next((episode.episode for episode in report.episodes if episode.is_verdict), None)
     return (report.source.window.start, EpisodeKind.QUIET) if found is None else (found.window.start, found.kind)
 
 

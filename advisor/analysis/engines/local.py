@@ -48,8 +48,8 @@ class LocalEngine(Engine):
             left = sum(weights[place:]) * (time.monotonic() - started) / weight_done if weight_done else 0.0
             if left > WORTH_SECONDS and self._workers > 1 and len(rest) > 1 and sys.executable:
                 with closing(_run_in_workers(_Work.pack(function, tasks), rest, self._workers)) as found:
-                    for one, outcome in found:
-                        yield one, outcome.get()
+                    for worker, outcome in found:
+                        yield worker, outcome.get()
                 return
             yield place, function(tasks[place])
             weight_done += weights[place]

@@ -80,8 +80,8 @@ class RayEngine(Engine):
                 submit(1)
                 yield finished, outcome
         finally:
-            for one in waiting:
-                ray.cancel(one, force=True)
+            for reference in waiting:
+                ray.cancel(reference, force=True)
             if starts:
                 ray.shutdown()
 

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 _OPTIONS: Final = "command line"
 _KUBERAY_GROUP: Final = "ray.io"
-_MOST_NAMED: Final = 4
+_MAX_NAMED: Final = 4
 
 
 class Evidence(NamedTuple):
@@ -83,7 +83,7 @@ def combine(evidence: Sequence[Evidence]) -> Combined:
 
 def disagreement(used: str, figures: Sequence[str], other: str) -> ReadNote:
     """Return a note on figures that differ between two sources."""
-    return ReadNote(where=used, message=f"{format_names(figures, _MOST_NAMED)} as in {other}")
+    return ReadNote(where=used, message=f"{format_names(figures, _MAX_NAMED)} as in {other}")
 
 
 def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
@@ -200,7 +200,10 @@ def _arguments(facts: Facts, chosen: ProfileChoice | None, setup: Setup) -> tupl
     settings = resolve_arguments(setup, facts.operator.version, profile)
     flags = {name: get_flag_concurrency(setup, profile, name) for name in names if name not in profile.fixed_workers}
     # A default is no argument: facts may know better.
-    qps, burst = (one.value if one.source is SettingSource.ARGUMENT else None for one in (settings.qps, settings.burst))
+    qps, burst = (
+        setting.value if setting.source is SettingSource.ARGUMENT else None
+        for setting in (settings.qps, settings.burst)
+    )
     set_by_flags = Facts(
         client=ClientFacts(qps=qps, burst=burst),
         controllers={name: ControllerFacts(configured_concurrency=workers) for name, workers in flags.items()},

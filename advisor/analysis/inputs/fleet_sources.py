@@ -80,9 +80,14 @@ def make_entries(
         )
     entries: list[FleetEntry] = []
     taken: set[str] = set()
-    for one in chosen:
-        name = _distinct_name(one.name, taken)
-        place = {"cluster": one.cluster, "cluster_label": one.cluster_label, "namespace": one.namespace, "job": one.job}
+    for operator in chosen:
+        name = _distinct_name(operator.name, taken)
+        place = {
+            "cluster": operator.cluster,
+            "cluster_label": operator.cluster_label,
+            "namespace": operator.namespace,
+            "job": operator.job,
+        }
         source = msgspec.structs.replace(spec, **{key: value for key, value in place.items() if value})
         entries.append(
             FleetEntry(

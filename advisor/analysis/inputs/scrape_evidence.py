@@ -63,7 +63,7 @@ class _Scrape(NamedTuple):
     @property
     def work(self) -> float:
         """Work that the process has counted."""
-        return sum(one.value for one in self.samples.samples if one.name in _WORK)
+        return sum(sample.value for sample in self.samples.samples if sample.name in _WORK)
 
 
 def derive_scrape_evidence(
@@ -120,9 +120,12 @@ def _timed(scrape: PastedScrape, written: float | None) -> _Scrape:
 def _one_process(scrapes: list[_Scrape]) -> list[_Scrape]:
     """Return the scrapes of the process with the most work, in order: its counters only grow."""
     by_start: dict[float | None, list[_Scrape]] = {}
-    for one in scrapes:
-        by_start.setdefault(one.started, []).append(one)
-    return sorted(max(by_start.values(), key=lambda group: max(one.work for one in group)), key=lambda one: one.work)
+    for scrape in scrapes:
+        by_start.setdefault(scrape.started, []).append(scrape)
+    return sorted(
+        max(by_start.values(), key=lambda group: max(reading.work for reading in group)),
+        key=lambda reading: reading.work,
+    )
 
 
 def _length(first: _Scrape | None, last: _Scrape) -> tuple[float, float]:
@@ -158,8 +161,8 @@ def _settings(facts: Facts) -> Facts:
     return Facts(
         operator=facts.operator,
         controllers={
-            name: ControllerFacts(max_concurrent_reconciles=one.max_concurrent_reconciles)
-            for name, one in facts.controllers.items()
+            name: ControllerFacts(max_concurrent_reconciles=controller.max_concurrent_reconciles)
+            for name, controller in facts.controllers.items()
         },
         client=ClientFacts(qps=facts.client.qps, burst=facts.client.burst),
         process=keep(process, cpu_cores=None, cpu_throttled_ratio=None),
@@ -189,7 +192,7 @@ _Part = TypeVar("_Part", bound=msgspec.Struct)
 
 _BUSIER: Final = 2.0
 """Ratio of present to average busy workers from which the average does not describe the present."""
-_MOST_BUSIER: Final = 10.0
+_MAX_BUSIER: Final = 10.0
 _RATES: Final = ("per_second", "cpu_cores", "in_flight")
 
 
@@ -202,69 +205,80 @@ def facts_of_signals(signals: OperatorSignals, span: Span) -> Facts:
     """
     is_busier = span.since_start and any(map(_is_busier_now, signals.controllers))
     factor = _busier(signals) if is_busier else 1.0
-    rates = factor if span.is_timed and factor <= _MOST_BUSIER else None
+    rates = factor if span.is_timed and factor <= _MAX_BUSIER else None
     qps, burst = signals.settings.qps.value, signals.settings.burst.value
     return Facts(
         operator=OperatorFacts(
             version=signals.settings.version,
             queue=signals.queue,  # type: ignore[arg-type]
         ),
-        controllers={one.controller: _controller(one, span, rates, is_busier=is_busier) for one in signals.controllers},
+        controllers={
+            controller.controller: _controller(controller, span, rates, is_busier=is_busier)
+            for controller in signals.controllers
+        },
         client=_kept(ClientFacts, {**_client(signals.client), "qps": qps, "burst": burst}, rates),
         process=_kept(ProcessFacts, _process(signals.process, span), rates),
         demand=DemandFacts(
-            objects={kind: round(one.value) for kind, one in signals.demand.objects.items() if one.value is not None}
+            objects={
+                kind: round(sample.value) for kind, sample in signals.demand.objects.items() if sample.value is not None
+            }
         ),
     )
 
 
-def _is_busier_now(one: ControllerSignals) -> bool:
+def _is_busier_now(controller: ControllerSignals) -> bool:
     """Whether keys wait and many more workers are busy now than on average."""
-    busy, now = one.busy_workers_mean.or_else(0.0), one.active_workers_peak.or_else(0.0)
-    return one.backlog_mean.at_least(1.0) and one.busy_workers_mean.known and now > _BUSIER * busy
+    busy, now = controller.busy_workers_mean.or_else(0.0), controller.active_workers_peak.or_else(0.0)
+    return controller.backlog_mean.at_least(1.0) and controller.busy_workers_mean.known and now > _BUSIER * busy
 
 
 def _busier(signals: OperatorSignals) -> float:
     """Return the ratio of present to average busy workers."""
-    before = sum(one.busy_workers_mean.or_else(0.0) for one in signals.controllers)
-    return sum(one.active_workers_peak.or_else(0.0) for one in signals.controllers) / before if before else math.inf
+    before = sum(controller.busy_workers_mean.or_else(0.0) for controller in signals.controllers)
+    return (
+        sum(controller.active_workers_peak.or_else(0.0) for controller in signals.controllers) / before
+        if before
+        else math.inf
+    )
 
 
-def _controller(one: ControllerSignals, span: Span, rates: float | None, *, is_busier: bool) -> ControllerFacts:
-    count = one.reconciles.value
-    active: Signal | None = one.busy_workers_mean
-    if is_busier or rates is None or not one.busy_workers_mean.known:
+def _controller(controller: ControllerSignals, span: Span, rates: float | None, *, is_busier: bool) -> ControllerFacts:
+    count = controller.reconciles.value
+    active: Signal | None = controller.busy_workers_mean
+    if is_busier or rates is None or not controller.busy_workers_mean.known:
         # One sample of the gauge stands for the mean only while keys wait, or if no key was ever taken.
-        active = one.active_workers_peak if is_busier or one.depth_mean.at_least(1.0) or count == 0.0 else None
+        active = (
+            controller.active_workers_peak if is_busier or controller.depth_mean.at_least(1.0) or count == 0.0 else None
+        )
         if active is not None and not is_busier:
             rates = None  # with workers of one moment, a mean rate would give a wrong time of a reconcile
-    wait = None if is_busier else one.queue_wait_seconds_mean
-    errors = one.error_ratio_net if one.error_ratio_net.known else one.error_ratio
-    work = one.work_seconds_mean if one.work_seconds_mean.known else one.reconcile_seconds_mean
+    wait = None if is_busier else controller.queue_wait_seconds_mean
+    errors = controller.error_ratio_net if controller.error_ratio_net.known else controller.error_ratio
+    work = controller.work_seconds_mean if controller.work_seconds_mean.known else controller.reconcile_seconds_mean
     facts = _kept(
         ControllerFacts,
         {
             "counted_reconciles": None if count is None else round(count),
-            "max_concurrent_reconciles": one.max_concurrent_reconciles,
+            "max_concurrent_reconciles": controller.max_concurrent_reconciles,
             "active_workers_mean": active,
-            "depth_mean": one.depth_mean,
-            "depth_max": None if span.since_start else one.depth_peak,
+            "depth_mean": controller.depth_mean,
+            "depth_max": None if span.since_start else controller.depth_peak,
             "depth_by_priority": {
                 priority.priority: priority.mean.value
-                for priority in one.depth_by_priority
+                for priority in controller.depth_by_priority
                 if priority.mean.value is not None
             },
-            "depth_trend_per_second": None if span.since_start else one.depth_trend_per_second,
-            "adds_per_second": None if is_busier else one.adds_per_second,
-            "reconciles_per_second": one.reconciles_per_second,
+            "depth_trend_per_second": None if span.since_start else controller.depth_trend_per_second,
+            "adds_per_second": None if is_busier else controller.adds_per_second,
+            "reconciles_per_second": controller.reconciles_per_second,
             "queue_wait_seconds_mean": wait,
             "reconcile_seconds_mean": work,
-            "reconcile_seconds_p99": one.reconcile_seconds_p99,
-            "longest_running_seconds": one.longest_running_seconds,
+            "reconcile_seconds_p99": controller.reconcile_seconds_p99,
+            "longest_running_seconds": controller.longest_running_seconds,
             "error_ratio": errors,
-            "terminal_error_ratio": one.terminal_error_ratio,
-            "requeue_after_ratio": one.requeue_after_ratio,
-            "retries_per_second": one.delayed_adds_per_second,
+            "terminal_error_ratio": controller.terminal_error_ratio,
+            "requeue_after_ratio": controller.requeue_after_ratio,
+            "retries_per_second": controller.delayed_adds_per_second,
         },
         rates,
     )
@@ -275,7 +289,7 @@ def _client(client: ClientSignals) -> dict[str, Any]:
     codes = client.requests_per_second_by_code.items()
     return {
         "requests_per_second": client.requests_per_second,
-        "requests_per_second_by_code": {code: one.value for code, one in codes if one.value is not None},
+        "requests_per_second_by_code": {code: sample.value for code, sample in codes if sample.value is not None},
         "write_requests_per_second": client.write_requests_per_second,
         "limiter_wait_seconds_mean": client.limiter_wait_seconds_mean,
         "limited_share": client.limited_share,
@@ -307,6 +321,6 @@ def _kept(kind: type[_Part], values: dict[str, Any], rates: float | None) -> _Pa
         if rates is None or value is None:
             continue
         known[name] = (
-            {code: rates * one for code, one in value.items()} if isinstance(value, dict) else rates * float(value)
+            {code: rates * part for code, part in value.items()} if isinstance(value, dict) else rates * float(value)
         )
     return msgspec.convert({name: value for name, value in known.items() if value is not None}, kind)

@@ -73,7 +73,7 @@ def get_version(settings: OperatorSettings) -> str:
 def make_arguments(settings: OperatorSettings) -> list[str]:
     """Return the operator's command line."""
     programs = (find_program(name) for name in sorted(settings.gates))
-    gates = ",".join(f"{one.feature_gate}=true" for one in programs if one is not None)
+    gates = ",".join(f"{program.feature_gate}=true" for program in programs if program is not None)
     return [
         "kuberay-operator",
         f"--reconcile-concurrency={settings.concurrency}",
@@ -162,7 +162,7 @@ def scrape_operator(operator: SimulatedOperator, selection: Selection, instance:
         Sample(name, _with_instance(labels, instance) if "instance" in summed.get(name, _ALL) else labels, value)
         for name, labels, value in _select(families, selection)
     ]
-    return Exposition(samples, {one.name: one.kind for one in families if one.samples}, 0, ended=True)
+    return Exposition(samples, {family.name: family.kind for family in families if family.samples}, 0, ended=True)
 
 
 @lru_cache(maxsize=4096)
@@ -181,7 +181,7 @@ def _select(families: Iterable[Family], selection: Selection | None) -> Iterator
     for family in families:
         kept = None if selection is None else selection.aggregated.get(family.name)
         if kept is None:
-            yield from (one for one in family.samples if selection is None or one.name in selection.names)
+            yield from (sample for sample in family.samples if selection is None or sample.name in selection.names)
             continue
         sums: dict[Labels, float] = {}
         for sample in family.samples:

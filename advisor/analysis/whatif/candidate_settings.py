@@ -12,8 +12,8 @@ from advisor.simulator.forecast import OFF, GridAxes
 from advisor.simulator.parameters import OperatorSettings
 
 _WORD_OFF: Final = "off"
-_MOST_WORKERS: Final = 1000
-_MOST_BURST: Final = 1_000_000
+_MAX_WORKERS: Final = 1000
+_MAX_BURST: Final = 1_000_000
 _QPS_RANGE: Final = (0.1, 100_000.0)
 _LIMITS: Final = (0.01, 1024.0)
 _USUAL_QPS: Final = (50.0, 100.0, 200.0)
@@ -75,18 +75,18 @@ def parse_candidate(given: Mapping[str, str], now: OperatorSettings) -> Candidat
         name: given[name].strip() for name in FIELDS if given.get(name, "").strip()
     }
     problems: dict[str, str] = {}
-    workers = _whole(texts["concurrency"], _MOST_WORKERS)
+    workers = _whole(texts["concurrency"], _MAX_WORKERS)
     if workers is None:
-        problems["concurrency"] = f"a whole number from 1 to {_MOST_WORKERS}"
+        problems["concurrency"] = f"a whole number from 1 to {_MAX_WORKERS}"
     # A negative number turns KubeRay's limiter off.
     is_off = texts["qps"].lower() == _WORD_OFF or _number(texts["qps"], (-sys.float_info.max, 0.0))
     qps = OFF if is_off else _number(texts["qps"], _QPS_RANGE)
     if qps is None:
         problems["qps"] = f"a number from {_QPS_RANGE[0]:g} to {_QPS_RANGE[1]:.0f}, or off for no limiter"
     # Burst has no effect without a rate limiter, so it must not make a second run of the same settings.
-    burst = now.burst if qps == OFF or not texts["burst"] else _whole(texts["burst"], _MOST_BURST)
+    burst = now.burst if qps == OFF or not texts["burst"] else _whole(texts["burst"], _MAX_BURST)
     if burst is None:
-        problems["burst"] = f"a whole number from 1 to {_MOST_BURST}"
+        problems["burst"] = f"a whole number from 1 to {_MAX_BURST}"
     limit = None if texts["cpu"].lower() == _WORD_OFF else _number(texts["cpu"], _LIMITS)
     if limit is None and texts["cpu"].lower() != _WORD_OFF:
         problems["cpu"] = f"cores from {_LIMITS[0]:g} to {_LIMITS[1]:g}, or off for no limit"
@@ -125,17 +125,17 @@ def make_axes_around(
     wanted = [now.concurrency, candidate.concurrency, *([] if advised[0] is None else [int(advised[0])])]
     rates = [now.qps, candidate.qps, *([] if advised[1] is None else [advised[1]])]
     counts = _ladder(map(float, wanted), workers, is_whole=True)
-    limited = _ladder([one for one in rates if one >= 0] or _USUAL_QPS, qps_values, is_whole=False)
+    limited = _ladder([rate for rate in rates if rate >= 0] or _USUAL_QPS, qps_values, is_whole=False)
     off = (OFF,) if min(rates) < 0 else ()
-    return GridAxes(tuple(int(one) for one in counts), (*limited, *off), (), (candidate.cpu_limit_cores,))
+    return GridAxes(tuple(int(count) for count in counts), (*limited, *off), (), (candidate.cpu_limit_cores,))
 
 
 def _ladder(wanted: Iterable[float], most: int, *, is_whole: bool) -> list[float]:
-    named = list(dict.fromkeys(max(1.0, one) for one in wanted))
+    named = list(dict.fromkeys(max(1.0, value) for value in wanted))
     found = list(named)
     for factor in _FACTORS:
-        for one in named:
-            value = max(1.0, float(round(one * factor)) if is_whole else one * factor)
+        for setting in named:
+            value = max(1.0, float(round(setting * factor)) if is_whole else setting * factor)
             if value not in found and len(found) < most:
                 found.append(value)
     return sorted(found)

@@ -20,14 +20,14 @@ LEVELS = 6
 """Number of shades; their thresholds are spaced logarithmically."""
 
 _QUANTITY = "queue_wait_seconds_mean"
-_MOST_MAPS = 6
-_MOST_COLUMNS = 9
+_MAX_MAPS = 6
+_MAX_COLUMNS = 9
 """Heat maps with more columns take the full page width."""
 _LEFT, _TOP = 92.0, 22.0
 _WIDTH, _HEIGHT = 78.0, 44.0
 _LINE_LENGTH, _LINE_HEIGHT = 13, 11.0
 _FOOT = 6.0
-_LEAST_SECONDS = 0.001
+_MIN_SECONDS = 0.001
 """Shorter queue waits get the lightest shade."""
 
 _Slice = tuple[str, float | None]
@@ -62,8 +62,8 @@ def draw_heat_maps(
     waits = [wait for cells in slices.values() for cell in cells if (wait := _wait(cell)) is not None]
     if not waits:
         return
-    scale = (max(_LEAST_SECONDS, min(waits)), max(_LEAST_SECONDS, *waits))
-    for index, (key, cells) in enumerate(list(slices.items())[:_MOST_MAPS]):
+    scale = (max(_MIN_SECONDS, min(waits)), max(_MIN_SECONDS, *waits))
+    for index, (key, cells) in enumerate(list(slices.items())[:_MAX_MAPS]):
         burst, limit = key
         parts = ("Mean queue wait by workers and QPS", burst, "" if limit is None else f"{limit:g} cores")
         caption = element("figcaption", element("strong", ", ".join(part for part in parts if part)))
@@ -74,16 +74,16 @@ def draw_heat_maps(
 
 def _slices(result: WhatIf) -> dict[_Slice, list[SettingsCell]]:
     """Group cells by burst and CPU limit, unless burst depends on QPS alone."""
-    pairs = {(one.qps, one.burst) for one in result.cells if one.qps >= 0 and not one.is_now}
+    pairs = {(cell.qps, cell.burst) for cell in result.cells if cell.qps >= 0 and not cell.is_now}
     follows = len(pairs) == len({qps for qps, _ in pairs})
     found: dict[_Slice, list[SettingsCell]] = {}
     bursts = [""] if follows else [f"burst {burst}" for burst in sorted({burst for _, burst in pairs})]
-    for limit in dict.fromkeys(one.cpu_limit_cores for one in result.cells):
+    for limit in dict.fromkeys(cell.cpu_limit_cores for cell in result.cells):
         for burst in bursts:
             cells = [
-                one
-                for one in result.cells
-                if one.cpu_limit_cores == limit and (follows or one.qps < 0 or f"burst {one.burst}" == burst)
+                cell
+                for cell in result.cells
+                if cell.cpu_limit_cores == limit and (follows or cell.qps < 0 or f"burst {cell.burst}" == burst)
             ]
             if cells:
                 found[burst, limit] = cells
@@ -91,9 +91,9 @@ def _slices(result: WhatIf) -> dict[_Slice, list[SettingsCell]]:
 
 
 def _draw(shown: _HeatMap, cells: Sequence[SettingsCell], scale: tuple[float, float], name: str) -> Markup:
-    workers = sorted({one.concurrency for one in cells})
-    qps_values = sorted({one.qps for one in cells}, key=lambda qps: math.inf if qps < 0 else qps)
-    at = {(one.concurrency, one.qps): one for one in cells}
+    workers = sorted({cell.concurrency for cell in cells})
+    qps_values = sorted({cell.qps for cell in cells}, key=lambda qps: math.inf if qps < 0 else qps)
+    at = {(cell.concurrency, cell.qps): cell for cell in cells}
     width, height = _LEFT + len(qps_values) * _WIDTH + 2.0, _TOP + len(workers) * _HEIGHT + _FOOT
     drawn = (
         part
@@ -103,7 +103,7 @@ def _draw(shown: _HeatMap, cells: Sequence[SettingsCell], scale: tuple[float, fl
         for part in _link_cell(shown, cell, _cell(shown, cell, scale, _LEFT + column * _WIDTH, _TOP + row * _HEIGHT))
     )
     text = ("Mean queue wait by workers and QPS", _describe_heat_map(shown, cells))
-    style = f"chart heat columns-{min(len(qps_values), _MOST_COLUMNS)}"
+    style = f"chart heat columns-{min(len(qps_values), _MAX_COLUMNS)}"
     role = "img" if shown.link is None else "group"
     return _picture(name, text, [*_heads(workers, qps_values), *drawn], style, (width, height), role)
 
@@ -195,12 +195,12 @@ def _level(wait: float, scale: tuple[float, float]) -> int:
 def _describe_heat_map(shown: _HeatMap, cells: Sequence[SettingsCell]) -> str:
     """Describe the heat map in words for screen readers."""
     parts = []
-    for one in cells:
-        wait = _wait(one)
-        words = _words(shown, one)
+    for cell in cells:
+        wait = _wait(cell)
+        words = _words(shown, cell)
         value = "not known" if wait is None else format_value(wait, Unit.SECONDS)
         parts.append(
-            f"{format_workers(one.concurrency)}, {format_qps(one.qps)}: {value}{f' ({words})' if words else ''}."
+            f"{format_workers(cell.concurrency)}, {format_qps(cell.qps)}: {value}{f' ({words})' if words else ''}."
         )
     return " ".join(parts)
 
@@ -248,26 +248,26 @@ def draw_curves(one: Curves, name: str) -> Markup:
     return _picture(name, text, [*_axes(one, ticks, up, across), *drawn], "chart", (_CURVE_WIDTH, _CURVE_HEIGHT))
 
 
-def _describe_curves(one: Curves) -> str:
+def _describe_curves(curves: Curves) -> str:
     """Describe the curves in words for screen readers."""
     parts = []
-    for curve in one.curves:
+    for curve in curves.curves:
         note = (
-            f"{place}: {format_value(value.value, one.unit)}"
-            for place, value in zip(one.places, curve.values, strict=True)
+            f"{place}: {format_value(value.value, curves.unit)}"
+            for place, value in zip(curves.places, curve.values, strict=True)
             if value is not None
         )
-        parts.append(f"{curve.name}, by {one.axis}, {', '.join(note)}.")
+        parts.append(f"{curve.name}, by {curves.axis}, {', '.join(note)}.")
     return " ".join(parts)
 
 
-def _axes(one: Curves, ticks: Sequence[tuple[float, str]], up: Scale, across: Scale) -> Iterator[Markup]:
+def _axes(curves: Curves, ticks: Sequence[tuple[float, str]], up: Scale, across: Scale) -> Iterator[Markup]:
     for value, label in ticks:
         yield element("line", class_="grid" if value else "axis", x1=_CURVE_LEFT, x2=_RIGHT, y1=up(value), y2=up(value))
         yield element("text", label, class_="tick value", x=_CURVE_LEFT - 6.0, y=up(value) + 4.0)
-    for place, label in enumerate(one.places):
+    for place, label in enumerate(curves.places):
         yield element("text", label, class_="tick time", x=across(place), y=_BOTTOM + 15.0)
-    yield element("text", one.axis, class_="tick time", x=(_CURVE_LEFT + _RIGHT) / 2.0, y=_BOTTOM + 29.0)
+    yield element("text", curves.axis, class_="tick time", x=(_CURVE_LEFT + _RIGHT) / 2.0, y=_BOTTOM + 29.0)
 
 
 def _curve(curve: Curve, up: Scale, across: Scale, aside: float) -> Iterator[Markup]:

@@ -123,20 +123,26 @@ def _result(
     scenario: Scenario, request: ForecastRequest, tasks: list[ForecastTask], finished: Mapping[int, Forecast]
 ) -> WhatIf:
     cpu_scale = _cpu_scale(scenario, finished.get(0))
-    grid = Grid.from_forecasts(tasks, {place: _list_doubts(one, cpu_scale) for place, one in finished.items()})
+    grid = Grid.from_forecasts(tasks, {place: _list_doubts(run, cpu_scale) for place, run in finished.items()})
     places = {id(cell): index for index, cell in enumerate(grid.cells)}
     smallest = _find_smallest(scenario, grid, request.wait_target_seconds)
     best = ((quantity, grid.best(quantity)) for quantity in _TO_BE_SHORT)
     calibration = scenario.calibration
     return WhatIf(
         load=_load(scenario.name, scenario.workload),
-        points=tuple(PointSummary(name=one.name, **_get_axes(one.settings)) for one in scenario.points),
+        points=tuple(PointSummary(name=point.name, **_get_axes(point.settings)) for point in scenario.points),
         parameters=tuple(
-            CalibratedParameter(name=one.name, value=one.value, low=one.low, high=one.high, origin=one.origin)
-            for one in calibration.parameters
+            CalibratedParameter(
+                name=parameter.name,
+                value=parameter.value,
+                low=parameter.low,
+                high=parameter.high,
+                origin=parameter.origin,
+            )
+            for parameter in calibration.parameters
         ),
         measured=scenario.measured,
-        cells=tuple(_cell(one, cpu_scale, has_draws=request.draws > 0) for one in grid.cells),
+        cells=tuple(_cell(cell, cpu_scale, has_draws=request.draws > 0) for cell in grid.cells),
         wait_target_seconds=request.wait_target_seconds,
         smallest=None if smallest is None else places[id(smallest)],
         best=tuple(
@@ -164,12 +170,12 @@ def _get_axes(settings: OperatorSettings) -> dict[str, Any]:
 
 
 def _load(name: str, workload: Workload) -> LoadSummary:
-    times = [one.at_seconds for one in workload.arrivals]
+    times = [arrival.at_seconds for arrival in workload.arrivals]
     return LoadSummary(
         name=name,
         existing=len(workload.existing),
         created=len(workload.arrivals),
-        pods=sum(1 + one.workers for one in workload.arrivals),
+        pods=sum(1 + arrival.workers for arrival in workload.arrivals),
         arrival_seconds=max(times) - min(times) if times else 0.0,
         scalings=len(workload.scalings),
         deletions=len(workload.deletions),
@@ -181,13 +187,13 @@ def _load(name: str, workload: Workload) -> LoadSummary:
 def _cell(cell: Cell, cpu_scale: float, *, has_draws: bool) -> SettingsCell:
     bounded = tuple(
         Interval(
-            quantity=one.quantity,
+            quantity=estimate.quantity,
             unit=Unit.SECONDS,
-            value=one.value,
-            low=one.low if has_draws else None,
-            high=one.high if has_draws else None,
+            value=estimate.value,
+            low=estimate.low if has_draws else None,
+            high=estimate.high if has_draws else None,
         )
-        for one in cell.forecast.estimates
+        for estimate in cell.forecast.estimates
     )
     return SettingsCell(
         **_get_axes(cell.settings),
@@ -208,24 +214,24 @@ def _rates(result: RunResult, cpu_scale: float) -> Iterator[Interval]:
     if result.run_seconds > 0:
         cores = result.cpu_seconds * cpu_scale / result.run_seconds
         yield Interval(quantity="cpu_cores", unit=Unit.CORES, value=cores)
-        requests = sum(one.requests for one in result.requests)
+        requests = sum(request.requests for request in result.requests)
         yield Interval(quantity="requests_per_second", unit=Unit.PER_SECOND, value=requests / result.run_seconds)
 
 
 def _cpu_scale(scenario: Scenario, now: Forecast | None) -> float:
     """Return the factor from modelled to measured CPU time under the current settings."""
-    measured = next((one.value for one in scenario.measured if one.quantity == "cpu_cores"), None)
+    measured = next((figure.value for figure in scenario.measured if figure.quantity == "cpu_cores"), None)
     if measured is None or now is None or not now.result.cpu_seconds:
         return 1.0
     return measured * now.result.run_seconds / now.result.cpu_seconds
 
 
-def _list_doubts(one: Forecast, cpu_scale: float) -> Forecast:
+def _list_doubts(forecast: Forecast, cpu_scale: float) -> Forecast:
     """Mark a forecast as extrapolated if it needs more CPU than its limit."""
-    limit, result = one.settings.cpu_limit_cores, one.result
+    limit, result = forecast.settings.cpu_limit_cores, forecast.result
     if limit is None or result.cpu_seconds * cpu_scale <= limit * result.run_seconds:
-        return one
-    return replace(one, is_beyond=True)
+        return forecast
+    return replace(forecast, is_beyond=True)
 
 
 def _notes(scenario: Scenario, request: ForecastRequest, grid: Grid, cpu_scale: float) -> Iterator[str]:
@@ -245,11 +251,11 @@ def _notes(scenario: Scenario, request: ForecastRequest, grid: Grid, cpu_scale: 
 
 def _count_missing(scenario: Scenario, grid: Grid) -> Iterator[str]:
     """Note each quantity whose modelled value differs from the measured one."""
-    for one in scenario.measured:
-        estimate = None if grid.now is None else grid.now.forecast.estimate(one.quantity)
-        if estimate is None or max(estimate.value, one.value) < _NO_TIME_SECONDS:
+    for figure in scenario.measured:
+        estimate = None if grid.now is None else grid.now.forecast.estimate(figure.quantity)
+        if estimate is None or max(estimate.value, figure.value) < _NO_TIME_SECONDS:
             continue
-        if not estimate.low / _NEAR <= one.value <= estimate.high * _NEAR:
-            got, real = (format_value(value, one.unit) for value in (estimate.value, one.value))
-            name = one.quantity.removesuffix("_seconds_mean").removesuffix("_seconds").replace("_", " ")
+        if not estimate.low / _NEAR <= figure.value <= estimate.high * _NEAR:
+            got, real = (format_value(value, figure.unit) for value in (estimate.value, figure.value))
+            name = figure.quantity.removesuffix("_seconds_mean").removesuffix("_seconds").replace("_", " ")
             yield f"for the settings in force the model's {name} is {got}, but {real} was measured: use it with care"

@@ -90,7 +90,7 @@ class JobQueue:
     @property
     def is_full(self) -> bool:
         """Whether no further run can wait."""
-        waiting = sum(one.phase is Phase.WAITING for one in self._runs.values())
+        waiting = sum(run.phase is Phase.WAITING for run in self._runs.values())
         return waiting >= self.rules.most_waiting + self._free()
 
     def renew(self, run: str, now: float) -> Phase | None:
@@ -107,32 +107,32 @@ class JobQueue:
 
     def count_ahead(self, run: str) -> int:
         """Return the number of runs that wait before this one."""
-        waiting = [name for name, one in self._runs.items() if one.phase is Phase.WAITING]
+        waiting = [name for name, run in self._runs.items() if run.phase is Phase.WAITING]
         return waiting.index(run) if run in waiting else 0
 
     def start_waiting(self, now: float) -> list[str]:
         """Start as many waiting runs as there are free slots."""
         taken = []
-        for name, one in self._runs.items():
+        for name, run in self._runs.items():
             if self._free() <= 0:
                 break
-            if one.phase is Phase.WAITING and not one.has_process:
-                one.phase, one.started_at, one.has_process = Phase.RUNNING, now, True
+            if run.phase is Phase.WAITING and not run.has_process:
+                run.phase, run.started_at, run.has_process = Phase.RUNNING, now, True
                 taken.append(name)
         return taken
 
     def end_overdue(self, now: float) -> list[str]:
         """End abandoned and overdue runs; return those whose process must be killed."""
         ended = []
-        for name, one in self._runs.items():
-            if not one.phase.is_active:
+        for name, run in self._runs.items():
+            if not run.phase.is_active:
                 continue
-            is_left = now >= one.renewed_at + self.rules.lease_seconds
-            is_late = one.phase is Phase.RUNNING and now >= one.started_at + self.rules.limit_seconds
+            is_left = now >= run.renewed_at + self.rules.lease_seconds
+            is_late = run.phase is Phase.RUNNING and now >= run.started_at + self.rules.limit_seconds
             if is_left or is_late:
-                if one.phase is Phase.RUNNING:
+                if run.phase is Phase.RUNNING:
                     ended.append(name)
-                one.phase = Phase.ABANDONED if is_left else Phase.TIMED_OUT
+                run.phase = Phase.ABANDONED if is_left else Phase.TIMED_OUT
         return ended
 
     def cancel(self, run: str) -> bool:
@@ -155,7 +155,7 @@ class JobQueue:
         """Drop the runs with the oldest leases beyond the limit, and return their IDs."""
         many = len(self._runs) - self.rules.most_kept
         old = sorted(
-            (name for name, one in self._runs.items() if not one.phase.is_active and not one.has_process),
+            (name for name, run in self._runs.items() if not run.phase.is_active and not run.has_process),
             key=lambda name: self._runs[name].renewed_at,
         )
         dropped = old[: max(0, many)]
@@ -166,9 +166,9 @@ class JobQueue:
     def next_deadline(self) -> float | None:
         """Return when the next run becomes overdue, None without active runs."""
         rules = self.rules
-        times = [one.renewed_at + rules.lease_seconds for one in self._runs.values() if one.phase.is_active]
-        times += [one.started_at + rules.limit_seconds for one in self._runs.values() if one.phase is Phase.RUNNING]
+        times = [run.renewed_at + rules.lease_seconds for run in self._runs.values() if run.phase.is_active]
+        times += [run.started_at + rules.limit_seconds for run in self._runs.values() if run.phase is Phase.RUNNING]
         return min(times, default=None)
 
     def _free(self) -> int:
-        return self.rules.at_a_time - sum(one.has_process for one in self._runs.values())
+        return self.rules.at_a_time - sum(run.has_process for run in self._runs.values())

@@ -172,7 +172,7 @@ def get_api_seconds(signals: OperatorSignals) -> float | None:
     """Return the mean API request time without the client's rate limiter."""
     client = signals.client
     known = (client.write_api_seconds_mean, client.api_seconds_mean, client.inferred_write_seconds_mean)
-    return next((one.value for one in known if one.known), None) or None
+    return next((signal.value for signal in known if signal.known), None) or None
 
 
 def _is_limiter_hidden(signals: OperatorSignals) -> bool:
@@ -237,7 +237,7 @@ def _busiest(loaded: LoadedInput) -> Episode | None:
         case = Case(signals=signals, whole=whole, episode=episode, scrapes=None, thresholds=options.thresholds)
         return case.lost_seconds
 
-    loads = [one for one in observed.episodes(options.cut_rules) if one.kind is EpisodeKind.LOAD]
+    loads = [episode for episode in observed.episodes(options.cut_rules) if episode.kind is EpisodeKind.LOAD]
     return max(loads, key=lost_seconds, default=None)
 
 
@@ -251,14 +251,14 @@ _VERBS = ("POST", "PUT", "PATCH", "DELETE")
 _LONGEST_SECONDS = 3600.0
 _FACTS_RECONCILES = 600.0
 """Reconciles to simulate for a facts file, which states no duration."""
-_MOST_RECONCILES = 3000.0
-_MOST_OBJECTS = 5000
-_MOST_WORKERS = 5000
+_MAX_RECONCILES = 3000.0
+_MAX_OBJECTS = 5000
+_MAX_WORKERS = 5000
 _FIXED_REQUESTS = 4.0
 """API requests of a cluster without worker Pods: service, head Pod and two status updates."""
 _RESYNC_SECONDS = 300.0
-_LEAST_RECONCILE_SECONDS = 0.001
-_MOST_GROWN = 3.0
+_MIN_RECONCILE_SECONDS = 0.001
+_MAX_GROWN = 3.0
 """With more clusters than this multiple of the growth, some were deleted meanwhile."""
 _ROUNDS = 2
 
@@ -329,7 +329,7 @@ def _rates(
     signals: OperatorSignals, main: ControllerSignals, seconds: float | None, api_seconds: float, grown: int
 ) -> _Rates:
     rate = main.reconciles_per_second.or_else(1.0)
-    most = (_FACTS_RECONCILES if seconds is None else _MOST_RECONCILES) / rate
+    most = (_FACTS_RECONCILES if seconds is None else _MAX_RECONCILES) / rate
     taken = min(_LONGEST_SECONDS, most, most if seconds is None else seconds)
     return _Rates(
         seconds=taken,
@@ -338,7 +338,7 @@ def _rates(
         reconcile_seconds=main.reconcile_seconds_mean.or_else(0.0),
         api_seconds=api_seconds,
         wait_seconds=main.queue_wait_seconds_mean.value,
-        objects=min(_MOST_OBJECTS, count_objects(signals)),
+        objects=min(_MAX_OBJECTS, count_objects(signals)),
         objects_are_old=seconds is None,
         grown=round(grown * taken / (seconds or taken)),
         resync_seconds=signals.demand.resync_seconds.value or _RESYNC_SECONDS,
@@ -347,7 +347,7 @@ def _rates(
 
 def _measure(signals: OperatorSignals, api_seconds: float) -> MeasuredFigures:
     client, main = signals.client, signals.controller(_MAIN)
-    by_verb = tuple((one.verb, one.api_seconds_mean.value) for one in client.verbs if one.api_seconds_mean.value)
+    by_verb = tuple((verb.verb, verb.api_seconds_mean.value) for verb in client.verbs if verb.api_seconds_mean.value)
     if not by_verb and (client.write_api_seconds_mean.known or client.api_seconds_mean.known):
         by_verb = (("POST", api_seconds),)
     return MeasuredFigures(
@@ -367,7 +367,7 @@ def _times(per_second: float | None, seconds: float) -> float | None:
 def _batch(signals: OperatorSignals) -> Workload:
     """Build a batch of clusters, sized by their API requests."""
     demand = signals.demand
-    count = min(_MOST_OBJECTS, max(1, round(demand.items_in_burst.or_else(0.0))))
+    count = min(_MAX_OBJECTS, max(1, round(demand.items_in_burst.or_else(0.0))))
     workers = _workers(demand.api_calls_per_item.or_else(0.0) - _FIXED_REQUESTS)
     return Workload(arrivals=tuple(Arrival(0.0, f"batch/cluster-{index}", workers) for index in range(count)))
 
@@ -382,7 +382,7 @@ class _Shape:
         rest = rates.reconcile_seconds - calls * rates.api_seconds
         self._world = WorldParameters(
             request_seconds=dict.fromkeys(_VERBS, rates.api_seconds),
-            reconcile_seconds=max(_LEAST_RECONCILE_SECONDS, rest),
+            reconcile_seconds=max(_MIN_RECONCILE_SECONDS, rest),
         )
 
     def workload(self) -> Workload:
@@ -391,7 +391,7 @@ class _Shape:
         standing = rates.objects / rates.resync_seconds * rates.seconds if rates.objects_are_old else 0.0
         if rates.reconciles <= standing:
             return self._with(0, rates.seconds)
-        most = min(float(_MOST_OBJECTS), rates.requests / _FIXED_REQUESTS)
+        most = min(float(_MAX_OBJECTS), rates.requests / _FIXED_REQUESTS)
         count, seconds = 1, rates.seconds
         for _ in range(_ROUNDS):
             count = self._count(seconds, most)
@@ -402,7 +402,7 @@ class _Shape:
         """Return the number of created clusters, from their growth where plausible."""
         rates = self._rates
         count = round(_solve(lambda some: self._reconciles(some, seconds), rates.reconciles, 1.0, most))
-        return rates.grown if 0 < count <= _MOST_GROWN * rates.grown else count
+        return rates.grown if 0 < count <= _MAX_GROWN * rates.grown else count
 
     def _seconds(self, count: int) -> float:
         """Return the creation time span that reproduces the measured queue wait."""
@@ -442,4 +442,4 @@ def _solve(figure: Callable[[float], float], wanted: float, low: float, high: fl
 
 
 def _workers(requests: float) -> int:
-    return min(_MOST_WORKERS, max(0, round(requests)))
+    return min(_MAX_WORKERS, max(0, round(requests)))

@@ -15,7 +15,7 @@ from advisor.model.results.whatif import WhatIf
 from advisor.simulator.queueing.rate_limiters import TokenBucket
 from advisor.sources.metrics.scraping import Clock
 
-_MOST_READERS: Final = 1000
+_MAX_READERS: Final = 1000
 
 
 class RateLimiter:
@@ -31,7 +31,7 @@ class RateLimiter:
         # Most recent client last: the first bucket is the oldest, so it is full and can be dropped.
         bucket = self._buckets.pop(reader, None) or TokenBucket(self._per_minute / 60.0, self._per_minute)
         self._buckets[reader] = bucket
-        if len(self._buckets) > _MOST_READERS:
+        if len(self._buckets) > _MAX_READERS:
             del self._buckets[next(iter(self._buckets))]
         lacking = 1.0 - bucket.tokens(now_ns)
         if lacking > 0.0:
@@ -159,8 +159,8 @@ class WhatIfRunner:
         end = self._clock.monotonic() + seconds
         with self._lock:
             self._stopping.set()
-            processes = [one.process for one in self._records.values() if one.process is not None]
-            threads = [one for one in (self._loop, *self._threads) if one is not None]
+            processes = [record.process for record in self._records.values() if record.process is not None]
+            threads = [thread for thread in (self._loop, *self._threads) if thread is not None]
         for process in processes:
             process.end()
         self._wake.set()
@@ -241,7 +241,7 @@ class WhatIfRunner:
         except RuntimeError as error:  # the system has no threads left; other runs continue
             self._over(name, record, f"its process cannot be started: {error}")
             return
-        self._threads[:] = [one for one in self._threads if one.is_alive()] + [thread]
+        self._threads[:] = [thread for thread in self._threads if thread.is_alive()] + [thread]
 
     def _end(self, name: str) -> None:
         process = self._records[name].process

@@ -59,11 +59,17 @@ def scenario_from_inputs(
         NothingToAnalyseError: an input shows no load.
     """
     found = [
-        FittedPoint(get_operating_point(name, one)) if one.info.object_changes else fit_point_to_input(name, one)
-        for name, one in inputs
+        FittedPoint(get_operating_point(name, loaded))
+        if loaded.info.object_changes
+        else fit_point_to_input(name, loaded)
+        for name, loaded in inputs
     ]
-    points = tuple(one.point for one, _ in found)
-    noted = tuple(note if len(found) == 1 else f"{one.point.name}: {note}" for one, note in found if note)
+    points = tuple(calibration_point.point for calibration_point, _ in found)
+    noted = tuple(
+        note if len(found) == 1 else f"{calibration_point.point.name}: {note}"
+        for calibration_point, note in found
+        if note
+    )
     if load is None:
         source, window = inputs[0][1], found[0].loaded.window
         further = () if source.info.kind == "facts" else list_further_measurements(source.observed.signals(window))
@@ -87,7 +93,7 @@ def scenario_from_points(
 
 
 def _calibrate(points: Sequence[OperatingPoint], progress: Progress) -> Calibration:
-    progress(f"calibrating on {', '.join(one.name for one in points)}")
+    progress(f"calibrating on {', '.join(point.name for point in points)}")
     return calibrate(points, Random)
 
 

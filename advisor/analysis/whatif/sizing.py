@@ -21,11 +21,11 @@ from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Arrival, Workload
 
-MOST_PODS: Final = 100_000
+MAX_PODS: Final = 100_000
 # No recording of a real operator has more workers.
-_MOST_WORKERS = 16
+_MAX_WORKERS = 16
 # Four times KubeRay's default: more is a matter of what the API server bears, which nothing here shows.
-_MOST_QPS = 400.0
+_MAX_QPS = 400.0
 _BURST_OF_QPS = 2
 _REQUEST_SPREAD = (0.5, 0.8, 1.0, 1.2, 1.5)
 _POD_START_SPREAD = (0.8, 1.0, 1.2)
@@ -86,7 +86,7 @@ def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Si
     while larger is not None:
         best = larger
         tried = (simulate_settings(load, settings, progress) for settings in _raise_settings(best))
-        larger = next((one for one in tried if _is_gain(best, one)), None)
+        larger = next((result for result in tried if _is_gain(best, result)), None)
     cpu = estimate_cpu(best)
     return Sizing(
         clusters=load.clusters,
@@ -149,7 +149,7 @@ def simulate_settings(
         qps=settings.qps,
         burst=settings.burst,
         makespan_seconds=result.makespan_seconds,
-        requests_per_second=sum(one.requests for one in result.requests) / result.run_seconds,
+        requests_per_second=sum(request.requests for request in result.requests) / result.run_seconds,
     )
 
 
@@ -157,11 +157,11 @@ def _raise_settings(now: SizedSettings) -> Iterator[OperatorSettings]:
     """Yield the next larger settings: more workers, a higher QPS, and both, since each can hide the other."""
     workers, qps = 2 * now.concurrency, 2.0 * now.qps
     burst = round(_BURST_OF_QPS * qps)
-    if workers <= _MOST_WORKERS:
+    if workers <= _MAX_WORKERS:
         yield OperatorSettings(concurrency=workers, qps=now.qps, burst=now.burst)
-    if qps <= _MOST_QPS:
+    if qps <= _MAX_QPS:
         yield OperatorSettings(concurrency=now.concurrency, qps=qps, burst=burst)
-        if workers <= _MOST_WORKERS:
+        if workers <= _MAX_WORKERS:
             yield OperatorSettings(concurrency=workers, qps=qps, burst=burst)
 
 
@@ -172,7 +172,7 @@ def _is_gain(before: SizedSettings, after: SizedSettings) -> bool:
 
 
 def _notes(load: PlannedLoad, cpu: Range) -> list[str]:
-    write, start = (format_value(one, "seconds") for one in (load.request_seconds, load.pod_start_seconds))
+    write, start = (format_value(value, "seconds") for value in (load.request_seconds, load.pod_start_seconds))
     assumed = f"a write takes {write} without load, and a Pod runs {start} after its creation"
     capacity = f"the API server handles {load.server_writes_per_second:,.0f} writes a second"
     notes = [f"simulated, not measured: {assumed}; {capacity}"]

@@ -45,7 +45,7 @@ def summarise_result(result: WhatIf) -> str:
     now = describe_now(result, "queue_wait_seconds_mean")
     today = f", now {now}" if now else ""
     if result.smallest is None:
-        best = next((one.cell for one in result.best if one.quantity == "queue_wait_seconds_mean"), None)
+        best = next((choice.cell for choice in result.best if choice.quantity == "queue_wait_seconds_mean"), None)
         least = (
             ""
             if best is None
@@ -117,7 +117,7 @@ def describe_load(result: WhatIf) -> str:
 
 def describe_calibration(result: WhatIf) -> str:
     """Describe the calibration in one line."""
-    points = [f"{one.name} ({format_workers(one.concurrency)}, {format_qps(one.qps)})" for one in result.points]
+    points = [f"{point.name} ({format_workers(point.concurrency)}, {format_qps(point.qps)})" for point in result.points]
     return f"calibrated on {', '.join(points)}" if points else "not calibrated: times are those of the workload file"
 
 
@@ -130,15 +130,15 @@ def describe_unfinished(result: WhatIf) -> str:
 
 def describe_best_settings(result: WhatIf) -> Iterator[str]:
     """Describe the best settings for each quantity."""
-    for one in result.best:
-        cell = result.cells[one.cell]
-        estimate = cell.estimate(one.quantity)
+    for choice in result.best:
+        cell = result.cells[choice.cell]
+        estimate = cell.estimate(choice.quantity)
         if estimate is not None:
-            yield f"{describe_quantity(one.quantity)}: {format_interval(estimate)} with {describe_settings(cell)}"
+            yield f"{describe_quantity(choice.quantity)}: {format_interval(estimate)} with {describe_settings(cell)}"
 
 
 def _shows_limits(result: WhatIf) -> bool:
-    return any(one.cpu_limit_cores is not None for one in result.cells)
+    return any(cell.cpu_limit_cores is not None for cell in result.cells)
 
 
 def make_heads(result: WhatIf) -> tuple[str, ...]:
@@ -159,19 +159,19 @@ def make_rows(result: WhatIf) -> Iterator[Row]:
             *((limit,) if limits else ()),
         )
         values = (cell.estimate(name) for name, _ in _COLUMNS)
-        cells = (*settings, *(_NOTHING if one is None else _cell_text(one) for one in values))
+        cells = (*settings, *(_NOTHING if value is None else _cell_text(value) for value in values))
         yield Row(cell, _mark(result, index), cells)
         if cell.is_now and result.measured:
-            known = {one.quantity: _cell_text(one) for one in result.measured}
+            known = {figure.quantity: _cell_text(figure) for figure in result.measured}
             blank = ("",) * (len(settings) - 1)
             yield Row(None, "", ("measured", *blank, *(known.get(name, _NOTHING) for name, _ in _COLUMNS)))
 
 
-def _cell_text(one: Interval | MeasuredValue) -> str:
+def _cell_text(figure: Interval | MeasuredValue) -> str:
     """Format a value; column headings state the unit of cores and rates."""
-    if one.unit in (Unit.CORES, Unit.PER_SECOND):
-        return f"{one.value:.2g}" if one.value < 1.0 else format_value(one.value, Unit.COUNT)
-    return format_interval(one) if isinstance(one, Interval) else format_value(one.value, one.unit)
+    if figure.unit in (Unit.CORES, Unit.PER_SECOND):
+        return f"{figure.value:.2g}" if figure.value < 1.0 else format_value(figure.value, Unit.COUNT)
+    return format_interval(figure) if isinstance(figure, Interval) else format_value(figure.value, figure.unit)
 
 
 def _mark(result: WhatIf, index: int) -> str:
@@ -194,10 +194,10 @@ def make_legend(result: WhatIf) -> Iterator[tuple[str, str]]:
 
 def make_parameter_rows(result: WhatIf) -> Iterator[tuple[str, str, str, str, str]]:
     """Yield name, value, bounds and origin of each model parameter."""
-    for one in result.parameters:
-        unit = Unit.SECONDS if one.name.endswith("_seconds") else Unit.COUNT
-        value, low, high = (format_value(value, unit) for value in (one.value, one.low, one.high))
-        yield one.name.replace("_", " "), value, low, high, one.origin
+    for parameter in result.parameters:
+        unit = Unit.SECONDS if parameter.name.endswith("_seconds") else Unit.COUNT
+        value, low, high = (format_value(value, unit) for value in (parameter.value, parameter.low, parameter.high))
+        yield parameter.name.replace("_", " "), value, low, high, parameter.origin
 
 
 def format_interval(one: Interval) -> str:

@@ -96,5 +96,5 @@ def _exit_code(fleet: Fleet, fail_on: str | None) -> int:
     verdicts = [verdict for _, verdict in fleet.analysed()]
     if not verdicts:
         return ALL_FAILED
-    grave = fail_on is not None and any(one.severity.rank <= Severity(fail_on).rank for one in verdicts)
+    grave = fail_on is not None and any(verdict.severity.rank <= Severity(fail_on).rank for verdict in verdicts)
     return FOUND if grave else 0

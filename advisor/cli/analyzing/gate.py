@@ -43,7 +43,7 @@ def gate(*, allowed: Path, measured: Path | None, workload: Path | None, output:
             report = load_report(measured, Options(), progress, Setup())
     checked = check_ranges(report, ranges)
     show_document(output, lambda: make_gate_document(checked), lambda: format_json(checked))
-    return 0 if all(one.is_allowed for one in checked) else WORSE
+    return 0 if all(check.is_allowed for check in checked) else WORSE
 
 
 def _simulate(path: Path, progress: Progress) -> Report:

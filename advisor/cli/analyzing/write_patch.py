@@ -53,7 +53,9 @@ def write_patch(
     edits = checkout.apply(report.advice, report.settings.version, args, placement)
     for name, text in checkout.changed_texts.items():
         write_whole(Path(name), text)
-    return render_patch_summary(report, edits, [f"kuberay-advisor {one}" for one in _list_checks(report, given, saved)])
+    return render_patch_summary(
+        report, edits, [f"kuberay-advisor {check}" for check in _list_checks(report, given, saved)]
+    )
 
 
 def _list_checks(report: Report, given: SourceSpec, saved: Path | None) -> Iterator[str]:
@@ -82,4 +84,4 @@ def _list_input_words(report: Report, given: SourceSpec) -> Iterator[str]:
     context = click.get_current_context()
     for option in context.command.params:
         if option.name in live.selectors and (value := context.params[option.name]):
-            yield from (f"{option.opts[0]} {shlex.quote(one)}" for one in (value if option.multiple else [value]))
+            yield from (f"{option.opts[0]} {shlex.quote(item)}" for item in (value if option.multiple else [value]))

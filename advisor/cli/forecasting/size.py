@@ -54,12 +54,12 @@ def size(
     A model of the operator runs the load with KubeRay's defaults and with higher settings. For an operator that runs
     already, whatif says more.
     """
-    from advisor.analysis.whatif.sizing import MOST_PODS, PlannedLoad, size_operator
+    from advisor.analysis.whatif.sizing import MAX_PODS, PlannedLoad, size_operator
     from advisor.analysis.whatif.sizing_document import make_sizing_document
     from advisor.report.rendering.json_report import format_json
 
-    if clusters * (workers + 1) > MOST_PODS:
-        raise click.UsageError(f"These are more than {MOST_PODS:,} Pods, head Pods included: give a part of the load.")
+    if clusters * (workers + 1) > MAX_PODS:
+        raise click.UsageError(f"These are more than {MAX_PODS:,} Pods, head Pods included: give a part of the load.")
     load = PlannedLoad(clusters, workers, per_second, request_ms / 1000.0, pod_start, api_writes_per_second)
     with delayed_progress("simulating") as progress:
         sizing = size_operator(load, progress)

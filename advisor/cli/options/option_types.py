@@ -107,6 +107,6 @@ def take_given(values: dict[str, Any], first: str, others: Sequence[str], owner:
 
 def reject_stray_options(values: dict[str, Any], owner: str) -> None:
     """Reject an option that needs another one."""
-    for one in click.get_current_context().command.params:
-        if values.get(one.name or ""):
-            raise click.UsageError(f"{one.opts[0]} belongs to {owner}.")
+    for param in click.get_current_context().command.params:
+        if values.get(param.name or ""):
+            raise click.UsageError(f"{param.opts[0]} belongs to {owner}.")

@@ -66,11 +66,11 @@ def _matcher(text: str) -> str:
 def describe_queries(queries: Sequence[PlannedQuery], notes: Sequence[str]) -> str:
     """Describe each query with its purpose and cost, then the total."""
     lines: list[str] = []
-    for number, one in enumerate(queries, start=1):
-        times = "once" if one.requests == 1 else f"up to {one.requests} times"
-        cost = f"at most {one.samples:,} samples of each series" if one.samples else "no samples, only the index"
-        lines += [f"{number}. {one.purpose}", f"   /api/v1/{one.path}, {times}, {cost}", f"   {one.text}", ""]
-    total = sum(one.requests for one in queries)
+    for number, query in enumerate(queries, start=1):
+        times = "once" if query.requests == 1 else f"up to {query.requests} times"
+        cost = f"at most {query.samples:,} samples of each series" if query.samples else "no samples, only the index"
+        lines += [f"{number}. {query.purpose}", f"   /api/v1/{query.path}, {times}, {cost}", f"   {query.text}", ""]
+    total = sum(query.requests for query in queries)
     lines.append(f"{total} requests at most, 2 at a time. None was sent.")
     lines += [f"- {note}" for note in notes]
     return "\n".join(lines) + "\n"

@@ -76,15 +76,23 @@ def _check() -> int:
             operator.end()
     judged = judge(story, seen)
     click.echo(_table(judged))
-    return 0 if all(one.is_right for one in judged) else _WRONG
+    return 0 if all(chapter_result.is_right for chapter_result in judged) else _WRONG
 
 
 def _table(judged: "Sequence[Judgement]") -> str:
     rows = [("chapter", "expected", "found", "after", "")]
-    for one in judged:
-        found = "no analysis" if one.found is None else one.found.value
-        after = "" if one.after_seconds is None else f"{one.after_seconds:.0f} s"
-        rows.append((one.chapter.name, one.chapter.expected.value, found, after, "right" if one.is_right else "WRONG"))
+    for chapter_result in judged:
+        found = "no analysis" if chapter_result.found is None else chapter_result.found.value
+        after = "" if chapter_result.after_seconds is None else f"{chapter_result.after_seconds:.0f} s"
+        rows.append(
+            (
+                chapter_result.chapter.name,
+                chapter_result.chapter.expected.value,
+                found,
+                after,
+                "right" if chapter_result.is_right else "WRONG",
+            )
+        )
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     lines = ("  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)) for row in rows)
     return "\n".join(line.rstrip() for line in lines)

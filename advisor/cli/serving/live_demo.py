@@ -136,8 +136,8 @@ def get_advised_settings(store: Store, operator: str) -> OperatorSettings | None
     if last is None:
         return None
     knobs = [getattr(last.verdict, name) for name in ("concurrency", "qps", "burst")]
-    values = [one.current if one.value is None else one.value for one in knobs]
-    if None in values or values == [one.current for one in knobs]:
+    values = [knob.current if knob.value is None else knob.value for knob in knobs]
+    if None in values or values == [knob.current for knob in knobs]:
         return None
     concurrency, qps, burst = values
     return OperatorSettings(concurrency=round(concurrency), qps=float(qps), burst=round(burst))

@@ -77,7 +77,7 @@ def mcp(
 
     The agent reads only the input that you name here. The command serve has the same tools at /mcp.
     """
-    if arguments and (tool is None or not all("=" in one for one in arguments)):
+    if arguments and (tool is None or not all("=" in argument for argument in arguments)):
         raise click.UsageError("Write --call TOOL --with NAME=VALUE.")
     _check_inputs(given, fleet, has_service=service is not None)
     if (service or fleet) and (before or given.overrides != Setup()):
@@ -101,7 +101,7 @@ def mcp(
     )
     call = service or partial(call_tool, operators)
     if tool is not None:
-        click.echo(call(tool, dict(one.split("=", 1) for one in arguments)))
+        click.echo(call(tool, dict(argument.split("=", 1) for argument in arguments)))
         return
     _require_sdk()
     from advisor.service.mcp.server import serve_stdio

@@ -160,7 +160,7 @@ def _drop_last(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, in
 def make_expected_content(before: object, places: list[tuple[tuple[str | int, ...], Addition]]) -> object:
     """Return the content that a document must have after the additions.
 
-    Each place is the path to the parent of an addition. Contents are as by :func:`~advisor.manifests.yaml_tree.get_value`.
+    Each place is the path to the parent of an addition. Contents are as by `yaml_tree.get_value`.
     """
     after = copy.deepcopy(before)
     for place, addition in places:
@@ -199,7 +199,7 @@ def _name(key: str) -> str:
 
 
 def make_plain(value: Value) -> object:
-    """Convert a value to the form of :func:`~advisor.manifests.yaml_tree.get_value`."""
+    """Convert a value to the form of `yaml_tree.get_value`."""
     match value:
         case dict():
             return {_name(key): make_plain(item) for key, item in value.items()}

@@ -190,7 +190,9 @@ def _is_reached(slot: Slot, text: str, knob: KnobAdvice) -> bool:
     """Whether the file goes as far as the advice: a change that is not rolled out yet must not be undone."""
     if slot.present is None:
         return False
-    present, advised = (math.inf if one.startswith("-") else parse_cores(one) for one in (slot.present, text))
+    present, advised = (
+        math.inf if argument.startswith("-") else parse_cores(argument) for argument in (slot.present, text)
+    )
     if present is None or advised is None:
         raise SettingsError(
             f"{slot.present!r} is not a number", where=str(slot.place), hint=f"set {text} where this value comes from"

@@ -78,7 +78,7 @@ class BuiltOperator:
             raise InputFormatError("the kustomization includes itself", where=file.name)
         root = file.list_documents()[0]
         was_found = bool(self.deployment or self.release)
-        for entry in (one for key in ("resources", "bases", "components") for one in root.list_items(key)):
+        for entry in (item for key in ("resources", "bases", "components") for item in root.list_items(key)):
             self._read_resource(entry, depth)
         if not (self.deployment or self.release or self.has_remote_base or root.get("helmCharts")):
             return
@@ -93,7 +93,7 @@ class BuiltOperator:
             if OPERATOR_IMAGE.fullmatch(str(image.get("name"))) and image.get("newTag"):
                 self.pin = make_image_pin(image.get("newTag"), image.at("newTag"))
         self.names.append(f"{root.get('namePrefix') or ''}{self.names[-1]}{root.get('nameSuffix') or ''}")
-        for labels in (root.at("commonLabels"), *(one.at("pairs") for one in root.list_items("labels"))):
+        for labels in (root.at("commonLabels"), *(item.at("pairs") for item in root.list_items("labels"))):
             self._add_metadata("labels", labels)
         self._add_metadata("annotations", root.at("commonAnnotations"))
 
@@ -122,10 +122,10 @@ class BuiltOperator:
         elif is_kustomization(file):
             self.read(file, depth + 1)
         else:
-            for one in list_objects(file):
-                if container := find_container(one):
-                    self._start(one, container)
-                elif list_releases(self.files, one):
+            for obj in list_objects(file):
+                if container := find_container(obj):
+                    self._start(obj, container)
+                elif list_releases(self.files, obj):
                     self.release_file = file.name
 
     def _start(self, deployment: Place, container: Place) -> None:
@@ -191,7 +191,7 @@ class BuiltOperator:
         for kind in self.metadata:
             self._add_metadata(kind, patch.at("metadata", kind))
         containers = patch.list_items(*CONTAINERS)
-        names = [one.get("name") for one in containers]
+        names = [container.get("name") for container in containers]
         self.containers = names + [name for name in self.containers if name not in names]
         if self.container in names:
             container = containers[names.index(self.container)]

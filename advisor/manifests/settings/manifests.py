@@ -18,14 +18,14 @@ _SIDECAR_FLAG: Final = "--operator-cpu-limit"
 
 def list_objects(file: YamlFile) -> list[Place]:
     """Return the documents of a file, with the items of lists in place of the lists."""
-    return [one for document in file.list_documents() for one in document.list_items("items") or [document]]
+    return [item for document in file.list_documents() for item in document.list_items("items") or [document]]
 
 
 def find_container(deployment: Place) -> Place | None:
     """Return the operator's container, by its name or image; None in any other object."""
     containers = deployment.list_items(*CONTAINERS) if deployment.get("kind") == "Deployment" else []
-    found = [one for one in containers if one.get("name") == CONTAINER_NAME]
-    found += [one for one in containers if OPERATOR_IMAGE.fullmatch(str(one.get("image")))]
+    found = [container for container in containers if container.get("name") == CONTAINER_NAME]
+    found += [container for container in containers if OPERATOR_IMAGE.fullmatch(str(container.get("image")))]
     return found[0] if found else None
 
 
@@ -44,10 +44,10 @@ def list_command_flags(container: Place) -> list[Place]:
 def find_configurations(objects: Sequence[Place]) -> list[Place]:
     """Return the operator's configuration files, alone or in ConfigMaps."""
     places = list(objects)
-    for one in objects:
-        if one.get("kind") == "ConfigMap" and isinstance(data := one.get("data"), dict):
-            places += [one.at("data", key, None) for key, text in data.items() if _CONFIGURATION_GROUP in str(text)]
-    return [one for one in places if str(one.get("apiVersion")).startswith(_CONFIGURATION_GROUP)]
+    for obj in objects:
+        if obj.get("kind") == "ConfigMap" and isinstance(data := obj.get("data"), dict):
+            places += [obj.at("data", key, None) for key, text in data.items() if _CONFIGURATION_GROUP in str(text)]
+    return [place for place in places if str(place.get("apiVersion")).startswith(_CONFIGURATION_GROUP)]
 
 
 def find_configuration_slot(configuration: Place, setting: str) -> Slot:
@@ -77,8 +77,8 @@ def _find_container_slot(deployment: Place, container: Place, objects: Sequence[
         return slot
     arguments, args = [*list_command_flags(container), *container.list_items("args")], container.at("args")
     if find_flag_slot(arguments, "--config"):
-        volumes = [one.get("configMap", "name") for one in deployment.list_items(*CONTAINERS[:-1], "volumes")]
-        found = find_configurations([one for one in objects if one.get("metadata", "name") in volumes])
+        volumes = [item.get("configMap", "name") for item in deployment.list_items(*CONTAINERS[:-1], "volumes")]
+        found = find_configurations([obj for obj in objects if obj.get("metadata", "name") in volumes])
         if len(found) != 1:
             raise make_ignored_flags_error(container)
         return find_configuration_slot(found[0], setting)

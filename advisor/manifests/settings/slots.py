@@ -50,7 +50,7 @@ def find_flag_slot(arguments: Sequence[Place], flag: str) -> Slot | None:
 
 def read_words(arguments: Sequence[Place]) -> tuple[str, ...]:
     """Return the texts of arguments."""
-    return tuple(str(one.value) for one in arguments)
+    return tuple(str(argument.value) for argument in arguments)
 
 
 def _make_argument_slot(place: Place) -> Slot:

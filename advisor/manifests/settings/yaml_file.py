@@ -30,7 +30,7 @@ _MARK: Final = "\ufeff"
 _CRD: Final = re.compile(r"^kind: CustomResourceDefinition\s", re.MULTILINE)
 """Documents that are not worth parsing: they have thousands of lines."""
 _PROPERTIES: Final = re.compile(r"(?:[&!]\S+\s+)*")
-_MOST_VALUES: Final = 2_000_000
+_MAX_VALUES: Final = 2_000_000
 """Aliases of aliases make a small file stand for any number of values."""
 
 
@@ -57,7 +57,7 @@ class YamlFile:
     def list_documents(self) -> list["Place"]:
         """Return the documents that are not empty, or else the last one."""
         places = [Place(self, index) for index in range(len(self.values))]
-        return [one for one in places if one.value is not None] or places[-1:]
+        return [place for place in places if place.value is not None] or places[-1:]
 
     def edit(self, place: "Place", value: Value, *, is_insert: bool) -> None:
         """Set or insert a value."""
@@ -114,10 +114,10 @@ def _load(text: str) -> Any:
     except (yaml.YAMLError, ValueError) as error:
         raise InputFormatError(f"is not plain YAML: {getattr(error, 'problem', error)}") from error
     found = [value]
-    for one in found:
-        found.extend(one.values() if isinstance(one, dict) else one if isinstance(one, list) else ())
-        if len(found) > _MOST_VALUES:
-            raise InputFormatError(f"has more than {_MOST_VALUES:,} values, or an alias that contains itself")
+    for node in found:
+        found.extend(node.values() if isinstance(node, dict) else node if isinstance(node, list) else ())
+        if len(found) > _MAX_VALUES:
+            raise InputFormatError(f"has more than {_MAX_VALUES:,} values, or an alias that contains itself")
     return value
 
 

@@ -55,9 +55,9 @@ def make_lists(comparison: Comparison) -> Iterator[tuple[str, Sequence[str]]]:
 def setting_rows(settings: Sequence[SettingChange], *, verbose: bool) -> list[tuple[str, ...]]:
     """Return the changed settings, or all."""
     return [
-        (one.name, _setting_value(one.name, one.before), _setting_value(one.name, one.after))
-        for one in settings
-        if verbose or one.changed
+        (setting.name, _setting_value(setting.name, setting.before), _setting_value(setting.name, setting.after))
+        for setting in settings
+        if verbose or setting.changed
     ]
 
 
@@ -72,27 +72,27 @@ def format_figure(value: float | None, unit: str) -> str:
 
 def load_cells(measure: LoadMeasure) -> tuple[str, ...]:
     """Return the cells below ``LOAD_HEADS``."""
-    ends = (format_figure(one, measure.unit) for one in (measure.before, measure.after))
+    ends = (format_figure(value, measure.unit) for value in (measure.before, measure.after))
     return (measure.title, *ends, _ALIKE[measure.alike])
 
 
 def select_quantities(quantities: Sequence[Quantity]) -> list[Quantity]:
     """Return the quantities that at least one side knows."""
-    return [one for one in quantities if one.before is not None or one.after is not None]
+    return [quantity for quantity in quantities if quantity.before is not None or quantity.after is not None]
 
 
 def quantity_rows(quantities: Sequence[Quantity], *, verbose: bool) -> tuple[tuple[str, ...], list[tuple[str, ...]]]:
     """Return heads and cells; the change at equal load only if the loads differ."""
     shown = select_quantities(quantities)
-    pairs = [tuple(_change(ratio) for ratio in (one.ratio, one.normalised_ratio)) for one in shown]
+    pairs = [tuple(_change(ratio) for ratio in (quantity.ratio, quantity.normalised_ratio)) for quantity in shown]
     loaded = any(normalised and normalised != change for change, normalised in pairs)
     heads = ("quantity", "before", "after", "change", *(("at equal load",) if loaded else ()), "")
     rows = []
-    for one, (change, normalised) in zip(shown, pairs, strict=True):
-        name = f"* {one.title}" if one.decides else one.title
-        ends = (format_figure(one.before, one.unit), format_figure(one.after, one.unit))
-        trend = "not judged" if one.trend is Trend.UNKNOWN else one.trend.value
-        chance = (f"chance up to {_change(1.0 + one.tolerance)}",) if verbose else ()
+    for quantity, (change, normalised) in zip(shown, pairs, strict=True):
+        name = f"* {quantity.title}" if quantity.decides else quantity.title
+        ends = (format_figure(quantity.before, quantity.unit), format_figure(quantity.after, quantity.unit))
+        trend = "not judged" if quantity.trend is Trend.UNKNOWN else quantity.trend.value
+        chance = (f"chance up to {_change(1.0 + quantity.tolerance)}",) if verbose else ()
         rows.append((name, *ends, change, *((normalised,) if loaded else ()), trend, *chance))
     return (*heads, "") if verbose else heads, rows
 
@@ -103,20 +103,24 @@ def _change(ratio: float | None) -> str:
 
 def prediction_check_cells(check: PredictionCheck) -> tuple[str, ...]:
     """Return the cells below ``CHECK_HEADS``."""
-    figures = (format_figure(one, check.unit) for one in (check.low, check.high, check.measured))
+    figures = (format_figure(bound, check.unit) for bound in (check.low, check.high, check.measured))
     return (describe_quantity(check.quantity), *figures, RESULTS[check.result])
 
 
 def unchecked_lines(checks: Sequence[PredictionCheck]) -> list[str]:
     """Yield each reason why predictions were not checked, once."""
     names: dict[str, list[str]] = {}
-    for one in checks:
-        if one.result is PredictionResult.NOT_CHECKED:
-            names.setdefault(one.reason, []).append(describe_quantity(one.quantity))
+    for check in checks:
+        if check.result is PredictionResult.NOT_CHECKED:
+            names.setdefault(check.reason, []).append(describe_quantity(check.quantity))
     return [f"not checked: {', '.join(listed)} ({reason})" for reason, listed in names.items()]
 
 
 def unknown_lines(quantities: Sequence[Quantity], *, verbose: bool) -> list[str]:
     """Yield the quantities that one side lacks, or with ``verbose`` both, and why."""
-    one_sided = {one.name for one in select_quantities(quantities)}
-    return [f"{one.title}: {one.missing}" for one in quantities if one.missing and (verbose or one.name in one_sided)]
+    one_sided = {quantity.name for quantity in select_quantities(quantities)}
+    return [
+        f"{quantity.title}: {quantity.missing}"
+        for quantity in quantities
+        if quantity.missing and (verbose or quantity.name in one_sided)
+    ]

@@ -16,11 +16,11 @@ def render_patch_summary(report: Report, edits: Sequence[SettingEdit], commands:
 
 
 def _parts(report: Report, edits: Sequence[SettingEdit], commands: Sequence[str]) -> Iterator[str]:
-    made = [f"{get_setting_name(one.setting)} to {one.after}" for one in edits if one.after is not None]
+    made = [f"{get_setting_name(edit.setting)} to {edit.after}" for edit in edits if edit.after is not None]
     yield f"Set KubeRay operator {', '.join(made)}" if made else "No file was changed"
     yield f"{code(report.findings[0].code.value)}: {escape_markdown(report.verdict)}"
     if edits:
-        yield "\n".join(_describe(report, one) for one in edits)
+        yield "\n".join(_describe(report, edit) for edit in edits)
     else:
         yield escape_markdown(make_next_step(report).text)
     notes = dict.fromkeys(note for edit in edits for note in edit.note.splitlines())

@@ -41,13 +41,15 @@ def describe_setting_ways(knob: Knob) -> str:
 
 def describe_defaults(name: str, knob: Knob) -> Iterator[str]:
     """Yield each default with its scope and source."""
-    for one in knob.defaults:
-        yield f"{_default(name, one)} ({one.source})"
+    for default in knob.defaults:
+        yield f"{_default(name, default)} ({default.source})"
 
 
 def _plain_defaults(name: str, knob: Knob) -> str:
     return (
-        f"default {', '.join(_default(name, one) for one in knob.defaults)}" if knob.defaults else "default not known"
+        f"default {', '.join(_default(name, default) for default in knob.defaults)}"
+        if knob.defaults
+        else "default not known"
     )
 
 
@@ -78,11 +80,15 @@ def _rows(profile: Profile) -> Iterator[tuple[str, str]]:
         if knob.words:
             yield "", knob.words
         yield from (("", f"default {text}") for text in describe_defaults(name, knob))
-    for one in profile.controllers:
-        fixed = f"always {one.workers} worker{'s' if one.workers > 1 else ''}" if one.workers is not None else ""
+    for controller in profile.controllers:
+        fixed = (
+            f"always {controller.workers} worker{'s' if controller.workers > 1 else ''}"
+            if controller.workers is not None
+            else ""
+        )
         waits = {True: "waits for others than the API server", False: "calls the API server alone", None: ""}
-        about = ", ".join(filter(None, (fixed, waits[one.external_calls]))) or "nothing else is known"
-        yield f"controller {one.name}", f"{about} ({one.source})"
+        about = ", ".join(filter(None, (fixed, waits[controller.external_calls]))) or "nothing else is known"
+        yield f"controller {controller.name}", f"{about} ({controller.source})"
     if profile.deployment is not None:
         yield "deployment", f"{profile.deployment}, container {profile.container or 'not known'}"
     yield from (("documentation", text) for text in profile.docs)

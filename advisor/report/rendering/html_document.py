@@ -60,7 +60,7 @@ def _skip_link(text: str, sections: Sequence[Section]) -> Markup:
 
 def _section_links(sections: Sequence[Section]) -> Markup:
     """Render links to the sections."""
-    links = [element("a", one.title, href=f"#{one.name}") for one in sections]
+    links = [element("a", section.title, href=f"#{section.name}") for section in sections]
     return element("nav", blocks(links), aria_label="Sections")
 
 
@@ -98,9 +98,11 @@ def _head(title: str, end: Iterable[Markup], policy: str = "") -> Markup:
     )
 
 
-def _section(one: Section) -> Markup:
-    heading = element("h2", one.title, id=f"{one.name}-title")
-    return element("section", blocks([heading, one.content]), id=one.name, aria_labelledby=f"{one.name}-title")
+def _section(section: Section) -> Markup:
+    heading = element("h2", section.title, id=f"{section.name}-title")
+    return element(
+        "section", blocks([heading, section.content]), id=section.name, aria_labelledby=f"{section.name}-title"
+    )
 
 
 def _plain(head: str) -> str:

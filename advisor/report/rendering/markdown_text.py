@@ -142,7 +142,7 @@ def _blocks(node: _Node, root: str) -> Iterator[str]:
 
 
 def _is_block(node: _Node) -> bool:
-    return node.name in _BLOCKS or any(isinstance(one, _Node) and _is_block(one) for one in node.children)
+    return node.name in _BLOCKS or any(isinstance(child, _Node) and _is_block(child) for child in node.children)
 
 
 def _line(children: list[_Node | str], root: str) -> Iterator[str]:
@@ -176,15 +176,15 @@ def _table(node: _Node, root: str) -> str:
 
 
 def _cell(node: _Node, root: str) -> str:
-    for one in _elements(node, "code"):
+    for element in _elements(node, "code"):
         # Code is not escaped, and a bar in it would end the cell.
-        one.children = [bars(_text(one))]
+        element.children = [bars(_text(element))]
     return _inlines(node.children, root) or " "
 
 
 def _picture(node: _Node) -> Iterator[str]:
     """Yield the label or the description of a picture."""
-    note = [_text(one) for one in _elements(node, "title", "desc")]
+    note = [_text(element) for element in _elements(node, "title", "desc")]
     text = node.attributes.get("aria-label") or " ".join(note)
     if text:
         yield f"*{escape_markdown(text)}*"

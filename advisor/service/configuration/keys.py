@@ -164,7 +164,7 @@ def _file(name: str, about: str) -> SettingKey:
 
 
 _USUAL: Final = Retention()
-_SEVERITIES: Final = tuple(one.value for one in Severity)
+_SEVERITIES: Final = tuple(severity.value for severity in Severity)
 
 KEYS: Final = (
     SettingKey(

@@ -18,7 +18,7 @@ from advisor.sources.text.strict_yaml import add_place, explain_message, reject_
 
 DEFAULTS: Final = "defaults"
 _MASK: Final = "***"
-_MOST_OPERATORS: Final = 10_000
+_MAX_OPERATORS: Final = 10_000
 _STAND_IN: Final = "http://localhost:1"
 _SHORTEST_SECONDS, _LONGEST_SECONDS = 1.0, 600.0
 """Bounds of a sidecar's scrape interval."""
@@ -93,9 +93,9 @@ def read_operators(
     try:
         shared = _checked_defaults(defaults)
         place, found = "operators", []
-        for index, one in enumerate(_check_list(given)):
+        for index, entry in enumerate(_check_list(given)):
             place = f"operators[{index}]"
-            found.append(_operator(one, shared, folder, last_seconds))
+            found.append(_operator(entry, shared, folder, last_seconds))
         _reject_duplicates(found)
     except msgspec.ValidationError as error:
         message = add_place(str(error), "$").replace("`$`", f"`{place}`").replace("`$.", f"`{place}.")
@@ -104,8 +104,8 @@ def read_operators(
 
 
 def _check_list(given: object) -> Sequence[object]:
-    if not isinstance(given, list | tuple) or len(given) > _MOST_OPERATORS:
-        raise msgspec.ValidationError(f"must be a list of at most {_MOST_OPERATORS} tables: [[operators]]")
+    if not isinstance(given, list | tuple) or len(given) > _MAX_OPERATORS:
+        raise msgspec.ValidationError(f"must be a list of at most {_MAX_OPERATORS} tables: [[operators]]")
     return given
 
 
@@ -192,13 +192,13 @@ def _resolve_paths(spec: OperatorSpec, folder: Path) -> OperatorSpec:
 def _reject_duplicates(operators: list[OperatorSpec]) -> None:
     """Reject names that are equal or would share a URL or file name."""
     seen: dict[str, str] = {}
-    for one in operators:
-        stem = file_stem(one.name).casefold()
+    for operator in operators:
+        stem = file_stem(operator.name).casefold()
         if stem in seen:
             raise msgspec.ValidationError(
-                f"the name {one.name!r} is too similar to {seen[stem]!r}: give each operator its own name"
+                f"the name {operator.name!r} is too similar to {seen[stem]!r}: give each operator its own name"
             )
-        seen[stem] = one.name
+        seen[stem] = operator.name
 
 
 def _hint(error: msgspec.ValidationError, place: str) -> str:
@@ -238,7 +238,7 @@ def _mask(name: str, value: object) -> str:
     if isinstance(value, dict):
         return ",".join(f"{header}:{path}" for header, path in value.items())
     if isinstance(value, tuple):
-        return ",".join(_without_user(str(one)) for one in value)
+        return ",".join(_without_user(str(entry)) for entry in value)
     return _without_user(str(value)) if name == "url" else str(value)
 
 

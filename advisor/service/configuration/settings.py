@@ -363,7 +363,7 @@ def print_config(config: Config) -> str:
     widths = [max(len(row[column]) for row in rows) for column in (0, 1)]
     lines = [f"{name:<{widths[0]}} = {value:<{widths[1]}}  # {origin}" for name, value, origin in rows]
     lines.append(f"{OPERATORS} = {len(config.operators)}  # {config.origins[OPERATORS]}")
-    lines += [f"  {format_operator(one)}" for one in config.operators]
+    lines += [f"  {format_operator(operator)}" for operator in config.operators]
     return "\n".join(lines) + "\n"
 
 

@@ -114,7 +114,7 @@ class DemoOperator:
         """Arguments that no metric has: QPS and burst. While it is down, those of its last process."""
         if self._operator.is_up:
             given = make_arguments(self._operator.simulation.settings)
-            self._args = tuple(one for one in given if one.startswith(_UNSEEN))
+            self._args = tuple(argument for argument in given if argument.startswith(_UNSEEN))
         return self._args
 
     @property

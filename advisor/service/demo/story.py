@@ -145,7 +145,7 @@ class Story:
 
     def __init__(self, chapters: Sequence[Chapter] = CHAPTERS) -> None:
         self.chapters = tuple(chapters)
-        self._ends = tuple(accumulate(one.seconds for one in chapters))
+        self._ends = tuple(accumulate(chapter.seconds for chapter in chapters))
 
     @property
     def seconds(self) -> float:
@@ -159,7 +159,7 @@ class Story:
 
     def get_number(self, name: str) -> int:
         """Return the number of the first chapter with a name."""
-        return next(number for number, one in enumerate(self.chapters) if one.name == name)
+        return next(number for number, chapter in enumerate(self.chapters) if chapter.name == name)
 
     def at(self, seconds: float) -> tuple[int, Chapter]:
         """Return the chapter at a time, with the number of earlier ones over all rounds."""
@@ -211,8 +211,8 @@ def judge(story: Story, seen: Sequence[SeenFinding]) -> tuple[Judgement, ...]:
 def _judge_chapter(story: Story, number: int, seen: Iterable[SeenFinding]) -> Judgement:
     chapter = story.chapters[number]
     fault, end = story.get_begin(number) + chapter.pause_seconds, story.get_begin(number + 1)
-    within = [one for one in seen if fault < one.seconds < end]
-    right = next((one for one in within if one.finding is chapter.expected), None)
+    within = [observation for observation in seen if fault < observation.seconds < end]
+    right = next((observation for observation in within if observation.finding is chapter.expected), None)
     if chapter.is_fault:
         is_right = right is not None and right in within[:PERIODS]
     else:

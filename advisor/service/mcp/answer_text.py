@@ -11,7 +11,7 @@ from advisor.diagnosis.findings.error_retries import ERROR_LABEL
 from advisor.model.finding import FindingCode
 from advisor.model.report import Report
 
-MOST_BYTES: Final = 5200
+MAX_BYTES: Final = 5200
 """Less than 2,000 tokens: prose with figures and metric names has three bytes or more to a token."""
 NAME_BYTES: Final = 200
 MESSAGE_BYTES: Final = 400
@@ -39,7 +39,7 @@ def format_command(command: str) -> str:
 
 
 def _make_line(text: str, most_bytes: int) -> str:
-    data = "".join(one if one.isprintable() else " " for one in text[: most_bytes + 1]).encode()
+    data = "".join(character if character.isprintable() else " " for character in text[: most_bytes + 1]).encode()
     if len(data) <= most_bytes:
         return data.decode()
     start = data[:most_bytes].decode(errors="ignore")
@@ -67,11 +67,16 @@ def list_controllers(report: Report) -> list[str]:
 
 def _list_foreign_text(report: Report) -> Iterator[tuple[str, str]]:
     """Yield each text from outside as sentences have it, with its quoted form."""
-    findings = [*report.findings, *(one for episode in report.episodes for one in episode.findings)]
+    findings = [*report.findings, *(finding for episode in report.episodes for finding in episode.findings)]
     keys = [(key.namespace, key.name) for key in report.keys]
-    keys += [one.subject.partition("/")[::2] for one in findings if one.code is FindingCode.HOT_KEY]
+    keys += [finding.subject.partition("/")[::2] for finding in findings if finding.code is FindingCode.HOT_KEY]
     unready = [key for group in report.unready.groups for key in group.names]
-    unready += [key for one in findings if one.code is FindingCode.BOTTLENECK_ELSEWHERE for key in one.subject.split()]
+    unready += [
+        key
+        for finding in findings
+        if finding.code is FindingCode.BOTTLENECK_ELSEWHERE
+        for key in finding.subject.split()
+    ]
     keys += [key.partition("/")[::2] for key in unready]
     for namespace, name in keys:
         if name:
@@ -85,7 +90,7 @@ def _list_foreign_text(report: Report) -> Iterator[tuple[str, str]]:
     for label in (report.operator, report.settings.version or "", *controllers):
         if not _HARMLESS.fullmatch(label):
             yield label, quote(label)
-    for text in (one.text for finding in findings for one in finding.evidence):
+    for text in (evidence.text for finding in findings for evidence in finding.evidence):
         if text.startswith(ERROR_LABEL):
             yield text, ERROR_LABEL + quote(text.removeprefix(ERROR_LABEL), MESSAGE_BYTES)
 
@@ -101,9 +106,11 @@ def make_list(title: str, items: Iterable[str]) -> Paragraph:
 
 
 def join_answer(paragraphs: Iterable[Paragraph]) -> str:
-    """Join the paragraphs that fit into `MOST_BYTES`; the important ones come first."""
-    room = MOST_BYTES - len(f"{DATA_NOTICE}\n\n{_SHORTENED}".encode())
-    texts = [text for one in paragraphs if (text := "\n".join(_make_line(line, _LINE_BYTES) for line in one))]
+    """Join the paragraphs that fit into `MAX_BYTES`; the important ones come first."""
+    room = MAX_BYTES - len(f"{DATA_NOTICE}\n\n{_SHORTENED}".encode())
+    texts = [
+        text for paragraph in paragraphs if (text := "\n".join(_make_line(line, _LINE_BYTES) for line in paragraph))
+    ]
     kept = []
     for text in texts:
         size = len(f"{text}\n\n".encode())

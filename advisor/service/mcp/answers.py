@@ -29,16 +29,16 @@ from advisor.service.mcp.answer_text import (
     make_list,
     quote,
 )
-from advisor.service.mcp.operators import MOST_LISTED, LastChange, LatestReport, OperatorState
+from advisor.service.mcp.operators import MAX_LISTED, LastChange, LatestReport, OperatorState
 
-_MOST_ITEMS: Final = 5
-_MOST_NOTES: Final = 3
+_MAX_ITEMS: Final = 5
+_MAX_NOTES: Final = 3
 _NOTEWORTHY_AGE_SECONDS: Final = 60.0
 
 
 def describe_operators(states: Sequence[OperatorState], total: int) -> Iterator[Paragraph]:
     """List operators, the worst first."""
-    shown = sorted(states, key=_rank_state)[:MOST_LISTED]
+    shown = sorted(states, key=_rank_state)[:MAX_LISTED]
     yield [f"{len(shown)} of {total} operator(s), the worst first."]
     if len(shown) < total:
         unseen = f"{total - len(states)} were not analysed and may be worse; " if len(states) < total else ""
@@ -95,7 +95,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         "Finding": f"{_name_finding(first)}. {'' if first.is_stated else mark(first.summary)}".rstrip(),
     }
     yield [f"{title}: {text}" for title, text in answer.items() if text]
-    yield from map(partial(_describe_reason, report), report.reasons[:_MOST_NOTES])
+    yield from map(partial(_describe_reason, report), report.reasons[:_MAX_NOTES])
     yield _describe_source(latest, mark)
     settings = (
         f"{row.setting}: {row.direction}, {'value unknown' if row.now == '-' else row.now}"
@@ -105,13 +105,13 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     yield make_list("Settings", settings)
     yield from _describe_open_questions(report, mark)
     # A refusal repeats its candidates as evidence, and its questions as actions.
-    reasons = {f"{one.code}: {one.reason}" for one in report.candidates}
-    evidence = (one for one in report_wording.select_evidence(first) if one.text not in reasons)
-    yield make_list("Evidence", (mark(f"{one.text}{one.origin and '; from '}{one.origin}") for one in evidence))
+    reasons = {f"{candidate.code}: {candidate.reason}" for candidate in report.candidates}
+    evidence = (evidence for evidence in report_wording.select_evidence(first) if evidence.text not in reasons)
+    yield make_list("Evidence", (mark(f"{item.text}{item.origin and '; from '}{item.origin}") for item in evidence))
     shown = (summary.next_step + summary.command).casefold()
     steps = (
         _format_step(step, mark)
-        for step in list_steps(reason_wording.list_other_actions(report, report.reasons[:_MOST_NOTES]))
+        for step in list_steps(reason_wording.list_other_actions(report, report.reasons[:_MAX_NOTES]))
         if step.casefold() not in shown and not any(question.how in step for question in report.ask)
     )
     yield make_list("Further steps for the user", steps)
@@ -121,14 +121,14 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
         (f"{name}: {now} -> {then} (low {low}, high {high})" for name, now, then, low, high in effects),
     )
     yield _describe_patch(report.advice.patches, patch_kind, mark)
-    also = (f"{_name_finding(other, report.findings)}: {mark(other.summary)}" for other in others[:_MOST_ITEMS])
+    also = (f"{_name_finding(other, report.findings)}: {mark(other.summary)}" for other in others[:_MAX_ITEMS])
     yield make_list("Also found", also)
     notes = report.source.notes
     yield make_list(
         f"Notes on the input ({len(notes)} in all)",
-        (quote(f"{one.where}: {one.message}", MESSAGE_BYTES) for one in notes[:_MOST_NOTES]),
+        (quote(f"{note.where}: {note.message}", MESSAGE_BYTES) for note in notes[:_MAX_NOTES]),
     )
-    yield make_list("Checks", (mark(report_wording.check_line(one)) for one in first.checks))
+    yield make_list("Checks", (mark(report_wording.check_line(check)) for check in first.checks))
 
 
 def _describe_reason(report: Report, reason: Reason) -> Paragraph:
@@ -151,30 +151,34 @@ def _name_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:
 
 def _describe_open_questions(report: Report, mark: Marker) -> Iterator[Paragraph]:
     yield make_list(
-        "candidates (not proven, the likeliest first)", (f"{one.code}: {mark(one.reason)}" for one in report.candidates)
+        "candidates (not proven, the likeliest first)",
+        (f"{candidate.code}: {mark(candidate.reason)}" for candidate in report.candidates),
     )
     yield make_list(
         "ask (figures that would decide, by their key in a facts file)",
-        (mark(f"{one.figure} tests {', '.join(one.tells_apart)}; how: {one.how}") for one in report.ask[:_MOST_NOTES]),
+        (
+            mark(f"{question.figure} tests {', '.join(question.tells_apart)}; how: {question.how}")
+            for question in report.ask[:_MAX_NOTES]
+        ),
     )
 
 
 def _describe_patch(patches: Sequence[Patch], kind: str, mark: Marker) -> Paragraph:
     if not patches:
         return
-    patch = next((one for one in patches if one.kind == kind), patches[0])
+    patch = next((offered for offered in patches if offered.kind == kind), patches[0])
     yield f"Patch {patch.kind}, for the user to apply ({mark(patch.title)}):"
     # Marks would break a patch. Only one in words names a controller; the others have the operator's own settings.
     yield from ("```", *(mark(patch.text) if patch.kind == "words" else patch.text).splitlines(), "```")
-    if others := [one.kind for one in patches if one is not patch]:
+    if others := [offered.kind for offered in patches if offered is not patch]:
         yield f"Other values of the argument patch: {', '.join(others)}."
 
 
 def describe_load(latest: LatestReport) -> Iterator[Paragraph]:
     """Say which controllers, objects and namespaces keep the workers busy."""
     report, mark = latest.report, Marker(latest.report)
-    hot = next((one for one in report.findings if one.code is FindingCode.HOT_KEY), None)
-    keys = [one for one in report.keys if one.name][:_MOST_ITEMS]
+    hot = next((finding for finding in report.findings if finding.code is FindingCode.HOT_KEY), None)
+    keys = [key for key in report.keys if key.name][:_MAX_ITEMS]
     if hot is not None:
         steps = (f"Next step for the user: {_format_step(step, mark)}" for step in hot.next_steps)
         yield [f"{_name_finding(hot, report.findings)}: {mark(hot.summary)}", *steps]
@@ -188,19 +192,20 @@ def describe_load(latest: LatestReport) -> Iterator[Paragraph]:
     yield make_list(
         "Top objects (share of the busy worker time, from the operator's log)",
         (
-            f"{mark(one.controller)} {quote(f'{one.namespace}/{one.name}')}: {one.busy_share:.0%}, {one.reconciles} "
-            f"reconciles, {one.errors} errors, {one.conflicts} conflicts, {one.pods_created} Pods created"
-            for one in keys
+            f"{mark(key.controller)} {quote(f'{key.namespace}/{key.name}')}: {key.busy_share:.0%}, {key.reconciles} "
+            f"reconciles, {key.errors} errors, {key.conflicts} conflicts, {key.pods_created} Pods created"
+            for key in keys
         ),
     )
     yield make_list(
         "Top namespaces",
         (
-            f"{quote(one.namespace)}: {one.busy_share:.0%}, {one.reconciles} reconciles, {one.errors} errors"
-            for one in report.namespaces[:_MOST_ITEMS]
+            f"{quote(namespace.namespace)}: {namespace.busy_share:.0%}, {namespace.reconciles} reconciles, "
+            f"{namespace.errors} errors"
+            for namespace in report.namespaces[:_MAX_ITEMS]
         ),
     )
-    yield make_list("Reconciles by controller", map(mark, islice(_describe_controllers(report), _MOST_ITEMS)))
+    yield make_list("Reconciles by controller", map(mark, islice(_describe_controllers(report), _MAX_ITEMS)))
 
 
 def _describe_controllers(report: Report) -> Iterator[str]:
@@ -214,15 +219,15 @@ def describe_starts(latest: LatestReport) -> Iterator[Paragraph]:
     """Say what new RayClusters wait for, and how much of it is the operator's."""
     report, mark = latest.report, Marker(latest.report)
     phases = {phase: found for phase in StartPhase if (found := report.figures.get(f"demand.start_seconds.{phase}"))}
-    whole = sum(one.value for one in phases.values())
+    whole = sum(seconds.value for seconds in phases.values())
     if unready := report_wording.unready_cells(report):
         yield [report_wording.describe_unready(report)]
         yield make_list("Not ready", (f"{mark(names)}: {wait}; longest {time}" for names, wait, time in unready))
     if whole:
-        own = sum(one.value for phase, one in phases.items() if phase in OPERATOR_PHASES)
+        own = sum(seconds.value for phase, seconds in phases.items() if phase in OPERATOR_PHASES)
         mean = format_value(whole, Unit.SECONDS)
         yield [f"A new RayCluster waits {mean} on average, {own / whole:.0%} of it for the operator."]
-        if not all(one.is_ready for one in report.starts):
+        if not all(start.is_ready for start in report.starts):
             yield ["Those that were not ready when the observation ended are not in this average."]
         yield [f"The diagnosis is {_name_finding(report.findings[0])}."]
         yield make_list(
@@ -236,7 +241,7 @@ def describe_starts(latest: LatestReport) -> Iterator[Paragraph]:
             "Start phases are unknown: they need object changes (--kubernetes, the sidecar, or a recording with them)."
         ]
     yield _describe_source(latest, mark)
-    yield make_list("Slowest starts", map(_describe_start, report.starts[:_MOST_ITEMS]))
+    yield make_list("Slowest starts", map(_describe_start, report.starts[:_MAX_ITEMS]))
 
 
 def _describe_start(start: ClusterStart) -> str:
@@ -250,12 +255,14 @@ def describe_forecast(result: WhatIf, latest: LatestReport) -> Iterator[Paragrap
     """Compare the forecast for candidate settings with that for the settings in force."""
     now, mark = result.now, Marker(latest.report)
     assert now is not None
-    then = next((one for one in result.cells if not one.is_now), now)
+    then = next((cell for cell in result.cells if not cell.is_now), now)
     yield [
         f"Simulated: {whatif_wording.describe_settings(now)} (in force) -> {whatif_wording.describe_settings(then)}.",
         whatif_wording.INTERVAL_NOTE,
     ]
-    measured = {one.quantity: f"; measured now: {format_value(one.value, one.unit)}" for one in result.measured}
+    measured = {
+        figure.quantity: f"; measured now: {format_value(figure.value, figure.unit)}" for figure in result.measured
+    }
     yield (
         f"- {describe_quantity(after.quantity)}: {whatif_wording.format_interval(before)} -> "
         f"{whatif_wording.format_interval(after)}{measured.get(after.quantity, '')}"
@@ -267,7 +274,7 @@ def describe_forecast(result: WhatIf, latest: LatestReport) -> Iterator[Paragrap
     advice = report_wording.summarise_advice(latest.report)
     yield [f"The diagnosis is {latest.report.findings[0].code}, and its advice: {mark(advice)}"]
     yield [*_describe_source(latest, mark), f"Simulated {quote(whatif_wording.describe_load(result), MESSAGE_BYTES)}"]
-    yield make_list("Limits of the simulation", (quote(one, MESSAGE_BYTES) for one in result.notes[:_MOST_ITEMS]))
+    yield make_list("Limits of the simulation", (quote(note, MESSAGE_BYTES) for note in result.notes[:_MAX_ITEMS]))
 
 
 def describe_change(change: LastChange) -> Iterator[Paragraph]:
@@ -284,8 +291,10 @@ def describe_change(change: LastChange) -> Iterator[Paragraph]:
     settings = comparison_wording.setting_rows(comparison.settings, verbose=False)
     yield make_list("Changed", (mark(f"{name}: {before} -> {after}") for name, before, after in settings))
     for title, lines in comparison_wording.make_lists(comparison):
-        yield make_list(title, map(mark, lines[:_MOST_ITEMS]))
-    checks = (one for one in comparison.predictions if one.result is not PredictionResult.NOT_CHECKED)
+        yield make_list(title, map(mark, lines[:_MAX_ITEMS]))
+    checks = (
+        prediction for prediction in comparison.predictions if prediction.result is not PredictionResult.NOT_CHECKED
+    )
     yield make_list(
         "Predictions",
         (
@@ -293,5 +302,5 @@ def describe_change(change: LastChange) -> Iterator[Paragraph]:
             for name, low, high, measured, outcome in map(comparison_wording.prediction_check_cells, checks)
         ),
     )
-    loads = (comparison_wording.load_cells(one) for one in comparison.load if one.alike is not None)
+    loads = (comparison_wording.load_cells(term) for term in comparison.load if term.alike is not None)
     yield make_list("Load", (mark(f"{name}: {before} -> {after} ({alike})") for name, before, after, alike in loads))

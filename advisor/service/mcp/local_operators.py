@@ -26,7 +26,7 @@ from advisor.model.results.whatif import WhatIf
 from advisor.report.report_wording import format_utc
 from advisor.service.mcp.background import run_in_background
 from advisor.service.mcp.operators import (
-    MOST_LISTED,
+    MAX_LISTED,
     WAIT_SECONDS,
     LastChange,
     LatestReport,
@@ -40,7 +40,7 @@ Source = FleetEntry | Callable[[], LoadedInput]
 
 KEEP_SECONDS: Final = 600.0
 """Follow-up questions are answered from the same analysis for so long."""
-_MOST_AT_A_TIME: Final = 4
+_MAX_AT_A_TIME: Final = 4
 _SEED: Final = 1
 _PENDING: Final = "the operator is still being observed or analysed, which can take some minutes"
 _NO_CHANGE: Final = (
@@ -78,7 +78,7 @@ class LocalOperators:
         self._given_before = before
         self._wait_seconds = wait_seconds
         self._clock = clock
-        self._slots = threading.Semaphore(_MOST_AT_A_TIME)
+        self._slots = threading.Semaphore(_MAX_AT_A_TIME)
         self._lock = threading.Lock()
         self._sources: dict[str, Source] = {}
         # An analysis stays here until a call has its result: a repeated call must not start another.
@@ -94,7 +94,7 @@ class LocalOperators:
 
     def list_states(self, names: Sequence[str]) -> Sequence[OperatorState]:
         """Analyse the first operators."""
-        futures = {name: self._start(name) for name in names[:MOST_LISTED]}
+        futures = {name: self._start(name) for name in names[:MAX_LISTED]}
         wait(futures.values(), self._wait_seconds)
         return [self._get_state(name, future) for name, future in futures.items()]
 

@@ -18,7 +18,7 @@ ReadChains = Callable[["ChainQuery"], ChainReport]
 
 WAIT_SECONDS: Final = 45.0
 """Longest wait of a call for a result; many clients give up after a minute."""
-MOST_LISTED: Final = 20
+MAX_LISTED: Final = 20
 
 
 class ToolCallError(AdvisorError):
@@ -65,7 +65,7 @@ class Operators(Protocol):
         ...
 
     def list_states(self, names: Sequence[str]) -> Sequence[OperatorState]:
-        """Return the states of these operators, or of the first `MOST_LISTED` if each needs an analysis."""
+        """Return the states of these operators, or of the first `MAX_LISTED` if each needs an analysis."""
         ...
 
     def get_report(self, name: str, *, refresh: bool = False) -> LatestReport:

@@ -26,6 +26,9 @@ _CATALOGUE: Final = "# Metrics\n\nThe tool explain has the labels and usual misr
 )
 RESOURCES: Final = {
     "kuberay-advisor://metrics": Resource("metrics", "Metric catalogue", _CATALOGUE),
-    **{f"kuberay-advisor://findings/{one.code}": Resource(one.code.value, one.title, PAGES[one.code]) for one in RULES},
+    **{
+        f"kuberay-advisor://findings/{rule.code}": Resource(rule.code.value, rule.title, PAGES[rule.code])
+        for rule in RULES
+    },
 }
 """Resources by URI."""

@@ -68,8 +68,8 @@ async def _list_tools(*_: object) -> types.ListToolsResult:
 async def _list_resources(*_: object) -> types.ListResourcesResult:
     return types.ListResourcesResult(
         resources=[
-            types.Resource(uri=uri, name=one.name, title=one.title, mime_type=_MARKDOWN)
-            for uri, one in RESOURCES.items()
+            types.Resource(uri=uri, name=resource.name, title=resource.title, mime_type=_MARKDOWN)
+            for uri, resource in RESOURCES.items()
         ]
     )
 

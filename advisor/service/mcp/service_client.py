@@ -24,7 +24,7 @@ def call_service(url: str, access: Access, name: str, arguments: Mapping[str, ob
             f"the service gives no answer: {quote(str(error) or type(error).__name__, MESSAGE_BYTES)}",
             hint="ask the user to check --service and --bearer-token-file",
         ) from errors
-    text = "".join(one.text for one in result.content if isinstance(one, types.TextContent))
+    text = "".join(block.text for block in result.content if isinstance(block, types.TextContent))
     if result.is_error:
         raise ToolCallError(text.removeprefix(DATA_NOTICE).strip())
     return text

@@ -22,7 +22,7 @@ from advisor.sources.text.log_time import to_unix_seconds
 
 _Text = Annotated[str, Meta(max_length=500)]
 _Limit = float | Literal["off"]
-_MOST_SUGGESTED: Final = 3
+_MAX_SUGGESTED: Final = 3
 
 
 class Tool(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -41,14 +41,14 @@ class _OperatorTool(Tool, frozen=True, kw_only=True):
         names = operators.list_names()
         if self.operator in names:
             return self.operator
-        found = [one for one in names if not self.operator or quote(one)[1:-1] == self.operator.strip("«»")]
+        found = [name for name in names if not self.operator or quote(name)[1:-1] == self.operator.strip("«»")]
         if len(found) == 1:
             return found[0]
         if not names:
             raise ToolCallError("no operator has been analysed yet", hint="call again in a minute")
         raise ToolCallError(
             f"operator must be one of the {len(names)} configured, "
-            f"such as {', '.join(map(quote, names[:_MOST_SUGGESTED]))}",
+            f"such as {', '.join(map(quote, names[:_MAX_SUGGESTED]))}",
             hint="call list_operators",
         )
 
@@ -60,7 +60,7 @@ class ListOperators(Tool, frozen=True, kw_only=True):
 
     def answer(self, operators: Operators) -> Iterable[Paragraph]:
         """List the matching operators."""
-        names = [one for one in operators.list_names() if self.name_contains.casefold() in one.casefold()]
+        names = [name for name in operators.list_names() if self.name_contains.casefold() in name.casefold()]
         return answers.describe_operators(operators.list_states(names), len(names))
 
 

@@ -15,7 +15,7 @@ from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFa
 
 _LOG: Final = logging.getLogger("advisor.service.web.scrapes")
 _SCRAPE_SECONDS: Final = 10.0
-_LEAST_SCRAPE_SECONDS: Final = 1.0
+_MIN_SCRAPE_SECONDS: Final = 1.0
 """The time limit of a scrape is its interval, within these bounds."""
 _COUNTS: Final = ("scrapes_ok", "scrapes_failed", "not_kept", "malformed_lines", "samples_left_out")
 
@@ -76,7 +76,7 @@ class BackgroundScraper:
         """Scrape once."""
         time = round(self._clock.wall(), 3)
         parser = ExpositionParser(self._wanted.selection, self._endpoint.instance)
-        seconds = min(_SCRAPE_SECONDS, max(_LEAST_SCRAPE_SECONDS, self._interval))
+        seconds = min(_SCRAPE_SECONDS, max(_MIN_SCRAPE_SECONDS, self._interval))
         try:
             kind = fetch(self._endpoint, self._access, seconds, parser.feed)
             exposition = parser.finish()

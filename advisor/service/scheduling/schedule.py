@@ -66,8 +66,10 @@ class Schedule:
 
     def take(self, now: float) -> tuple[str, ...]:
         """Start the due analyses that have a slot, longest overdue first."""
-        free = self.rules.at_a_time - sum(one.running_since is not None for one in self._targets.values())
-        waiting = sorted((one.due, name) for name, one in self._targets.items() if _is_ready(one) and one.due <= now)
+        free = self.rules.at_a_time - sum(target.running_since is not None for target in self._targets.values())
+        waiting = sorted(
+            (target.due, name) for name, target in self._targets.items() if _is_ready(target) and target.due <= now
+        )
         chosen = tuple(name for _, name in waiting[: max(0, free)])
         for name in chosen:
             target = self._targets[name]
@@ -85,9 +87,9 @@ class Schedule:
     def overrun(self, now: float) -> tuple[str, ...]:
         """Fail the analyses over their time limit, and return their operators."""
         late = [
-            (name, one)
-            for name, one in self._targets.items()
-            if one.running_since is not None and now - one.running_since >= one.limit_seconds
+            (name, target)
+            for name, target in self._targets.items()
+            if target.running_since is not None and now - target.running_since >= target.limit_seconds
         ]
         for _, target in late:
             self._end(target, now, is_ok=False)
@@ -102,10 +104,10 @@ class Schedule:
 
     def next_deadline(self) -> float | None:
         """Return when to call again at the latest; None if only an event matters."""
-        running = [one for one in self._targets.values() if one.running_since is not None]
-        deadlines = [(one.running_since or 0.0) + one.limit_seconds for one in running]
+        running = [target for target in self._targets.values() if target.running_since is not None]
+        deadlines = [(entry.running_since or 0.0) + entry.limit_seconds for entry in running]
         if len(running) < self.rules.at_a_time:
-            deadlines += [one.due for one in self._targets.values() if _is_ready(one)]
+            deadlines += [target.due for target in self._targets.values() if _is_ready(target)]
         return min(deadlines, default=None)
 
     def state(self, name: str) -> TargetState | None:

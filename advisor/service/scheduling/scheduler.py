@@ -105,7 +105,7 @@ class Scheduler:
             self._stopping.set()
             for job in self._jobs.values():
                 job.stop.set()
-            threads = [one for one in (self._loop, *self._threads) if one is not None]
+            threads = [thread for thread in (self._loop, *self._threads) if thread is not None]
         self._wake.set()
         for thread in threads:
             thread.join(max(0.0, end - self._clock.monotonic()))
@@ -116,7 +116,7 @@ class Scheduler:
 
         Found targets stay until the next search, unless what found them is removed.
         """
-        fixed = {one.name: one for one in targets}
+        fixed = {target.name: target for target in targets}
         with self._lock:
             if rules is not None:
                 self._schedule.rules = rules
@@ -124,9 +124,9 @@ class Scheduler:
                 owner = self._owners.get(name)
                 if owner is None or owner not in fixed:
                     self._remove(name)
-            for one in fixed.values():
-                self._owners.pop(one.name, None)
-                self._add(one)
+            for target in fixed.values():
+                self._owners.pop(target.name, None)
+                self._add(target)
         self._wake.set()
 
     def states(self) -> tuple[RunState, ...]:
@@ -155,10 +155,10 @@ class Scheduler:
                 )
             return tuple(found)
 
-    def _add(self, one: Target) -> None:
-        self._known[one.name] = one
-        self._tallies.setdefault(one.name, _Tally())
-        self._schedule.add(one.name, self._clock.monotonic(), one.limit_seconds, one.retry_seconds)
+    def _add(self, target: Target) -> None:
+        self._known[target.name] = target
+        self._tallies.setdefault(target.name, _Tally())
+        self._schedule.add(target.name, self._clock.monotonic(), target.limit_seconds, target.retry_seconds)
 
     def _remove(self, name: str) -> None:
         del self._known[name]
@@ -195,7 +195,7 @@ class Scheduler:
         """Start a thread that `stop` waits for."""
         thread = threading.Thread(target=body, name=name, daemon=True)
         thread.start()
-        self._threads = {one for one in self._threads if one.is_alive()} | {thread}
+        self._threads = {thread for thread in self._threads if thread.is_alive()} | {thread}
 
     def _give_up(self, name: str) -> None:
         """Fail an overdue analysis; a thread informs the sink, which may be slow."""
@@ -249,13 +249,13 @@ class Scheduler:
 
     def _adopt(self, owner: str, targets: "tuple[Target, ...]") -> None:
         """Replace the targets that a search found."""
-        mine = {one.name: one for one in targets if self._owners.get(one.name, owner) == owner}
-        mine = {name: one for name, one in mine.items() if name in self._owners or name not in self._known}
+        mine = {target.name: target for target in targets if self._owners.get(target.name, owner) == owner}
+        mine = {name: target for name, target in mine.items() if name in self._owners or name not in self._known}
         for name in [name for name, whose in self._owners.items() if whose == owner and name not in mine]:
             self._remove(name)
-        for name, one in mine.items():
+        for name, target in mine.items():
             self._owners[name] = owner
-            self._add(one)
+            self._add(target)
 
     def _count_failure(self, name: str, failure: FleetFailure) -> bool:
         """Record a failure; return whether the target is still watched."""
@@ -292,11 +292,11 @@ _Outcome = Report | FleetFailure | tuple[Target, ...]
 
 def _outcome(job: _Job) -> _Outcome:
     """Run an analysis or search; any exception becomes a failure."""
-    one = job.of
+    target = job.of
     try:
-        return one.analyse(job.stop)
+        return target.analyse(job.stop)
     except Exception as error:  # noqa: BLE001 - one target's fault is no other's
         failure = describe_failure(error)
         if failure.exit_code == AdvisorError.exit_code and not job.stop.is_set():
-            _LOG.error("analysis of %s: %s", one.name, failure.error, exc_info=error)
+            _LOG.error("analysis of %s: %s", target.name, failure.error, exc_info=error)
         return failure

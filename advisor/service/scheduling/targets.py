@@ -45,7 +45,7 @@ _GRACE_SECONDS: Final = 5.0
 """Allowance for the start and end of a worker process."""
 _RETRY_SECONDS: Final = 30.0
 """Pause after a failed analysis that puts no load on another system."""
-_MOST_SIDECAR_SAMPLES: Final = 500
+_MAX_SIDECAR_SAMPLES: Final = 500
 """Samples stored per scrape; the default series limit of a sidecar."""
 
 
@@ -176,7 +176,7 @@ class OperatorTarget:
     def analyse(self, stop: threading.Event) -> Report:
         """Analyse the operator, and store a snapshot for what-if runs."""
         context, now = self.context, self.context.clock.wall()
-        for outage in find_outages(one.state for one in self.scrapes).values():
+        for outage in find_outages(scrape.state for scrape in self.scrapes).values():
             since = "" if outage.last_success is None else f" since {format_utc(outage.last_success)} UTC"
             raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
         task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name))
@@ -282,7 +282,8 @@ def _scrapes(operator: str, spec: ScrapeSpec, history: SampleHistory, clock: Clo
     endpoints, plan = scrape_plan(spec)
     access = make_scrape_access(spec)
     return tuple(
-        BackgroundScraper(operator, one, access, plan.interval, history=history, clock=clock) for one in endpoints
+        BackgroundScraper(operator, endpoint, access, plan.interval, history=history, clock=clock)
+        for endpoint in endpoints
     )
 
 
@@ -294,5 +295,5 @@ def _sidecar_scrape(operator: str, spec: SidecarSpec, history: SampleHistory, cl
         parse_duration(spec.interval),
         history=history,
         clock=clock,
-        wanted=ScrapeSelection(SIDECAR_SELECTION, _MOST_SIDECAR_SAMPLES),
+        wanted=ScrapeSelection(SIDECAR_SELECTION, _MAX_SIDECAR_SAMPLES),
     )

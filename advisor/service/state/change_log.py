@@ -28,7 +28,7 @@ from advisor.service.store.records import ChangeRow, ReportRow
 from advisor.service.store.store import Store
 
 _LOG: Final = logging.getLogger("advisor.service.web.changes")
-_MOST_SETTINGS: Final = 5
+_MAX_SETTINGS: Final = 5
 """Number of settings, and so of rows that one change may have."""
 _Read = TypeVar("_Read")
 _PREDICTION: Final = msgspec.json.Decoder(ChangePrediction)
@@ -89,7 +89,7 @@ class ChangeLog:
     def _measure(self, operator: str, time: float, number: int, report: Report) -> None:
         """Compare a report with the one before the last change, until settled."""
         since = time - self.rules.watch_seconds
-        rows = next(_together(self._store.changes(operator, since=since, limit=_MOST_SETTINGS)), [])
+        rows = next(_together(self._store.changes(operator, since=since, limit=_MAX_SETTINGS)), [])
         if not rows:
             return
         change = rows[0]
@@ -120,7 +120,7 @@ def list_changes(
     store: Store, operator: str, now: float, rules: ChangeRules, *, before_id: int | None = None, limit: int = 50
 ) -> list[Change]:
     """Return an operator's changes, newest first; `before_id` selects the next page."""
-    rows = store.changes(operator, before_id=before_id, limit=_MOST_SETTINGS * limit)
+    rows = store.changes(operator, before_id=before_id, limit=_MAX_SETTINGS * limit)
     groups = list(_together(rows))[:limit]
     following = None
     if before_id is not None:

@@ -50,20 +50,20 @@ def get_data_age_seconds(status: OperatorStatus, now: float) -> float | None:
 def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Mapping[str, Outdated]:
     """Return the operators whose last report is out of date, each with the reason."""
     now, limit_seconds, outages = service.clock(), service.stale_after(), find_outages(service.scrapes())
-    watched = {one.name for one in service.targets()}
+    watched = {target.name for target in service.targets()}
     reasons = {}
-    for one in statuses:
-        age_seconds = get_data_age_seconds(one, now)
+    for status in statuses:
+        age_seconds = get_data_age_seconds(status, now)
         if age_seconds is None:
             continue
-        if one.operator in outages:
-            outage = outages[one.operator]
-            reasons[one.operator] = Outdated(f"no data since, {outage.error}", f"from {outage.url}: {outage.hint}")
+        if status.operator in outages:
+            outage = outages[status.operator]
+            reasons[status.operator] = Outdated(f"no data since, {outage.error}", f"from {outage.url}: {outage.hint}")
         elif age_seconds > limit_seconds:
-            why = "the last analysis failed" if one.failure is not None else "the source has no newer data"
-            if watched and one.operator not in watched:
+            why = "the last analysis failed" if status.failure is not None else "the source has no newer data"
+            if watched and status.operator not in watched:
                 why = "it is not watched any more, or under another name"
-            reasons[one.operator] = Outdated(why, "the page Data has the state of the source")
+            reasons[status.operator] = Outdated(why, "the page Data has the state of the source")
     return reasons
 
 

@@ -50,7 +50,7 @@ class StoredSource:
         """Return the selected samples."""
         wanted = selection.names | selection.aggregated.keys() | {PROGRAM_SERIES}
         found = self._store.series(self._operator, self._span)
-        return SeriesStore((one for one in found if one.name in wanted), origin=f"history of {self._operator}")
+        return SeriesStore((series for series in found if series.name in wanted), origin=f"history of {self._operator}")
 
     def log(self) -> Iterable[LogRecord]:
         """Return no log records."""

@@ -24,8 +24,8 @@ SPANS: Final = {"1h": 3600.0, "6h": 6 * 3600.0, "24h": 86_400.0, "7d": 7 * 86_40
 """Time ranges in seconds, by name in the URL."""
 DEFAULT_SPAN: Final = "1h"
 _INTERVALS: Final = 240
-_LEAST_SECONDS: Final = 1.0
-_MOST_SECONDS: Final = 60.0
+_MIN_SECONDS: Final = 1.0
+_MAX_SECONDS: Final = 60.0
 _OWN_NAMES: Final = frozenset(
     name
     for name in SELECTION.names
@@ -108,4 +108,4 @@ class LoadHistory:
 def _good_for(history: KeyHistory | PriorityHistory | None) -> float:
     """Return how long to cache a history: one interval of its chart."""
     seconds = 0.0 if history is None else history.window.seconds
-    return min(_MOST_SECONDS, max(_LEAST_SECONDS, seconds / _INTERVALS))
+    return min(_MAX_SECONDS, max(_MIN_SECONDS, seconds / _INTERVALS))

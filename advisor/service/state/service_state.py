@@ -74,12 +74,12 @@ class ScrapeState:
 def find_outages(states: Iterable[ScrapeState]) -> dict[str, ScrapeState]:
     """Return the operators of which no address answers, each with the one that answered last."""
     by_operator: dict[str, list[ScrapeState]] = {}
-    for one in states:
-        by_operator.setdefault(one.operator, []).append(one)
+    for state in states:
+        by_operator.setdefault(state.operator, []).append(state)
     return {
-        name: max(found, key=lambda one: one.last_success or 0.0)
+        name: max(found, key=lambda status: status.last_success or 0.0)
         for name, found in by_operator.items()
-        if all(one.is_down for one in found)
+        if all(status.is_down for status in found)
     }
 
 

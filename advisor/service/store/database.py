@@ -12,7 +12,7 @@ from typing import Final
 
 from advisor.service.store.errors import StoreOpenError, StoreReadError, StoreWriteError
 
-_MOST_IDLE = 8
+_MAX_IDLE = 8
 _WAIT_SECONDS = 5.0
 _VACUUM_PAGES = 2000
 _FULL = (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR)
@@ -114,7 +114,7 @@ class Connections:
 
     def _give_back(self, connection: sqlite3.Connection) -> None:
         with self._pool:
-            if not self._closed and len(self._idle) < _MOST_IDLE:
+            if not self._closed and len(self._idle) < _MAX_IDLE:
                 self._idle.append(connection)
                 return
         connection.close()

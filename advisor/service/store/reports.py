@@ -256,9 +256,16 @@ def changes(
 
     return [
         ChangeRow(
-            one, name, time, setting, before, after, unpacked(one, name, predicted), unpacked(one, name, measured)
+            record,
+            name,
+            time,
+            setting,
+            before,
+            after,
+            unpacked(record, name, predicted),
+            unpacked(record, name, measured),
         )
-        for one, name, time, setting, before, after, predicted, measured in found
+        for record, name, time, setting, before, after, predicted, measured in found
     ]
 
 

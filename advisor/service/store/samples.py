@@ -126,7 +126,7 @@ def _select_rows(
     return kept - {-1}
 
 
-_MOST_CACHED = 1000
+_MAX_CACHED = 1000
 _BLOCKS_BEFORE = 8
 """Blocks to search for a series' last value: one for each set of series in the last thinned hour or day."""
 _INSERT = "INSERT INTO samples (operator_id, tier, columns_id, begins, ends, data) VALUES (?, ?, ?, ?, ?, ?)"
@@ -145,7 +145,7 @@ class Samples:
         """Add one scrape in the caller's transaction."""
         identities = tuple(sorted(row))
         columns_id = self._columns_id(connection, identities)
-        data = encode(Block([time], [[row[one]] for one in identities], {}))
+        data = encode(Block([time], [[row[identity]] for identity in identities], {}))
         connection.execute(_INSERT, (operator_id, 0, columns_id, time, time, data))
 
     def series(self, operator_id: int, window: Window, names: Container[str] | None = None) -> list[Series]:
@@ -208,7 +208,7 @@ class Samples:
     def _thin(self, operator_id: int, tier: int, end: float) -> None:
         """Thin a tier's blocks up to ``end`` into the next tier."""
         found, shapes = self._select("operator_id = ? AND tier = ? AND ends <= ?", operator_id, tier, end)
-        blocks = [(columns_id, self._decoded(one, data)) for one, columns_id, data in found if columns_id in shapes]
+        blocks = [(columns_id, self._decoded(row, data)) for row, columns_id, data in found if columns_id in shapes]
         rows = [row for columns_id, block in blocks if block is not None for row in split_block(columns_id, block)]
         rows.sort(key=lambda row: row.time)
         before = self._before(operator_id, tier + 1, rows[0].time) if rows else {}
@@ -221,15 +221,15 @@ class Samples:
                 stored = (operator_id, tier + 1, columns_id, block.times[0], block.times[-1], data)
                 connection.execute(_INSERT, stored)
             # By id: samples added meanwhile for the same time remain until the next pruning.
-            connection.executemany("DELETE FROM samples WHERE id = ?", [(one,) for one, _, _ in found])
+            connection.executemany("DELETE FROM samples WHERE id = ?", [(row,) for row, _, _ in found])
 
     def _before(self, operator_id: int, tier: int, time: float) -> dict[Identity, float]:
         """Return the last values before ``time`` in a tier."""
         newest = "operator_id = ? AND tier = ? AND ends < ? ORDER BY ends DESC LIMIT ?"
         found, shapes = self._select(newest, operator_id, tier, time, _BLOCKS_BEFORE)
         values: dict[Identity, float] = {}
-        for one, columns_id, data in found:
-            block = self._decoded(one, data) if columns_id in shapes else None
+        for row, columns_id, data in found:
+            block = self._decoded(row, data) if columns_id in shapes else None
             if block is not None:
                 for identity, column in zip(shapes[columns_id].identities, block.columns, strict=True):
                     values.setdefault(identity, column[-1])
@@ -247,8 +247,8 @@ class Samples:
         places = {columns_id: wanted(shape) for columns_id, shape in shapes.items()}
         requested = {columns_id: frozenset(each) for columns_id, each in places.items()}
         single: dict[int, list[Block]] = {}
-        for one, columns_id, data in found:
-            block = self._decoded(one, data, requested[columns_id]) if columns_id in shapes else None
+        for row, columns_id, data in found:
+            block = self._decoded(row, data, requested[columns_id]) if columns_id in shapes else None
             if block is None:
                 continue
             if len(block.times) > 1 or block.peaks:
@@ -270,7 +270,7 @@ class Samples:
             data = zlib.compress(text, 9)
             cursor = connection.execute("INSERT INTO columns (digest, data) VALUES (?, ?)", (digest, data))
             return int(cursor.lastrowid or 0)
-        if len(self._ids) >= _MOST_CACHED:
+        if len(self._ids) >= _MAX_CACHED:
             self._ids.clear()
         self._ids[identities] = int(found[0])
         return self._ids[identities]
@@ -302,7 +302,7 @@ class Samples:
         if shape is None:
             found = connection.execute("SELECT data FROM columns WHERE id = ?", (columns_id,)).fetchone()
             shape = _read_shape(None if found is None else found[0])
-            if len(self._shapes) >= _MOST_CACHED:
+            if len(self._shapes) >= _MAX_CACHED:
                 self._shapes.clear()
             self._shapes[columns_id] = shape
         return shape

@@ -214,7 +214,7 @@ class Store:
 
     def set_outcome(self, change_id: int, predicted: bytes | None, measured: bytes | None) -> bool:
         """Store the effects of a change; None leaves one. Return whether it exists."""
-        packed = [None if one is None else compression.pack(one) for one in (predicted, measured)]
+        packed = [None if part is None else compression.pack(part) for part in (predicted, measured)]
         with self._connections.write() as connection:
             cursor = connection.execute(
                 "UPDATE changes SET predicted = coalesce(?, predicted), measured = coalesce(?, measured) WHERE id = ?",
@@ -255,7 +255,7 @@ class Store:
             with self._connections.write(durable=False) as connection:
                 time = get_trusted_time(connection, now)
             with self._connections.read() as connection:
-                operators = [one for (one,) in connection.execute("SELECT id FROM operators")]
+                operators = [row for (row,) in connection.execute("SELECT id FROM operators")]
             for operator_id in operators:
                 self._samples.prune(operator_id, time, self.retention.samples_seconds)
             with self._connections.write() as connection:

@@ -70,7 +70,9 @@ def create_api(service: Service) -> Blueprint:
 
 def _operators(service: Service) -> Response:
     limit, after = _limit(), request.args.get("after", "")
-    found = sorted((one for one in service.store.statuses() if one.operator > after), key=lambda one: one.operator)
+    found = sorted(
+        (status for status in service.store.statuses() if status.operator > after), key=lambda result: result.operator
+    )
     page = found[:limit]
     following = url_for("api.operators", limit=limit, after=page[-1].operator) if len(found) > limit else None
     return _encode({"operators": make_status_list(service, page), "next": following})
@@ -82,7 +84,7 @@ def _reports(service: Service, name: str) -> Response:
     rows = service.store.reports(name, before_id=_number("before"), limit=limit + 1)
     page = rows[:limit]
     following = url_for("api.reports", name=name, limit=limit, before=page[-1].id) if len(rows) > limit else None
-    return _encode({"reports": [make_report_values(one) for one in page], "next": following})
+    return _encode({"reports": [make_report_values(report) for report in page], "next": following})
 
 
 def _keys(service: Service, name: str) -> Response:
@@ -101,7 +103,7 @@ def _changes(service: Service, name: str) -> Response:
     found = list_changes(service.store, name, service.clock(), rules, before_id=_number("before"), limit=limit + 1)
     page = found[:limit]
     following = url_for("api.changes", name=name, limit=limit, before=page[-1].id) if len(found) > limit else None
-    return _encode({"changes": [make_change_values(one) for one in page], "next": following})
+    return _encode({"changes": [make_change_values(report) for report in page], "next": following})
 
 
 def _compare(service: Service) -> Response:
@@ -129,7 +131,9 @@ class _Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     def texts(self) -> dict[str, str]:
         """Return the values as form fields."""
         given = {"concurrency": self.concurrency, "qps": self.qps, "burst": self.burst, "cpu": self.cpu_limit_cores}
-        return {name: "off" if one is None else f"{one}" for name, one in given.items() if one is not msgspec.UNSET}
+        return {
+            name: "off" if value is None else f"{value}" for name, value in given.items() if value is not msgspec.UNSET
+        }
 
 
 def _start_whatif(service: Service, name: str) -> Response:
@@ -161,7 +165,7 @@ def _whatif(service: Service, run: str) -> Response:
 
 
 def _findings() -> Response:
-    note = [{"code": one.code.value, "title": one.title, "meaning": one.page.meaning} for one in RULES]
+    note = [{"code": rule.code.value, "title": rule.title, "meaning": rule.page.meaning} for rule in RULES]
     return _encode({"findings": note})
 
 

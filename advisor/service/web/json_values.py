@@ -12,7 +12,7 @@ from advisor.service.state.load_history import SPANS
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus, ReportRow
 
-MOST_KEYS: Final = 20
+MAX_KEYS: Final = 20
 """Maximum number of keys on a page."""
 
 
@@ -74,7 +74,10 @@ def make_change_values(change: Change) -> Mapping[str, Any]:
     return {
         "id": change.id,
         "time": change.time,
-        "settings": [{"setting": one.setting, "before": one.before, "after": one.after} for one in change.settings],
+        "settings": [
+            {"setting": setting.setting, "before": setting.before, "after": setting.after}
+            for setting in change.settings
+        ],
         "state": change.state.value,
         "predicted": None if change.predicted is None else msgspec.to_builtins(change.predicted),
         "measured": None if change.measured is None else msgspec.to_builtins(change.measured),

@@ -29,7 +29,7 @@ from advisor.service.store.records import OperatorStatus
 from advisor.service.web.whatif_requests import start_whatif
 
 _POLL_SECONDS: Final = 0.1
-_MOST_WAITING: Final = 2
+_MAX_WAITING: Final = 2
 """Calls that may wait for a what-if run; each occupies a thread that pages need too."""
 
 
@@ -59,20 +59,22 @@ class StoredOperators:
 
     def __init__(self, service: Service) -> None:
         self._service = service
-        self._waiting = threading.Semaphore(_MOST_WAITING)
+        self._waiting = threading.Semaphore(_MAX_WAITING)
 
     def list_names(self) -> Sequence[str]:
         """Return the operators with a report or a failure."""
-        return sorted(one.operator for one in self._service.store.statuses())
+        return sorted(status.operator for status in self._service.store.statuses())
 
     def list_states(self, names: Sequence[str]) -> Sequence[OperatorState]:
         """Return the stored states."""
         wanted = set(names)
-        statuses = [one for one in self._service.store.statuses() if one.operator in wanted]
+        statuses = [status for status in self._service.store.statuses() if status.operator in wanted]
         outdated = explain_outdated(self._service, statuses)
         return [
-            OperatorState(one.operator, one.report.verdict if one.report else None, _describe_problem(one, outdated))
-            for one in statuses
+            OperatorState(
+                status.operator, status.report.verdict if status.report else None, _describe_problem(status, outdated)
+            )
+            for status in statuses
         ]
 
     def get_report(self, name: str, *, refresh: bool = False) -> LatestReport:
@@ -101,8 +103,10 @@ class StoredOperators:
         changes = list_changes(service.store, name, service.clock(), service.change_rules())
         if not changes:
             return LastChange("The service has seen no change of this operator's settings.")
-        change = changes[0] if changed_at is None else min(changes, key=lambda one: abs(one.time - changed_at))
-        settings = ", ".join(format_setting_change(one.setting, one.before, one.after) for one in change.settings)
+        change = changes[0] if changed_at is None else min(changes, key=lambda change: abs(change.time - changed_at))
+        settings = ", ".join(
+            format_setting_change(setting.setting, setting.before, setting.after) for setting in change.settings
+        )
         text = f"Change seen at {format_utc(change.time)} UTC: {settings}."
         if change.measured is None:
             return LastChange(

@@ -82,24 +82,24 @@ def _collect_scrapes(service: Service) -> Iterator[Metric]:
     errors = CounterMetricFamily(
         "kuberay_advisor_scrape_errors", "Failed scrapes of the address.", labels=("operator", "url")
     )
-    for one in service.scrapes():
-        failing.add_metric((one.operator, one.url), one.failures)
-        errors.add_metric((one.operator, one.url), one.failures_total)
+    for scrape in service.scrapes():
+        failing.add_metric((scrape.operator, scrape.url), scrape.failures)
+        errors.add_metric((scrape.operator, scrape.url), scrape.failures_total)
     yield from (failing, errors)
 
 
 def _collect_advice(rows: Sequence[ReportRow], *, is_outdated: bool = False) -> Iterator[Metric]:
     """Yield the metrics that follow from reports; whether the findings of outdated ones hold is unknown."""
-    verdicts = [(one.operator, one.verdict) for one in rows]
+    verdicts = [(row.operator, row.verdict) for row in rows]
     yield from _advice(verdicts)
     yield from _findings([] if is_outdated else verdicts)
     yield _forecasts(verdicts)
     until = _gauge("kuberay_advisor_data_until_timestamp_seconds", "Time of the newest data in the last report.")
     success = _gauge("kuberay_advisor_analysis_last_success_timestamp_seconds", "Time of the last successful analysis.")
-    for one in rows:
-        success.add_metric((one.operator,), one.time)
-        if one.verdict.data_until is not None:
-            until.add_metric((one.operator,), one.verdict.data_until)
+    for row in rows:
+        success.add_metric((row.operator,), row.time)
+        if row.verdict.data_until is not None:
+            until.add_metric((row.operator,), row.verdict.data_until)
     yield from (until, success)
 
 
@@ -183,10 +183,10 @@ def _errors(measured: Sequence[tuple[str, bytes]]) -> Metric:
         "quantity",
     )
     for operator, document in measured:
-        for one in _checks(document):
-            ratio = None if one.measured is None else error_ratio(one.then, one.measured)
-            if one.result is not PredictionResult.NOT_CHECKED and ratio is not None:
-                family.add_metric((operator, one.quantity), ratio)
+        for check in _checks(document):
+            ratio = None if check.measured is None else error_ratio(check.then, check.measured)
+            if check.result is not PredictionResult.NOT_CHECKED and ratio is not None:
+                family.add_metric((operator, check.quantity), ratio)
     return family
 
 
@@ -215,7 +215,7 @@ class _EncodedFamilies:
             is_outdated = health.get(row.operator) is Health.UNKNOWN
             if known is None or known[0] != (row.id, is_outdated):
                 families = _FAMILY.finditer(encode(_Families(_collect_advice((row,), is_outdated=is_outdated))))
-                known = (row.id, is_outdated), {one["name"]: one["lines"] for one in families}
+                known = (row.id, is_outdated), {family["name"]: family["lines"] for family in families}
             pieces[row.operator] = known
         # Drops removed operators.
         self._of = pieces
@@ -237,7 +237,9 @@ class _AnswerCache:
     def get(self, service: Service, kind: str, encode: _Encode) -> bytes:
         """Return the cached response, or encode a new one."""
         # Read before encoding, so that the next request sees a change that happens meanwhile.
-        scrapes = [(one.operator, one.url, one.failures, one.failures_total) for one in service.scrapes()]
+        scrapes = [
+            (scrape.operator, scrape.url, scrape.failures, scrape.failures_total) for scrape in service.scrapes()
+        ]
         revision, health = service.store.revision, get_health_by_operator(service, service.store.statuses())
         state = (revision, service.targets(), service.health_issues(), scrapes, health)
         known = self._known.get(kind)

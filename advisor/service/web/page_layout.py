@@ -164,11 +164,11 @@ def _render_page(view: View) -> str:
 def _list_warnings() -> list[str]:
     """Return the problems that affect all pages."""
     list_issues = current_app.extensions.get(HEALTH_ISSUES, tuple)
-    return [f"{one.text}." for one in list_issues() if one.is_grave]
+    return [f"{issue.text}." for issue in list_issues() if issue.is_grave]
 
 
 def _alerts() -> list[Markup]:
-    return [element("p", one, class_="stale", role="alert") for one in _list_warnings()]
+    return [element("p", warning, class_="stale", role="alert") for warning in _list_warnings()]
 
 
 def _navigation(view: View) -> Markup:
@@ -227,7 +227,7 @@ def _html(view: View) -> str:
 
 
 def _markdown(view: View) -> str:
-    sections = [blocks([element("h2", one.title), one.content]) for one in view.sections]
+    sections = [blocks([element("h2", section.title), section.content]) for section in view.sections]
     return markup_to_markdown(
         blocks([*_alerts(), view.header, *sections]), root=request.host_url.rstrip("/"), origin=_permanent()
     )
@@ -244,7 +244,7 @@ def _title(view: View) -> str:
 
 def _file_name(view: View) -> str:
     """Return the page's title as a portable file name."""
-    kept = "".join(one if one.isascii() and one.isalnum() else "-" for one in view.title)
+    kept = "".join(character if character.isascii() and character.isalnum() else "-" for character in view.title)
     return "-".join(part for part in kept.split("-") if part)[:80] or "page"
 
 

@@ -110,7 +110,7 @@ def _is_own(origin: str | None, hosts: Collection[str]) -> bool:
 
 
 def _is_known(host: str, hosts: Collection[str]) -> bool:
-    return host in hosts or any(one.startswith("*.") and host.endswith(one[1:]) for one in hosts)
+    return host in hosts or any(pattern.startswith("*.") and host.endswith(pattern[1:]) for pattern in hosts)
 
 
 def _get_user(access: Access) -> str | None:
@@ -124,7 +124,7 @@ def _is_proxy(sender: str, access: Access) -> bool:
         address = ip_address(sender)
     except ValueError:
         return False
-    return any(address in ip_network(one, strict=False) for one in access.proxies)
+    return any(address in ip_network(proxy, strict=False) for proxy in access.proxies)
 
 
 def _has_token(access: Access) -> bool:

@@ -38,7 +38,7 @@ class ControllerRules:
 
 def _rules(kind: str, *owned: str) -> ControllerRules:
     own = (kind, Watch(ObjectHandler(), KUBERAY_PREDICATES[kind]))
-    return ControllerRules(kind, (own, *((one, Watch(OwnerHandler(kind))) for one in owned)))
+    return ControllerRules(kind, (own, *((obj, Watch(OwnerHandler(kind))) for obj in owned)))
 
 
 RULES: Mapping[str, ControllerRules] = MappingProxyType(
@@ -208,7 +208,9 @@ class ObjectWatcher:
     def synced_kinds(self) -> Collection[str]:
         """Return the kinds whose first list has been processed."""
         operator = self._operator
-        return () if operator is None else [name for name, one in operator.informers.items() if one.has_synced]
+        return (
+            () if operator is None else [name for name, informer in operator.informers.items() if informer.has_synced]
+        )
 
     def controllers(self) -> Sequence[ControllerSnapshot]:
         """Return snapshots of the embedded operator's controllers."""

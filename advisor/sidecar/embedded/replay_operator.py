@@ -21,14 +21,14 @@ class ReplayOperator:
 
     def add_change(self, time: float, change: Change[ObservedObject]) -> None:
         """Reconcile a changed Ray object immediately, a Pod's RayCluster at the next `advance`."""
-        one = change.new or change.old
-        if one is None:
+        obj = change.new or change.old
+        if obj is None:
             return
-        if (controller := one.kind.lower()) in RULES:
-            self._store(controller, one.key, change.new)
-            self._reconcile(time, controller, one.key)
-        elif one.kind == "Pod" and (cluster := get_cluster_key(one)):
-            self._store(cluster, one.name, change.new)
+        if (controller := obj.kind.lower()) in RULES:
+            self._store(controller, obj.key, change.new)
+            self._reconcile(time, controller, obj.key)
+        elif obj.kind == "Pod" and (cluster := get_cluster_key(obj)):
+            self._store(cluster, obj.name, change.new)
             self._enqueue("raycluster", cluster)
 
     def advance(self, now: float) -> None:
@@ -46,7 +46,7 @@ class ReplayOperator:
 
     def list_clusters(self, namespace: str) -> Sequence[ObservedObject]:
         """Return the RayClusters of a namespace."""
-        return [one for one in self._objects.get("raycluster", {}).values() if one.namespace == namespace]
+        return [key for key in self._objects.get("raycluster", {}).values() if key.namespace == namespace]
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:
         """Return the times of a Pod's start."""

@@ -94,8 +94,8 @@ class CollectedData:
 
     def resize(self, share: float) -> None:
         """Limit the histories to a share of their usual size."""
-        for one in (self._ring, self._records, self._objects):
-            one.resize(share)
+        for ring in (self._ring, self._records, self._objects):
+            ring.resize(share)
 
     def held(
         self,

@@ -352,4 +352,4 @@ EXPOSED = (
 )
 """All families in the order of exposition."""
 
-ALL = tuple(one.family for one in EXPOSED)
+ALL = tuple(exposed.family for exposed in EXPOSED)

@@ -33,7 +33,7 @@ _SECOND_NS = 1_000_000_000
 _QUEUE_BOUNDS_NS = (_SECOND_NS,)
 _RECONCILE_BOUNDS_NS = (_SECOND_NS // 10,)
 # The sidecar's own metrics are never dropped, as they report missing series.
-_DROPPABLE = tuple(one.family for one in reversed(EXPOSED) if one.section is not Section.SELF)
+_DROPPABLE = tuple(exposed.family for exposed in reversed(EXPOSED) if exposed.section is not Section.SELF)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -108,7 +108,7 @@ def _collect_families(view: SidecarView) -> Families:
         _add_rest(families, view.keys)
         for label, seconds in view.keys.error_seconds.items():
             families.add(sidecar.KEY_BUSY_ERROR, (label,), seconds)
-    for hot in sorted(view.hot_keys, key=lambda one: -one.busy_share)[:_MAX_HOT_KEYS]:
+    for hot in sorted(view.hot_keys, key=lambda key: -key.busy_share)[:_MAX_HOT_KEYS]:
         families.add(sidecar.HOT_KEY, (hot.controller, *_object(hot.key), hot.writer), 1)
     _add_key_state(families, view.key_state)
     for (kind, reason), count in sorted(view.blocked_objects.items()):
@@ -123,33 +123,33 @@ def _collect_families(view: SidecarView) -> Families:
 
 
 def _add_shadow(families: Families, shadow: ShadowView) -> None:
-    for priority, one in shadow.by_priority.items():
-        _add_priority(families, shadow, priority, one)
+    for priority, level in shadow.by_priority.items():
+        _add_priority(families, shadow, priority, level)
     if shadow.unattributed_seconds is not None:
         families.add(sidecar.UNATTRIBUTED, (shadow.controller,), shadow.unattributed_seconds)
 
 
-def _add_priority(families: Families, shadow: ShadowView, priority: str, one: PriorityView) -> None:
+def _add_priority(families: Families, shadow: ShadowView, priority: str, counts: PriorityView) -> None:
     """Add one priority; without watches its queue is unknown."""
-    if one.depth_error is not None:
-        families.add(sidecar.DEPTH_ERROR, (shadow.controller, priority), one.depth_error)
-    if not (one.depth or one.adds or one.active_workers or any(one.results.values())):
+    if counts.depth_error is not None:
+        families.add(sidecar.DEPTH_ERROR, (shadow.controller, priority), counts.depth_error)
+    if not (counts.depth or counts.adds or counts.active_workers or any(counts.results.values())):
         # It has never had a key.
         return
     timed = (shadow.controller, priority, shadow.time_quality.value)
-    families.add(sidecar.ACTIVE_BY_PRIORITY, timed, one.active_workers)
-    families.observe(sidecar.RECONCILE_TIME, timed, one.time)
-    for result, count in one.results.items():
+    families.add(sidecar.ACTIVE_BY_PRIORITY, timed, counts.active_workers)
+    families.observe(sidecar.RECONCILE_TIME, timed, counts.time)
+    for result, count in counts.results.items():
         labels = (shadow.controller, priority, result, shadow.time_quality.value)
         families.add(sidecar.RECONCILES, labels, count)
-    if one.depth is None:
+    if counts.depth is None:
         return
     queued = (shadow.controller, priority, shadow.queue_quality.value)
-    families.add(sidecar.DEPTH, queued, one.depth)
-    families.add(sidecar.ADDS_BY_PRIORITY, queued, one.adds)
-    families.observe(sidecar.QUEUE_DURATION_BY_PRIORITY, queued, one.wait)
-    families.add(sidecar.OLDEST_READY_AGE, queued, one.oldest_ready_seconds or 0.0)
-    families.add(sidecar.BLOCKED_KEYS, queued, one.blocked_keys)
+    families.add(sidecar.DEPTH, queued, counts.depth)
+    families.add(sidecar.ADDS_BY_PRIORITY, queued, counts.adds)
+    families.observe(sidecar.QUEUE_DURATION_BY_PRIORITY, queued, counts.wait)
+    families.add(sidecar.OLDEST_READY_AGE, queued, counts.oldest_ready_seconds or 0.0)
+    families.add(sidecar.BLOCKED_KEYS, queued, counts.blocked_keys)
 
 
 def _add_peaks(families: Families, peaks: PeaksView) -> None:
@@ -163,12 +163,12 @@ def _add_peaks(families: Families, peaks: PeaksView) -> None:
 
 
 def _heaviest(keys: KeysView) -> list[KeyTotal]:
-    return sorted(keys.totals, key=lambda one: (-one.busy_seconds, one.controller, one.key))
+    return sorted(keys.totals, key=lambda total: (-total.busy_seconds, total.controller, total.key))
 
 
 def _add_keys(families: Families, totals: Sequence[KeyTotal]) -> None:
-    for one in totals:
-        _add_total(families, one, _object(one.key))
+    for total in totals:
+        _add_total(families, total, _object(total.key))
 
 
 def _add_rest(families: Families, keys: KeysView) -> None:
@@ -176,14 +176,14 @@ def _add_rest(families: Families, keys: KeysView) -> None:
 
     A key without room for its series is not included: when its series return the sum would fall, as after a restart.
     """
-    for one in keys.rest:
-        _add_total(families, one, ("", OTHER))
+    for key_load in keys.rest:
+        _add_total(families, key_load, ("", OTHER))
 
 
-def _add_total(families: Families, one: KeyTotal, identity: tuple[str, str]) -> None:
-    values = (one.busy_seconds, one.reconciles, one.errors, one.conflicts)
+def _add_total(families: Families, counts: KeyTotal, identity: tuple[str, str]) -> None:
+    values = (counts.busy_seconds, counts.reconciles, counts.errors, counts.conflicts)
     for family, value in zip(_KEY_FAMILIES, values, strict=True):
-        families.add(family, (one.controller, *identity), value)
+        families.add(family, (counts.controller, *identity), value)
 
 
 def _add_key_state(families: Families, state: KeyStateView) -> None:

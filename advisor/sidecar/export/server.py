@@ -28,7 +28,7 @@ from advisor.sources.metrics.openmetrics_writer import OPENMETRICS_TYPE, series_
 from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, Request
 from advisor.sources.recordings.sidecar import JSON_LINES, JSON_OBJECT, LOG, METRICS, OBJECTS, RECORDING, SETUP
 
-_MOST_RECORDINGS: Final = 2
+_MAX_RECORDINGS: Final = 2
 """Limit of simultaneous recordings, as each copies the history."""
 _PATIENCE_SECONDS: Final = 2.0
 
@@ -78,7 +78,7 @@ class Server:
     def __init__(self, host: str, port: int, data: ServedData) -> None:
         self._data = data
         self._collecting = threading.Lock()
-        self._recordings = threading.BoundedSemaphore(_MOST_RECORDINGS)
+        self._recordings = threading.BoundedSemaphore(_MAX_RECORDINGS)
         held = data.held
         answers: dict[str, Answer] = {
             "/": self._index,

@@ -129,8 +129,8 @@ class HotKeys:
                 key hot, since others may take as long.
         """
         running_by: dict[str, list[RunningReconcile]] = {}
-        for one in running:
-            running_by.setdefault(one.controller, []).append(one)
+        for reconcile in running:
+            running_by.setdefault(reconcile.controller, []).append(reconcile)
         found: list[HotKey] = []
         for name in sorted({*self._controllers, *running_by}):
             controller = self._get_controller(name)
@@ -152,7 +152,7 @@ class HotKeys:
                 )
                 for key, heat in controller.hot.items()
             ]
-        return tuple(sorted(found, key=lambda one: (one.since, one.controller, one.key)))
+        return tuple(sorted(found, key=lambda hot_key: (hot_key.since, hot_key.controller, hot_key.key)))
 
     def _get_controller(self, name: str) -> _Controller:
         found = self._controllers.get(name)
@@ -166,9 +166,9 @@ class HotKeys:
     def _work(controller: _Controller, now: float, seconds: float, running: list[RunningReconcile]) -> _Work:
         since = controller.busy.since(now, seconds)
         by_key, whole = controller.busy.sums(since)
-        for one in running:
-            busy = round(max(0.0, min(one.seen, now) - max(one.began, since)) * _NANOSECONDS)
-            by_key[one.key] = by_key.get(one.key, 0) + busy
+        for reconcile in running:
+            busy = round(max(0.0, min(reconcile.seen, now) - max(reconcile.began, since)) * _NANOSECONDS)
+            by_key[reconcile.key] = by_key.get(reconcile.key, 0) + busy
             whole += busy
         return _Work(now - since, by_key, whole)
 
@@ -185,7 +185,7 @@ class HotKeys:
         for seconds in rules.recent_seconds:
             recent = self._work(controller, now, seconds, running)
             runs, _ = controller.runs.get_weight(key, now - recent.seconds)
-            turns = runs + sum(one.key == key for one in running)
+            turns = runs + sum(reconcile.key == key for reconcile in running)
             if (others_wait and turns < rules.fewest_turns) or recent.share(key) < limits.hot_key_share:
                 continue
             if recent.workers(key) >= limits.idle_workers or (not is_burst and self._comes_often(recent, key, runs)):

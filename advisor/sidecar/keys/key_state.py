@@ -36,7 +36,7 @@ _START_REQUEUE_SHARE: Final = 0.1
 """Share of its age after which a start is due again, so that thousands of stuck ones cost little."""
 _SHORTEST_LAG_SECONDS: Final = 5.0
 _READY_WINDOW_SECONDS: Final = 600.0
-_MOST_READY_TIMES: Final = 2000
+_MAX_READY_TIMES: Final = 2000
 
 
 class ObjectCache(Protocol):
@@ -108,7 +108,7 @@ class KeyState:
         self._keys: defaultdict[str, dict[str, _Key]] = defaultdict(dict)
         self._watched_since: dict[str, float] = {}
         self._has_log = False
-        self._ready_times: deque[tuple[float, str, float]] = deque(maxlen=_MOST_READY_TIMES)
+        self._ready_times: deque[tuple[float, str, float]] = deque(maxlen=_MAX_READY_TIMES)
         self._starts = defaultdict[StartPhase, DurationHistogram](lambda: DurationHistogram(_START_BOUNDS_NS))
         self._untracked = 0
 
@@ -188,8 +188,10 @@ class KeyState:
             self._drop_unseen(now)
             clusters = self._keys[_CLUSTER].values()
             is_watched = _CLUSTER in self._watched_since
-            blocked = Counter(one.expectations.get_reason(now) for one in clusters if one.seen or not is_watched)
-            phases = Counter(one.start.phase for one in clusters if one.start is not None)
+            blocked = Counter(
+                cluster.expectations.get_reason(now) for cluster in clusters if cluster.seen or not is_watched
+            )
+            phases = Counter(cluster.start.phase for cluster in clusters if cluster.start is not None)
             is_known = {
                 BlockReason.STUCK_TERMINATING: is_watched,
                 BlockReason.CREATE_NOT_SEEN: is_watched and self._has_log,
@@ -199,7 +201,7 @@ class KeyState:
                 blocked_keys={reason: blocked[reason] for reason in BlockReason if is_known[reason]},
                 lag_seconds={controller: self._find_lag_seconds(now, controller) for controller in self._watched_since},
                 ready_seconds_per_pod=self._average_ready_times(now),
-                start_seconds={phase: HistogramSnapshot.from_histogram(one) for phase, one in self._starts.items()},
+                start_seconds={phase: HistogramSnapshot.from_histogram(start) for phase, start in self._starts.items()},
                 starting={phase: phases[phase] for phase in StartPhase if is_watched},
                 untracked=self._untracked,
             )
@@ -234,12 +236,12 @@ class KeyState:
     def _drop_unseen(self, now: float) -> None:
         """Forget settled keys that only the log named: without watches no deletion does."""
         clusters = self._keys[_CLUSTER]
-        for key in [key for key, one in clusters.items() if one.seen is None]:
+        for key in [key for key, cluster in clusters.items() if cluster.seen is None]:
             if not clusters[key].expectations.has_skipped_groups(now):
                 del clusters[key]
 
     def _find_lag_seconds(self, now: float, controller: str) -> float:
-        lags = (now - one.lag.since for one in self._keys[controller].values() if one.lag.since is not None)
+        lags = (now - key.lag.since for key in self._keys[controller].values() if key.lag.since is not None)
         return max((seconds for seconds in lags if seconds >= _SHORTEST_LAG_SECONDS), default=0.0)
 
     def _average_ready_times(self, now: float) -> dict[str, float]:

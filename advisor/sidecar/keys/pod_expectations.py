@@ -85,15 +85,18 @@ class PodExpectations:
 
     def add_skipped_group(self, time: float, group: str) -> None:
         """Note a log line about a skipped group, unless its Pods have changed since."""
-        if any(one.group == group and one.changed > time for one in self._members):
+        if any(member.group == group and member.changed > time for member in self._members):
             return
         current = self._list_skipped(time)
-        since = next((one.since for one in current if one.group == group), time)
-        self._skipped = (*(one for one in current if one.group != group), _Skipped(group, since, time))
+        since = next((expectation.since for expectation in current if expectation.group == group), time)
+        self._skipped = (
+            *(expectation for expectation in current if expectation.group != group),
+            _Skipped(group, since, time),
+        )
 
     def add_success(self, began: float) -> None:
         """Note a successful reconcile of KubeRay: it waits only for groups that it skipped."""
-        self._skipped = tuple(one for one in self._skipped if one.last >= began)
+        self._skipped = tuple(skip for skip in self._skipped if skip.last >= began)
         if not self._skipped:
             self._creates = tuple(time for time in self._creates if time >= began)
 
@@ -115,7 +118,7 @@ class PodExpectations:
     def get_reason(self, now: float) -> BlockReason | None:
         """Return why the key is blocked; skipped groups are known by the log alone."""
         if self._cause is None and any(
-            now - one.since > EXPECTATION_CREATE_TIMEOUT_SECONDS for one in self._list_skipped(now)
+            now - skip.since > EXPECTATION_CREATE_TIMEOUT_SECONDS for skip in self._list_skipped(now)
         ):
             return BlockReason.NOT_SATISFIED
         return self._cause
@@ -125,12 +128,14 @@ class PodExpectations:
         return bool(self._list_skipped(now))
 
     def _list_skipped(self, now: float) -> list[_Skipped]:
-        return [one for one in self._skipped if now - one.last <= _FORGET_SECONDS]
+        return [skip for skip in self._skipped if now - skip.last <= _FORGET_SECONDS]
 
     def _note_members(self, now: float, pods: Sequence[ObservedObject]) -> None:
         """Unblock the groups in which a Pod came or went: it may be the expected one."""
-        before = {one.group: one for one in self._members}
-        digests = {one.group: 0 for one in self._members if one.digest or now - one.changed < _READ_LATE_SECONDS}
+        before = {member.group: member for member in self._members}
+        digests = {
+            member.group: 0 for member in self._members if member.digest or now - member.changed < _READ_LATE_SECONDS
+        }
         for pod in pods:
             # The head's label differs from its group's name in the log.
             group = _HEAD if pod.labels.get("ray.io/node-type") == _HEAD else pod.labels.get("ray.io/group", "")
@@ -139,7 +144,7 @@ class PodExpectations:
         self._members = tuple(
             _Members(group, digest, now) if group in changed else before[group] for group, digest in digests.items()
         )
-        self._skipped = tuple(one for one in self._skipped if one.group not in changed)
+        self._skipped = tuple(skip for skip in self._skipped if skip.group not in changed)
 
     def _note_appeared(self, now: float, pods: Sequence[ObservedObject]) -> None:
         """Remember new Pods, even after their deletion, while a log line can refer to them."""
@@ -149,7 +154,7 @@ class PodExpectations:
             for pod in pods
             if pod.created is not None
         }
-        self._appeared = tuple(one for one in (cached | dict(self._appeared)).items() if one[1] > oldest)
+        self._appeared = tuple(entry for entry in (cached | dict(self._appeared)).items() if entry[1] > oldest)
 
     def _find_unseen(self) -> float:
         """Return the time of the first created Pod that did not appear, else infinity."""

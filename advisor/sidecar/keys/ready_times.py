@@ -65,8 +65,8 @@ class ReadyTime:
             if before is None:
                 self._since = first_seen(now, found.created)
         elif self._since is not None:
-            owned = (one for one in list_clusters(found.namespace) if _is_owner(found, one))
-            return self._end(now, sum(_count_pods(one.desired_workers, one) for one in owned))
+            owned = (cluster for cluster in list_clusters(found.namespace) if _is_owner(found, cluster))
+            return self._end(now, sum(_count_pods(obj.desired_workers, obj) for obj in owned))
         return None
 
     def _end(self, now: float, pods: int) -> float | None:
@@ -75,7 +75,10 @@ class ReadyTime:
 
 
 def _is_owner(owner: ObservedObject, cluster: ObservedObject) -> bool:
-    return any(one.controller and (one.kind, one.name) == (owner.kind, owner.name) for one in cluster.owners)
+    return any(
+        reference.controller and (reference.kind, reference.name) == (owner.kind, owner.name)
+        for reference in cluster.owners
+    )
 
 
 def _count_pods(workers: int | None, cluster: ObservedObject) -> int:

@@ -25,7 +25,7 @@ _REVIEW_SECONDS = 15.0
 """Shortest interval between changes of the top keys; Prometheus rarely scrapes more often."""
 _CLEARLY_MORE = 1.5
 """Factor that prevents keys of similar weight from replacing each other repeatedly."""
-_LEAST_SHARE = 0.2
+_MIN_SHARE = 0.2
 """Least share of a new top key, relative to an equal division among all places."""
 
 
@@ -238,10 +238,10 @@ class TopKeyTracker:
         if len(self._places) < self._most:
             return
         shares = self._ranking.shares()
-        least = _LEAST_SHARE / self._most
+        least = _MIN_SHARE / self._most
         holders = sorted((shares.get(key.text, 0.0), key) for key in self._places)
         others = ((share, _Key.parse(text)) for text, share in shares.items() if share >= least)
-        challengers = sorted((one for one in others if one[1] not in self._places), reverse=True)
+        challengers = sorted((entry for entry in others if entry[1] not in self._places), reverse=True)
         for (held, holder), (share, challenger) in zip(holders, challengers, strict=False):
             if share <= _CLEARLY_MORE * held:
                 break
@@ -342,6 +342,6 @@ class AgingTop:
             if self._newest is not None and number < self._newest:
                 self._panes.clear()
             self._newest = number
-            for old in [one for one in self._panes if one <= number - self._panes_kept]:
+            for old in [pane for pane in self._panes if pane <= number - self._panes_kept]:
                 del self._panes[old]
         return self._newest - self._panes_kept + 1

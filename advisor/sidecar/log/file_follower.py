@@ -27,9 +27,9 @@ from advisor.sidecar.log.log_files import (
 LONGEST_LINE_BYTES = 1 << 20
 """Far longer than any line of a log file; longer ones are dropped to bound the memory."""
 _PIECE_BYTES = 1 << 18
-_MOST_KNOWN = 1000
+_MAX_KNOWN = 1000
 """Known file names beyond which deleted files are forgotten; a log keeps about ten."""
-_MOST_TRIES = 8
+_MAX_TRIES = 8
 """Attempts to open a file that is rotated meanwhile, before the next call tries again."""
 
 
@@ -187,14 +187,14 @@ class FileFollower:
 
     def _open_next(self) -> "_OpenedFile | None":
         """Open the oldest unread rotated file, or else the current one."""
-        for _ in range(_MOST_TRIES):
+        for _ in range(_MAX_TRIES):
             # A listed file may be compressed, deleted or renamed before it is opened.
             with suppress(FileNotFoundError):
                 unread = self._unread_backups()
                 if unread:
                     return _OpenedFile(open_backup(unread[0]), unread[0].base)
                 file = PlainFile(self._path)
-                if all(_identity(one) == file.identity for one in self._new_backups()):
+                if all(_identity(backup) == file.identity for backup in self._new_backups()):
                     return _OpenedFile(file, None)
                 file.close()
         return None
@@ -202,7 +202,7 @@ class FileFollower:
     def _new_backups(self) -> list[Backup]:
         """Return rotated files that are not known, oldest first."""
         backups = list_backups(self._path)
-        if len(self._known) > _MOST_KNOWN:
+        if len(self._known) > _MAX_KNOWN:
             self._known.intersection_update({backup.base for backup in backups})
         return [backup for backup in backups if backup.base not in self._known]
 

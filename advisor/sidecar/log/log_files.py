@@ -54,7 +54,7 @@ def list_backups(path: Path) -> list[Backup]:
     pattern = re.compile(rf"(?P<base>{re.escape(stem)}{_STAMP}{re.escape(extension)})(?P<gzip>{re.escape(_GZIP)})?")
     found: dict[str, Backup] = {}
     try:
-        names = [one.name for one in path.parent.iterdir()]
+        names = [entry.name for entry in path.parent.iterdir()]
     except (FileNotFoundError, NotADirectoryError, PermissionError):
         return []
     for match in filter(None, map(pattern.fullmatch, names)):

@@ -88,11 +88,11 @@ def queue_content(line: bytes) -> QueueContent | None:
         return None
     items = (
         QueueItem(
-            f"{one.key.Namespace}/{one.key.Name}",
-            one.priority,
-            None if one.readyAt is None else one.readyAt.timestamp(),
+            f"{item.key.Namespace}/{item.key.Name}",
+            item.priority,
+            None if item.readyAt is None else item.readyAt.timestamp(),
         )
-        for one in found.items
+        for item in found.items
     )
     return QueueContent(time, found.controller, tuple(items))
 

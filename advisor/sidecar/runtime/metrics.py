@@ -93,7 +93,9 @@ class ControllerSnapshot:
     def take(cls, loop: ControllerLoop) -> "ControllerSnapshot":
         """Copy a controller's state, which must not change meanwhile."""
         queue, metrics = loop.queue.metrics, loop.metrics
-        by_priority = {str(label): PrioritySnapshot(one.depth, one.adds) for label, one in queue.by_priority.items()}
+        by_priority = {
+            str(label): PrioritySnapshot(level.depth, level.adds) for label, level in queue.by_priority.items()
+        }
         if isinstance(loop.queue, ClassicQueue):
             # The real queue creates this series at its start.
             by_priority.setdefault("", PrioritySnapshot(0, 0))
@@ -260,7 +262,7 @@ class Families:
         """Remove all histogram buckets but the ``+Inf`` ones."""
         for metric in self._metrics.values():
             if isinstance(metric, HistogramMetricFamily):
-                metric.samples[:] = [one for one in metric.samples if one.labels.get("le", "+Inf") == "+Inf"]
+                metric.samples[:] = [sample for sample in metric.samples if sample.labels.get("le", "+Inf") == "+Inf"]
 
     def __iter__(self) -> Iterator[Metric]:
         """Return the families that have samples."""
@@ -271,9 +273,9 @@ def add_controller(families: Families, snapshot: ControllerSnapshot) -> None:
     """Add all samples of one controller."""
     name = snapshot.name
     queue, controller = (name, name), (name,)
-    for priority, one in snapshot.by_priority.items():
-        families.add(DEPTH, (*queue, priority), one.depth)
-    families.add(ADDS, queue, sum(one.adds for one in snapshot.by_priority.values()))
+    for priority, level in snapshot.by_priority.items():
+        families.add(DEPTH, (*queue, priority), level.depth)
+    families.add(ADDS, queue, sum(level.adds for level in snapshot.by_priority.values()))
     families.add(RETRIES, queue, snapshot.retries)
     families.observe(QUEUE_DURATION, queue, snapshot.queue_duration)
     families.observe(WORK_DURATION, queue, snapshot.work_duration)

@@ -55,21 +55,21 @@ class EventCorrelator:
 
     def change(self, time: float, change: Change[ObservedObject]) -> None:
         """Process one change of a watched object."""
-        one = change.new or change.old
-        if one is None:
+        obj = change.new or change.old
+        if obj is None:
             return
-        known = self._objects.setdefault(one.kind, {})
+        known = self._objects.setdefault(obj.kind, {})
         if change.new is None:
-            known.pop(one.key, None)
+            known.pop(obj.key, None)
         else:
-            known[one.key] = change.new
+            known[obj.key] = change.new
         if change.type is ChangeType.UPDATE and is_unchanged(change):
             # The sidecar repeated its list; the operator did not.
             return
         now_ns = as_ns(time)
         for name, rules in RULES.items():
             for kind, watch in rules.watches:
-                if kind != one.kind:
+                if kind != obj.kind:
                     continue
                 controller = self.controller(name)
                 if change.is_initial_list:
@@ -87,17 +87,17 @@ class EventCorrelator:
 
     def add_scrape(self, time: float, gauges: Mapping[str, Gauges]) -> None:
         """Process one scrape of the operator's metrics, by controller."""
-        labels = {label for one in gauges.values() for label in one.depths}
+        labels = {label for gauge in gauges.values() for label in gauge.depths}
         if labels and (labels != {NO_PRIORITIES}) != self._has_priorities:
             self._switch_queues()
-        for name, one in gauges.items():
-            if one.max_workers is not None and one.max_workers >= 1.0:
-                self.tracker.set_workers(name, round(one.max_workers))
-            if one.active_workers is not None:
-                self._apply(self.tracker.add_scrape(time, name, one.active_workers))
+        for name, gauge in gauges.items():
+            if gauge.max_workers is not None and gauge.max_workers >= 1.0:
+                self.tracker.set_workers(name, round(gauge.max_workers))
+            if gauge.active_workers is not None:
+                self._apply(self.tracker.add_scrape(time, name, gauge.active_workers))
             # controller-runtime exposes these gauges from the start of the workers on.
-            if one.max_workers is not None:
-                self.controller(name).add_scrape(time, one.depths, is_known=self.knows_queue(name))
+            if gauge.max_workers is not None:
+                self.controller(name).add_scrape(time, gauge.depths, is_known=self.knows_queue(name))
 
     def content(self, content: QueueContent) -> None:
         """Process a queue dump of the verbose log."""
@@ -106,8 +106,8 @@ class EventCorrelator:
     def tick(self, now: float) -> None:
         """Advance all state machines to a time."""
         self._apply(self.tracker.tick(now))
-        for one in self.controllers.values():
-            one.tick(now)
+        for controller in self.controllers.values():
+            controller.tick(now)
 
     def add_restart(self, since: float) -> None:
         """Reset the controllers of an operator that has restarted."""
@@ -136,8 +136,8 @@ class EventCorrelator:
         controller = self.controller(name)
         controller.start(time, had)
         for kind, _ in RULES[name].watches if name in RULES else ():
-            for one in self._objects.get(kind, {}).values():
-                self._existed(controller, Change(ChangeType.CREATE, None, one, is_initial_list=True))
+            for obj in self._objects.get(kind, {}).values():
+                self._existed(controller, Change(ChangeType.CREATE, None, obj, is_initial_list=True))
 
     def _switch_queues(self) -> None:
         """Recreate the shadows for the other kind of queue."""

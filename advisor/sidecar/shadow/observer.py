@@ -292,7 +292,7 @@ class Observer:
         if not self._settings.has_watches:
             by_priority = _sum_priorities(by_priority.values())
         elif not self._knows_queue(name):
-            by_priority = {label: _without_queue(one) for label, one in by_priority.items()}
+            by_priority = {label: _without_queue(level) for label, level in by_priority.items()}
         is_verbose = now - self._verbose.get(name, float("-inf")) < _VERBOSE_SECONDS
         accounting = self._accounting.get(name)
         return ShadowView(
@@ -310,7 +310,9 @@ class Observer:
             for began, last in self._correlator.tracker.in_progress()
         ]
         controllers = self._correlator.controllers.items()
-        waiting = {name: one.count_waiting(settled) for name, one in controllers if self._knows_queue(name)}
+        waiting = {
+            name: controller.count_waiting(settled) for name, controller in controllers if self._knows_queue(name)
+        }
         return self._hot_keys.view(settled, running, waiting)
 
     def _get_settled_time(self, now: float) -> float:
@@ -326,8 +328,8 @@ class Observer:
         return self._settings.has_watches and self._correlator.knows_queue(name)
 
 
-def _without_queue(one: PriorityView) -> PriorityView:
-    return replace(one, depth=None, oldest_ready_seconds=None, depth_error=None)
+def _without_queue(view: PriorityView) -> PriorityView:
+    return replace(view, depth=None, oldest_ready_seconds=None, depth_error=None)
 
 
 def _sum_priorities(views: Iterable[PriorityView]) -> dict[str, PriorityView]:
@@ -336,12 +338,12 @@ def _sum_priorities(views: Iterable[PriorityView]) -> dict[str, PriorityView]:
     if not found:
         return {}
     whole = _without_queue(found[0])
-    for one in found[1:]:
+    for view in found[1:]:
         whole = replace(
             whole,
-            active_workers=whole.active_workers + one.active_workers,
-            time=_sum(whole.time, one.time),
-            results={result: count + one.results[result] for result, count in whole.results.items()},
+            active_workers=whole.active_workers + view.active_workers,
+            time=_sum(whole.time, view.time),
+            results={result: count + view.results[result] for result, count in whole.results.items()},
         )
     return {NO_PRIORITIES: whole}
 

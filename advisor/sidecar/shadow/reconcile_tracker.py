@@ -177,8 +177,8 @@ class ReconcileTracker:
     def in_progress(self) -> Iterator[tuple[ReconcileStarted, float]]:
         """Yield the open reconciles with the time of their last line."""
         for controller in self._controllers.values():
-            for one in controller.open.values():
-                yield one.began, one.last
+            for reconcile in controller.open.values():
+                yield reconcile.began, reconcile.last
 
     def is_exact(self, controller: str) -> bool:
         """Return whether the last start came from a verbose log line."""
@@ -243,25 +243,25 @@ class ReconcileTracker:
             return
         found.active_workers, found.active_time = active_workers, time
         surplus = len(found.open) - round(active_workers)
-        for one in list(found.open.values()):
-            if surplus <= 0 or one.last > time:
+        for reconcile in list(found.open.values()):
+            if surplus <= 0 or reconcile.last > time:
                 break
             # A reconcile with an exact start gets an exact end, unless that line was lost.
-            if not one.began.exact or time - one.last > _SILENT_SECONDS:
+            if not reconcile.began.exact or time - reconcile.last > _SILENT_SECONDS:
                 surplus -= 1
-                yield found.close(one)
+                yield found.close(reconcile)
 
     def tick(self, now: float) -> Iterator[ReconcileEnded]:
         """End reconciles without new lines, unless the last scrape showed as many busy workers."""
         for controller in self._controllers.values():
             fresh = now - controller.active_time < _FRESH_SECONDS
             busy = controller.active_workers if fresh and controller.active_workers is not None else 0
-            for one in list(controller.open.values()):
-                silent = now - one.last
+            for reconcile in list(controller.open.values()):
+                silent = now - reconcile.last
                 if silent < _LAST_WORD_SECONDS or len(controller.open) <= busy:
                     break
-                if not one.began.exact and (one.has_last_line or silent > _SILENT_SECONDS):
-                    yield controller.close(one)
+                if not reconcile.began.exact and (reconcile.has_last_line or silent > _SILENT_SECONDS):
+                    yield controller.close(reconcile)
             controller.forget(now - _LATE_SECONDS)
 
     def _get_controller(self, controller: str) -> _Controller:
@@ -275,7 +275,7 @@ def _free_worker(controller: _Controller, time: float) -> Iterator[ReconcileEnde
     """End the most likely reconciles if all workers are busy before a new start."""
     while controller.workers is not None and len(controller.open) >= controller.workers:
         silent = controller.open.values()
-        likeliest = next((one for one in silent if one.has_last_line), next(iter(silent)))
+        likeliest = next((reconcile for reconcile in silent if reconcile.has_last_line), next(iter(silent)))
         yield controller.close(likeliest, time)
 
 
@@ -305,18 +305,18 @@ def _late(closed: _Open, record: LogRecord) -> Iterator[ReconcileEnded]:
         yield _make_end(closed, record.time, late=True)
 
 
-def _make_end(one: _Open, likely_time: float, *, late: bool = False) -> ReconcileEnded:
-    failed = one.error is not None
+def _make_end(reconcile: _Open, likely_time: float, *, late: bool = False) -> ReconcileEnded:
+    failed = reconcile.error is not None
     return ReconcileEnded(
-        began=one.began,
-        time=one.last,
+        began=reconcile.began,
+        time=reconcile.last,
         likely_time=likely_time,
-        exact=one.began.exact,
+        exact=reconcile.began.exact,
         failed=failed,
-        conflict=one.is_conflict,
-        requeue_seconds=None if failed else one.requeue_seconds,
-        backoff=failed or one.backoff,
-        pods_created=one.pods_created,
+        conflict=reconcile.is_conflict,
+        requeue_seconds=None if failed else reconcile.requeue_seconds,
+        backoff=failed or reconcile.backoff,
+        pods_created=reconcile.pods_created,
         late=late,
     )
 

@@ -130,8 +130,8 @@ class ShadowController:
         self._started_ns = None
         self._had.clear()
         self.depth_errors = {}
-        for one in self._at.values():
-            one.active = 0
+        for level in self._at.values():
+            level.active = 0
 
     def add_existing(self, key: str) -> None:
         """Queue an object that existed at the start, unless it was reconciled since."""
@@ -154,9 +154,9 @@ class ShadowController:
             ranked_ns = taken.ready_since_ns if raised_ns is None else raised_ns
             self._handed_out.append(_HandedOut(now_ns, taken.priority, ranked_ns))
         taken = taken or self._take_unexplained(now_ns, key)
-        one = self._priority(taken.priority)
-        one.wait.observe(max(0, now_ns - taken.ready_since_ns))
-        one.active += 1
+        entry = self._priority(taken.priority)
+        entry.wait.observe(max(0, now_ns - taken.ready_since_ns))
+        entry.active += 1
         self._in_work[key] = taken.priority
         if self._started_ns is not None:
             self._had.add(key)
@@ -182,10 +182,10 @@ class ShadowController:
         priority = self._in_work.pop(key, None)
         if priority is None:
             return NO_PRIORITIES
-        one = self._priority(priority)
-        one.active -= 1
-        one.results[event.result] += 1
-        one.time.observe(max(0, as_ns(event.time) - as_ns(event.began.time)))
+        entry = self._priority(priority)
+        entry.active -= 1
+        entry.results[event.result] += 1
+        entry.time.observe(max(0, as_ns(event.time) - as_ns(event.began.time)))
         if event.backoff:
             self._add(now_ns, AddOptions(rate_limited=True, priority=priority), key)
         else:
@@ -203,11 +203,11 @@ class ShadowController:
             del self._early_ns[next(iter(self._early_ns))]
         priorities = self._priorities()
         while self._handed_out and self._handed_out[0].time_ns <= now_ns - _SETTLED_NS:
-            one = self._handed_out.popleft()
+            entry = self._handed_out.popleft()
             for priority in priorities:
                 # Earlier keys of the same priority and all keys of higher ones were handed out before.
-                before_ns = one.ranked_ns if priority == one.priority else one.time_ns
-                if priority >= one.priority:
+                before_ns = entry.ranked_ns if priority == entry.priority else entry.time_ns
+                if priority >= entry.priority:
                     self._overtaken_ns[priority] = max(self._overtaken_ns.get(priority, 0), before_ns - _SETTLED_NS)
 
     def add_scrape(self, time: float, depths: Mapping[str, float], *, is_known: bool = True) -> None:
@@ -274,7 +274,9 @@ class ShadowController:
     def count_waiting(self, now: float) -> int:
         """Return the keys ready for longer than a second, without blocked ones."""
         settled_ns = as_ns(now) - _SETTLED_NS
-        return sum(one.ready_since_ns < settled_ns and one.key not in self._in_work for one in self._queue.ready())
+        return sum(
+            entry.ready_since_ns < settled_ns and entry.key not in self._in_work for entry in self._queue.ready()
+        )
 
     def depth(self) -> dict[str, int]:
         """Return the depth by priority label, as the operator's own gauge."""
@@ -291,24 +293,24 @@ class ShadowController:
             blocked[priority] = blocked.get(priority, 0) + (record.key in self._in_work)
         views = {}
         for priority in self._priorities():
-            one = self._at.get(priority) or _Priority()
+            entry = self._at.get(priority) or _Priority()
             since_ns = oldest_ns.get(priority)
             views[self._label(priority)] = PriorityView(
                 depth=self._depth(priority),
                 adds=self._queue.metrics.by_priority[priority].adds,
-                active_workers=one.active,
+                active_workers=entry.active,
                 oldest_ready_seconds=None if since_ns is None else max(0, now_ns - since_ns) / NANOSECONDS_PER_SECOND,
                 blocked_keys=blocked.get(priority, 0),
-                wait=HistogramSnapshot.from_histogram(one.wait),
-                time=HistogramSnapshot.from_histogram(one.time),
-                results=dict(one.results),
+                wait=HistogramSnapshot.from_histogram(entry.wait),
+                time=HistogramSnapshot.from_histogram(entry.time),
+                results=dict(entry.results),
                 depth_error=self.depth_errors.get(self._label(priority)),
             )
         return views
 
     def _priorities(self) -> list[int]:
         """Return all priorities that had a ready key, highest first."""
-        return sorted((one for one in self._queue.metrics.by_priority if isinstance(one, int)), reverse=True)
+        return sorted((level for level in self._queue.metrics.by_priority if isinstance(level, int)), reverse=True)
 
     def _priority(self, priority: int) -> _Priority:
         found = self._at.get(priority)

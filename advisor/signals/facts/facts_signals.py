@@ -79,7 +79,7 @@ class FactsObservation:
         stated = Figures(
             window=HOUR,
             settings=_settings(facts, self.choice.profile),
-            controllers=tuple(_controller(origins, name, one) for name, one in facts.controllers.items()),
+            controllers=tuple(_controller(origins, name, controller) for name, controller in facts.controllers.items()),
             client=_client(origins, facts.client),
             process=_signals(origins, ProcessSignals, "process", facts.process),
             demand=_signals(origins, DemandSignals, "demand", facts.demand, objects=objects),
@@ -211,7 +211,11 @@ def _client(origins: Origins, facts: ClientFacts) -> ClientSignals:
     counted = sum(codes.values())
 
     def part(name: str, *wanted: str) -> Signal:
-        found = sum(one for code, one in codes.items() if code.startswith(wanted)) / counted if counted else None
+        found = (
+            sum(candidate for code, candidate in codes.items() if code.startswith(wanted)) / counted
+            if counted
+            else None
+        )
         return _signal(origins, found, name, f"client.requests_per_second_by_code.{' and '.join(wanted)}")
 
     return _signals(
@@ -220,8 +224,8 @@ def _client(origins: Origins, facts: ClientFacts) -> ClientSignals:
         "client",
         facts,
         requests_per_second_by_code={
-            code: _signal(origins, one, "requests_per_second", f"client.requests_per_second_by_code.{code}")
-            for code, one in codes.items()
+            code: _signal(origins, candidate, "requests_per_second", f"client.requests_per_second_by_code.{code}")
+            for code, candidate in codes.items()
         },
         post_requests_per_second=_signal(
             origins, codes.get("201"), "post_requests_per_second", "client.requests_per_second_by_code.201"
@@ -268,9 +272,9 @@ def _with_external_calls(
     if calls is None or not busy:
         return budget
     spent = sum(
-        one.busy_worker_seconds.or_else(0.0) * min(1.0, calls / work)
-        for one in controllers
-        if one.controller in callers and (work := one.work_seconds_mean.value)
+        controller.busy_worker_seconds.or_else(0.0) * min(1.0, calls / work)
+        for controller in controllers
+        if controller.controller in callers and (work := controller.work_seconds_mean.value)
     )
     share = _signal(
         origins, min(1.0, spent / busy), "external_share", "external.call_seconds_mean / reconcile_seconds_mean"
@@ -281,7 +285,9 @@ def _with_external_calls(
 def _settings(facts: Facts, profile: Profile) -> Settings:
     stated = SettingSource.STATED
     workers = [
-        one.max_concurrent_reconciles for one in facts.controllers.values() if one.max_concurrent_reconciles is not None
+        controller.max_concurrent_reconciles
+        for controller in facts.controllers.values()
+        if controller.max_concurrent_reconciles is not None
     ]
     stated_version = facts.operator.version if profile.is_kuberay else None
     version = lookup(stated_version)
@@ -318,23 +324,23 @@ def _keys(controllers: tuple[ControllerSignals, ...], demand: DemandSignals) -> 
 
     With few objects one of them has at least the average share of the reconciles.
     """
-    total = sum(one.busy_worker_seconds.or_else(0.0) for one in controllers)
+    total = sum(controller.busy_worker_seconds.or_else(0.0) for controller in controllers)
     keys = []
-    for one in controllers:
-        share = one.hottest_key_share.value
-        objects = demand.objects.get(one.controller)
-        count = one.distinct_keys.value or (None if objects is None else objects.value)
+    for controller in controllers:
+        share = controller.hottest_key_share.value
+        objects = demand.objects.get(controller.controller)
+        count = controller.distinct_keys.value or (None if objects is None else objects.value)
         if share is None and count is not None and 1.0 <= count <= _FEW_KEYS:
             share = 1.0 / count
         if share is None:
             continue
-        busy = one.busy_worker_seconds.value
+        busy = controller.busy_worker_seconds.value
         keys.append(
             KeyLoad(
-                controller=one.controller,
+                controller=controller.controller,
                 namespace="",
                 name="",
-                reconciles=round(share * one.reconciles.or_else(0.0)),
+                reconciles=round(share * controller.reconciles.or_else(0.0)),
                 busy_seconds=share * (busy or 0.0),
                 busy_share=share if busy is None else share * busy / total if total else 0.0,
                 errors=0,

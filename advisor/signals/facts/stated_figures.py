@@ -41,7 +41,7 @@ FACTS_FILE: Final = Origins()
 
 def differ(used: Any, other: Any) -> bool:
     """Return whether two numbers differ so much that one misleads."""
-    if not all(isinstance(one, int | float) and not isinstance(one, bool) for one in (used, other)):
+    if not all(isinstance(part, int | float) and not isinstance(part, bool) for part in (used, other)):
         return False
     low, high = sorted((abs(used), abs(other)))
     return bool(high > _MATERIAL * low)
@@ -64,12 +64,15 @@ def fill_gaps(measured: _Value, stated: _Value, name: str, differences: list[str
         case dict(), dict():
             result = {**stated, **measured}
         case tuple(), tuple() if measured and isinstance(measured[0], ControllerSignals):
-            by_name = {find_controller(one.controller): one for one in stated}
+            by_name = {find_controller(figures.controller): figures for figures in stated}
             result = tuple(
                 fill_gaps(
-                    one, by_name.get(find_controller(one.controller), one), f"{name}.{one.controller}", differences
+                    figures,
+                    by_name.get(find_controller(figures.controller), figures),
+                    f"{name}.{figures.controller}",
+                    differences,
                 )
-                for one in measured
+                for figures in measured
             )
         case ((None | "unknown" | ()), _):
             result = stated

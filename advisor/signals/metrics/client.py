@@ -44,7 +44,9 @@ class ClientSeries:
             return found
 
         def curves(name: str) -> dict[str, list[Curve]]:
-            return {verb: [instances.curve(one) for one in series] for verb, series in sorted(by_verb(name).items())}
+            return {
+                verb: [instances.curve(member) for member in series] for verb, series in sorted(by_verb(name).items())
+            }
 
         self._duration_sum = curves(f"{REQUEST_DURATION}_sum")
         self._duration_count = curves(f"{REQUEST_DURATION}_count")
@@ -230,7 +232,7 @@ class ClientSeries:
 
     @staticmethod
     def _sum(curves: dict[str, list[Curve]], window: Window, verb: str | None) -> float | None:
-        chosen = [one for key, group in curves.items() if verb in (None, key) for one in group]
+        chosen = [member for key, group in curves.items() if verb in (None, key) for member in group]
         return increase(chosen, window)
 
 
@@ -257,10 +259,14 @@ class ApiServerSeries:
     def __init__(self, store: SeriesStore) -> None:
         self._origin = store.origin
         self._sums, self._counts = (
-            [Curve(one) for one in store.get(f"{_SERVER_DURATION}_{part}") if one.labels.get("verb") in _SERVER_WRITES]
+            [
+                Curve(series)
+                for series in store.get(f"{_SERVER_DURATION}_{part}")
+                if series.labels.get("verb") in _SERVER_WRITES
+            ]
             for part in ("sum", "count")
         )
-        self._rejected = [Curve(one) for one in store.get(_SERVER_REQUESTS) if one.labels.get("code") == "429"]
+        self._rejected = [Curve(series) for series in store.get(_SERVER_REQUESTS) if series.labels.get("code") == "429"]
         self._waits = _group_means(store, _FAIRNESS_WAIT, "priority_level").get(SERVICE_ACCOUNT_LEVEL, ([], []))
         self._webhooks = _group_means(store, _WEBHOOK, "name")
 

@@ -58,7 +58,7 @@ class SeriesByController:
         return sorted(found, key=lambda name: (-samples[name], name))
 
 
-_MOST_CONTROLLERS = 100
+_MAX_CONTROLLERS = 100
 """Several times as many as the largest operator has; more means that the label is not a controller."""
 
 
@@ -66,7 +66,7 @@ def controller_series(store: SeriesStore, instances: Instances) -> tuple[tuple["
     """Return the controllers in the samples by name, and the number of omitted ones."""
     grouped = SeriesByController(store)
     names = grouped.names()
-    kept = sorted(names[:_MOST_CONTROLLERS])
+    kept = sorted(names[:_MAX_CONTROLLERS])
     return tuple(ControllerSeries(name, grouped, instances) for name in kept), len(names) - len(kept)
 
 
@@ -114,8 +114,8 @@ class ControllerSeries:
         self.workers = combine_gauges(self._workers_each)
         depth = of("workqueue_depth")
         self.depths = {
-            priority: instances.gauge(one for one in depth if one.labels.get("priority", "") == priority)
-            for priority in sorted({one.labels.get("priority", "") for one in depth})
+            priority: instances.gauge(series for series in depth if series.labels.get("priority", "") == priority)
+            for priority in sorted({series.labels.get("priority", "") for series in depth})
         }
         self.depth = instances.gauge(depth)
         # Depth less active workers, each of which can block one key.
@@ -145,8 +145,8 @@ class ControllerSeries:
     def busy_seconds_each(self, times: Sequence[float]) -> list[float | None]:
         """Return the same for each interval between consecutive times."""
         unfinished = [0.0] * len(times)
-        for one in self._unfinished_each:
-            for at, value in enumerate(one.get_each(times)):
+        for curve in self._unfinished_each:
+            for at, value in enumerate(curve.get_each(times)):
                 unfinished[at] += value or 0.0
         grown = map(sub, unfinished[1:], unfinished)
         seconds = map(sub, times[1:], times)

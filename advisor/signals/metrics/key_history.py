@@ -1,7 +1,7 @@
 """Load history by key from a sidecar's counters: busy time, hot periods and writers.
 
 If a key loses its series, the sidecar adds all of its counts to the sum of other keys
-(`advisor.sidecar.keys.top_key_tracker`). Here these counts are subtracted again, since the key's own series contained them.
+(its `top_key_tracker`). Here these counts are subtracted again, since the key's own series contained them.
 """
 
 from bisect import bisect_left
@@ -112,10 +112,10 @@ def _endings(series: Series, rest: Series) -> list[tuple[float, float]]:
 
 
 _COUNTERS = (names.KEY_BUSY, names.KEY_RECONCILES, names.KEY_ERRORS, names.KEY_CONFLICTS)
-_MOST_KEYS = 200
+_MAX_KEYS = 200
 """Number of listed keys: ten times as many as a sidecar exposes at a time."""
-_MOST_NAMESPACES = 50
-_FEWEST_SCRAPES = 2
+_MAX_NAMESPACES = 50
+_MIN_SCRAPES = 2
 
 
 class _Key(NamedTuple):
@@ -157,16 +157,16 @@ class _Counted:
 
     @classmethod
     def sum(cls, parts: Iterable["_Counted"]) -> "_Counted":
-        rows = [(one.busy, one.reconciles, one.errors, one.conflicts) for one in parts]
+        rows = [(part.busy, part.reconciles, part.errors, part.conflicts) for part in parts]
         return cls(*(sum(column) for column in zip(*rows, strict=True))) if rows else cls(0.0, 0.0, 0.0, 0.0)
 
 
-def make_key_history(store: SeriesStore, *, most: int = _MOST_KEYS) -> KeyHistory | None:
+def make_key_history(store: SeriesStore, *, most: int = _MAX_KEYS) -> KeyHistory | None:
     """Return the load of the busiest keys; None with fewer than two scrapes or without any key."""
     if not store.get(names.KEY_BUSY):
         return None
     history = _History(store)
-    return history.make(most) if len(history.scrapes) >= _FEWEST_SCRAPES else None
+    return history.make(most) if len(history.scrapes) >= _MIN_SCRAPES else None
 
 
 class _History:
@@ -205,8 +205,8 @@ class _History:
             busy_seconds=whole,
             keys=tuple(_past(key, counted[key], whole, spells.find(key), (shares[key], rates[key])) for key in listed),
             keys_left_out=len(loaded) - len(listed),
-            others=tuple(self._other(name, one, whole) for name, one in sorted(rests.items())),
-            namespaces=tuple(_namespaces(counted, whole)[:_MOST_NAMESPACES]),
+            others=tuple(self._other(name, rest, whole) for name, rest in sorted(rests.items())),
+            namespaces=tuple(_namespaces(counted, whole)[:_MAX_NAMESPACES]),
             log_lag_seconds=self._last(names.LOG_LAG, ""),
             series_dropped=self._last(names.SERIES_DROPPED, ""),
         )
@@ -248,9 +248,11 @@ class _History:
     def _last(self, metric: str, controller: str) -> float | None:
         """Return the newest sample of a gauge; None if the last scrape has none."""
         found = [
-            (one.times[-1], one.values[-1])
-            for one in self._store.get(metric)
-            if one.labels.get("controller", "") == controller and len(one) and one.times[-1] == self.scrapes[-1]
+            (series.times[-1], series.values[-1])
+            for series in self._store.get(metric)
+            if series.labels.get("controller", "") == controller
+            and len(series)
+            and series.times[-1] == self.scrapes[-1]
         ]
         return max(found)[1] if found else None
 
@@ -266,7 +268,7 @@ def _group_series(found: Sequence[Series]) -> Iterable[tuple[list[Series], list[
 
 
 def _count(curves: list[list[Curve]], window: Window) -> _Counted:
-    return _Counted(*(increase(one, window) or 0.0 for one in curves))
+    return _Counted(*(increase(curve, window) or 0.0 for curve in curves))
 
 
 def _past(key: _Key, counted: _Counted, whole: float, spell: HotSpell, over_time: tuple[Values, Values]) -> KeyPast:
@@ -287,9 +289,9 @@ def _past(key: _Key, counted: _Counted, whole: float, spell: HotSpell, over_time
 def _namespaces(counted: Mapping[_Key, _Counted], whole: float) -> list[NamespacePast]:
     """Return the sums by namespace, the largest first."""
     groups: dict[str, list[_Counted]] = {}
-    for key, one in counted.items():
-        if one.is_any:
-            groups.setdefault(key.namespace, []).append(one)
+    for key, count in counted.items():
+        if count.is_any:
+            groups.setdefault(key.namespace, []).append(count)
     sums = {namespace: _Counted.sum(parts) for namespace, parts in groups.items()}
     ranked = sorted(sums, key=lambda name: (-sums[name].busy, -sums[name].reconciles, name))
     return [NamespacePast(namespace=name, keys=len(groups[name]), **sums[name].as_fields(whole)) for name in ranked]

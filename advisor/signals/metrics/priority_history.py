@@ -17,15 +17,15 @@ from advisor.signals.samples.binned_series import BinnedSeries, Intervals, round
 from advisor.signals.samples.curves import Gauge, increase, sum_gauges
 from advisor.signals.samples.instances import Instances
 
-_MOST_PRIORITIES = 10
+_MAX_PRIORITIES = 10
 """Number of priorities of one controller; KubeRay has two."""
 
 
 def sort_priorities(priorities: Iterable[str]) -> list[str]:
     """Return the priorities, the highest first and invalid ones last, without the middle of very many."""
-    order = sorted(priorities, key=lambda one: (*_rank(one), one))
-    half = _MOST_PRIORITIES // 2
-    return order if len(order) <= _MOST_PRIORITIES else [*order[:half], *order[-half:]]
+    order = sorted(priorities, key=lambda priority: (*_rank(priority), priority))
+    half = _MAX_PRIORITIES // 2
+    return order if len(order) <= _MAX_PRIORITIES else [*order[:half], *order[-half:]]
 
 
 def _rank(priority: str) -> tuple[int, int]:
@@ -78,8 +78,8 @@ def sum_starved_seconds(
 def read_operator_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
     """Return the queues of all controllers, by name."""
     series, _ = controller_series(over.store, over.instances)
-    largest = {one.name: one for one in controller_series(over.peaks, Instances(over.peaks))[0]}
-    return [_controller(over, one, largest.get(one.name, one)) for one in series if one.depths]
+    largest = {series.name: series for series in controller_series(over.peaks, Instances(over.peaks))[0]}
+    return [_controller(over, member, largest.get(member.name, member)) for member in series if member.depths]
 
 
 def _controller(over: BinnedSeries, series: ControllerSeries, largest: ControllerSeries) -> ControllerPriorities:
@@ -99,7 +99,7 @@ def _controller(over: BinnedSeries, series: ControllerSeries, largest: Controlle
             active_now=over.last(series.active),
             wait_seconds_mean=mean,
             oldest_now_seconds=series.oldest_wait(Window(over.scrapes[-1], over.scrapes[-1])),
-            oldest_peak_seconds=max((one for one in oldest if one is not None), default=None),
+            oldest_peak_seconds=max((curve for curve in oldest if curve is not None), default=None),
             served=served,
             served_share=1.0 if served else None,
             waits=waits,
@@ -158,8 +158,8 @@ def read_shadow_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
     for controller in sorted(found):
         order = sort_priorities(found[controller])
         shadows = [_Shadow(over, (controller, priority)) for priority in order]
-        served = [curve for one in shadows for curve in one.served]
-        waited = [curve for one in shadows for curve in one.waited]
+        served = [curve for shadow in shadows for curve in shadow.served]
+        waited = [curve for shadow in shadows for curve in shadow.waited]
         whole = increase(served, over.window)
         rows = enumerate(zip(order, shadows, strict=True))
         made.append(
@@ -169,7 +169,7 @@ def read_shadow_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
                 wait_seconds_mean=over.mean(waited, served),
                 served=whole,
                 waits=over.means(waited, served),
-                priorities=tuple(one.past(priority, shadows[:at], whole) for at, (priority, one) in rows),
+                priorities=tuple(row.past(priority, shadows[:at], whole) for at, (priority, row) in rows),
             )
         )
     return made
@@ -182,7 +182,7 @@ class _Shadow:
         self._over = over
 
         def of(metric: str, source: SeriesStore) -> list[Series]:
-            return [one for one in source.get(metric) if _place(one) == labels]
+            return [curve for curve in source.get(metric) if _place(curve) == labels]
 
         def gauge(metric: str, source: SeriesStore) -> Gauge | None:
             found = of(metric, source)
@@ -192,10 +192,10 @@ class _Shadow:
         self.oldest, self.oldest_peaks = gauge(names.OLDEST_AGE, over.store), gauge(names.OLDEST_AGE, over.peaks)
         self.blocked, self.active = gauge(names.BLOCKED, over.store), gauge(names.ACTIVE, over.store)
         self.error = gauge(names.DEPTH_ERROR, over.store)
-        self.waited = [over.instances.curve(one) for one in _shadow_whole(of(names.WAIT_SUM, over.store))]
-        self.served = [over.instances.curve(one) for one in _shadow_whole(of(names.WAIT_COUNT, over.store))]
+        self.waited = [over.instances.curve(curve) for curve in _shadow_whole(of(names.WAIT_SUM, over.store))]
+        self.served = [over.instances.curve(curve) for curve in _shadow_whole(of(names.WAIT_COUNT, over.store))]
         signals = of(names.DEPTH, over.store) or of(names.ACTIVE, over.store)
-        newest = max(signals, key=lambda one: one.times[-1] if len(one) else 0.0)
+        newest = max(signals, key=lambda signal: signal.times[-1] if len(signal) else 0.0)
         self.quality = _quality(newest.labels.get("quality", ""))
 
     def past(self, priority: str, above: Sequence["_Shadow"], whole: float | None) -> PriorityPast:
@@ -205,7 +205,7 @@ class _Shadow:
         # Between two scrapes a key can grow older than at either.
         peak = over.peak(self.oldest_peaks)
         oldest = over.largest(self.oldest_peaks)
-        own, higher = over.count(self.served), over.count([one for upper in above for one in upper.served])
+        own, higher = over.count(self.served), over.count([level for upper in above for level in upper.served])
         marks = [starves_by_age(*row) for row in zip(oldest, own, higher, strict=True)]
         seconds, _ = sum_starved_seconds(marks, over.intervals.windows, 0.0)
         return PriorityPast(
@@ -234,7 +234,7 @@ class _Shadow:
         last, before = self._over.scrapes[-1], self._over.scrapes[-2]
         recent = Window(min(before, last - STARVED_SECONDS), last)
         return starves_by_age(
-            age, increase(self.served, recent), increase([c for one in above for c in one.served], recent)
+            age, increase(self.served, recent), increase([c for level in above for c in level.served], recent)
         )
 
 
@@ -259,7 +259,7 @@ def _quality(text: str) -> Quality:
         return Quality.ESTIMATED
 
 
-_FEWEST_SCRAPES = 2
+_MIN_SCRAPES = 2
 
 
 def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) -> PriorityHistory | None:
@@ -269,7 +269,7 @@ def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) 
     """
     instances = Instances(store)
     scrapes = instances.scrape_times()
-    if len(scrapes) < _FEWEST_SCRAPES:
+    if len(scrapes) < _MIN_SCRAPES:
         return None
     over = BinnedSeries(store, store if peaks is None else peaks, instances, Intervals.cut(scrapes), scrapes)
     is_shadow = store.get(names.ACTIVE) or store.get(names.DEPTH)

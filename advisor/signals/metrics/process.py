@@ -22,8 +22,8 @@ def _operator_only(series: tuple[Series, ...]) -> list[Series]:
 
     The kubelet also exposes each Pod's total, with an empty name, and its pause container, called POD.
     """
-    operator = [one for one in series if one.labels.get("container") in OPERATOR_CONTAINERS]
-    named = [one for one in series if one.labels.get("container", "") not in ("", "POD")]
+    operator = [member for member in series if member.labels.get("container") in OPERATOR_CONTAINERS]
+    named = [member for member in series if member.labels.get("container", "") not in ("", "POD")]
     return operator or named or list(series)
 
 
@@ -42,10 +42,10 @@ class ProcessSeries:
         if not cpu:
             self._cpu_name = "container_cpu_usage_seconds_total"
             cpu = container(self._cpu_name)
-        self._cpu = [instances.curve(one) for one in cpu]
-        self._periods = [instances.curve(one) for one in container(_PERIODS)]
-        self._throttled = [instances.curve(one) for one in container(_THROTTLED)]
-        self._throttled_seconds = [instances.curve(one) for one in container(_THROTTLED_SECONDS)]
+        self._cpu = [instances.curve(curve) for curve in cpu]
+        self._periods = [instances.curve(curve) for curve in container(_PERIODS)]
+        self._throttled = [instances.curve(curve) for curve in container(_THROTTLED)]
+        self._throttled_seconds = [instances.curve(curve) for curve in container(_THROTTLED_SECONDS)]
         self._memory_name = "container_memory_working_set_bytes"
         memory = container(self._memory_name)
         if not memory:
@@ -54,7 +54,7 @@ class ProcessSeries:
         self._memory = _sum_by_pod(memory)
         limits = container(_LIMITS)
         self._limits = {
-            resource: _sum_by_pod(one for one in limits if one.labels.get("resource") == resource)
+            resource: _sum_by_pod(limit for limit in limits if limit.labels.get("resource") == resource)
             for resource in ("cpu", "memory")
         }
 
@@ -100,8 +100,8 @@ class ProcessSeries:
 def _sum_by_pod(series: Iterable[Series]) -> list[Gauge]:
     """Return the sum over the containers of each Pod."""
     pods: dict[str, list[Series]] = {}
-    for one in series:
-        pods.setdefault(one.labels.get("pod") or get_instance(one.labels), []).append(one)
+    for member in series:
+        pods.setdefault(member.labels.get("pod") or get_instance(member.labels), []).append(member)
     return [sum_gauges(group) for group in pods.values()]
 
 

@@ -33,11 +33,15 @@ def time_budget(
     external_callers: frozenset[str],
 ) -> TimeBudget:
     """Return the shares of busy worker time; `external_callers` may call other services."""
-    busy = sum(one.busy_worker_seconds.or_else(0.0) for one in controllers)
+    busy = sum(controller.busy_worker_seconds.or_else(0.0) for controller in controllers)
     if busy <= 0.0:
         shares = {part: missing(Unit.RATIO, _NO_BUSY_TIME, window=window) for part in (*_PARTS, "rest")}
         return TimeBudget(busy_worker_seconds=missing(Unit.WORKER_SECONDS, _NO_BUSY_TIME, window=window), **shares)
-    outside = sum(one.busy_worker_seconds.or_else(0.0) for one in controllers if one.controller in external_callers)
+    outside = sum(
+        controller.busy_worker_seconds.or_else(0.0)
+        for controller in controllers
+        if controller.controller in external_callers
+    )
     uppers = {
         "api_server": _measured_bound(client.api_seconds, busy),
         "client_limiter": _measured_bound(client.limiter_wait_seconds, busy),
@@ -91,8 +95,10 @@ def inferred_write_seconds(
     other callers, such as events, so the result is a lower bound.
     """
     writes = client.write_requests_per_second.or_else(0.0) * window.seconds
-    inside = [one.busy_worker_seconds for one in controllers if one.controller not in external_callers]
-    busy = sum(one.or_else(0.0) for one in inside)
+    inside = [
+        controller.busy_worker_seconds for controller in controllers if controller.controller not in external_callers
+    ]
+    busy = sum(signal.or_else(0.0) for signal in inside)
     if not writes or not busy:
         return missing(Unit.SECONDS, "no write and busy worker of a controller without external calls", window=window)
     return measured(

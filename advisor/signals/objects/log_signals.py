@@ -194,7 +194,7 @@ class LogDigest:
             held = tuple(self._held_groups())
             index = _Index(
                 spans=IntervalIndex(zip(self._spans.start, self._spans.end, strict=True)),
-                failures=IntervalIndex((one.time, one.time) for one in self.failures),
+                failures=IntervalIndex((failure.time, failure.time) for failure in self.failures),
                 throttles=IntervalIndex((time, time) for time, _, _ in self.throttles),
                 held=held,
                 held_spans=IntervalIndex((start, end) for _, start, end in held),
@@ -205,7 +205,7 @@ class LogDigest:
     def failures_in(self, window: Window) -> list[Failure]:
         """Return the failed reconciles of a window."""
         near = map(self.failures.__getitem__, self._index_now().failures.rows_near(window))
-        return [one for one in near if one.time in window]
+        return [line for line in near if line.time in window]
 
     def throttles_in(self, window: Window) -> list[tuple[float, str]]:
         """Return seconds and request of each throttling wait in a window."""
@@ -214,7 +214,9 @@ class LogDigest:
 
     def control_flow_errors(self, window: Window, controller: str | None = None) -> int:
         """Return the number of control-flow errors in the window, of one controller or all."""
-        return sum(one.control_flow and controller in (None, one.controller) for one in self.failures_in(window))
+        return sum(
+            failure.control_flow and controller in (None, failure.controller) for failure in self.failures_in(window)
+        )
 
     @property
     def quality(self) -> Quality:
@@ -285,7 +287,7 @@ _URL_KIND = re.compile(r"/(?:api/v1|apis/[^/]+/[^/]+)/(?:namespaces/[^/]+/)?([a-
 
 def key_loads(totals: dict[Key, KeyTotals], most: int) -> tuple[KeyLoad, ...]:
     """Return the ``most`` keys with most busy time."""
-    busy = sum(one.busy_seconds for one in totals.values())
+    busy = sum(key_total.busy_seconds for key_total in totals.values())
     ranked = sorted(
         totals.items(), key=lambda item: (-item[1].busy_seconds, -item[1].reconciles, item[0].namespace, item[0].name)
     )
@@ -294,32 +296,32 @@ def key_loads(totals: dict[Key, KeyTotals], most: int) -> tuple[KeyLoad, ...]:
             controller=key.controller,
             namespace=key.namespace,
             name=key.name,
-            busy_share=one.busy_seconds / busy if busy else 0.0,
-            **asdict(one),
+            busy_share=total.busy_seconds / busy if busy else 0.0,
+            **asdict(total),
         )
-        for key, one in ranked[:most]
+        for key, total in ranked[:most]
     )
 
 
 def namespace_loads(totals: dict[Key, KeyTotals]) -> tuple[NamespaceLoad, ...]:
     """Return the load of each namespace, the largest first."""
-    busy = sum(one.busy_seconds for one in totals.values())
+    busy = sum(key_total.busy_seconds for key_total in totals.values())
     sums: dict[str, KeyTotals] = {}
-    for key, one in totals.items():
+    for key, key_total in totals.items():
         total = sums.setdefault(key.namespace, KeyTotals())
-        total.reconciles += one.reconciles
-        total.busy_seconds += one.busy_seconds
-        total.errors += one.errors
-        total.pods_created += one.pods_created
+        total.reconciles += key_total.reconciles
+        total.busy_seconds += key_total.busy_seconds
+        total.errors += key_total.errors
+        total.pods_created += key_total.pods_created
     return tuple(
         NamespaceLoad(
             namespace=namespace,
-            reconciles=one.reconciles,
-            busy_share=one.busy_seconds / busy if busy else 0.0,
-            errors=one.errors,
-            pods_created=one.pods_created,
+            reconciles=total.reconciles,
+            busy_share=total.busy_seconds / busy if busy else 0.0,
+            errors=total.errors,
+            pods_created=total.pods_created,
         )
-        for namespace, one in sorted(sums.items(), key=lambda item: (-item[1].busy_seconds, item[0]))
+        for namespace, total in sorted(sums.items(), key=lambda item: (-item[1].busy_seconds, item[0]))
     )
 
 
@@ -365,7 +367,8 @@ def log_signals(digest: LogDigest, window: Window) -> LogSignals:
         ),
         control_flow_errors=count(float(digest.control_flow_errors(window)), "reconcile errors that are control flow"),
         conflicts=count(
-            float(sum(one.conflicts for one in digest.totals(window).values())), "reconciles that ended in a conflict"
+            float(sum(key_total.conflicts for key_total in digest.totals(window).values())),
+            "reconciles that ended in a conflict",
         ),
         commonest_error=digest.commonest_error(window),
         lease_losses=count(

@@ -11,7 +11,7 @@ from advisor.model.signal import Window
 from advisor.signals.samples.curves import LONGEST_PAUSE, Curve, Gauge, get_usual_pause, increase, increases
 from advisor.signals.samples.instances import Instances
 
-_MOST_INTERVALS = 240
+_MAX_INTERVALS = 240
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,8 +36,8 @@ class Intervals:
 
 def _cut(times: Sequence[float]) -> tuple[list[float], set[float]]:
     """Return the bounds of the intervals, and the starts of gaps between scrapes."""
-    step = math.ceil((len(times) - 1) / _MOST_INTERVALS)
-    longest = max(LONGEST_PAUSE * get_usual_pause(times), (times[-1] - times[0]) / _MOST_INTERVALS)
+    step = math.ceil((len(times) - 1) / _MAX_INTERVALS)
+    longest = max(LONGEST_PAUSE * get_usual_pause(times), (times[-1] - times[0]) / _MAX_INTERVALS)
     bounds, gaps, pauses = [times[0]], set(), 0
     for earlier, later in pairwise(times):
         if later - earlier > longest:
@@ -82,7 +82,7 @@ class BinnedSeries:
     def count(self, curves: Sequence[Curve]) -> list[float | None]:
         """Return the increase in each interval; None in gaps."""
         found = increases(curves, self.intervals.bounds)
-        return [None if at is None else one for one, at in zip(found, self.intervals.windows, strict=True)]
+        return [None if at is None else value for value, at in zip(found, self.intervals.windows, strict=True)]
 
     def means(self, sums: Sequence[Curve], counts: Sequence[Curve]) -> Values:
         """Return the mean of each interval."""

@@ -171,8 +171,8 @@ def sum_gauges(series: Sequence[Series]) -> Gauge:
     if len(series) == 1:
         return Gauge(series[0].times, series[0].values)
     totals: dict[float, float] = {}
-    for one in series:
-        for time, value in zip(one.times, one.values, strict=True):
+    for member in series:
+        for time, value in zip(member.times, member.values, strict=True):
             totals[time] = totals.get(time, 0.0) + value
     times = sorted(totals)
     return Gauge(times, (totals[time] for time in times))

@@ -56,10 +56,10 @@ class Instances:
         self._by_name = {name: _Instance(scrapes=merge_times(found)) for name, found in times.items()}
         for series in store.get(_START):
             self._note_starts(series)
-        begin = min((one.scrapes[0] for one in self._by_name.values() if one.scrapes), default=0.0)
-        for one in self._by_name.values():
-            born = one.starts[:1] if one.starts and begin <= one.starts[0] < one.scrapes[0] else []
-            one.counts_from = [*born, *one.scrapes]
+        begin = min((instance.scrapes[0] for instance in self._by_name.values() if instance.scrapes), default=0.0)
+        for instance in self._by_name.values():
+            born = instance.starts[:1] if instance.starts and begin <= instance.starts[0] < instance.scrapes[0] else []
+            instance.counts_from = [*born, *instance.scrapes]
         self._leadership = self.gauge(store.get(LEASE))
 
     def _note_starts(self, series: Series) -> None:
@@ -86,21 +86,21 @@ class Instances:
     def gauges(self, series: Iterable[Series]) -> list[Gauge]:
         """Return a gauge for each process, summed over its series."""
         by_process: dict[str, list[Series]] = {}
-        for one in series:
-            by_process.setdefault(get_instance(one.labels), []).append(one)
+        for member in series:
+            by_process.setdefault(get_instance(member.labels), []).append(member)
         return [sum_gauges(group) for group in by_process.values()]
 
     def scrape_times(self) -> Sequence[float]:
         """Return the times of all scrapes in order."""
-        return merge_times(one.scrapes for one in self._by_name.values())
+        return merge_times(instance.scrapes for instance in self._by_name.values())
 
     def usual_pause(self) -> float:
         """Return the median seconds between scrapes of the process with the longest ones; 0 if unknown."""
-        return max((get_usual_pause(one.scrapes) for one in self._by_name.values()), default=0.0)
+        return max((get_usual_pause(instance.scrapes) for instance in self._by_name.values()), default=0.0)
 
     def starts(self) -> list[float]:
         """Return the Unix times of process starts in order."""
-        return sorted({start for one in self._by_name.values() for start in one.starts})
+        return sorted({start for instance in self._by_name.values() for start in instance.starts})
 
     def restarts(self, window: Window, rollouts: Container[float] = ()) -> int:
         """Return the number of process restarts in the window, without those that start at a rollout's time."""
@@ -147,7 +147,7 @@ class Histogram:
                 bound = float(series.labels.get("le", ""))
             if not math.isnan(bound):
                 by_bound.setdefault(bound, []).append(instances.curve(series))
-        return cls(by_bound, [instances.curve(one) for one in sums], [instances.curve(one) for one in counts])
+        return cls(by_bound, [instances.curve(total) for total in sums], [instances.curve(count) for count in counts])
 
     def sum(self, window: Window) -> float | None:
         """Return the sum of observations in the window; None without a sample."""
@@ -161,7 +161,8 @@ class Histogram:
         """Return the share of observations above a bound, which may be printed as ``9.999999999999999e-06``."""
         count = self.count(window)
         below = increase(
-            (curve for one, curves in self._buckets.items() if math.isclose(one, bound) for curve in curves), window
+            (curve for bucket, curves in self._buckets.items() if math.isclose(bucket, bound) for curve in curves),
+            window,
         )
         if not count or below is None:
             return None

@@ -13,17 +13,17 @@ from statistics import fmean, median, quantiles
 from advisor.model.inputs.demand_trace import PodTimes
 from advisor.simulator.fitting.hidden_limiter import HiddenLimiter
 
-FEWEST_STARTERS = 4
+MIN_STARTERS = 4
 """Pods that kwok starts at the same time, on all its nodes together (podPlayStageParallelism)."""
 # A Pod that runs within the time of so many writes has no containers: its node is one of kwok.
 _KWOK_START_WRITES = 3.0
 # A quantile of fewer Pods is chance.
-_FEWEST_PODS = 5
+_MIN_PODS = 5
 # With many Pods even a small difference is significant, but caches and batches cause one too.
-_LEAST_SLOWDOWN = 0.25
+_MIN_SLOWDOWN = 0.25
 _STANDARD_ERRORS = 2.0
 # Below this even a server with one write at a time has no such slowdown (M/M/1), so it has another cause.
-_LEAST_UTILISATION = _LEAST_SLOWDOWN / (1.0 + _LEAST_SLOWDOWN)
+_MIN_UTILISATION = _MIN_SLOWDOWN / (1.0 + _MIN_SLOWDOWN)
 # Creation, binding, the scheduler's event and the status.
 _WRITES_PER_POD = 4
 
@@ -49,7 +49,7 @@ def find_burst_contention(limiter: HiddenLimiter, pods: PodTimes) -> BurstConten
     if not (limiter.is_limiting and limiter.request_seconds and pods.status_seconds):
         return None
     during, after = _split(_list_bindings(pods), limiter.burst_end_seconds)
-    if min(len(during), len(after)) < _FEWEST_PODS:
+    if min(len(during), len(after)) < _MIN_PODS:
         return None
     # The upper quartile: the first Pods are bound before the queue has built up, the last ones while it drains.
     queue = min(limiter.request_seconds - pods.status_seconds, quantiles(during, n=4)[-1] - median(after))
@@ -67,14 +67,14 @@ def find_arrival_contention(pods: PodTimes, arrival_seconds: Sequence[float]) ->
     during, after = _split(_list_bindings(pods), end)
     busy, quiet = _split(_list_requests(pods), end)
     # Arrivals are a burst if they end before most Pods are created.
-    is_burst = len(after) >= max(_FEWEST_PODS, len(during))
+    is_burst = len(after) >= max(_MIN_PODS, len(during))
     if not (is_burst and busy and quiet and _is_slower(during, after)):
         return None
     found = _make_contention(pods, end, min(fmean(during) - fmean(after), fmean(busy) - fmean(quiet)))
-    if found is None or found.queue_seconds <= _LEAST_SLOWDOWN * fmean(after):
+    if found is None or found.queue_seconds <= _MIN_SLOWDOWN * fmean(after):
         return None
     write = found.quiet_bound_seconds
-    was_busy = (len(arrival_seconds) + _WRITES_PER_POD * len(during)) * write > _LEAST_UTILISATION * end
+    was_busy = (len(arrival_seconds) + _WRITES_PER_POD * len(during)) * write > _MIN_UTILISATION * end
     # If the later writes overlapped, the server handles several at a time or had a queue throughout.
     was_quiet = _WRITES_PER_POD * len(after) * write < pods.started[-1][0] - end
     return found if was_busy and was_quiet else None
@@ -93,7 +93,7 @@ def infer_starters(bound_seconds: float | None, running_seconds: float | None) -
     """Return how many Pods can start at the same time, from their times; None if no limit shows."""
     if bound_seconds is None or running_seconds is None:
         return None
-    return FEWEST_STARTERS if running_seconds < _KWOK_START_WRITES * bound_seconds else None
+    return MIN_STARTERS if running_seconds < _KWOK_START_WRITES * bound_seconds else None
 
 
 def _list_bindings(pods: PodTimes) -> list[tuple[float, float]]:
@@ -114,12 +114,14 @@ def _list_requests(pods: PodTimes) -> list[tuple[float, float]]:
 
 def _split(durations: Sequence[tuple[float, float]], end_seconds: float) -> tuple[list[float], list[float]]:
     """Return the durations up to a time, and those after it."""
-    return [one for at, one in durations if at <= end_seconds], [one for at, one in durations if at > end_seconds]
+    return [duration for at, duration in durations if at <= end_seconds], [
+        duration for at, duration in durations if at > end_seconds
+    ]
 
 
 def _is_slower(these: Sequence[float], those: Sequence[float]) -> bool:
     """Return whether durations are longer than others beyond chance (Mann-Whitney U test)."""
     ordered = sorted(those)
-    wins = sum(bisect_left(ordered, one) + bisect_right(ordered, one) for one in these) / 2
+    wins = sum(bisect_left(ordered, seconds) + bisect_right(ordered, seconds) for seconds in these) / 2
     pairs = len(these) * len(those)
     return wins - pairs / 2 > _STANDARD_ERRORS * math.sqrt(pairs * (len(these) + len(those) + 1) / 12)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from statistics import median
 
-from advisor.simulator.fitting.burst_contention import FEWEST_STARTERS, BurstContention, infer_starters
+from advisor.simulator.fitting.burst_contention import MIN_STARTERS, BurstContention, infer_starters
 from advisor.simulator.fitting.numerics import exponential, shape, solve
 from advisor.simulator.fitting.operating_point import OperatingPoint
 from advisor.simulator.fitting.process_fit import fit_dashboard, scale_cpu, spread_cpu, with_dashboard
@@ -32,7 +32,7 @@ _RUN_TO_RUN = 1.08
 _UNKNOWN_LAG_SECONDS = 0.0006
 _LONGEST_LAG_SECONDS = 0.05
 # Least time between two reconciles of a cluster: the way through queue and cache.
-_LEAST_RECONCILE_SECONDS = 0.001
+_MIN_RECONCILE_SECONDS = 0.001
 _DEFAULT_WRITE_SECONDS = 0.02
 # Requests that occupy no worker.
 _ASIDE = frozenset({"Event", "Lease"})
@@ -86,7 +86,7 @@ class Calibration:
 
     def parameter(self, name: str) -> Parameter:
         """Return a parameter by name."""
-        return next(one for one in self.parameters if one.name == name)
+        return next(parameter for parameter in self.parameters if parameter.name == name)
 
 
 def describe_assumed_capacity(world: WorldParameters) -> str:
@@ -117,11 +117,13 @@ def calibrate(points: Sequence[OperatingPoint], random: RandomSource) -> Calibra
 class _Fit:
     def __init__(self, points: Sequence[OperatingPoint], random: RandomSource) -> None:
         # Without a limiter QPS is negative, which counts as the highest.
-        ordered = sorted(points, key=lambda one: (one.settings.concurrency, one.settings.qps >= 0, -one.settings.qps))
+        ordered = sorted(
+            points, key=lambda point: (point.settings.concurrency, point.settings.qps >= 0, -point.settings.qps)
+        )
         # Without a series of its waits a limiter hides the API server; other points show more.
-        shown = [one for one in ordered if not one.measured.is_limiter_hidden]
-        self.left_out = [one for one in ordered if shown and one.measured.is_limiter_hidden]
-        self.points = ordered = shown or sorted(ordered, key=lambda one: one.measured.write_seconds is None)[:1]
+        shown = [point for point in ordered if not point.measured.is_limiter_hidden]
+        self.left_out = [point for point in ordered if shown and point.measured.is_limiter_hidden]
+        self.points = ordered = shown or sorted(ordered, key=lambda point: point.measured.write_seconds is None)[:1]
         self.low = ordered[0]
         self.high = ordered[-1]
         self.random = random
@@ -151,7 +153,7 @@ class _Fit:
         Binding a Pod is a write from next to the server, so its time is an upper bound.
         """
         most = _WORK_SHARE[1] * self.write_seconds
-        bound = [one.measured.pod_bound_seconds for one in self.points]
+        bound = [point.measured.pod_bound_seconds for point in self.points]
         seen = [seconds for seconds in bound if seconds]
         if self.low.measured.is_limiter_hidden:
             # Measured while every worker sent requests, which the server handles one after another.
@@ -181,7 +183,7 @@ class _Fit:
 
     def _first_world(self) -> WorldParameters:
         low = self.low.measured
-        throttled = max((one.measured.throttled_ratio or 0.0 for one in self.points), default=0.0)
+        throttled = max((point.measured.throttled_ratio or 0.0 for point in self.points), default=0.0)
         lag = _UNKNOWN_LAG_SECONDS
         return WorldParameters(
             request_seconds=self._delays(self.work_seconds),
@@ -197,7 +199,7 @@ class _Fit:
             watch_lag_spread=exponential(_LAG_QUANTILES),
             watch_share=0.3,
             reconcile_seconds=0.002,
-            read_seconds=_LEAST_RECONCILE_SECONDS,
+            read_seconds=_MIN_RECONCILE_SECONDS,
             faults=Faults(throttled_ratio=throttled),
             counts_arrivals=True,
         )
@@ -253,7 +255,7 @@ class _Fit:
         if measured.burst and measured.cpu_seconds and self.is_limited:
             # Workers that wait for the limiter are equally busy whatever a reconcile takes.
             seconds = min(seconds, measured.cpu_seconds / sum(main.reconciles.values()))
-        self.world = replace(self.world, reconcile_seconds=max(_LEAST_RECONCILE_SECONDS, seconds))
+        self.world = replace(self.world, reconcile_seconds=max(_MIN_RECONCILE_SECONDS, seconds))
 
     def _fit_process(self) -> None:
         """Fit CPU times under a quota by the CPU time of the process, and the dashboards by their callers' time."""
@@ -278,9 +280,9 @@ class _Fit:
         delay = solve(busy, wanted, 0.0, 2.0 * self.write_seconds)
         # The busy time has random jumps, which can mislead the bisection; one step along the slope corrects it.
         result = self._simulate(self.low, with_delay(delay))
-        waited_for = sum(one.requests for one in result.requests if one.kind not in _ASIDE)
+        waited_for = sum(request.requests for request in result.requests if request.kind not in _ASIDE)
         nearer = max(0.0, delay + (wanted - result.busy_worker_seconds("raycluster")) / max(1, waited_for))
-        errors = {one: abs(busy(one) - wanted) for one in (delay, nearer)}
+        errors = {value: abs(busy(value) - wanted) for value in (delay, nearer)}
         self.world = with_delay(min(errors, key=errors.__getitem__))
 
     def _line_is_too_long(self) -> bool:
@@ -413,7 +415,7 @@ class _Fit:
             near("request_seconds", world.request_seconds["POST"], _RUN_TO_RUN ** (2 if is_hidden else 1), floor),
             Parameter("server_work_seconds", work, *likely_work, "default: a share of a request"),
             near("reconcile_seconds", world.reconcile_seconds, _RUN_TO_RUN**4, busy),
-            Parameter("pod_starters", starters, FEWEST_STARTERS, _MANY_STARTERS, "default: no limit"),
+            Parameter("pod_starters", starters, MIN_STARTERS, _MANY_STARTERS, "default: no limit"),
             Parameter("watch_share", share, share / 2, min(1.5, share * 2), "default"),
         ]
         if self.sees_contention:
@@ -440,17 +442,17 @@ class _Fit:
             notes.append(UNKNOWN_REQUEST_SECONDS)
         if self.left_out:
             notes.append(
-                f"not calibrated on {', '.join(one.name for one in self.left_out)}: the client limiter held requests "
-                "up there, and no series shows for how long"
+                f"not calibrated on {', '.join(point.name for point in self.left_out)}: the client limiter held "
+                "requests up there, and no series shows for how long"
             )
         is_assumed = not (self.sees_contention or self.burst or self.queueing)
         return Calibration(
             world=world,
             parameters=tuple(parameters),
-            points=tuple(one.name for one in self.points),
+            points=tuple(point.name for point in self.points),
             fewest_workers=low.settings.concurrency,
             most_workers=high.settings.concurrency,
-            look_on_seconds=sum(one.look_on_seconds for one in self.points) / len(self.points),
+            look_on_seconds=sum(point.look_on_seconds for point in self.points) / len(self.points),
             notes=tuple(notes),
             only_settings=low.settings if is_hidden and is_unknown else None,
             is_capacity_assumed=is_assumed,
@@ -461,8 +463,8 @@ class _Fit:
 def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, float]:
     """Advance a run; return the Pods created so far, and the total time of their requests at the API server."""
     run.advance(to_seconds)
-    posts = [one for one in run.result().requests if (one.verb, one.kind) == ("POST", "Pod")]
-    return sum(one.requests for one in posts), sum(one.api_seconds for one in posts)
+    posts = [request for request in run.result().requests if (request.verb, request.kind) == ("POST", "Pod")]
+    return sum(post.requests for post in posts), sum(post.api_seconds for post in posts)
 
 
 def _workers(point: OperatingPoint) -> str:

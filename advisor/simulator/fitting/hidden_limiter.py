@@ -12,7 +12,7 @@ from statistics import median
 # Up to this share of Pods that may have waited, the limiter hardly counts.
 _SMALL_SHARE = 0.1
 # The median of fewer intervals is chance.
-_FEWEST_INTERVALS = 5
+_MIN_INTERVALS = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,4 +77,4 @@ def find_hidden_limiter(
 
 
 def _find_median(intervals: Sequence[float]) -> float | None:
-    return median(intervals) if len(intervals) >= _FEWEST_INTERVALS else None
+    return median(intervals) if len(intervals) >= _MIN_INTERVALS else None

@@ -12,15 +12,15 @@ _STEPS = 7
 def exponential(count: int) -> tuple[float, ...]:
     """Return quantiles of an exponential distribution with mean 1."""
     quantiles = [-math.log(1.0 - (index + 0.5) / count) for index in range(count)]
-    return tuple(one * count / sum(quantiles) for one in quantiles)
+    return tuple(quantile * count / sum(quantiles) for quantile in quantiles)
 
 
 def shape(quantiles: tuple[float, ...]) -> tuple[float, ...]:
     """Scale quantiles to mean 1; without any, return a plausible distribution."""
     if not quantiles or sum(quantiles) <= 0.0:
-        quantiles = tuple(_FIXED_SHARE + (1.0 - _FIXED_SHARE) * one for one in exponential(_SHAPE_QUANTILES))
+        quantiles = tuple(_FIXED_SHARE + (1.0 - _FIXED_SHARE) * draw for draw in exponential(_SHAPE_QUANTILES))
     mean = sum(quantiles) / len(quantiles)
-    return tuple(one / mean for one in quantiles)
+    return tuple(quantile / mean for quantile in quantiles)
 
 
 def solve(figure: Callable[[float], float], wanted: float, low: float, high: float) -> float:

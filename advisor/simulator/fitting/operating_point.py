@@ -117,28 +117,34 @@ def make_workload(trace: DemandTrace) -> Workload:
     Clusters of unknown size get the median size. The run continues after the last ready cluster as long as the trace
     does, so that both compute their means over the same time.
     """
-    sizes = sorted(one.workers for one in trace.clusters if one.workers is not None)
+    sizes = sorted(cluster.workers for cluster in trace.clusters if cluster.workers is not None)
     usual = sizes[len(sizes) // 2] if sizes else 0
     last = trace.last_ready_seconds
     by_job = trace.jobs or trace.services
     arrivals = () if by_job else trace.arrivals
     return Workload(
         existing=tuple(
-            Existing(one.key, usual if one.workers is None else one.workers)
-            for one in trace.clusters
-            if one.created_seconds is None
+            Existing(cluster.key, usual if cluster.workers is None else cluster.workers)
+            for cluster in trace.clusters
+            if cluster.created_seconds is None
         ),
         arrivals=(
             *(
-                Arrival(one.created_seconds or 0.0, one.key, usual if one.workers is None else one.workers)
-                for one in arrivals
+                Arrival(
+                    arrival.created_seconds or 0.0, arrival.key, usual if arrival.workers is None else arrival.workers
+                )
+                for arrival in arrivals
             ),
             *(Arrival(at, key, usual, kind="RayJob") for at, key in trace.jobs),
             *(Arrival(at, key, usual, kind="RayService") for at, key in trace.services),
         ),
-        scalings=tuple(Scaling(at, one.key, workers) for one in trace.clusters for at, workers in one.scaled),
+        scalings=tuple(
+            Scaling(at, cluster.key, workers) for cluster in trace.clusters for at, workers in cluster.scaled
+        ),
         deletions=tuple(
-            Deletion(one.deleted_seconds, one.key) for one in trace.clusters if one.deleted_seconds is not None
+            Deletion(cluster.deleted_seconds, cluster.key)
+            for cluster in trace.clusters
+            if cluster.deleted_seconds is not None
         ),
         duration_seconds=None if last is not None and not by_job else trace.seconds,
         tail_seconds=max(0.0, trace.seconds - last) if last is not None else 0.0,
@@ -150,14 +156,14 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
     client, main = signals.client, signals.controller(_MAIN)
     seconds = signals.window.seconds
     ready = [
-        one.ready_seconds - one.created_seconds
-        for one in trace.arrivals
-        if one.ready_seconds is not None and one.created_seconds is not None
+        arrival.ready_seconds - arrival.created_seconds
+        for arrival in trace.arrivals
+        if arrival.ready_seconds is not None and arrival.created_seconds is not None
     ]
     limiter = client.limiter_wait_seconds_mean
     write_seconds, is_limiter_hidden = client.write_api_seconds_mean.value, False
     settings = get_settings(signals)
-    arrivals = [one.created_seconds or 0.0 for one in trace.arrivals]
+    arrivals = [arrival.created_seconds or 0.0 for arrival in trace.arrivals]
     found = find_hidden_limiter(
         trace.pods.created,
         settings.qps,

@@ -79,8 +79,8 @@ class ScaleExpectations:
         if groups is None or expected is None:
             return True
         met: list[str] = []
-        for pod, one in expected.items():
-            if not one.is_met(now_ns, is_seen=pod in cache_view):
+        for pod, expectation in expected.items():
+            if not expectation.is_met(now_ns, is_seen=pod in cache_view):
                 break
             met.append(pod)
         for pod in met:
@@ -98,9 +98,9 @@ class ScaleExpectations:
         """Return all unmet expectations, by cluster and group; drops nothing."""
         for cluster, groups in self._clusters.items():
             for group, expected in groups.items():
-                for pod, one in expected.items():
-                    if not one.is_met(now_ns, is_seen=pod in cache_view):
-                        yield UnmetExpectation(cluster, group, pod, one.action, now_ns - one.since_ns)
+                for pod, expectation in expected.items():
+                    if not expectation.is_met(now_ns, is_seen=pod in cache_view):
+                        yield UnmetExpectation(cluster, group, pod, expectation.action, now_ns - expectation.since_ns)
 
-    def _record(self, cluster: str, group: str, pod: str, one: _Expected) -> None:
-        self._clusters.setdefault(cluster, {}).setdefault(group, {})[pod] = one
+    def _record(self, cluster: str, group: str, pod: str, expectation: _Expected) -> None:
+        self._clusters.setdefault(cluster, {}).setdefault(group, {})[pod] = expectation

@@ -62,9 +62,9 @@ class ObjectHandler:
 
     def handle(self, now_ns: int, change: AnyChange, queue: HandlerQueue) -> None:
         """Add the object's key once."""
-        one = change.new if change.new is not None else change.old
-        if one is not None:
-            queue.add(now_ns, _options(change, queue), one.key)
+        obj = change.new if change.new is not None else change.old
+        if obj is not None:
+            queue.add(now_ns, _options(change, queue), obj.key)
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,13 +84,13 @@ class OwnerHandler:
         for key in _distinct(change, self._owner_keys):
             queue.add(now_ns, options, key)
 
-    def _owner_keys(self, one: ObjectMeta) -> list[str]:
+    def _owner_keys(self, obj: ObjectMeta) -> list[str]:
         keys: list[str] = []
-        for owner in one.owners:
+        for owner in obj.owners:
             if self.controller_only and not owner.controller:
                 continue
             if owner.kind == self.kind:
-                keys.append(f"{one.namespace}/{owner.name}")
+                keys.append(f"{obj.namespace}/{owner.name}")
             if self.controller_only:
                 break
         return keys
@@ -98,22 +98,22 @@ class OwnerHandler:
 
 def _distinct(change: AnyChange, keys: Callable[[ObjectMeta], Iterable[str]]) -> dict[str, None]:
     """Return the distinct keys of the old and the new object."""
-    return {key: None for one in (change.old, change.new) if one is not None for key in keys(one)}
+    return {key: None for obj in (change.old, change.new) if obj is not None for key in keys(obj)}
 
 
 def has_generation_changed(change: AnyChange) -> bool:
     """Whether the change is no update, or changes the spec or requests deletion."""
-    return _has_changed(change, lambda one: one.generation)
+    return _has_changed(change, lambda obj: obj.generation)
 
 
 def has_labels_changed(change: AnyChange) -> bool:
     """Whether the change is no update, or changes the labels."""
-    return _has_changed(change, lambda one: one.labels)
+    return _has_changed(change, lambda obj: obj.labels)
 
 
 def has_annotations_changed(change: AnyChange) -> bool:
     """Whether the change is no update, or changes the annotations."""
-    return _has_changed(change, lambda one: one.annotations)
+    return _has_changed(change, lambda obj: obj.annotations)
 
 
 def _has_changed(change: AnyChange, part: Callable[[ObjectMeta], object]) -> bool:

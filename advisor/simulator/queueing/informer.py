@@ -84,7 +84,7 @@ class InformerCache(Generic[_T]):
 
     def objects(self, namespace: str | None = None) -> tuple[_T, ...]:
         """Return all cached objects, or those of one namespace."""
-        return tuple(one for one in self._objects.values() if namespace is None or one.namespace == namespace)
+        return tuple(obj for obj in self._objects.values() if namespace is None or obj.namespace == namespace)
 
     def group(self, name: str) -> tuple[_T, ...]:
         """Return the cached objects for which the index returns this name."""
@@ -97,17 +97,17 @@ class InformerCache(Generic[_T]):
         for each cached object, also at equal versions, and then deletes. An object that was deleted and recreated
         without an event is an update to another uid.
         """
-        listed = {one.key: one for one in objects if self._is_in_scope(one)}
+        listed = {obj.key: obj for obj in objects if self._is_in_scope(obj)}
         is_initial_list, self.has_synced = not self.has_synced, True
         self._restart_resync(now_ns)
-        changes = [self._put(one, is_initial_list=is_initial_list) for one in listed.values()]
-        return changes + [self._take_out(one) for key, one in list(self._objects.items()) if key not in listed]
+        changes = [self._put(obj, is_initial_list=is_initial_list) for obj in listed.values()]
+        return changes + [self._take_out(obj) for key, obj in list(self._objects.items()) if key not in listed]
 
     def receive(self, now_ns: int, event: WatchEvent[_T]) -> list[Change[_T]]:
         """Apply an event; if a resync is due, first report all objects as unchanged updates."""
         changes: list[Change[_T]] = []
         if self._resync_at_ns is not None and now_ns >= self._resync_at_ns:
-            changes += [Change(ChangeType.UPDATE, one, one) for one in self._objects.values()]
+            changes += [Change(ChangeType.UPDATE, obj, obj) for obj in self._objects.values()]
             self._restart_resync(now_ns)
         one = event.new if event.new is not None else event.old
         if one is None or not self._is_in_scope(one):
@@ -118,31 +118,31 @@ class InformerCache(Generic[_T]):
             changes.append(self._take_out(one))
         return changes
 
-    def _is_in_scope(self, one: _T) -> bool:
-        return self._namespaces is None or one.namespace in self._namespaces
+    def _is_in_scope(self, obj: _T) -> bool:
+        return self._namespaces is None or obj.namespace in self._namespaces
 
     def _restart_resync(self, now_ns: int) -> None:
         if self._resync_period_ns is not None:
             self._resync_at_ns = now_ns + self._resync_period_ns
 
-    def _put(self, one: _T, *, is_initial_list: bool = False) -> Change[_T]:
-        key = one.key
+    def _put(self, obj: _T, *, is_initial_list: bool = False) -> Change[_T]:
+        key = obj.key
         old = self._objects.get(key)
-        self._objects[key] = one
+        self._objects[key] = obj
         if old is not None:
             self._ungroup(old)
-        if (group := self._index(one)) is not None:
-            self._groups.setdefault(group, {})[key] = one
+        if (group := self._index(obj)) is not None:
+            self._groups.setdefault(group, {})[key] = obj
         if old is None:
-            return Change(ChangeType.CREATE, None, one, is_initial_list)
-        return Change(ChangeType.UPDATE, old, one)
+            return Change(ChangeType.CREATE, None, obj, is_initial_list)
+        return Change(ChangeType.UPDATE, old, obj)
 
     def _take_out(self, last: _T) -> Change[_T]:
         del self._objects[last.key]
         self._ungroup(last)
         return Change(ChangeType.DELETE, last, None)
 
-    def _ungroup(self, one: _T) -> None:
-        group = self._index(one)
-        if group is not None and self._groups[group].pop(one.key, None) is not None and not self._groups[group]:
+    def _ungroup(self, obj: _T) -> None:
+        group = self._index(obj)
+        if group is not None and self._groups[group].pop(obj.key, None) is not None and not self._groups[group]:
             del self._groups[group]

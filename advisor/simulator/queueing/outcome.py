@@ -67,16 +67,16 @@ def is_terminal(error: BaseException) -> bool:
     seen: set[int] = set()
     todo: list[BaseException] = [error]
     while todo:
-        one = todo.pop()
-        if id(one) in seen:
+        cause = todo.pop()
+        if id(cause) in seen:
             continue
-        seen.add(id(one))
-        if isinstance(one, TerminalError):
+        seen.add(id(cause))
+        if isinstance(cause, TerminalError):
             return True
-        if isinstance(one, BaseExceptionGroup):
-            todo.extend(one.exceptions)
-        if one.__cause__ is not None:
-            todo.append(one.__cause__)
+        if isinstance(cause, BaseExceptionGroup):
+            todo.extend(cause.exceptions)
+        if cause.__cause__ is not None:
+            todo.append(cause.__cause__)
     return False
 
 
@@ -89,5 +89,5 @@ def make_error_outcome(error: BaseException) -> ReconcileOutcome:
 
 def _is_reported(error: BaseException) -> bool:
     if isinstance(error, BaseExceptionGroup):
-        return all(_is_reported(one) for one in error.exceptions)
+        return all(_is_reported(exception) for exception in error.exceptions)
     return isinstance(error, ReconcileError)

@@ -287,7 +287,7 @@ class ShadowQueue(PriorityQueue):
 
     def ready(self) -> Iterator[Record]:
         """Return ready and blocked records, unordered and read-only."""
-        return (one for one in self._pending.values() if one.place in (PLACE_READY, PLACE_BLOCKED))
+        return (entry for entry in self._pending.values() if entry.place in (PLACE_READY, PLACE_BLOCKED))
 
     def pending_priority(self, key: str) -> int | None:
         """Return the priority of a ready or waiting key, else None."""
@@ -301,8 +301,8 @@ class ShadowQueue(PriorityQueue):
 
     def restart(self, limiter: RetryLimiter) -> None:
         """Drop all keys and failures after a restart of the operator; counters go on."""
-        for one in self.metrics.by_priority.values():
-            one.depth = 0
+        for level in self.metrics.by_priority.values():
+            level.depth = 0
         self._limiter = limiter
         self._pending.clear()
         self._ready, self._waiting = ReadyOrder(), WaitingOrder()

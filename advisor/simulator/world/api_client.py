@@ -119,7 +119,7 @@ class Client:
         names = (f"{verb} {kind}", verb, "POST")
         seconds = next((known[name] for name in names if name in known), 0.0)
         own_ns = 0 if self._is_limited else self.cpu_ns
-        request = Request(verb, kind, client, tuple(round(seconds * one * 1e9) + own_ns for one in self._spread))
+        request = Request(verb, kind, client, tuple(round(seconds * factor * 1e9) + own_ns for factor in self._spread))
         self.requests.append(request)
         self._connect(request)
         return request
@@ -142,7 +142,7 @@ class Client:
     def stretch(self, factor: float) -> None:
         """Multiply the delays of all later requests. Their work in the server's queue stays the same."""
         for request in (*self.requests, *self._variants):
-            request.delays_ns = tuple(round(one * factor) for one in request.usual_ns)
+            request.delays_ns = tuple(round(duration_ns * factor) for duration_ns in request.usual_ns)
 
     def call(self, request: Request, callback: Callable[[int], None] | None = None) -> Call:
         """Send a request now; the callback gets the status of the final response."""

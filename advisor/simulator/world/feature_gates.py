@@ -255,7 +255,7 @@ class RayCronJobs(_GatedObjects):
     def __init__(self, world: OwnersWorld, jobs: RayJobs, specs: Sequence[CronJob]) -> None:
         super().__init__(world)
         self._jobs = jobs
-        self._by_key = {one.key: _Known(one) for one in specs}
+        self._by_key = {spec.key: _Known(spec) for spec in specs}
         self._post_job = world.client.request("POST", "RayJob")
         self._put_status = world.client.request("PUT", "RayCronJob")
 

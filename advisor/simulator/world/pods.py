@@ -99,7 +99,7 @@ class Pods:
         self._faults = world.faults
         self._pending_ratio = world.faults.pod_pending_ratio
         self._work_ns = round(world.pod_work_seconds * 1e9)
-        self._starts_ns = tuple(round(world.pod_start_seconds * one * 1e9) for one in world.pod_start_spread)
+        self._starts_ns = tuple(round(world.pod_start_seconds * factor * 1e9) for factor in world.pod_start_spread)
         self._choices = float(len(self._starts_ns))
         self._stop_ns = round(world.pod_stop_seconds * 1e9)
         self._starters = world.pod_starters

@@ -187,37 +187,39 @@ class RunRecorder:
 
     def on_reconcile_ended(self, now_ns: int, controller: str, work: Work, outcome: ReconcileOutcome) -> None:
         """Handle the end of a reconcile."""
-        one = self._running.pop((controller, work.key))
+        reconcile = self._running.pop((controller, work.key))
         if outcome.failure is not None:
-            self._write_failure(now_ns, one)
+            self._write_failure(now_ns, reconcile)
         elif controller in _LAST_MESSAGES:
-            self.log.write(now_ns, controller, one.owner, _LAST_MESSAGES[controller])
-        elif outcome.requeue_after_ns and not one.wrote_status:
+            self.log.write(now_ns, controller, reconcile.owner, _LAST_MESSAGES[controller])
+        elif outcome.requeue_after_ns and not reconcile.wrote_status:
             seconds = round(outcome.requeue_after_ns / 1e9)
-            self.log.write(now_ns, controller, one.owner, REQUEUE_MESSAGE, seconds=seconds)
+            self.log.write(now_ns, controller, reconcile.owner, REQUEUE_MESSAGE, seconds=seconds)
 
     def on_request_sent(self, now_ns: int, controller: str, work: Work, request: tuple[str, str]) -> None:
         """Handle a request of a reconcile, given by verb and kind."""
-        one = self._running[controller, work.key]
-        self._sending = (one, *request)
+        reconcile = self._running[controller, work.key]
+        self._sending = (reconcile, *request)
         if request == ("PUT", "RayCluster") and controller == _MAIN:
-            one.wrote_status = True
+            reconcile.wrote_status = True
             name = work.key.rpartition("/")[2]
-            self.log.write(now_ns, controller, one.owner, "updateRayClusterStatus", name=name)
+            self.log.write(now_ns, controller, reconcile.owner, "updateRayClusterStatus", name=name)
 
     def on_request_answered(
         self, now_ns: int, controller: str, work: Work, request: tuple[str, str], status: int
     ) -> None:
         """Handle the response to a request of a reconcile."""
-        one = self._running[controller, work.key]
+        reconcile = self._running[controller, work.key]
         verb, kind = request
         if status != _OK:
-            one.failure = _describe_refusal(one, verb, kind, status, has_head=self.objects.has_pods(work.key))
+            reconcile.failure = _describe_refusal(
+                reconcile, verb, kind, status, has_head=self.objects.has_pods(work.key)
+            )
         elif request == ("POST", "Service"):
             name = f"{work.key.rpartition('/')[2]}-head-svc"
-            self.log.write(now_ns, controller, one.owner, "Created service for RayCluster", name=name)
+            self.log.write(now_ns, controller, reconcile.owner, "Created service for RayCluster", name=name)
         elif request == ("DELETE", "Pod"):
-            self.log.write(now_ns, controller, one.owner, "Deleted worker Pod for RayCluster")
+            self.log.write(now_ns, controller, reconcile.owner, "Deleted worker Pod for RayCluster")
 
     def on_call_started(self, now_ns: int, call: object) -> None:
         """Handle the start of an attempt: the request enters the rate limiter."""
@@ -243,14 +245,16 @@ class RunRecorder:
         """Handle a conflict: the last response refused a write, because the object had changed."""
         self.client.on_conflict("PUT")
         controller = controller or kind.lower()
-        one = self._running[controller, key]
+        reconcile = self._running[controller, key]
         name = key.rpartition("/")[2]
-        one.failure = f'Operation cannot be fulfilled on {kind.lower()}s.ray.io "{name}": {CONFLICT_TEXT}'
-        one.is_conflict = True
+        reconcile.failure = f'Operation cannot be fulfilled on {kind.lower()}s.ray.io "{name}": {CONFLICT_TEXT}'
+        reconcile.is_conflict = True
         if controller == _MAIN:
-            self.log.write(now_ns, _MAIN, one.owner, STATUS_CONFLICT_MESSAGE, name=name, error=one.failure)
+            self.log.write(now_ns, _MAIN, reconcile.owner, STATUS_CONFLICT_MESSAGE, name=name, error=reconcile.failure)
         elif kind == "RayJob":
-            self.log.write(now_ns, controller, one.owner, "Failed to update RayJob status", error=one.failure)
+            self.log.write(
+                now_ns, controller, reconcile.owner, "Failed to update RayJob status", error=reconcile.failure
+            )
 
     def on_failure(self, now_ns: int, controller: str, key: str, error: str) -> None:
         """Handle an error that no request caused; the reconcile of the key will fail with it."""
@@ -265,9 +269,9 @@ class RunRecorder:
     def on_pod_changed(self, now_ns: int, event: str, pod: PodView) -> None:
         """Handle a Pod that is EXISTING (at the start), ADDED, MODIFIED or DELETED."""
         self.objects.write_pod(now_ns, event, pod)
-        if event == "ADDED" and (one := self._running.get((_MAIN, pod.cluster))) is not None:
+        if event == "ADDED" and (reconcile := self._running.get((_MAIN, pod.cluster))) is not None:
             message = POD_CREATED_MESSAGES[0 if pod.is_head else 1]
-            self.log.write(now_ns, _MAIN, one.owner, message, name=self.objects.pod_name(pod.pod))
+            self.log.write(now_ns, _MAIN, reconcile.owner, message, name=self.objects.pod_name(pod.pod))
 
     def on_restarted(self, now_ns: int) -> None:
         """Handle the start of another operator process. Its counters begin at zero."""
@@ -280,25 +284,27 @@ class RunRecorder:
         self.on_restart()
         self.leads(now_ns, self._workers)
 
-    def _write_failure(self, now_ns: int, one: _Reconcile) -> None:
-        one.failure = one.failure or _failure_without_request(one, now_ns)
-        if not one.is_conflict and one.controller == _MAIN:
-            fields = {"function__name": _FAILED_FUNCTION, "error": one.failure}
-            self.log.write(now_ns, _MAIN, one.owner, "Error reconcile resources", level="error", **fields)
-            self.log.write(now_ns, _MAIN, one.owner, "Reconciliation error", error=one.failure)
-        self.log.write(now_ns, one.controller, one.owner, ERROR_MESSAGE, level="error", error=one.failure)
+    def _write_failure(self, now_ns: int, reconcile: _Reconcile) -> None:
+        reconcile.failure = reconcile.failure or _failure_without_request(reconcile, now_ns)
+        if not reconcile.is_conflict and reconcile.controller == _MAIN:
+            fields = {"function__name": _FAILED_FUNCTION, "error": reconcile.failure}
+            self.log.write(now_ns, _MAIN, reconcile.owner, "Error reconcile resources", level="error", **fields)
+            self.log.write(now_ns, _MAIN, reconcile.owner, "Reconciliation error", error=reconcile.failure)
+        self.log.write(
+            now_ns, reconcile.controller, reconcile.owner, ERROR_MESSAGE, level="error", error=reconcile.failure
+        )
 
-    def _write_throttling(self, now_ns: int, waited_ns: int, one: _Reconcile, verb: str, kind: str) -> None:
+    def _write_throttling(self, now_ns: int, waited_ns: int, reconcile: _Reconcile, verb: str, kind: str) -> None:
         """Write a line about client-side throttling; client-go limits their rate."""
         last_ns = self._throttle_line_ns
         if last_ns is not None and now_ns - last_ns < THROTTLE_LINE_INTERVAL_SECONDS * 1e9:
             return
         self._throttle_line_ns = now_ns
-        path = _PATHS.get(kind, f"apis/namespaces/{{}}/{kind.lower()}s").format(one.key.rpartition("/")[0])
+        path = _PATHS.get(kind, f"apis/namespaces/{{}}/{kind.lower()}s").format(reconcile.key.rpartition("/")[0])
         self.log.write(
             now_ns,
-            one.controller,
-            one.owner,
+            reconcile.controller,
+            reconcile.owner,
             _THROTTLE_MESSAGE,
             delay=waited_ns / 1e9,
             reason="client-side throttling, not priority and fairness",
@@ -307,18 +313,18 @@ class RunRecorder:
         )
 
 
-def _failure_without_request(one: _Reconcile, now_ns: int) -> str:
+def _failure_without_request(reconcile: _Reconcile, now_ns: int) -> str:
     """Return the error of a reconcile without a failed request."""
-    namespace, _, name = one.key.rpartition("/")
-    if now_ns - one.began_ns >= _TIMEOUT_NS:
+    namespace, _, name = reconcile.key.rpartition("/")
+    if now_ns - reconcile.began_ns >= _TIMEOUT_NS:
         return f'Get "http://{name}-head-svc.{namespace}.svc.cluster.local:8265": context deadline exceeded'
     return f"found 0 head. cluster name {name}, namespace {namespace}"
 
 
-def _describe_refusal(one: _Reconcile, verb: str, kind: str, status: int, *, has_head: bool) -> str:
+def _describe_refusal(reconcile: _Reconcile, verb: str, kind: str, status: int, *, has_head: bool) -> str:
     """Return the error text of a failed request."""
     why = _REASONS.get(status, "Internal error occurred").format(f"{kind.lower()}s")
     if (verb, kind) == ("POST", "Pod"):
         role = "Worker" if has_head else "Head"
         return f"FailedCreate{role}Pod\n{why}"
-    return f"{verb} {kind} of {one.key.rpartition('/')[2]}: {why}"
+    return f"{verb} {kind} of {reconcile.key.rpartition('/')[2]}: {why}"

@@ -118,15 +118,17 @@ class Progress:
         # Time from scaling until all workers run, in order of completion. A scaling that a later one replaces counts as
         # part of that one.
         self.scaled_seconds: list[float] = []
-        self._arriving = {(one.kind, one.key) for one in workload.arrivals}
-        wanted = [one.at_seconds for one in workload.arrivals] + [one.at_seconds for one in workload.scalings]
+        self._arriving = {(arrival.kind, arrival.key) for arrival in workload.arrivals}
+        wanted = [arrival.at_seconds for arrival in workload.arrivals] + [
+            scaling.at_seconds for scaling in workload.scalings
+        ]
         self._first_seconds = min(wanted, default=0.0)
         self._last_done_ns: int | None = None
         self._is_one_missing = False
         # Time of the last scaling of each cluster.
         self._scaling_ns: dict[str, int] = {}
-        for one in workload.scalings:
-            self._scaling_ns[one.key] = max(self._scaling_ns.get(one.key, 0), round(one.at_seconds * 1e9))
+        for scaling in workload.scalings:
+            self._scaling_ns[scaling.key] = max(self._scaling_ns.get(scaling.key, 0), round(scaling.at_seconds * 1e9))
 
     @property
     def is_complete(self) -> bool:

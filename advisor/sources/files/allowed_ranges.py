@@ -19,9 +19,9 @@ def _check(file: AllowedRanges) -> dict[str, AllowedRange]:
     """Refuse a file that would allow everything or nothing."""
     if not file.figures:
         raise msgspec.ValidationError(add_place("needs at least one figure", "$.figures"))
-    for name, one in file.figures.items():
-        if one.least is None and one.most is None:
+    for name, figure in file.figures.items():
+        if figure.least is None and figure.most is None:
             raise msgspec.ValidationError(add_place("needs least, most or both", f"$.figures.{name}"))
-        if one.least is not None and one.most is not None and one.least > one.most:
+        if figure.least is not None and figure.most is not None and figure.least > figure.most:
             raise msgspec.ValidationError(add_place("least is above most", f"$.figures.{name}"))
     return file.figures

@@ -41,6 +41,6 @@ def _check_profile(facts: Facts) -> Facts:
     """Return the facts if their profile exists."""
     profile = facts.operator.profile
     if profile is not None and get_profile(profile) is None:
-        names = ", ".join(one.name for one in PROFILES)
+        names = ", ".join(profile.name for profile in PROFILES)
         raise msgspec.ValidationError(f"there is no profile {profile!r}: there are {names} - at `$.operator.profile`")
     return facts

@@ -30,7 +30,7 @@ def make_profile_absolute(text: str, folder: Path) -> str:
 def check_profile(text: str) -> str:
     """Return a path or a known name; an UnknownNameError for anything else."""
     if text != AUTO and get_profile_file(text) is None and get_profile(text) is None:
-        names = [one.name for one in PROFILES]
+        names = [profile.name for profile in PROFILES]
         longer = next((f"did you mean {name}?" for name in names if name.startswith(text)), "")
         meant = nearest(text, names, longer)
         raise UnknownNameError(

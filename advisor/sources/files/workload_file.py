@@ -28,7 +28,7 @@ from advisor.sources.text.strict_yaml import YamlFormat
 _FORMAT = YamlFormat(
     "workload file", WorkloadSpec, "`kuberay-advisor docs formats workload-file`", instead="was a recording meant?"
 )
-_MOST_OBJECTS, _MOST_PODS, _MOST_WRITES = 50_000, 500_000, 1_000_000
+_MAX_OBJECTS, _MAX_PODS, _MAX_WRITES = 50_000, 500_000, 1_000_000
 """Limits above any known operator that a run can still hold in memory."""
 _LIMIT_SECONDS = 7200.0
 """Longest time that a run without a stated end continues after the last event of the file."""
@@ -81,8 +81,8 @@ class _Builder:
         """Build the workload; a ValidationError names the path of a contradiction."""
         spec = self.spec
         self._check_size()
-        for name, one in spec.existing.items():
-            self._add_existing(name, one)
+        for name, existing_group in spec.existing.items():
+            self._add_existing(name, existing_group)
         for section in _KINDS:
             for name, group in getattr(spec, section).items():
                 self._add_arrivals(section, name, group)
@@ -94,11 +94,11 @@ class _Builder:
         last = max((event.at_seconds for event in events), default=0.0)
         workload = Workload(
             existing=tuple(self.existing),
-            arrivals=tuple(sorted(self.arrivals, key=lambda one: one.at_seconds)),
+            arrivals=tuple(sorted(self.arrivals, key=lambda arrival: arrival.at_seconds)),
             scalings=tuple(scalings),
             deletions=tuple(deletions),
             writers=tuple(writers),
-            restarts=tuple(Restart(one.at_seconds, one.down_seconds) for one in spec.restarts),
+            restarts=tuple(Restart(restart.at_seconds, restart.down_seconds) for restart in spec.restarts),
             cron_jobs=tuple(cron_jobs),
             duration_seconds=spec.duration_seconds,
             tail_seconds=spec.tail_seconds,
@@ -109,11 +109,11 @@ class _Builder:
     def _check_size(self) -> None:
         objects = pods = 0
         for section in ("existing", *_KINDS):
-            for name, one in getattr(self.spec, section).items():
-                objects += one.count
-                pods += one.count * (1 + one.workers)
-                if objects > _MOST_OBJECTS or pods > _MOST_PODS:
-                    message = f"with all before it more than {_MOST_OBJECTS:,} objects or {_MOST_PODS:,} Pods"
+            for name, group in getattr(self.spec, section).items():
+                objects += group.count
+                pods += group.count * (1 + group.workers)
+                if objects > _MAX_OBJECTS or pods > _MAX_PODS:
+                    message = f"with all before it more than {_MAX_OBJECTS:,} objects or {_MAX_PODS:,} Pods"
                     raise _reject(message, f"$.{section}.{name}.count")
 
     def _settings(self) -> OperatorSettings:
@@ -139,53 +139,53 @@ class _Builder:
 
     def _cron_jobs(self) -> list[CronJob]:
         found: list[CronJob] = []
-        for name, one in self.spec.cron_jobs.items():
+        for name, job in self.spec.cron_jobs.items():
             place = f"$.cron_jobs.{name}"
             if "raycronjob" not in self.spec.operator.gates:
                 raise _reject("these need raycronjob in $.operator.gates", place)
-            keys = self._keys("cron_jobs", name, one)
+            keys = self._keys("cron_jobs", name, job)
             self.objects[name] = []
             ends = self.spec.duration_seconds or _LIMIT_SECONDS
-            runs = max(0.0, ends - one.from_seconds) / one.every_seconds * len(keys)
-            if runs > _MOST_OBJECTS or runs * (1 + one.workers) > _MOST_PODS:
-                raise _reject(f"more than {_MOST_OBJECTS:,} RayJobs or {_MOST_PODS:,} Pods", f"{place}.every_seconds")
+            runs = max(0.0, ends - job.from_seconds) / job.every_seconds * len(keys)
+            if runs > _MAX_OBJECTS or runs * (1 + job.workers) > _MAX_PODS:
+                raise _reject(f"more than {_MAX_OBJECTS:,} RayJobs or {_MAX_PODS:,} Pods", f"{place}.every_seconds")
             found.extend(
                 CronJob(
                     key,
-                    period_seconds=one.every_seconds,
-                    from_seconds=one.from_seconds,
-                    workers=one.workers,
-                    groups=one.groups,
-                    run_seconds=one.run_seconds,
-                    makes_job=one.makes_job,
-                    is_shut_down=one.is_shut_down,
+                    period_seconds=job.every_seconds,
+                    from_seconds=job.from_seconds,
+                    workers=job.workers,
+                    groups=job.groups,
+                    run_seconds=job.run_seconds,
+                    makes_job=job.makes_job,
+                    is_shut_down=job.is_shut_down,
                 )
                 for key in keys
             )
         return found
 
-    def _keys(self, section: str, name: str, one: ExistingSpec | ArrivalSpec | CronJobSpec) -> list[str]:
+    def _keys(self, section: str, name: str, spec: ExistingSpec | ArrivalSpec | CronJobSpec) -> list[str]:
         if name in self.objects:
             raise _reject("other objects already have this name", f"$.{section}.{name}")
-        spaces = one.namespaces
-        return [f"{spaces[index % len(spaces)]}/{name}-{index}" for index in range(one.count)]
+        spaces = spec.namespaces
+        return [f"{spaces[index % len(spaces)]}/{name}-{index}" for index in range(spec.count)]
 
-    def _add_existing(self, name: str, one: ExistingSpec) -> None:
-        keys = self._keys("existing", name, one)
-        self.objects[name] = [_Object(key, one.kind, 0.0) for key in keys]
-        if one.run_seconds is not None and one.kind != "RayJob":
-            raise _reject(f"belongs to RayJobs, not to a {one.kind}", f"$.existing.{name}.run_seconds")
-        self.existing.extend(Existing(key, one.workers, one.groups, one.kind, one.run_seconds) for key in keys)
+    def _add_existing(self, name: str, spec: ExistingSpec) -> None:
+        keys = self._keys("existing", name, spec)
+        self.objects[name] = [_Object(key, spec.kind, 0.0) for key in keys]
+        if spec.run_seconds is not None and spec.kind != "RayJob":
+            raise _reject(f"belongs to RayJobs, not to a {spec.kind}", f"$.existing.{name}.run_seconds")
+        self.existing.extend(Existing(key, spec.workers, spec.groups, spec.kind, spec.run_seconds) for key in keys)
 
-    def _add_arrivals(self, section: str, name: str, one: ArrivalSpec) -> None:
-        keys = self._keys(section, name, one)
-        times = self._times(one, one.count, f"$.{section}.{name}")
+    def _add_arrivals(self, section: str, name: str, spec: ArrivalSpec) -> None:
+        keys = self._keys(section, name, spec)
+        times = self._times(spec, spec.count, f"$.{section}.{name}")
         kind = _KINDS[section]
         self.objects[name] = [_Object(key, kind, at) for at, key in zip(times, keys, strict=True)]
-        arrivals = [Arrival(each.at_seconds, each.key, one.workers, one.groups, kind) for each in self.objects[name]]
-        if isinstance(one, JobSpec):
+        arrivals = [Arrival(each.at_seconds, each.key, spec.workers, spec.groups, kind) for each in self.objects[name]]
+        if isinstance(spec, JobSpec):
             arrivals = [
-                replace(each, run_seconds=one.run_seconds, makes_job=one.makes_job, is_shut_down=one.is_shut_down)
+                replace(each, run_seconds=spec.run_seconds, makes_job=spec.makes_job, is_shut_down=spec.is_shut_down)
                 for each in arrivals
             ]
         self.arrivals.extend(arrivals)
@@ -214,23 +214,23 @@ class _Builder:
 
     def _scalings(self) -> list[Scaling]:
         found = []
-        for index, one in enumerate(self.spec.scale):
+        for index, change in enumerate(self.spec.scale):
             place = f"$.scale[{index}]"
-            objects = _only_clusters(self._get_objects(one.of, one.count, place), place)
-            for at, each in self._when(one, objects, place):
-                found.append(Scaling(at, each.key, one.workers))
-        return sorted(found, key=lambda one: one.at_seconds)
+            objects = _only_clusters(self._get_objects(change.of, change.count, place), place)
+            for at, each in self._when(change, objects, place):
+                found.append(Scaling(at, each.key, change.workers))
+        return sorted(found, key=lambda step: step.at_seconds)
 
     def _deletions(self) -> list[Deletion]:
         found: list[Deletion] = []
-        for index, one in enumerate(self.spec.delete):
+        for index, removal in enumerate(self.spec.delete):
             place = f"$.delete[{index}]"
             gone = {deletion.key for deletion in found}
-            for at, each in self._when(one, self._get_objects(one.of, one.count, place), place):
+            for at, each in self._when(removal, self._get_objects(removal.of, removal.count, place), place):
                 if each.key in gone:
                     raise _reject(f"{each.key} is deleted already", f"{place}.of")
                 found.append(Deletion(at, each.key, each.kind))
-        return sorted(found, key=lambda one: one.at_seconds)
+        return sorted(found, key=lambda step: step.at_seconds)
 
     def _when(self, paced: Paced, objects: Sequence[_Object], place: str) -> Iterator[tuple[float, _Object]]:
         times = self._times(paced, len(objects), place)
@@ -242,16 +242,16 @@ class _Builder:
 
     def _writers(self) -> list[Writer]:
         found = []
-        for index, one in enumerate(self.spec.writers):
+        for index, writer in enumerate(self.spec.writers):
             place = f"$.writers[{index}]"
-            objects = _only_clusters(self._get_objects(one.of, one.count, place), place)
-            seconds = one.to_seconds - one.from_seconds
+            objects = _only_clusters(self._get_objects(writer.of, writer.count, place), place)
+            seconds = writer.to_seconds - writer.from_seconds
             if seconds <= 0:
-                raise _reject(f"not after from_seconds ({one.from_seconds:g})", f"{place}.to_seconds")
-            if seconds * one.writes_per_second > _MOST_WRITES:
-                raise _reject(f"more than {_MOST_WRITES:,} writes in all", f"{place}.writes_per_second")
+                raise _reject(f"not after from_seconds ({writer.from_seconds:g})", f"{place}.to_seconds")
+            if seconds * writer.writes_per_second > _MAX_WRITES:
+                raise _reject(f"more than {_MAX_WRITES:,} writes in all", f"{place}.writes_per_second")
             keys = tuple(each.key for each in objects)
-            found.append(Writer(keys, one.writes_per_second, one.from_seconds, one.to_seconds))
+            found.append(Writer(keys, writer.writes_per_second, writer.from_seconds, writer.to_seconds))
         return found
 
 

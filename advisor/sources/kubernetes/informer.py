@@ -157,9 +157,9 @@ class Reflector:
             if isinstance(event, Bookmark):
                 self.version = event.version
             else:
-                one = event.old if event.new is None else event.new
+                obj = event.old if event.new is None else event.new
                 self._receiver.event(self._clock(), event)
-                self.version = self.version if one is None else str(one.resource_version)
+                self.version = self.version if obj is None else str(obj.resource_version)
             if not has_reported:
                 has_reported = True
                 self._backoff.reset()
@@ -230,8 +230,8 @@ class SharedInformer:
         subscriber = _Subscriber(listener, synced)
         with self._notify_lock:
             now = self._clock()
-            for one in self.objects():
-                self._notify_one(subscriber, now, Change(ChangeType.CREATE, None, one, is_initial_list=True))
+            for obj in self.objects():
+                self._notify_one(subscriber, now, Change(ChangeType.CREATE, None, obj, is_initial_list=True))
             self._subscribers.append(subscriber)
             if self.has_synced:
                 synced()

@@ -169,33 +169,33 @@ def as_object_change(
     get_events: Callable[[ObservedObject], tuple[Statement, ...]] | None = None,
 ) -> ObjectChange | None:
     """Convert a change to a line of a recording, None without an object."""
-    one = change.new or change.old
-    if one is None:
+    obj = change.new or change.old
+    if obj is None:
         return None
-    is_pod = one.kind == _POD
+    is_pod = obj.kind == _POD
     # The Events of a ready Pod are about its past.
-    events = () if get_events is None or (is_pod and one.ready) else get_events(one)
-    owners = (f"{owner.kind}/{owner.name}" for owner in one.owners if owner.kind in RAY_KINDS)
+    events = () if get_events is None or (is_pod and obj.ready) else get_events(obj)
+    owners = (f"{owner.kind}/{owner.name}" for owner in obj.owners if owner.kind in RAY_KINDS)
     return ObjectChange(
         t=round(time, 3),
         event=_event(change),
-        kind=one.kind,
-        namespace=one.namespace,
-        name=one.name,
-        state=one.state,
-        desired=one.desired_workers,
-        ready_workers=one.ready_workers,
-        generation=one.generation or None,
-        observed=one.observed_generation,
-        phase=one.phase,
-        ready=one.ready,
-        cluster=one.labels.get(_CLUSTER_LABEL) if is_pod else None,
-        node_type=one.labels.get(_NODE_TYPE_LABEL) if is_pod else None,
-        pod_start=one.pod_start if get_start is None else get_start(one),
-        created_at=one.created,
+        kind=obj.kind,
+        namespace=obj.namespace,
+        name=obj.name,
+        state=obj.state,
+        desired=obj.desired_workers,
+        ready_workers=obj.ready_workers,
+        generation=obj.generation or None,
+        observed=obj.observed_generation,
+        phase=obj.phase,
+        ready=obj.ready,
+        cluster=obj.labels.get(_CLUSTER_LABEL) if is_pod else None,
+        node_type=obj.labels.get(_NODE_TYPE_LABEL) if is_pod else None,
+        pod_start=obj.pod_start if get_start is None else get_start(obj),
+        created_at=obj.created,
         owner=None if is_pod else next(owners, None),
-        statements=(*one.statements, *events),
-        details=one.details or UNSET,
+        statements=(*obj.statements, *events),
+        details=obj.details or UNSET,
     )
 
 

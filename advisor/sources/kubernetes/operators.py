@@ -89,7 +89,7 @@ def find_operator(
         raise _make_absence(reader, deployments, wanted, scope, name)
     if len(found) > 1:
         raise UnknownNameError(
-            f"there are {len(found)} operators: {', '.join(one.deployment.title for one in found)}",
+            f"there are {len(found)} operators: {', '.join(operator.deployment.title for operator in found)}",
             where="cluster",
             hint="choose one with --namespace, or --operator NAME for its Deployment",
         )
@@ -124,7 +124,7 @@ def _list_deployments(
         if not readable:
             hint = f"name the operator's namespace with --namespace; this rule allows it: {format_rule(DEPLOYMENTS)}"
             raise KubeError(error.message, where=error.where, hint=hint, status=error.status) from error
-        return [one for each in readable.values() for one in each], next(iter(readable))
+        return [value for each in readable.values() for value in each], next(iter(readable))
     return found, namespace
 
 
@@ -152,7 +152,7 @@ def _recognise(deployment: Deployment, profiles: Sequence[Profile], name: str) -
     containers = deployment.spec.template.spec.containers
     labels = (deployment.metadata.labels or {}).items()
     for profile in profiles:
-        container = next((one for one in containers if _is_operator(deployment, one, profile)), None)
+        container = next((container for container in containers if _is_operator(deployment, container, profile)), None)
         is_labelled = profile.is_kuberay and any(f"{key}={value}" in OPERATOR_SELECTORS for key, value in labels)
         if container is None and (name or is_labelled) and containers:
             container = containers[0]
@@ -180,7 +180,7 @@ def _make_absence(
     """Return the error that says why there is no operator."""
     where = f"namespace {scope}" if scope else "cluster"
     if name:
-        known = ", ".join(one.title for one in deployments[:10]) or "none"
+        known = ", ".join(deployment.title for deployment in deployments[:10]) or "none"
         return NothingToAnalyseError(f"there is no Deployment {name}", where=where, hint=f"there are: {known}")
     others = [one for each in deployments if (one := _recognise(each, PROFILES, "")) is not None]
     if profile.is_kuberay and _has_served_clusters(reader, scope):
@@ -202,7 +202,7 @@ def _has_served_clusters(reader: KubeClient, namespace: str) -> bool:
         status: dict[str, msgspec.Raw] | None = None
 
     try:
-        return any(one.status for one in _list(reader, Selection(KINDS["RayCluster"], namespace), Cluster))
+        return any(pod.status for pod in _list(reader, Selection(KINDS["RayCluster"], namespace), Cluster))
     except KubeError:
         return False
 
@@ -283,14 +283,14 @@ def _select_numbers(configuration: dict[str, object]) -> dict[str, float]:
 
 def _read_configuration(reader: KubeClient, found: _Found, path: str) -> dict[str, object]:
     """Read the file that ``--config`` names from its ConfigMap."""
-    mounts = tuple(Mount(one.name, one.mount_path, one.sub_path) for one in found.container.volume_mounts or ())
+    mounts = tuple(Mount(mount.name, mount.mount_path, mount.sub_path) for mount in found.container.volume_mounts or ())
     mount = find_mount(path, mounts)
-    volumes = {one.name: one.config_map for one in found.deployment.spec.template.spec.volumes or ()}
+    volumes = {volume.name: volume.config_map for volume in found.deployment.spec.template.spec.volumes or ()}
     volume = None if mount is None else volumes.get(mount.volume)
     if mount is None or volume is None:
         raise KubeError("it is in no ConfigMap, so its values are not known", status=HTTPStatus.NOT_FOUND)
     inside = mount.sub_path or posixpath.relpath(posixpath.normpath(path), mount.path)
-    key = next((one.key for one in volume.items or () if posixpath.normpath(one.path) == inside), inside)
+    key = next((item.key for item in volume.items or () if posixpath.normpath(item.path) == inside), inside)
     text = read_config_map(reader, found.deployment.metadata.namespace, volume.name).get(key, "")
     try:
         content = yaml.safe_load(text)

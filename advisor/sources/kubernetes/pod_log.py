@@ -33,7 +33,7 @@ def _choose_container(pod: dict[str, Any]) -> str:
     Of several it is the one that the Pod's annotation names, else the one with the name in KubeRay's chart, else the
     first, as for kubectl.
     """
-    names: list[str] = [one["name"] for one in pod["spec"].get("containers") or ()]
+    names: list[str] = [container["name"] for container in pod["spec"].get("containers") or ()]
     wanted = ((pod["metadata"].get("annotations") or {}).get(_DEFAULT_CONTAINER), CONTAINER_NAME)
     return next((name for name in wanted if name in names), names[0]) if len(names) > 1 else ""
 

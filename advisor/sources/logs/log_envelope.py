@@ -33,7 +33,7 @@ _ORDER: Final = re.compile(
     rb"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?)|"
     rb'\\?"ts\\?": ?(\d+(?:\.\d+)?(?:e\+?\d+)?)|\b[IWEF](\d{4} \d\d:\d\d:\d\d\.\d+)'
 )
-_MOST_PARTS: Final = 2000
+_MAX_PARTS: Final = 2000
 """Parts of 16 KiB, into which runtimes cut a line; no line has so many."""
 _DEEPEST: Final = 6
 """Levels of JSON around a line; Loki's answers have five."""
@@ -97,7 +97,7 @@ class EnvelopeRemover:
         return reversed(found) if is_newest_first(found) else found
 
     def _keep(self, part: bytes) -> tuple[()]:
-        if len(self._parts) >= _MOST_PARTS:
+        if len(self._parts) >= _MAX_PARTS:
             self._parts.clear()
         self._parts.append(part)
         return ()
@@ -116,8 +116,8 @@ def _texts(value: Any, depth: int) -> Iterator[str]:
     elif isinstance(value, dict) and "msg" in value:
         yield msgspec.json.encode(value).decode()
     elif depth and isinstance(value, dict | list):
-        for one in value.values() if isinstance(value, dict) else value:
-            yield from _texts(one, depth - 1)
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _texts(item, depth - 1)
 
 
 def _strip_text(line: bytes) -> bytes:

@@ -20,7 +20,7 @@ from advisor.sources.text.log_time import LogClock, parse_delay
 _HOUR_SECONDS: Final = 3600.0
 _SHORTEST_SECONDS: Final = 60.0
 """Shortest log that gives rates and shares of time, since a poll or burst takes seconds."""
-_FEWEST_RECONCILES: Final = 20
+_MIN_RECONCILES: Final = 20
 _LONGEST_CARRIED_SECONDS: Final = 24 * _HOUR_SECONDS
 _THROTTLED: Final = re.compile(
     r"Waited for (?P<text>[\d.hmsuµμn]+) due to client-side throttling"
@@ -146,25 +146,25 @@ def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]
     found: dict[str, dict[str, Any]] = {name: {"max_concurrent_reconciles": count} for name, count in workers.items()}
     window = times.window
     if not _SHORTEST_SECONDS <= window.seconds <= _LONGEST_CARRIED_SECONDS:
-        return {name: msgspec.convert(one, ControllerFacts) for name, one in found.items()}
+        return {name: msgspec.convert(line, ControllerFacts) for name, line in found.items()}
     by_controller: dict[str, list[Any]] = {}
     for key, totals in digest.totals(window).items():
         by_controller.setdefault(key.controller, []).append(totals)
     for name, keys in by_controller.items():
-        reconciles = sum(one.reconciles for one in keys)
-        busy = sum(one.busy_seconds for one in keys)
-        if not name or reconciles < _FEWEST_RECONCILES:
+        reconciles = sum(key.reconciles for key in keys)
+        busy = sum(key.busy_seconds for key in keys)
+        if not name or reconciles < _MIN_RECONCILES:
             continue
         found.setdefault(name, {}).update(
             distinct_keys=len(keys),
             counted_reconciles=reconciles,
             reconciles_per_second=reconciles / window.seconds,
-            error_ratio=min(1.0, sum(one.errors for one in keys) / reconciles),
+            error_ratio=min(1.0, sum(key.errors for key in keys) / reconciles),
         )
         if busy > 0.0:
             found[name].update(
                 active_workers_mean=busy / window.seconds,
                 reconcile_seconds_mean=busy / reconciles,
-                hottest_key_share=max(one.busy_seconds for one in keys) / busy,
+                hottest_key_share=max(key.busy_seconds for key in keys) / busy,
             )
-    return {name: msgspec.convert(one, ControllerFacts) for name, one in found.items()}
+    return {name: msgspec.convert(line, ControllerFacts) for name, line in found.items()}

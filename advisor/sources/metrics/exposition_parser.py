@@ -12,9 +12,9 @@ from advisor.sources.metrics.openmetrics_reader import SAMPLE, parse_series_key
 
 _LONGEST_LINE_BYTES = 1 << 18
 _OVERLONG = b"\0"
-_MOST_SAMPLES = 500_000
+_MAX_SAMPLES = 500_000
 """Limit of one response; an operator with ten thousand clusters exposes a tenth of it."""
-_MOST_TYPES = 20_000
+_MAX_TYPES = 20_000
 _TYPE = re.compile(rb"#[ \t]+TYPE[ \t]+([a-zA-Z_:][a-zA-Z0-9_:]*)[ \t]+([a-z]+)\Z")
 _NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]{0,255}\Z")
 _NUMBER = re.compile(rb"[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?\Z")
@@ -102,7 +102,7 @@ class ExpositionParser:
         if self._selection is None or _NAME.match(name) is None:
             return None
         alias = self._selection.resolve(name)
-        if len(self._aliases) < _MOST_TYPES:
+        if len(self._aliases) < _MAX_TYPES:
             self._aliases[name] = alias
         return alias
 
@@ -128,7 +128,7 @@ class ExpositionParser:
             self._ended = True
             return
         match = _TYPE.match(line)
-        if match is not None and len(self._types) < _MOST_TYPES:
+        if match is not None and len(self._types) < _MAX_TYPES:
             self._types[match[1].decode()] = match[2].decode()
 
     def _take(self, key: bytes, name: str, value: float) -> None:
@@ -139,8 +139,8 @@ class ExpositionParser:
         if parsed is None or "__name__" in parsed[1]:
             self._malformed += 1
             return
-        if len(self._seen) >= _MOST_SAMPLES:
-            raise UnusableExpositionError(f"the answer holds more than {_MOST_SAMPLES} samples")
+        if len(self._seen) >= _MAX_SAMPLES:
+            raise UnusableExpositionError(f"the answer holds more than {_MAX_SAMPLES} samples")
         self._seen.add(key)
         labels = parsed[1]
         if "instance" in labels:

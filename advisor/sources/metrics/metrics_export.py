@@ -76,8 +76,8 @@ def _read_answers(text: str, reader: LineReader) -> Iterator[bytes]:
     while position < len(text):
         try:
             document, position = decoder.raw_decode(text, position)
-            for one in _find_series(document):
-                yield from _answer_lines(msgspec.convert(one, _Answer), reader)
+            for series in _find_series(document):
+                yield from _answer_lines(msgspec.convert(series, _Answer), reader)
         except (ValueError, RecursionError, TypeError) as error:
             raise _refuse(reader, f"is no answer of Prometheus's API: {error}") from error
         while text[position : position + 1].isspace():
@@ -97,13 +97,13 @@ def _find_series(document: Any) -> list[Any]:
     raise ValueError("it holds no series")
 
 
-def _answer_lines(one: _Answer, reader: LineReader) -> Iterator[bytes]:
-    labels = dict(one.metric)
+def _answer_lines(answer: _Answer, reader: LineReader) -> Iterator[bytes]:
+    labels = dict(answer.metric)
     name = labels.pop("__name__", None)
     if name is None:
         raise _refuse(reader, f"has series without a name, such as {series_key('', sorted(labels.items()))[:80]}")
     key = series_key(name, sorted(labels.items()))
-    pairs = zip(one.timestamps, one.values, strict=True) if one.timestamps else one.values or [one.value]
+    pairs = zip(answer.timestamps, answer.values, strict=True) if answer.timestamps else answer.values or [answer.value]
     for time, value in pairs:
         yield f"{key} {float(value)!r} {float(time)!r}".encode()
 

@@ -34,7 +34,7 @@ QUOTED_NAME = re.compile(rb'\{\s*"(?:[^"\\]|\\.)*+"\s*[,}]')
 _END_MARKER = b"# EOF"
 _KEPT = "; everything before was kept"
 _REMEMBERED_TIMES = 1 << 15
-MOST_SERIES = 200_000
+MAX_SERIES = 200_000
 """Most series to keep: twenty times those of ten thousand objects with every status code of every client."""
 
 _Identity = tuple[str, tuple[tuple[str, str], ...]]
@@ -215,7 +215,7 @@ class _Collector:
             self._unneeded.add(match["name"])
             return
         if key not in self._takes:
-            if len(self._takes) >= MOST_SERIES:
+            if len(self._takes) >= MAX_SERIES:
                 self.surplus.add(number)
                 return
             self._takes[key] = self._open(key.decode("utf-8", "replace"))
@@ -240,7 +240,7 @@ class _Collector:
     def store(self, origin: str) -> SeriesStore:
         """Return all series, each in order of time."""
         plain = [_sort_samples(series) for series in self._series.values()]
-        sums = [one.series(name, dict(labels)) for (name, labels), one in self._sums.items()]
+        sums = [total.series(name, dict(labels)) for (name, labels), total in self._sums.items()]
         return SeriesStore((series for series in (*plain, *sums) if len(series)), origin=origin)
 
 
@@ -288,7 +288,7 @@ def _messages(reader: LineReader, collector: _Collector) -> list[str]:
     for skipped, what in (
         (collector.malformed, "malformed lines"),
         (collector.untimed, "samples without a timestamp"),
-        (collector.surplus, f"samples of series beyond the first {MOST_SERIES:,}"),
+        (collector.surplus, f"samples of series beyond the first {MAX_SERIES:,}"),
     ):
         if skipped.count:
             messages.append(f"{what} skipped: {skipped.count}, the first is line {skipped.first}")

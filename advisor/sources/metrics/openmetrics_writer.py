@@ -25,7 +25,7 @@ _MEDIA_TYPE: Final = "application/openmetrics-text"
 _GZIP = zlib.MAX_WBITS | 16
 _LARGEST_EXACT = 2.0**53
 _SAMPLES_AT_ONCE = 8_000_000
-_MOST_SERIES = 500_000
+_MAX_SERIES = 500_000
 _ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n", '"': r"\""})
 
 
@@ -94,7 +94,7 @@ class SampleSpool:
         for sample in samples:
             key = series_key(sample.name, sample.labels)
             if key not in self._series:
-                if len(self._series) >= _MOST_SERIES:
+                if len(self._series) >= _MAX_SERIES:
                     self.refused += 1
                     continue
                 self._series.add(key)
@@ -169,9 +169,11 @@ def write_series(path: Path, series: Iterable[Series]) -> None:
 def series_lines(series: Iterable[Series]) -> Iterator[str]:
     """Yield the lines of an OpenMetrics file, including the end marker."""
     columns: dict[str, list[_Column]] = {}
-    for one in series:
-        column = _Column(one.name, series_key(one.name, sorted(one.labels.items())), one.times, one.values)
-        columns.setdefault(one.name, []).append(column)
+    for member in series:
+        column = _Column(
+            member.name, series_key(member.name, sorted(member.labels.items())), member.times, member.values
+        )
+        columns.setdefault(member.name, []).append(column)
     types = {name: "counter" for name in columns if name.endswith("_total")}
     types |= {name: "gauge" for name in columns if not name.endswith(("_total", "_bucket", "_sum", "_count"))}
     for name, members in sorted(columns.items()):
@@ -196,7 +198,7 @@ def _get_type(name: str, members: list[_Column], types: Mapping[str, str], names
 def _lines(family: str, kind: str, members: list[_Column]) -> Iterator[str]:
     """Yield the lines of one family: each series in order of time."""
     yield f"# TYPE {family} {kind}"
-    for column in sorted(members, key=lambda one: one.key):
+    for column in sorted(members, key=lambda member: member.key):
         for time, value in zip(column.times, column.values, strict=True):
             yield f"{column.key} {_number(value)} {time:.3f}"
 
@@ -235,8 +237,8 @@ class FamilyLike(Protocol):
 
 def wants_openmetrics(accept: str) -> bool:
     """Return whether an ``Accept`` header allows OpenMetrics."""
-    for one in accept.split(","):
-        media_type, *parameters = (part.strip() for part in one.split(";"))
+    for piece in accept.split(","):
+        media_type, *parameters = (part.strip() for part in piece.split(";"))
         if media_type == _MEDIA_TYPE:
             return not any(parameter.replace(" ", "") in ("q=0", "q=0.0") for parameter in parameters)
     return False

@@ -37,7 +37,7 @@ class PastedScrape(msgspec.Struct, frozen=True, kw_only=True):
 
     def value(self, name: str) -> float | None:
         """Return the value of a single series, None where missing."""
-        return next((one.value for one in self.samples if one.name == name), None)
+        return next((sample.value for sample in self.samples if sample.name == name), None)
 
 
 class SavedScrapes(NamedTuple):

@@ -18,7 +18,7 @@ from advisor.sources.metrics.exposition_parser import Exposition, ExpositionPars
 from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
 from advisor.sources.net.interruption import first_signal
 
-MOST_SCRAPES = 50_000
+MAX_SCRAPES = 50_000
 _LONGEST_TIMEOUT_SECONDS = 10.0
 _TIMEOUT_SHARE = 0.9
 _LATE_SHARE = 0.1
@@ -27,7 +27,7 @@ _LATE_SECONDS = 0.1
 _UPDATE_SECONDS = 0.5
 _GRACE_SECONDS = 0.5
 _HOPELESS_SCRAPES = 5
-_MOST_SERIES = 250_000
+_MAX_SERIES = 250_000
 """Limit over all scrapes, so that an endpoint with ever new labels cannot fill the memory."""
 _START_SERIES = "process_start_time_seconds"
 
@@ -42,8 +42,8 @@ class ScrapePlan:
     def __post_init__(self) -> None:
         if self.seconds < self.interval:
             raise ValueError("the time is shorter than one interval, and a rate takes two scrapes")
-        if self.ticks > MOST_SCRAPES:
-            raise ValueError(f"that would be {self.ticks} scrapes; at most {MOST_SCRAPES} are made")
+        if self.ticks > MAX_SCRAPES:
+            raise ValueError(f"that would be {self.ticks} scrapes; at most {MAX_SCRAPES} are made")
 
     @property
     def ticks(self) -> int:
@@ -309,11 +309,14 @@ class Scraping:
 
 def distinguish_endpoints(endpoints: Sequence[Endpoint]) -> tuple[Endpoint, ...]:
     """Add the path to ``instance`` where endpoints share host and port; equal ones are a ValueError."""
-    shared = [one.instance for one in endpoints]
+    shared = [endpoint.instance for endpoint in endpoints]
     named = tuple(
-        replace(one, instance=one.instance + one.path) if shared.count(one.instance) > 1 else one for one in endpoints
+        replace(endpoint, instance=endpoint.instance + endpoint.path)
+        if shared.count(endpoint.instance) > 1
+        else endpoint
+        for endpoint in endpoints
     )
-    if len({one.instance for one in named}) < len(named):
+    if len({target.instance for target in named}) < len(named):
         raise ValueError("the same endpoint is given twice")
     return named
 
@@ -351,7 +354,7 @@ class ScrapeSource:
         self.notes.extend(outcome.notes)
         if kept.refused:
             self.notes.append(
-                ReadNote(where="scrape", message=f"samples of more than {_MOST_SERIES} series skipped: {kept.refused}")
+                ReadNote(where="scrape", message=f"samples of more than {_MAX_SERIES} series skipped: {kept.refused}")
             )
         self._span = (outcome.start, outcome.end)
         return SeriesStore(kept.series.values(), origin="scrape")
@@ -383,7 +386,7 @@ class _CollectedSamples:
             identity = (sample.name, sample.labels)
             series = self.series.get(identity)
             if series is None:
-                if len(self.series) >= _MOST_SERIES:
+                if len(self.series) >= _MAX_SERIES:
                     self.refused += 1
                     continue
                 series = self.series[identity] = Series(sample.name, dict(sample.labels))

@@ -6,12 +6,12 @@ from typing import Final
 
 from advisor.sources.text.log_time import to_unix_seconds
 
-_MOST_DOUBLINGS: Final = 30
+_MAX_DOUBLINGS: Final = 30
 
 
 def double_pause(first_seconds: float, longest_seconds: float, failures: int) -> float:
     """Return the pause after so many failures in a row, without jitter."""
-    doublings = min(max(0, failures - 1), _MOST_DOUBLINGS)
+    doublings = min(max(0, failures - 1), _MAX_DOUBLINGS)
     return min(first_seconds * 2.0**doublings, longest_seconds)
 
 

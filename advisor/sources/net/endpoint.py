@@ -26,7 +26,7 @@ from advisor.sources.net.http_client import (
 from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
 
 LARGEST_BODY_BYTES = 64 << 20
-_MOST_REDIRECTS = 3
+_MAX_REDIRECTS = 3
 _OK = 200
 _ACCEPT = "application/openmetrics-text;version=1.0.0;q=0.8,text/plain;version=0.0.4;q=1,*/*;q=0.1"
 OPENMETRICS = "application/openmetrics-text"
@@ -158,7 +158,7 @@ def fetch(
     """
     deadline = Deadline(time.monotonic, seconds, seconds)
     try:
-        for _ in range(_MOST_REDIRECTS + 1):
+        for _ in range(_MAX_REDIRECTS + 1):
             answer = _get(endpoint, access, deadline, receive, types)
             if isinstance(answer, str):
                 return answer

@@ -181,7 +181,7 @@ def read_body_pieces(response: BaseHTTPResponse) -> Iterator[bytes]:
     try:
         yield from response.stream(_CHUNK_BYTES, decode_content=False)
     except ProtocolError as error:
-        inner = next((one for one in error.args if isinstance(one, IncompleteRead)), None)
+        inner = next((argument for argument in error.args if isinstance(argument, IncompleteRead)), None)
         if inner is None or not inner.expected:
             raise
         raise BodyError(f"the answer is cut off: {inner.expected} bytes are missing", again=True) from error

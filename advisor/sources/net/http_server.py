@@ -26,7 +26,7 @@ _HEAD_SECONDS: Final = 5.0
 """For a whole request, however slowly it arrives."""
 _ANSWER_SECONDS: Final = 30.0
 _LARGEST_HEAD_BYTES: Final = 16 << 10
-_MOST_AT_ONCE: Final = 16
+_MAX_AT_ONCE: Final = 16
 _POLL_SECONDS: Final = 0.25
 _CHUNK_BYTES: Final = 64 << 10
 _GZIP: Final = zlib.MAX_WBITS | 16
@@ -199,7 +199,7 @@ class BoundedServer(ThreadingHTTPServer):
         self.address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
         self.answers = answers
         self.failed = 0
-        self._slots = threading.BoundedSemaphore(max_connections or _MOST_AT_ONCE)
+        self._slots = threading.BoundedSemaphore(max_connections or _MAX_AT_ONCE)
         super().__init__((host, port), Request)
 
     @property

@@ -228,7 +228,7 @@ class PrometheusClient:
             except StoreError as error:
                 if len(matchers) == 1 or not _is_refusal(error):
                     raise
-                return [labels for one in matchers for labels in self._find_series([one], start, end)]
+                return [labels for matcher in matchers for labels in self._find_series([matcher], start, end)]
         return found
 
     def close(self) -> None:

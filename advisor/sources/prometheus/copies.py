@@ -70,12 +70,12 @@ class Copies:
         if not self.others:
             return list(found)
         copies: dict[tuple[str, frozenset[tuple[str, str]]], list[Series]] = {}
-        for one in found:
-            rest = frozenset(item for item in one.labels.items() if item[0] not in self.labels)
-            copies.setdefault((one.name, rest), []).append(one)
+        for series in found:
+            rest = frozenset(item for item in series.labels.items() if item[0] not in self.labels)
+            copies.setdefault((series.name, rest), []).append(series)
         selected: list[Series] = []
         for group in copies.values():
-            chosen = [one for one in group if get_values(one.labels, self.labels) in self.chosen]
+            chosen = [series for series in group if get_values(series.labels, self.labels) in self.chosen]
             selected += chosen or [max(group, key=len)]
         return selected
 
@@ -109,9 +109,9 @@ def choose_copies(found: Iterable[Series], labels: tuple[str, ...], slack: float
         UnknownNameError: they are of different processes, so of different operators.
     """
     sets: dict[Values, dict[Values, Series]] = {}
-    for one in found:
-        target = (one.name, get_instance(one.labels), one.labels.get("pod", ""))
-        sets.setdefault(get_values(one.labels, labels), {})[target] = one
+    for series in found:
+        target = (series.name, get_instance(series.labels), series.labels.get("pod", ""))
+        sets.setdefault(get_values(series.labels, labels), {})[target] = series
     groups: list[list[Values]] = []
     conflict: tuple[list[Values], list[Values]] | None = None
     for values in sorted(sets, key=lambda values: (-sum(map(len, sets[values].values())), values)):
@@ -125,7 +125,9 @@ def choose_copies(found: Iterable[Series], labels: tuple[str, ...], slack: float
     if conflict is not None:
         differing = [place for place in range(len(labels)) if len({group[0][place] for group in conflict}) > 1]
         # Within an operator's copies the label that identifies it does not change.
-        fixed = [place for place in differing if all(len({one[place] for one in group}) == 1 for group in conflict)]
+        fixed = [
+            place for place in differing if all(len({series[place] for series in group}) == 1 for group in conflict)
+        ]
         place = (fixed or differing)[0]
         raise _make_ambiguity_error(labels[place], (group[0][place] for group in conflict), where)
     return Copies(
@@ -170,14 +172,17 @@ def check_leaders(found: Iterable[Series], longest: float, where: str, *, may_sh
     Raises:
         UnknownNameError: they are two operators that have the same cluster, namespace and job.
     """
-    leaders = {(one.labels.get("controller"), get_instance(one.labels), one.labels.get("pod")): one for one in found}
-    for one, other in combinations(leaders.values(), 2):
-        common = min(one.times[-1], other.times[-1]) - max(one.times[0], other.times[0])
-        if common <= longest or one.labels.get("controller") != other.labels.get("controller"):
+    leaders = {
+        (series.labels.get("controller"), get_instance(series.labels), series.labels.get("pod")): series
+        for series in found
+    }
+    for combination, other in combinations(leaders.values(), 2):
+        common = min(combination.times[-1], other.times[-1]) - max(combination.times[0], other.times[0])
+        if common <= longest or combination.labels.get("controller") != other.labels.get("controller"):
             continue
-        differing = {name for name, _ in one.labels.items() ^ other.labels.items()}
+        differing = {name for name, _ in combination.labels.items() ^ other.labels.items()}
         label = min(differing, key=lambda label: (label in _TARGET_LABELS, label != "pod", label))
-        error = _make_ambiguity_error(label, (each.labels.get(label, "") for each in (one, other)), where)
+        error = _make_ambiguity_error(label, (each.labels.get(label, "") for each in (combination, other)), where)
         if not may_share or label not in _TARGET_LABELS:
             raise error
         return f"several Pods run the same controllers, and are read as one operator ({error.hint})"

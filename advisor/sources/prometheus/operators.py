@@ -40,7 +40,7 @@ pkg/querier/tenantfederation/merge_queryable.go).
 LEASE: Final = "leader_election_master_status"
 KUBERAY_LEASE: Final = LEASE_NAME
 """Lease in that series that identifies KubeRay, as a standby replica exposes no controllers."""
-_MOST_NAMED: Final = 10
+_MAX_NAMED: Final = 10
 _INDEX_SECONDS: Final = 12 * 3600.0
 """Azure's index covers the last 12 hours of a range at most (MicrosoftDocs/azure-docs, articles/azure-monitor/
 essentials/prometheus-api-promql.md)."""
@@ -101,7 +101,7 @@ class Operator:
     def objects(self) -> tuple[Matcher, ...]:
         """Return matchers for its series on objects, where ``namespace`` is the object's."""
         pods = (Matcher.one_of("pod", self.pods),) if self.pods else ()
-        return (*(one for one in self.matchers() if one.label != "namespace"), *pods)
+        return (*(matcher for matcher in self.matchers() if matcher.label != "namespace"), *pods)
 
     def place(self) -> tuple[Matcher, ...]:
         """Return matchers for its cluster and namespace."""
@@ -137,7 +137,7 @@ def group_operators(
 ) -> tuple[Operator, ...]:
     """Group labels of series by operator; without ``cluster_label`` the usual ones are tried."""
     series = list(found)
-    label = cluster_label or next((one for one in _CLUSTER_LABELS if any(one in labels for labels in series)), "")
+    label = cluster_label or next((label for label in _CLUSTER_LABELS if any(label in labels for labels in series)), "")
     found_by: dict[tuple[str, str, str], list[Mapping[str, str]]] = {}
     for labels in series:
         key = (labels.get(label, "") if label else "", labels.get("namespace", ""), labels.get("job", ""))
@@ -149,7 +149,7 @@ def group_operators(
             controllers=_values(members, "controller"),
             pods=_values(members, "pod"),
             further=further,
-            lease=next(iter(_values((one for one in members if one.get("__name__") == LEASE), "name")), ""),
+            lease=next(iter(_values((member for member in members if member.get("__name__") == LEASE), "name")), ""),
             copy_labels=find_copy_labels(members, ("controller", "name")),
         )
         for key, members in sorted(found_by.items())
@@ -186,7 +186,7 @@ def choose_operator(
         f"are {len(candidates)} operators in this store" if candidates else f"is no {wanted.title} operator, but others"
     )
     raise UnknownNameError(
-        f"there {what}: {format_names([one.name for one in candidates or operators], _MOST_NAMED)}",
+        f"there {what}: {format_names([candidate.name for candidate in candidates or operators], _MAX_NAMED)}",
         where=where,
         hint="choose one with --cluster, --namespace and --job",
     )
@@ -196,7 +196,9 @@ def select_operators(
     operators: Sequence[Operator], *, narrowed: bool, profile: Profile | None = None
 ) -> Sequence[Operator]:
     """Return a profile's operators, or else those that the user selected."""
-    return [one for one in operators if one.matches_profile(profile or KUBERAY)] or (operators if narrowed else [])
+    return [operator for operator in operators if operator.matches_profile(profile or KUBERAY)] or (
+        operators if narrowed else []
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -221,7 +223,7 @@ class OperatorFilter:
         options = (("--cluster", self.cluster), ("--namespace", self.namespace), ("--job", self.job))
         given = [
             *((name, value) for name, value in options if value),
-            *(("--match", str(one)) for one in self.matchers),
+            *(("--match", str(matcher)) for matcher in self.matchers),
         ]
         return " ".join(f"{name} {shlex.quote(value)}" for name, value in given)
 
@@ -244,11 +246,13 @@ def find_operators(client: PrometheusClient, where: OperatorFilter, span: Window
     finders, narrower = make_finders(matchers, where.profile), make_narrow_finders(matchers, where.profile)
     found: Sequence[Mapping[str, str]] = client.series(finders, span.start, span.end, narrower=narrower)
     if not found and span.seconds > _INDEX_SECONDS:
-        queries = [Query(f"last_over_time({one}[{round(span.seconds)}s])", "earlier operators") for one in finders]
-        series = [one for query in queries for one in client.instant(query, span.end).series]
-        found = [{"__name__": one.name, **one.labels} for one in series]
+        queries = [
+            Query(f"last_over_time({finder}[{round(span.seconds)}s])", "earlier operators") for finder in finders
+        ]
+        series = [series for query in queries for series in client.instant(query, span.end).series]
+        found = [{"__name__": member.name, **member.labels} for member in series]
     operators = group_operators(found, where.cluster_label, where.matchers)
-    return tuple(one for one in operators if where.cluster in ("", one.cluster))
+    return tuple(operator for operator in operators if where.cluster in ("", operator.cluster))
 
 
 def find_operator(client: PrometheusClient, where: OperatorFilter, span: Window) -> Operator:
@@ -279,7 +283,7 @@ def check_filter(client: PrometheusClient, where: OperatorFilter, span: Window) 
     if outside:
         raise NothingToAnalyseError(
             f"no operator matches {where.describe()}, but the store has "
-            f"{format_names([one.name for one in outside], _MOST_NAMED)}",
+            f"{format_names([member.name for member in outside], _MAX_NAMED)}",
             where=client.name,
             hint="correct the option, or leave it out",
         )

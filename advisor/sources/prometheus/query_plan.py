@@ -29,7 +29,7 @@ _WHOLE_POINTS: Final = 1500
 """Most samples of a series in a range that is read whole: six hours at 15 s."""
 _COARSE_POINTS: Final = 10_080
 """Most samples of a series in the coarse pass: a week at one minute."""
-MOST_SPANS: Final = 3
+MAX_SPANS: Final = 3
 """Most spans in the fine pass."""
 OBJECTS: Final = "kuberay_"
 """Prefix of series on Ray objects."""
@@ -263,4 +263,4 @@ def plan_queries(operator: Operator, selection: Selection, span: Window, interva
             )
     if plan.fine is not None:
         query = plan.fine.query
-        yield PlannedQuery("query", query.purpose, f"{query.text}[...]", plan.fine_points, MOST_SPANS)
+        yield PlannedQuery("query", query.purpose, f"{query.text}[...]", plan.fine_points, MAX_SPANS)

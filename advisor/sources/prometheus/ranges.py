@@ -81,11 +81,11 @@ def gather(whole: Chunk, most: int, halvings: int, in_flight: int, ask: Callable
     largest = max((chunk.count for chunk in planned), default=1)
     size = _Size(largest, -(-largest // 2**halvings))
     if len(planned) <= 1 or in_flight == 1:
-        return [one for chunk in planned for one in _ask(chunk, size, ask)]
+        return [series for chunk in planned for series in _ask(chunk, size, ask)]
     pool = ThreadPoolExecutor(min(in_flight, len(planned)), thread_name_prefix="prometheus")
     futures = [pool.submit(_ask, chunk, size, ask) for chunk in planned]
     try:
-        return [one for future in futures for one in future.result()]
+        return [series for future in futures for series in future.result()]
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
 
@@ -117,14 +117,14 @@ def _ask(chunk: Chunk, size: _Size, ask: Callable[[Chunk], _T]) -> list[_T]:
     waiting = [chunk]
     answers = []
     while waiting:
-        one = waiting.pop()
-        if one.count > size.most:
-            waiting.extend(reversed(chunks(one, size.most)))
+        piece = waiting.pop()
+        if piece.count > size.most:
+            waiting.extend(reversed(chunks(piece, size.most)))
             continue
         try:
-            answers.append(ask(one))
+            answers.append(ask(piece))
         except StoreError as error:
-            if not error.too_much or not size.halve(one.count):
+            if not error.too_much or not size.halve(piece.count):
                 raise
-            waiting.append(one)
+            waiting.append(piece)
     return answers

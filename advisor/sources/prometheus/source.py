@@ -26,7 +26,7 @@ from advisor.sources.prometheus.operators import MARK, Operator
 from advisor.sources.prometheus.promql import label_in_path
 from advisor.sources.prometheus.query_plan import (
     CLOCK,
-    MOST_SPANS,
+    MAX_SPANS,
     OBJECTS,
     POD_INFO,
     PROBE_SECONDS,
@@ -42,10 +42,12 @@ from advisor.sources.prometheus.query_plan import (
 def align_to_scrapes(series: Iterable[Series], computed: frozenset[str], step: float) -> list[Series]:
     """Move the samples of ``computed`` series from query steps to scrape times."""
     found = list(series)
-    scrapes = {one.labels.get("instance", ""): one.times for one in found if one.name == CLOCK}
+    scrapes = {series.labels.get("instance", ""): series.times for series in found if series.name == CLOCK}
     return [
-        _move_to_scrapes(one, scrapes.get(one.labels.get("instance", ""), ()), step) if one.name in computed else one
-        for one in found
+        _move_to_scrapes(series, scrapes.get(series.labels.get("instance", ""), ()), step)
+        if series.name in computed
+        else series
+        for series in found
     ]
 
 
@@ -65,8 +67,8 @@ def _move_to_scrapes(series: Series, scrapes: Sequence[float], step: float) -> S
 
 def splice(coarse: Iterable[Series], fine: Iterable[Series], span: Window) -> list[Series]:
     """Replace the coarse samples of a span with the fine ones."""
-    closely = {make_series_key(one.name, one.labels): one for one in fine}
-    joined = [_join(one, closely.pop(make_series_key(one.name, one.labels), None), span) for one in coarse]
+    closely = {make_series_key(series.name, series.labels): series for series in fine}
+    joined = [_join(series, closely.pop(make_series_key(series.name, series.labels), None), span) for series in coarse]
     return [*joined, *closely.values()]
 
 
@@ -92,7 +94,7 @@ def find_busiest_spans(store: SeriesStore) -> tuple[Window, ...]:
     controllers, _ = controller_series(store, instances)
     episodes = cut_episodes(controllers, instances.scrape_times(), instances.starts(), CutRules())
     spent = {
-        episode.window: sum(_key_seconds(one, episode.window) for one in controllers)
+        episode.window: sum(_key_seconds(controller, episode.window) for controller in controllers)
         for episode in episodes
         if episode.kind is not EpisodeKind.QUIET
     }
@@ -115,7 +117,7 @@ _REPLACED_SECONDS: Final = 300.0
 """A replaced Pod is scraped no longer beside its successor."""
 LOOK_BACK_SECONDS: Final = 300.0
 """Age that a sample may have in a range query, by default."""
-_FEWEST_SAMPLES: Final = 6
+_MIN_SAMPLES: Final = 6
 """Fewest samples of a process from which its scrape interval follows."""
 _INTERVAL_CHANGE: Final = 1.5
 
@@ -156,8 +158,8 @@ class PrometheusSource:
             NothingToAnalyseError: the operator has no samples at the end of the range.
         """
         probed = self._find_samples()
-        interval = get_usual_pause(max((one.times for one in probed), key=len)) or USUAL_INTERVAL
-        self._note_age(max(one.times[-1] for one in probed), interval)
+        interval = get_usual_pause(max((series.times for series in probed), key=len)) or USUAL_INTERVAL
+        self._note_age(max(series.times[-1] for series in probed), interval)
         if self._operator.copy_labels:
             self._choose_copies(interval)
         self._check_leaders(probed, interval)
@@ -165,7 +167,7 @@ class PrometheusSource:
         found = self._read(plan.first, self._span)
         self._note_retention(found, interval)
         # The index of a store may not cover the whole range, so its Pods are known only now.
-        pods = {one.labels["pod"] for one in found if one.name == CLOCK and "pod" in one.labels}
+        pods = {series.labels["pod"] for series in found if series.name == CLOCK and "pod" in series.labels}
         self._operator = replace(self._operator, pods=tuple(sorted(pods.union(self._operator.pods))))
         further = make_plan(self._operator, selection, self._span, interval, self._labels).further
         found += self._read(further, self._span)
@@ -191,7 +193,9 @@ class PrometheusSource:
         return Setup(version=self._version)
 
     def _store(self, found: Iterable[Series]) -> SeriesStore:
-        return SeriesStore((_with_classic_labels(one) for one in found if one.name != POD_INFO), origin=self._where)
+        return SeriesStore(
+            (_with_classic_labels(series) for series in found if series.name != POD_INFO), origin=self._where
+        )
 
     def _find_samples(self) -> tuple[Series, ...]:
         """Return scrape times near the end of the range.
@@ -206,7 +210,7 @@ class PrometheusSource:
             probed = self._probe(begin, end, resolution)
             if probed:
                 if resolution:
-                    self._labels = frozenset(label for one in probed for label in one.labels)
+                    self._labels = frozenset(label for series in probed for label in series.labels)
                 return probed
         raise NothingToAnalyseError(
             "no samples of this operator in this time",
@@ -228,7 +232,7 @@ class PrometheusSource:
             raise
 
     def _check_leaders(self, probed: Iterable[Series], interval: float) -> None:
-        leading = [one for one in self._copies.select(probed) if one.name == MARK]
+        leading = [series for series in self._copies.select(probed) if series.name == MARK]
         longest = max(_REPLACED_SECONDS, _STALE_INTERVALS * interval)
         shared = check_leaders(leading, longest, self._where, may_share=not self._operator.is_kuberay)
         if shared:
@@ -236,10 +240,10 @@ class PrometheusSource:
 
     def _choose_copies(self, interval: float) -> None:
         """Choose the copy to read where several scrapers or tenants wrote the same series."""
-        one = make_copies_pass(self._operator, self._span, interval)
-        slack = 2 * interval if one.step is None else LOOK_BACK_SECONDS + one.step
+        query_pass = make_copies_pass(self._operator, self._span, interval)
+        slack = 2 * interval if query_pass.step is None else LOOK_BACK_SECONDS + query_pass.step
         labels = self._operator.copy_labels
-        self._copies = choose_copies(self._read((one,), self._span), labels, slack, self._where)
+        self._copies = choose_copies(self._read((query_pass,), self._span), labels, slack, self._where)
         if self._copies.others:
             self._operator = replace(self._operator, further=(*self._operator.further, *self._copies.matchers()))
             self.notes.append(ReadNote(where=self._where, message=self._copies.describe()))
@@ -255,8 +259,8 @@ class PrometheusSource:
 
     def _note_retention(self, found: Iterable[Series], interval: float) -> None:
         """Add a note if Thanos has only down-sampled data of the begin of the range."""
-        clocks = [one for one in found if one.name == CLOCK]
-        first = min(clocks, key=lambda one: one.times[0], default=None)
+        clocks = [series for series in found if series.name == CLOCK]
+        first = min(clocks, key=lambda clock: clock.times[0], default=None)
         late = PROBE_SECONDS / 2
         if first is None or self._labels or first.times[0] - max(self._span.start, first.values[0]) < late:
             return
@@ -271,12 +275,14 @@ class PrometheusSource:
 
     def _note_interval_change(self, found: Iterable[Series], interval: float) -> None:
         """Add a note if the scrape interval changed within the range."""
-        for one in found:
-            if one.name != CLOCK or len(one) < _FEWEST_SAMPLES:
+        for series in found:
+            if series.name != CLOCK or len(series) < _MIN_SAMPLES:
                 continue
-            early = get_usual_pause(one.times[: len(one) // 2])
+            early = get_usual_pause(series.times[: len(series) // 2])
             if early and not 1 / _INTERVAL_CHANGE < early / interval < _INTERVAL_CHANGE:
-                message = f"one sample in {early:.0f} s around {one.times[0]:.0f}, and in {interval:.0f} s at the end"
+                message = (
+                    f"one sample in {early:.0f} s around {series.times[0]:.0f}, and in {interval:.0f} s at the end"
+                )
                 self.notes.append(ReadNote(where=self._where, message=message))
 
     def _read(self, passes: Sequence[Pass], span: Window) -> list[Series]:
@@ -291,24 +297,24 @@ class PrometheusSource:
             (series for result in results for series in result.series),
             (histogram for result in results for histogram in result.histograms),
             # As of classic histograms, distributions are read as scraped.
-            buckets=all(one.step is None for one in passes),
+            buckets=all(query_pass.step is None for query_pass in passes),
         )
         return self._copies.select(found)
 
-    def _ask(self, one: Pass, span: Window) -> Result:
-        self._progress(f"reading {one.query.purpose}")
-        if one.step is None:
-            return self._client.samples(one.query, span.start, span.end)
-        return self._client.range(one.query, span.start, span.end, one.step)
+    def _ask(self, query_pass: Pass, span: Window) -> Result:
+        self._progress(f"reading {query_pass.query.purpose}")
+        if query_pass.step is None:
+            return self._client.samples(query_pass.query, span.start, span.end)
+        return self._client.range(query_pass.query, span.start, span.end, query_pass.step)
 
     def _refine(self, found: list[Series], plan: Plan, fine: Pass, selection: Selection) -> list[Series]:
         """Replace the coarse samples of the busiest spans with raw ones."""
         margin = 2 * max(plan.interval, plan.coarse_step or 0.0)
         computed = _objects(selection)
-        ranked = find_busiest_spans(self._store(one for one in found if one.name not in computed)) or (
+        ranked = find_busiest_spans(self._store(series for series in found if series.name not in computed)) or (
             Window(plan.span.end - margin, plan.span.end),
         )
-        spans = select_spans(ranked[:MOST_SPANS], plan.fine_points, plan.interval, margin)
+        spans = select_spans(ranked[:MAX_SPANS], plan.fine_points, plan.interval, margin)
         for span in spans:
             closely = self._read((fine,), span)
             self._note_interval_change(closely, plan.interval)
@@ -339,7 +345,11 @@ def _with_classic_labels(series: Series) -> Series:
 
 def _version(found: Iterable[Series]) -> str | None:
     """Return the tag of the newest image of the operator's container."""
-    images = [(one.times[-1], one.labels.get("image", "")) for one in found if one.name == POD_INFO and one.times]
+    images = [
+        (series.times[-1], series.labels.get("image", ""))
+        for series in found
+        if series.name == POD_INFO and series.times
+    ]
     for _, image in sorted(images, reverse=True):
         tag = image.partition("@")[0].rpartition(":")[2]
         if tag and "/" not in tag and tag != image:

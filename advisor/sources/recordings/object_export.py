@@ -121,13 +121,13 @@ class ChangeLines:
                 found = [_change(one, _EVENTS.get(event))]
             case {"items": list(items)} | list(items):
                 self.is_snapshot = True
-                found = [change for one in items for change in _history(one)]
+                found = [change for item in items for change in _history(item)]
             case {"metadata": dict()}:
                 self.is_snapshot = True
                 found = _history(document)
             case _:
                 return (line,)
-        changes = sorted((one for one in found if one is not None), key=lambda one: one.t)
+        changes = sorted((change for change in found if change is not None), key=lambda change: change.t)
         return map(msgspec.json.encode, changes) if changes else (line,)
 
 
@@ -168,9 +168,9 @@ def _stated_change(document: dict[str, Any], time: str) -> ObjectChange | None:
         return None
 
 
-def _history(one: Any) -> list[ObjectChange | None]:
+def _history(document: Any) -> list[ObjectChange | None]:
     """Return an object's creation, and its present state with the time of that."""
-    return [_change(one, "ADDED"), _change(one, "MODIFIED")]
+    return [_change(document, "ADDED"), _change(document, "MODIFIED")]
 
 
 def _change(document: Any, event: str | None) -> ObjectChange | None:

@@ -149,7 +149,9 @@ class Pseudonyms:
 
     def exposition(self, exposition: Exposition) -> Exposition:
         """Return a scrape with pseudonyms."""
-        samples = [Sample(one.name, self._labels(one.name, one.labels), one.value) for one in exposition.samples]
+        samples = [
+            Sample(sample.name, self._labels(sample.name, sample.labels), sample.value) for sample in exposition.samples
+        ]
         return exposition._replace(samples=samples)
 
     def series(self, series: Series) -> Series:
@@ -220,7 +222,7 @@ class Pseudonyms:
     def line(self, record: LogRecord) -> str:
         """Format a log line that parses to the same record, with pseudonyms."""
         fields: dict[str, object] = {"level": "info", "ts": _stamp(record.time)}
-        spec = next((one for one in LOGGERS if one.controller == record.controller), None)
+        spec = next((logger for logger in LOGGERS if logger.controller == record.controller), None)
         if spec is not None:
             fields["logger"] = spec.logger
         details = self._replace_detail(record)

@@ -40,7 +40,7 @@ class RecordingDetails:
 
     def fill(self, others: Self) -> Self:
         """Return the details, with the others where they are empty."""
-        return replace(others, **{one.name: value for one in fields(self) if (value := getattr(self, one.name))})
+        return replace(others, **{field.name: value for field in fields(self) if (value := getattr(self, field.name))})
 
 
 class ScrapingRun(Protocol):

@@ -179,7 +179,7 @@ def explain_message(message: str) -> str:
     """Reword a message of msgspec for users."""
     message = message.replace(_UNKNOWN, "there is no key `").replace("Object missing", "it lacks the")
     return _WRONG_TYPE.sub(
-        lambda found: f"must be {' or '.join(_NAMES[one] for one in found[1].split(' | '))}, not {_NAMES[found[2]]}",
+        lambda found: f"must be {' or '.join(_NAMES[part] for part in found[1].split(' | '))}, not {_NAMES[found[2]]}",
         message,
     )
 
@@ -190,8 +190,8 @@ def _keys(kind: msgspec.inspect.Type) -> set[str]:
     for field in getattr(kind, "fields", ()):
         found |= {field.encode_name} | _keys(field.type)
     inside = (getattr(kind, name, None) for name in ("item_type", "value_type"))
-    for one in (*getattr(kind, "types", ()), *filter(None, inside)):
-        found |= _keys(one)
+    for value in (*getattr(kind, "types", ()), *filter(None, inside)):
+        found |= _keys(value)
     return found
 
 
@@ -212,9 +212,9 @@ def _line_below(node: yaml.Node | None, steps: list[tuple[str, str]]) -> int | N
     line: int | None = None if node is None else node.start_mark.line + 1
     for key, index in steps:
         if isinstance(node, yaml.MappingNode) and key:
-            pair = next((one for one in node.value if one[0].value == key), None)
+            pair = next((item for item in node.value if item[0].value == key), None)
         elif isinstance(node, yaml.SequenceNode) and index.isdigit():
-            pair = next(((one, one) for one in node.value[int(index) : int(index) + 1]), None)
+            pair = next(((item, item) for item in node.value[int(index) : int(index) + 1]), None)
         else:
             return line  # msgspec does not name the key in a mapping with free keys
         if pair is None:

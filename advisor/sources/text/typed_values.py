@@ -36,16 +36,18 @@ def fit_values(value: object, kind: inspect.Type, place: str = "$", key: str = "
     """
     options = kind.types if isinstance(kind, inspect.UnionType) else (kind,)
     if isinstance(value, dict):
-        structure = next((one for one in options if isinstance(one, inspect.StructType | inspect.DictType)), None)
-        fields = {one.encode_name: one.type for one in getattr(structure, "fields", ())}
+        structure = next(
+            (option for option in options if isinstance(option, inspect.StructType | inspect.DictType)), None
+        )
+        fields = {field.encode_name: field.type for field in getattr(structure, "fields", ())}
         other = structure.value_type if isinstance(structure, inspect.DictType) else inspect.AnyType()
         return {
-            str(name): fit_values(one, fields.get(name, other), f"{place}.{name}", name if name in fields else key)
-            for name, one in value.items()
+            str(name): fit_values(item, fields.get(name, other), f"{place}.{name}", name if name in fields else key)
+            for name, item in value.items()
         }
     if isinstance(value, list):
-        items = next((item for one in options if (item := getattr(one, "item_type", None))), inspect.AnyType())
-        return [fit_values(one, items, f"{place}[{index}]", key) for index, one in enumerate(value)]
+        items = next((item for option in options if (item := getattr(option, "item_type", None))), inspect.AnyType())
+        return [fit_values(item, items, f"{place}[{index}]", key) for index, item in enumerate(value)]
     if not isinstance(value, str):
         return value
     try:
@@ -57,22 +59,22 @@ def fit_values(value: object, kind: inspect.Type, place: str = "$", key: str = "
 def drop_empty(value: object) -> object:
     """Return a document without the keys that have no value."""
     if isinstance(value, dict):
-        return {key: drop_empty(one) for key, one in value.items() if one is not None}
-    return [drop_empty(one) for one in value] if isinstance(value, list) else value
+        return {key: drop_empty(item) for key, item in value.items() if item is not None}
+    return [drop_empty(item) for item in value] if isinstance(value, list) else value
 
 
 def _fit_scalar(text: str, options: tuple[inspect.Type, ...], key: str) -> Any:
     """Convert one scalar; a ValueError if it fits no option."""
-    is_text = any(isinstance(one, inspect.StrType) for one in options)
+    is_text = any(isinstance(option, inspect.StrType) for option in options)
     if text in _NULL and (isinstance(text, PlainText) or not is_text):
         return None
     if is_text:
         return _PRODUCT.sub("", text, count=1) if key == "version" else str(text)
     text = narrow_letters(text)
     problem: ValueError | None = None
-    for one in options:
+    for option in options:
         try:
-            for value in _values(text, one, key):
+            for value in _values(text, option, key):
                 return value
         except ValueError as error:
             problem = error
@@ -89,7 +91,7 @@ def _values(text: str, kind: inspect.Type, key: str) -> Iterator[Any]:
             raise ValueError(f"{text!a:.40} is neither true nor false")
         yield lowered in _TRUE
     elif isinstance(kind, inspect.LiteralType):
-        found = next((one for one in kind.values if str(one).lower() == lowered), None)
+        found = next((value for value in kind.values if str(value).lower() == lowered), None)
         if found is None:
             raise ValueError(f"{text!a:.40} is none of {', '.join(map(str, kind.values))}")
         yield found

@@ -33,7 +33,7 @@ IDLE = controller(busy_workers_mean=0.01)
 def test_missing_pods_and_skipped_group_give_high_confidence() -> None:
     made = must_find(CODE, case(IDLE, lacking(300.0), log(blocked_groups=1.0, blocked_seconds_peak=250.0)))
     assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert [one.value for one in made.evidence[:3]] == [1.0, 250.0, 300.0]
+    assert [evidence.value for evidence in made.evidence[:3]] == [1.0, 250.0, 300.0]
     assert made.lost_seconds == pytest.approx(299.0)
     assert True not in checks_of(made).values()
 

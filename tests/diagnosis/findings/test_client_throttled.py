@@ -45,7 +45,7 @@ def test_measured_limiter_time_is_critical() -> None:
     made = must_find(CODE, throttled(0.6))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
     assert made.evidence[0].value == 0.6
-    assert [one for one in made.evidence if one.text.startswith("QPS 100, Burst 200")]
+    assert [evidence for evidence in made.evidence if evidence.text.startswith("QPS 100, Burst 200")]
     assert list(checks_of(made).items()) == [(Mentions("API server"), False)]
     assert made.lost_seconds == pytest.approx(0.6 * (2000.0 + 100.0))
 

@@ -27,7 +27,7 @@ def quota(used: float | None = 0.095, limit: float | None = 0.1, throttled: floa
 def test_process_at_its_quota_is_critical() -> None:
     made = must_find(CODE, case(saturated(), loaded_client(), quota()))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert [one.value for one in made.evidence[:3]] == [0.095, 0.1, 0.6]
+    assert [evidence.value for evidence in made.evidence[:3]] == [0.095, 0.1, 0.6]
     assert list(checks_of(made).items()) == [(Mentions("seldom stopped"), False)]
 
 

@@ -68,7 +68,7 @@ def test_missing_log_lowers_confidence() -> None:
     assert list(checks_of(made).items()) == [(Mentions("control flow"), None)]
     assert made.checks[0].answer == Mentions("control flow ... not known")
     assert must_find(CODE, case(failing(1.2))).confidence is Confidence.HIGH
-    assert not [one for one in made.evidence if one.text.startswith("most frequent error")]
+    assert not [evidence for evidence in made.evidence if evidence.text.startswith("most frequent error")]
 
 
 def test_fifteen_per_cent_without_a_log_is_not_a_finding() -> None:

@@ -49,7 +49,10 @@ def test_ambiguous_causes_are_listed_with_the_deciding_figure() -> None:
     made = diagnosed(one, unknown_client(), process(cpu_cores=None), settings(qps=20.0, burst=20.0))
     assert made.refuses
     assert_evident(made.primary)
-    assert {one.code for one in made.candidates[:2]} == {FindingCode.WORKERS_SATURATED, FindingCode.CLIENT_THROTTLED}
+    assert {candidate.code for candidate in made.candidates[:2]} == {
+        FindingCode.WORKERS_SATURATED,
+        FindingCode.CLIENT_THROTTLED,
+    }
     asked = made.questions[0]
     assert asked.figure == "client.limiter_wait_seconds_mean"
     assert {FindingCode.WORKERS_SATURATED, FindingCode.CLIENT_THROTTLED} <= set(asked.tells_apart)

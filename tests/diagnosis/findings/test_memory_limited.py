@@ -31,7 +31,7 @@ def memory(used: Value, limit: Value = LIMIT, **given: Value) -> object:
 def test_oom_kills_are_critical() -> None:
     made = must_find(CODE, case(saturated(), loaded_client(), memory(0.2 * LIMIT, oom_kills=3.0)))
     assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert [one.value for one in made.evidence] == [0.2 * LIMIT, LIMIT, 3.0, 0.0]
+    assert [evidence.value for evidence in made.evidence] == [0.2 * LIMIT, LIMIT, 3.0, 0.0]
     assert made.lost_ratio == 1.0
     assert list(checks_of(made).items()) == [(Mentions("restarts"), None)]  # lease errors are not known
 

@@ -23,21 +23,21 @@ def test_absent_core_series_are_named() -> None:
     assert must_find(CODE, case(absent=absent)).severity is Severity.INFO
     made = must_find(CODE, case(saturated(), absent=absent))
     assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert [one.text for one in made.evidence] == ["absent: workqueue_depth", "absent: workqueue_adds_total"]
+    assert [evidence.text for evidence in made.evidence] == ["absent: workqueue_depth", "absent: workqueue_adds_total"]
     assert made.next_steps
 
 
 def test_release_without_durations_is_info() -> None:
     made = must_find(CODE, case(classic_client()))
     assert made.severity is Severity.INFO
-    assert [one.text for one in made.evidence] == ["request duration: unknown", "limiter wait: unknown"]
+    assert [evidence.text for evidence in made.evidence] == ["request duration: unknown", "limiter wait: unknown"]
     assert "is not known here" in made.evidence[0].origin
     assert not made.next_steps
 
 
 def test_disabled_limiter_is_not_reported_missing() -> None:
     made = must_find(CODE, case(classic_client(), settings(qps=-1.0, burst=0.0)))
-    assert [one.text for one in made.evidence] == ["request duration: unknown"]
+    assert [evidence.text for evidence in made.evidence] == ["request duration: unknown"]
 
 
 def test_missing_series_and_durations_share_one_finding() -> None:

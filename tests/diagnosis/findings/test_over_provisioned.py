@@ -26,7 +26,7 @@ def idle(workers: float = 64.0, peak: float | None = 2.0, **given: Given) -> obj
 def test_many_idle_workers_are_info() -> None:
     made = must_find(CODE, case(idle()))
     assert (made.severity, made.confidence) == (Severity.INFO, Confidence.MEDIUM)
-    assert [one.value for one in made.evidence[:2]] == [64.0, 2.0]
+    assert [evidence.value for evidence in made.evidence[:2]] == [64.0, 2.0]
     assert set(checks_of(made).values()) == {False}
 
 

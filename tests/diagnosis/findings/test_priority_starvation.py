@@ -26,7 +26,7 @@ def starving(high: float = 6.0, low: float = 180.0, **given: Given) -> object:
 def test_starved_low_priority_is_critical() -> None:
     made = must_find(CODE, case(starving()))
     assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
-    assert [one.value for one in made.evidence] == [90.0, 3.0, 1.0]
+    assert [evidence.value for evidence in made.evidence] == [90.0, 3.0, 1.0]
     assert made.lost_seconds == 9000.0
     assert checks_of(made) == {"Is the queue of real changes empty?": False}
 

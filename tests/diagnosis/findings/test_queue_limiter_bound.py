@@ -39,7 +39,7 @@ def found(queue: str = "classic", name: str = "sparkapplication", **given: Given
 def test_ten_retries_a_second_on_classic_queue_are_a_warning() -> None:
     made = must_find(CODE, case(retrying(), queue="classic"))
     assert (made.severity, made.confidence, made.subject) == (Severity.WARNING, Confidence.HIGH, "sparkapplication")
-    assert [one.value for one in made.evidence] == [10.0, 10.0, 0.0, 0.1]
+    assert [evidence.value for evidence in made.evidence] == [10.0, 10.0, 0.0, 0.1]
     assert made.lost_ratio == 1.0
     assert set(checks_of(made).values()) == {False}
 

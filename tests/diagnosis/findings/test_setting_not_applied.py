@@ -21,7 +21,7 @@ CODE = FindingCode.SETTING_NOT_APPLIED
 def test_unapplied_concurrency_flag_is_critical() -> None:
     made = must_find(CODE, case(saturated(configured_concurrency=10.0), loaded_client()))
     assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
-    assert [one.value for one in made.evidence] == [10.0, 1.0, 6.0]
+    assert [evidence.value for evidence in made.evidence] == [10.0, 1.0, 6.0]
     assert made.next_steps == (Mentions("arguments ... --config ... rollout"),)
     assert made.lost_seconds == 2100.0
     assert list(checks_of(made).items()) == [(Mentions("metric ... flag"), False)]

@@ -33,7 +33,7 @@ class Estimate:
         """From at least two samples."""
         number = len(samples)
         mean = sum(samples) / number
-        return cls(mean, math.sqrt(sum((one - mean) ** 2 for one in samples) / (number - 1) / number))
+        return cls(mean, math.sqrt(sum((sample - mean) ** 2 for sample in samples) / (number - 1) / number))
 
     def agrees(self, other: "float | Estimate", *, within: float) -> bool:
         """Whether the other is as near as chance explains.

@@ -25,7 +25,7 @@ def ciw_waits(servers: int, arrivals: tuple[float, ...], seed: int) -> list[list
     simulation = ciw.Simulation(network)
     simulation.simulate_until_max_time(CUSTOMERS / sum(arrivals))
     records = sorted(simulation.get_all_records(), key=lambda record: record.arrival_date)
-    return [[float(one.waiting_time) for one in records if one.customer_class == name] for name in names]
+    return [[float(record.waiting_time) for record in records if record.customer_class == name] for name in names]
 
 
 @pytest.mark.parametrize(("workers", "arrivals"), [(1, (6.0,)), (2, (4.0, 8.0))])
@@ -43,5 +43,5 @@ def test_queue_wait_matches_ciw(workers: int, arrivals: tuple[float, ...]) -> No
     length = CUSTOMERS / sum(arrivals) / BATCHES
     totals = [lambda rank=rank: waits(-100 * rank) for rank in range(len(arrivals))]
     ours = batches(parts, *totals, number=BATCHES, seconds=length, warm_up=length)
-    theirs = [in_batches(one, BATCHES) for one in ciw_waits(workers, arrivals, 3)]
+    theirs = [in_batches(wait, BATCHES) for wait in ciw_waits(workers, arrivals, 3)]
     assert all(own.agrees(other, within=0.5) for own, other in zip(ours, theirs, strict=True)), (ours, theirs)

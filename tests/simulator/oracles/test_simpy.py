@@ -46,7 +46,7 @@ def test_waits_by_priority_match_simpy() -> None:
         return counters.queue_ns / SECOND_NS, float(counters.gets)
 
     ours = batches(parts, lambda: waits(0), lambda: waits(-100), number=20, seconds=40.0, warm_up=40.0)
-    theirs = [in_batches(one, 20) for one in priority_waits(workers, arrivals, service_seconds, 21 * 40 * 19, 2)]
+    theirs = [in_batches(wait, 20) for wait in priority_waits(workers, arrivals, service_seconds, 21 * 40 * 19, 2)]
     assert all(own.agrees(other, within=0.4) for own, other in zip(ours, theirs, strict=True)), (ours, theirs)
 
 

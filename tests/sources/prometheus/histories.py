@@ -65,7 +65,7 @@ def report_with(client: PrometheusClient, span: Window, where: OperatorFilter | 
 def numbers(report: Report) -> dict[str, object]:
     """All that a report states in numbers, its findings and its advice."""
     return {
-        "findings": [one.code.value for one in report.findings],
+        "findings": [finding.code.value for finding in report.findings],
         "advice": [(name, knob.direction, knob.value) for name, knob in report.advice.knobs()],
         **{name: figure.value for name, figure in report.figures.items()},
     }
@@ -101,7 +101,7 @@ def read_written(recording: Path, *, native: bool) -> Iterator[WrittenSeries]:
         yield WrittenSeries(
             dict(key),
             [
-                (time, Histogram(int(one["count"]), one["sum"], int(one.get("bucket", 0.0))))
-                for time, one in sorted(parts.items())
+                (time, Histogram(int(part["count"]), part["sum"], int(part.get("bucket", 0.0))))
+                for time, part in sorted(parts.items())
             ],
         )

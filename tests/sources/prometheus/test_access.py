@@ -115,7 +115,7 @@ class TestWhatIsSent:
         with serving(OK) as store:
             ask(store, Access(bearer_token=Secret("given")))
             ask(store, Access(bearer_token_file=file))
-        assert [one.headers["authorization"] for one in store.requests] == ["Bearer given", "Bearer from-file"]
+        assert [request.headers["authorization"] for request in store.requests] == ["Bearer given", "Bearer from-file"]
 
     def test_basic_auth_is_sent_from_setting_file_or_url(self, tmp_path: Path) -> None:
         file = tmp_path / "password"
@@ -126,7 +126,7 @@ class TestWhatIsSent:
             with PrometheusClient(store.url.replace("//", "//me%40x:p%2Fw@")) as client:
                 client.instant(UP, AT)
                 assert client.name == store.url
-        assert [one.headers["authorization"] for one in store.requests] == [
+        assert [request.headers["authorization"] for request in store.requests] == [
             basic("me", "p:w"),
             basic("me", "naïve pass"),
             basic("me@x", "p/w"),
@@ -150,7 +150,7 @@ class TestWhatIsSent:
         with serving(cookie) as store, PrometheusClient(store.url) as client:
             for _ in range(2):
                 client.instant(UP, AT)
-        assert not any({"authorization", "cookie"} & set(one.headers) for one in store.requests)
+        assert not any({"authorization", "cookie"} & set(request.headers) for request in store.requests)
 
 
 class TestRefused:

@@ -141,7 +141,7 @@ class TestWrongAnswers:
     def test_login_page_behind_redirect_is_recognised(self) -> None:
         with serving(reply("", 302, "", Location="/login?next=x"), reply(LOGIN, kind=HTML)) as store:
             assert 'an HTML page titled "Sign in · SSO"' in message(store)
-            assert [one.path for one in store.requests] == ["/api/v1/query", "/login"]
+            assert [request.path for request in store.requests] == ["/api/v1/query", "/login"]
 
 
 class TestOverload:
@@ -151,7 +151,7 @@ class TestOverload:
         with serving(reply("busy", status, "text/plain", Retry_After="7"), OK) as store:
             assert ask(store, clock=clock).samples == 1
         assert clock.pauses == [7.0]
-        assert [one.method for one in store.requests] == ["POST", "POST"]
+        assert [request.method for request in store.requests] == ["POST", "POST"]
         assert store.requests[0].body == store.requests[1].body
 
     def test_retry_after_as_date_is_honoured(self) -> None:
@@ -403,7 +403,7 @@ class TestRedirects:
     def test_redirect_on_same_host_keeps_method_and_body(self, status: int) -> None:
         with serving(reply("", status, "", Location="/prom/api/v1/query"), OK) as store:
             assert ask(store).samples == 1
-        assert [(one.method, one.path, one.params["query"]) for one in store.requests] == [
+        assert [(request.method, request.path, request.params["query"]) for request in store.requests] == [
             ("POST", "/api/v1/query", ["up"]),
             ("POST", "/prom/api/v1/query", ["up"]),
         ]
@@ -463,7 +463,7 @@ class TestDegraded:
         with serving(reply("no", 405, "text/plain"), OK) as store, PrometheusClient(store.url) as client:
             for _ in range(2):
                 client.instant(UP, AT)
-        assert [one.method for one in store.requests] == ["POST", "GET", "GET"]
+        assert [request.method for request in store.requests] == ["POST", "GET", "GET"]
         assert store.requests[1].params["query"] == ["up"]
 
     def test_405_to_post_and_get_is_an_error(self) -> None:

@@ -88,7 +88,7 @@ class TestInstant:
         (request,) = store.requests
         assert (request.method, request.path) == ("POST", "/api/v1/query")
         assert request.params == {"query": ["up{a='b'}"], "time": ["1796000000.123"], "timeout": ["54.000"]}
-        assert [one.name for one in result.series] == ["up"]
+        assert [series.name for series in result.series] == ["up"]
 
     def test_costs_record_bytes_attempts_series_and_samples(self) -> None:
         body = {
@@ -112,7 +112,7 @@ class TestRange:
     def test_short_range_is_one_request_aligned_to_the_step(self) -> None:
         with asking(evaluate) as (store, client):
             result = client.range(Query("clock", "time"), 1_000.0, 1_200.0, 60.0)
-        assert [one.params for one in store.requests] == [
+        assert [request.params for request in store.requests] == [
             {"query": ["clock"], "start": ["1020.000"], "end": ["1200.000"], "step": ["60.000"], "timeout": ["54.000"]}
         ]
         assert list(result.series[0].values) == [1020.0, 1080.0, 1140.0, 1200.0]
@@ -226,7 +226,7 @@ class TestIndex:
             assert client.warnings == ()
             assert len(client.series(["up"], 1.0, 2.0)) == 5
             assert len(client.warnings) == 1
-        assert [one.params["match[]"] for one in store.requests] == [["up"], ["up{a='b'}"], ["up"]]
+        assert [request.params["match[]"] for request in store.requests] == [["up"], ["up{a='b'}"], ["up"]]
 
 
 @pytest.mark.parametrize(

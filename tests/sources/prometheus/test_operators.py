@@ -35,7 +35,7 @@ def test_clusters_are_distinguished_by_common_labels(label: str) -> None:
 def test_custom_cluster_label_separates_operators() -> None:
     series = [{**KUBERAY[0], "site": name} for name in ("a", "b")]
     assert len(group_operators(series)) == 1
-    assert [one.cluster for one in group_operators(series, "site")] == ["a", "b"]
+    assert [operator.cluster for operator in group_operators(series, "site")] == ["a", "b"]
 
 
 def test_absent_labels_give_no_matchers() -> None:

@@ -79,5 +79,5 @@ def test_fine_spans_stay_within_the_sample_budget(
 
 def test_a_week_costs_at_most_a_dozen_requests() -> None:
     queries = list(plan_queries(OPERATOR, SELECTION, span(7 * DAY), 30.0))
-    assert sum(one.requests for one in queries) <= 12
+    assert sum(query.requests for query in queries) <= 12
     assert queries[0].path == "series"

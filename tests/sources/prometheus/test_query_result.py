@@ -27,7 +27,7 @@ def test_native_histogram_becomes_classic_sum_count_and_buckets() -> None:
         Histogram(6.0, 2.0, (bucket(0.1, 0.2, 2.0), bucket(0.2, 0.4, 1.0), bucket(0.4, 0.8, 3.0))),
     ]
     histogram = HistogramSeries("wait_seconds", {"name": "raycluster"}, array("d", [10.0, 20.0]), samples)
-    found = {(one.name, one.labels.get("le")): list(one.values) for one in make_classic_series([histogram])}
+    found = {(series.name, series.labels.get("le")): list(series.values) for series in make_classic_series([histogram])}
     assert found == {
         ("wait_seconds_count", None): [3.0, 6.0],
         ("wait_seconds_sum", None): [0.9, 2.0],
@@ -45,7 +45,9 @@ def test_lower_bucket_resolution_is_not_a_counter_reset() -> None:
         Histogram(1.0, 0.3, (bucket(0.2, 0.8, 1.0),)),
     ]
     histogram = HistogramSeries("wait_seconds", {}, array("d", [10.0, 20.0, 30.0]), samples)
-    at = {one.labels["le"]: list(one.values) for one in make_classic_series([histogram]) if "le" in one.labels}
+    at = {
+        series.labels["le"]: list(series.values) for series in make_classic_series([histogram]) if "le" in series.labels
+    }
     assert at["0.4"] == [2.0, 2.0, pytest.approx(1 / 3)]
     assert at["0.8"] == [3.0, 4.0, 1.0]
 
@@ -53,7 +55,7 @@ def test_lower_bucket_resolution_is_not_a_counter_reset() -> None:
 def test_overflow_bucket_adds_no_second_inf_bound() -> None:
     sample = Histogram(2.0, 9.0, (bucket(0.5, 1.0, 1.0), Bucket(1.0, INFINITE, 1.0, has_low=False, has_high=True)))
     histogram = HistogramSeries("wait_seconds", {}, array("d", [10.0]), [sample])
-    assert [one.labels.get("le") for one in make_classic_series([histogram])] == [None, None, "1.0", "+Inf"]
+    assert [series.labels.get("le") for series in make_classic_series([histogram])] == [None, None, "1.0", "+Inf"]
 
 
 def test_classic_histogram_wins_over_its_native_copy() -> None:

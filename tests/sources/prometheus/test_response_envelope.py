@@ -56,7 +56,7 @@ class TestValues:
                 matrix((1, "1.7e308"), (2, "1.7e308"), x="only its sum is too large"),
             ],
         )
-        assert [(one.labels["x"], list(one.times)) for one in result.series] == [
+        assert [(series.labels["x"], list(series.times)) for series in result.series] == [
             ("mixed", [1.0, 4.0]),
             ("only its sum is too large", [1.0, 2.0]),
         ]
@@ -129,7 +129,7 @@ class TestJoined:
         first = decoded("matrix", [matrix((1, "1"), __name__="a", x="1"), matrix((1, "NaN"), __name__="b")])
         second = decoded("matrix", [matrix((2, "5"), __name__="c"), matrix((2, "2"), x="1", __name__="a")])
         result = join_results([first, second])
-        assert [(one.name, list(one.times), list(one.values)) for one in result.series] == [
+        assert [(series.name, list(series.times), list(series.values)) for series in result.series] == [
             ("a", [1.0, 2.0], [1.0, 2.0]),
             ("c", [2.0], [5.0]),
         ]

@@ -48,7 +48,7 @@ class TestAgainstStores:
             for token in ("first", "second", "third3"):
                 file.write_text(token, encoding="utf-8")
                 client.instant(UP, AT)
-        assert [one.headers["authorization"] for one in store.requests] == [
+        assert [request.headers["authorization"] for request in store.requests] == [
             "Bearer first",
             "Bearer second",
             "Bearer third3",
@@ -68,7 +68,7 @@ class TestAgainstStores:
             store.url, Access(bearer_token_file=file)
         ) as client:  # fmt: skip
             assert client.instant(UP, AT).samples == 1
-        assert [one.headers["authorization"] for one in store.requests] == ["Bearer old", "Bearer new"]
+        assert [request.headers["authorization"] for request in store.requests] == ["Bearer old", "Bearer new"]
 
     def test_renewed_token_is_tried_only_once(self, tmp_path: Path) -> None:
         file = tmp_path / "token"
@@ -96,7 +96,7 @@ class TestAgainstStores:
 
             store._behaviours = (renew, wanting("new"))
             client.instant(UP, AT)
-        assert [one.headers["authorization"] for one in store.requests] == ["Bearer old", "Bearer new"]
+        assert [request.headers["authorization"] for request in store.requests] == ["Bearer old", "Bearer new"]
 
     def test_refused_command_token_names_only_the_program(self, tmp_path: Path) -> None:
         _, command = printing(tmp_path, "same-token")

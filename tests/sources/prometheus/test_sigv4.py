@@ -102,7 +102,10 @@ def test_aws_credentials_are_reloaded_once_on_403(monkeypatch: pytest.MonkeyPatc
 
     with serving(renew, OK) as store:
         ask(store, Access(sigv4_region="eu-west-1"))
-    assert [one.headers["authorization"].split("/")[0][-10:] for one in store.requests] == ["KIDEXAMPLE", "AKIDSECOND"]
+    assert [request.headers["authorization"].split("/")[0][-10:] for request in store.requests] == [
+        "KIDEXAMPLE",
+        "AKIDSECOND",
+    ]
     with serving(denied) as store:
         text = message(store, Access(sigv4_region="eu-west-1"))
     assert text == Mentions("STORE/api/v1/query ... 403 ... AWS ... request is expired")

@@ -56,8 +56,8 @@ def metrics_only(recording: Path, folder: Path) -> Path:
 def differences(found: Report, wanted: Report) -> list[str]:
     """What is said differently."""
     wrong = []
-    if [one.code for one in found.findings] != [one.code for one in wanted.findings]:
-        wrong.append(f"findings {[one.code.value for one in found.findings]}")
+    if [finding.code for finding in found.findings] != [finding.code for finding in wanted.findings]:
+        wrong.append(f"findings {[finding.code.value for finding in found.findings]}")
     wrong += [
         f"{name}: {knob.direction} {knob.value}"
         for (name, knob), (_, other) in zip(found.advice.knobs(), wanted.advice.knobs(), strict=True)
@@ -77,7 +77,7 @@ def compared(tool: Tool, recording: Path, folder: Path) -> list[str]:
     with source_of(tool, recording) as source:
         found = make_report(load_source(source, overrides=told), UNSIMULATED)
     wanted = analyse(RecordingSource(metrics_only(recording, folder / recording.name)), UNSIMULATED)
-    return [f"{recording.name}: {one}" for one in differences(found, wanted)]
+    return [f"{recording.name}: {difference}" for difference in differences(found, wanted)]
 
 
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "hot-key-big-scale-up"])
@@ -102,7 +102,7 @@ def test_days_are_read_coarsely_and_bursts_as_scraped(tool: Tool, tmp_path: Path
         report = make_report(loaded, UNSIMULATED)
         assert len(client.costs) <= 12
     assert report.findings[0].code == "workers-saturated"
-    loads = [one.episode.window for one in report.episodes if one.episode.kind != "quiet"]
+    loads = [episode.episode.window for episode in report.episodes if episode.episode.kind != "quiet"]
     for burst in days.bursts:
         assert any(window.start < burst.end and burst.start < window.end for window in loads), burst
     said = [note.message for note in report.source.notes]

@@ -137,7 +137,9 @@ def test_google_is_queried_without_name_regex(data: Path) -> None:
 
     def ask(params: dict[str, list[str]]) -> str:
         texts = [*params.get("query", ()), *params.get("match[]", ())]
-        return "regular expressions on __name__ are not supported" if any("__name__=~" in one for one in texts) else ""
+        return (
+            "regular expressions on __name__ are not supported" if any("__name__=~" in text for text in texts) else ""
+        )
 
     with served(find_or_leave_out("system"), recording) as address, before(address, ask=ask) as url:
         assert numbers(report_on(url, span_of(recording))) == numbers(report_on(address, span_of(recording)))

@@ -1,6 +1,6 @@
 """The web pages.
 
-To add a page, write a module with ``register``, list it in ``_PAGES``, and link it in `advisor.service.web.page_layout`.
+To add a page, write a module with ``register``, list it in ``_PAGES``, and link it in `page_layout`.
 """
 
 from collections.abc import Callable

@@ -28,7 +28,7 @@ def _about(service: Service) -> View:
         "operator every few minutes and keeps the reports. It only reads: it changes nothing in a cluster."
     )
     header = element("header", element("h1", "About this service"), element("p", text))
-    counts = Counter(service.kind(one.name) for one in service.targets())
+    counts = Counter(service.kind(target.name) for target in service.targets())
     origins = [f"{_SOURCES.get(kind, kind)}: {count}" for kind, count in sorted(counts.items())]
     sections = [
         Section("start", "Where to start", bullets(_list_pages())),

@@ -44,7 +44,9 @@ def register(routes: Blueprint, service: Service) -> None:
 
 def describe_change(change: Change) -> str:
     """Describe the changed settings."""
-    return ", ".join(format_setting_change(one.setting, one.before, one.after) for one in change.settings)
+    return ", ".join(
+        format_setting_change(setting.setting, setting.before, setting.after) for setting in change.settings
+    )
 
 
 def _changes(service: Service, name: str) -> View:
@@ -55,12 +57,12 @@ def _changes(service: Service, name: str) -> View:
     header = element("header", element("p", name, class_="source"), element("h1", "Changes of settings"), about)
     if found:
         heads = ("time", "change", "predicted queue wait", "measured queue wait", "result")
-        rows = (_row(one, linked=place < _DETAILED) for place, one in enumerate(found))
+        rows = (_row(change, linked=place < _DETAILED) for place, change in enumerate(found))
         sections = [Section("changes", "All changes", wide_table("All changes", heads, rows, numbers=(2, 3)))]
-        sections += [_section(one, now) for one in found[:_DETAILED]]
+        sections += [_section(change, now) for change in found[:_DETAILED]]
     else:
         sections = [Section("changes", "All changes", element("p", _NOTHING, class_="empty"))]
-    data = {"operator": name, "changes": [make_change_values(one) for one in found]}
+    data = {"operator": name, "changes": [make_change_values(change) for change in found]}
     return View(title=f"Changes of {name}", header=header, sections=sections, data=data, operator=name)
 
 
@@ -79,10 +81,10 @@ def _row(change: Change, *, linked: bool) -> tuple[Child, ...]:
 def _waits(change: Change) -> tuple[str, str]:
     """Return predicted and measured queue wait; "" if unknown."""
     checks = () if change.measured is None else change.measured.comparison.predictions
-    wait = next((one for one in checks if one.quantity == _WAIT), None)
+    wait = next((check for check in checks if check.quantity == _WAIT), None)
     if change.predicted is None or change.predicted.reason:
         return "", ""
-    predicted = next((one for one in change.predicted.predictions if one.quantity == _WAIT), None)
+    predicted = next((prediction for prediction in change.predicted.predictions if prediction.quantity == _WAIT), None)
     if predicted is None:
         return "", ""
     is_checked = wait is not None and wait.result is not PredictionResult.NOT_CHECKED
@@ -139,12 +141,18 @@ def _effect(change: Change) -> Iterator[Markup]:
     if comparison is None:
         yield from _render_prediction(change)
         return
-    checked = [one for one in comparison.predictions if one.result is not PredictionResult.NOT_CHECKED]
+    checked = [
+        prediction for prediction in comparison.predictions if prediction.result is not PredictionResult.NOT_CHECKED
+    ]
     if checked:
-        before = {} if change.predicted is None else {one.quantity: one.now for one in change.predicted.predictions}
+        before = (
+            {}
+            if change.predicted is None
+            else {prediction.quantity: prediction.now for prediction in change.predicted.predictions}
+        )
         yield element("h3", "Predicted and measured")
         heads = ("quantity", "", "before", "predicted", "80 % interval", "measured", "")
-        rows = (_check_cells(one, before.get(one.quantity)) for one in checked)
+        rows = (_check_cells(check, before.get(check.quantity)) for check in checked)
         yield wide_table("Predicted and measured", heads, rows, numbers=(2, 3, 4, 5))
         yield element(
             "p", "Upper bar: before. Lower bar: after. Bracket: 80 % interval of the prediction.", class_="about"
@@ -194,17 +202,17 @@ def _explain_missing_prediction(change: Change, comparison: Comparison) -> Itera
 
 def _before_and_after(comparison: Comparison) -> Iterator[Markup]:
     """Yield the quantities that decide the verdict, before and after."""
-    decisive = [one for one in select_quantities(comparison.quantities) if one.decides]
+    decisive = [quantity for quantity in select_quantities(comparison.quantities) if quantity.decides]
     if decisive:
         rows = (
             (
-                one.title,
-                draw_before_after(one.before, one.after),
-                format_figure(one.before, one.unit),
-                format_figure(one.after, one.unit),
-                render_line(Span(one.trend.value, "word")),
+                quantity.title,
+                draw_before_after(quantity.before, quantity.after),
+                format_figure(quantity.before, quantity.unit),
+                format_figure(quantity.after, quantity.unit),
+                render_line(Span(quantity.trend.value, "word")),
             )
-            for one in decisive
+            for quantity in decisive
         )
         yield element("h3", "Before and after")
         yield wide_table("Before and after", ("quantity", "", "before", "after", ""), rows, numbers=(2, 3))

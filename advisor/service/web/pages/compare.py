@@ -52,7 +52,7 @@ class _Side(NamedTuple):
 
 
 def _compare(service: Service) -> View:
-    names = [one.operator for one in service.store.statuses() if one.report is not None]
+    names = [status.operator for status in service.store.statuses() if status.report is not None]
     about = element("header", element("h1", "Compare"), element("p", _ABOUT))
     if not names:
         text = "No operator has been analysed yet. The first reports take about a minute."
@@ -60,9 +60,9 @@ def _compare(service: Service) -> View:
         return View(title="Compare", header=about, sections=sections, data={"reports": [], "comparison": None})
     sides = _sides(service, names)
     form = _form(service, names, sides)
-    first, second = (one.row for one in sides)
+    first, second = (side.row for side in sides)
     data: dict[str, object] = {
-        "reports": [make_report_values(one) for one in (first, second) if one is not None],
+        "reports": [make_report_values(report) for report in (first, second) if report is not None],
         "comparison": None,
     }
     text = "This operator has only one report. Choose another operator, or wait for the next report."

@@ -52,7 +52,7 @@ def describe_failure(row: FailureRow) -> Markup:
 _STYLES: Final = ("first", "second", "third", "fourth")
 """CSS classes of a chart's lines, which also differ in their strokes."""
 _WORDS: Final = {"1h": "hour", "6h": "6 hours", "24h": "24 hours", "7d": "7 days"}
-_LEAST_STALE_SECONDS: Final = 120.0
+_MIN_STALE_SECONDS: Final = 120.0
 _STALE_SCRAPES: Final = 4.0
 """Missed scrapes after which the data are out of date."""
 
@@ -77,7 +77,7 @@ def get_span() -> Span:
 
 def abort_if_unknown(service: Service, operator: str) -> None:
     """Abort the request if an operator is neither stored nor watched."""
-    if operator not in service.store.operators() and all(one.name != operator for one in service.targets()):
+    if operator not in service.store.operators() and all(target.name != operator for target in service.targets()):
         abort_unknown_operator(operator)
 
 
@@ -122,7 +122,7 @@ def _describe_freshness(
     until = service.store.sampled_until(operator) if history is None else history.window.end
     if until is not None:
         age = service.clock() - until
-        is_stale = age > max(_LEAST_STALE_SECONDS, _STALE_SCRAPES * pause)
+        is_stale = age > max(_MIN_STALE_SECONDS, _STALE_SCRAPES * pause)
         parts = ("The last scrape was at ", make_time_element(until), f", {format_age(age)} ago.")
         yield element("p", *parts, class_="stale" if is_stale else "about")
     if problem := service.keeping(operator):

@@ -30,10 +30,10 @@ def _data(service: Service) -> View:
     header = element("header", element("h1", "Data"), element("p", "Data sources and the state of their analyses."))
     problem = service.store.problem
     issues = service.health_issues()
-    wrong = [f"{one.operator}: {one.text}" if one.operator else one.text for one in issues]
+    wrong = [f"{issue.operator}: {issue.text}" if issue.operator else issue.text for issue in issues]
     notes = [bullets(wrong, "stale")] if wrong else []
     targets = service.targets()
-    rows = [_source_row(service, one, now) for one in targets]
+    rows = [_source_row(service, target, now) for target in targets]
     table = (
         wide_table("Sources", _SOURCE_HEADS, rows, numbers=(3, 4))
         if rows
@@ -68,7 +68,7 @@ def _source_row(service: Service, state: RunState, now: float) -> list[Child]:
 
 def _operator_data(service: Service, name: str) -> View:
     status = service.store.status(name)
-    target = next((one for one in service.targets() if one.name == name), None)
+    target = next((target for target in service.targets() if target.name == name), None)
     if status is None and target is None:
         abort_unknown_operator(name)
     row = None if status is None else status.report

@@ -34,12 +34,14 @@ def _show_findings() -> View:
 
 
 def _show_finding(code: str) -> View:
-    rule = next((one for one in RULES if one.code.value == code), None)
+    rule = next((rule for rule in RULES if rule.code.value == code), None)
     if rule is None:
         abort(HTTPStatus.NOT_FOUND, f"unknown finding {code!r}; the page Findings lists all")
     page, defaults = rule.page, Thresholds()
     header = element("header", element("h1", element("code", code)), element("p", f"{rule.title}. {page.meaning}"))
-    limits = [element("code", f"thresholds.{one} = {getattr(defaults, one):g}") for one in page.thresholds]
+    limits = [
+        element("code", f"thresholds.{threshold} = {getattr(defaults, threshold):g}") for threshold in page.thresholds
+    ]
     found = blocks([element("p", page.condition), bullets(limits) if limits else None])
     sections = [
         Section("do", "What to do", element("p", page.what_to_do)),

@@ -63,7 +63,7 @@ def _sort_key(
 
 def _get_rise(waits: Sequence[float | None]) -> float | None:
     """Return by how much the last wait exceeds the earlier mean."""
-    known = [one for one in waits if one is not None]
+    known = [wait for wait in waits if wait is not None]
     return known[-1] - sum(known[:-1]) / (len(known) - 1) if len(known) >= _MIN_WAITS else None
 
 
@@ -79,7 +79,7 @@ COLUMNS: Final = (
     Column("age", "data age", is_descending=True),
 )
 """Columns from left to right."""
-_BY_NAME: Final = {one.name: one for one in COLUMNS}
+_BY_NAME: Final = {column.name: column for column in COLUMNS}
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,14 +114,14 @@ def sort_statuses(
     outdated: Container[str] = (),
 ) -> list[OperatorStatus]:
     """Sort operators; unknown values come last, equal ones by name."""
-    by_name = sorted(statuses, key=lambda one: one.operator)
+    by_name = sorted(statuses, key=lambda status: status.operator)
     keyed = [
-        (_sort_key(order.column.name, one, now, trends.get(one.operator), is_outdated=one.operator in outdated), one)
-        for one in by_name
+        (_sort_key(order.column.name, row, now, trends.get(row.operator), is_outdated=row.operator in outdated), row)
+        for row in by_name
     ]
-    known = [(key, one) for key, one in keyed if key is not None]
+    known = [(key, row) for key, row in keyed if key is not None]
     known.sort(key=lambda pair: pair[0], reverse=order.is_descending)
-    return [one for _, one in known] + [one for key, one in keyed if key is None]
+    return [row for _, row in known] + [row for key, row in keyed if key is None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,7 +224,7 @@ def _data(
 
 def _content(query: _FleetQuery, rows: Sequence[Sequence[Child]]) -> Markup:
     if rows:
-        heads = [element("a", one.head, href=query.address(sort=query.order.get_next(one))) for one in COLUMNS]
+        heads = [element("a", column.head, href=query.address(sort=query.order.get_next(column))) for column in COLUMNS]
         place = COLUMNS.index(query.order.column)
         sorts = {place: "descending" if query.order.is_descending else "ascending"}
         table = element("div", wide_table("Operators", heads, rows, numbers=(5,), sorts=sorts), class_="operators")

@@ -16,7 +16,7 @@ from advisor.report.rendering.markup import Child, Markup, blocks, bullets, elem
 from advisor.report.report_wording import KEY_HEADS, START_HEADS, key_cells, phase_cells
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import ReportRow
-from advisor.service.web.json_values import MOST_KEYS, make_key_values
+from advisor.service.web.json_values import MAX_KEYS, make_key_values
 from advisor.service.web.page_layout import View, make_time_element, render_view
 from advisor.service.web.pages.components import (
     Span,
@@ -34,9 +34,9 @@ from advisor.service.web.pages.components import (
 )
 from advisor.service.web.pages.parts.chains import render_chain_list, render_chains
 
-_MOST_REPORTS: Final = 1000
+_MAX_REPORTS: Final = 1000
 """More than a week of reports, as the store thins out older ones."""
-_MOST_SHOWN: Final = 20
+_MAX_SHOWN: Final = 20
 _SIDECAR: Final = """\
 kuberay-advisor sidecar --log-file /var/log/kuberay/operator.log    # in the operator's Pod
 
@@ -71,19 +71,19 @@ def _report_keys(service: Service, name: str, span: Span) -> Iterator[Section]:
     if rows:
         link = element("strong", link_finding(FindingCode.HOT_KEY))
         note = f" was the main finding in {len(found)} of {len(rows)} reports of the {span.words}."
-        reports = [bullets(map(link_report, found[:_MOST_SHOWN]))] if found else []
+        reports = [bullets(map(link_report, found[:_MAX_SHOWN]))] if found else []
         yield Section("reports", "In reports over time", blocks([element("p", link, note), *reports]))
 
 
 def finding_rows(service: Service, name: str, span: Span, code: FindingCode) -> tuple[list[ReportRow], list[ReportRow]]:
     """Return the reports of a time range, and those with this main finding."""
     since = service.clock() - span.seconds
-    rows = service.store.reports(name, since=since, limit=_MOST_REPORTS)
-    return rows, [one for one in rows if one.verdict.finding is code]
+    rows = service.store.reports(name, since=since, limit=_MAX_REPORTS)
+    return rows, [row for row in rows if row.verdict.finding is code]
 
 
 _HEADS: Final = ("key", "controller", "busy", "busy time", "reconciles", "errors", "conflicts", "written by", "hot")
-_FEWEST_KEYS: Final = 5
+_MIN_KEYS: Final = 5
 _NOTABLE_SHARE: Final = 0.001
 _LONGEST_NAME: Final = 40
 _LONG_LOG_LAG_SECONDS: Final = 60.0
@@ -112,7 +112,7 @@ def _keys(service: Service, name: str) -> View:
     abort_if_unknown(service, name)
     span = get_span()
     history = service.loads.keys(name, span.seconds)
-    data = make_key_values(service, name, span.name, MOST_KEYS)
+    data = make_key_values(service, name, span.name, MAX_KEYS)
     wanted, controller = request.args.get("key", ""), request.args.get("controller", "")
     if wanted:
         title, heading = f"Key {wanted} of {name}", f"Key {wanted}"
@@ -144,7 +144,9 @@ def _find_key(keys: Sequence[KeyPast], wanted: str, controller: str) -> list[Key
     """Return the keys with this name, of one or all controllers."""
     namespace, _, name = wanted.partition("/")
     return [
-        one for one in keys if (one.namespace, one.name) == (namespace, name) and controller in ("", one.controller)
+        key_load
+        for key_load in keys
+        if (key_load.namespace, key_load.name) == (namespace, name) and controller in ("", key_load.controller)
     ]
 
 
@@ -161,18 +163,20 @@ def _doubts(history: KeyHistory | None) -> Iterator[Markup]:
 
 
 def _render_keys(history: KeyHistory, name: str, span: Span) -> Iterator[Section]:
-    if not history.keys and not any(one.busy_seconds for one in history.others):
+    if not history.keys and not any(rest.busy_seconds for rest in history.others):
         text = f"The log shows no finished reconcile in the {span.words}."
         yield Section("heaviest", "Top keys", element("p", text, class_="empty"))
         return
-    shown = [one for rank, one in enumerate(history.keys[:MOST_KEYS]) if rank < _FEWEST_KEYS or _is_notable(one)]
-    rows = [*(_row(one, name, span) for one in shown), *_others(history)]
+    shown = [
+        key_load for rank, key_load in enumerate(history.keys[:MAX_KEYS]) if rank < _MIN_KEYS or _is_notable(key_load)
+    ]
+    rows = [*(_row(key_load, name, span) for key_load in shown), *_others(history)]
     left = history.keys_left_out + len(history.keys) - len(shown)
     more = element("p", f"Keys with less load that are not listed: {left}.", class_="about") if left else None
     whole = element("p", f"Busy worker time of all keys: {format_seconds(history.busy_seconds)}.", class_="about")
     table = wide_table("Top keys", _HEADS, rows, numbers=(2, 3, 4, 5, 6))
     yield Section("heaviest", "Top keys", blocks([*_describe_hot_keys(shown), table, whole, more, *_bounds(history)]))
-    if lines := select_lines((_short(f"{one.namespace}/{one.name}"), one.shares) for one in shown):
+    if lines := select_lines((_short(f"{key_load.namespace}/{key_load.name}"), key_load.shares) for key_load in shown):
         chart = Chart("Share of busy worker time", Unit.RATIO, history.bounds, lines, ())
         yield Section("over-time", "Over time", layout_charts([chart], "keys"))
     if history.namespaces:
@@ -185,75 +189,75 @@ def _short(key: str) -> str:
     return key if len(key) <= _LONGEST_NAME else f"{key[: _LONGEST_NAME - 1]}\N{HORIZONTAL ELLIPSIS}"
 
 
-def _row(one: KeyPast, name: str, span: Span) -> list[Child]:
-    key = f"{one.namespace}/{one.name}"
-    link = url_for("pages.keys", name=name, window=span.name, key=key, controller=one.controller)
+def _row(past: KeyPast, name: str, span: Span) -> list[Child]:
+    key = f"{past.namespace}/{past.name}"
+    link = url_for("pages.keys", name=name, window=span.name, key=key, controller=past.controller)
     return [
         element("a", wrap_name(key), href=link, class_="long"),
-        one.controller,
-        *_figures(one),
-        element("span", wrap_name(", ".join(one.writers) or UNKNOWN), class_="long"),
-        _hot(one),
+        past.controller,
+        *_figures(past),
+        element("span", wrap_name(", ".join(past.writers) or UNKNOWN), class_="long"),
+        _hot(past),
     ]
 
 
-def _figures(one: KeyPast | OtherPast | NamespacePast) -> tuple[str, ...]:
+def _figures(past: KeyPast | OtherPast | NamespacePast) -> tuple[str, ...]:
     """Format busy share, busy time, reconciles, errors and conflicts."""
-    note = (one.reconciles, one.errors, one.conflicts)
-    return format_share(one.busy_share), format_seconds(one.busy_seconds), *map(format_count, note)
+    note = (past.reconciles, past.errors, past.conflicts)
+    return format_share(past.busy_share), format_seconds(past.busy_seconds), *map(format_count, note)
 
 
 def _describe_hot_keys(keys: Sequence[KeyPast]) -> Iterator[Markup]:
     """Yield a sentence for each key that is or was hot, with its writers."""
-    for one in keys:
-        key = element("strong", wrap_name(f"{one.namespace}/{one.name}"), class_="long")
-        writers = element("strong", wrap_name(", ".join(one.writers)), class_="long")
-        end: tuple[Child, ...] = (", written by ", writers, ".") if one.writers else (".",)
-        if one.hot_since is not None:
-            since = " has been hot since before " if one.hot_throughout else " has been hot since "
-            yield element("p", key, since, make_time_element(one.hot_since), *end)
-        elif one.hot_seconds:
-            yield element("p", key, f" was hot for {format_seconds(one.hot_seconds)}", *end)
+    for key_load in keys:
+        key = element("strong", wrap_name(f"{key_load.namespace}/{key_load.name}"), class_="long")
+        writers = element("strong", wrap_name(", ".join(key_load.writers)), class_="long")
+        end: tuple[Child, ...] = (", written by ", writers, ".") if key_load.writers else (".",)
+        if key_load.hot_since is not None:
+            since = " has been hot since before " if key_load.hot_throughout else " has been hot since "
+            yield element("p", key, since, make_time_element(key_load.hot_since), *end)
+        elif key_load.hot_seconds:
+            yield element("p", key, f" was hot for {format_seconds(key_load.hot_seconds)}", *end)
 
 
-def _is_notable(one: KeyPast) -> bool:
-    return (one.busy_share or 0.0) >= _NOTABLE_SHARE or bool(one.errors or one.hot_seconds or one.hot_since)
+def _is_notable(past: KeyPast) -> bool:
+    return (past.busy_share or 0.0) >= _NOTABLE_SHARE or bool(past.errors or past.hot_seconds or past.hot_since)
 
 
-def _hot(one: KeyPast) -> Child:
-    if one.hot_since is not None:
+def _hot(past: KeyPast) -> Child:
+    if past.hot_since is not None:
         return element("span", "now", class_="stale")
-    return f"for {format_seconds(one.hot_seconds)}, not now" if one.hot_seconds else UNKNOWN
+    return f"for {format_seconds(past.hot_seconds)}, not now" if past.hot_seconds else UNKNOWN
 
 
 def _others(history: KeyHistory) -> Iterator[list[Child]]:
     """Yield a row per controller for all keys without own series."""
-    for one in history.others:
-        if one.busy_seconds or one.reconciles:
-            yield [element("em", "all other keys"), one.controller, *_figures(one), UNKNOWN, UNKNOWN]
+    for rest in history.others:
+        if rest.busy_seconds or rest.reconciles:
+            yield [element("em", "all other keys"), rest.controller, *_figures(rest), UNKNOWN, UNKNOWN]
 
 
 def _bounds(history: KeyHistory) -> Iterator[Markup]:
     """Yield upper bounds for the load of keys that are not listed."""
-    for one in history.others:
-        if one.largest_busy_seconds:
+    for rest in history.others:
+        if rest.largest_busy_seconds:
             text = (
-                f"No other key of {one.controller} has had more than {format_seconds(one.largest_busy_seconds)} of "
+                f"No other key of {rest.controller} has had more than {format_seconds(rest.largest_busy_seconds)} of "
                 "busy worker time since the sidecar started."
             )
             yield element("p", text, class_="about")
-        if one.unattributed_seconds:
+        if rest.unattributed_seconds:
             text = (
-                f"Another {format_seconds(one.unattributed_seconds)} of busy worker time of {one.controller} cannot be "
-                "attributed to keys, because the log has no lines for it."
+                f"Another {format_seconds(rest.unattributed_seconds)} of busy worker time of {rest.controller} "
+                "cannot be attributed to keys, because the log has no lines for it."
             )
             yield element("p", text, class_="about")
 
 
 def _namespaces(history: KeyHistory) -> Markup:
     rows = (
-        (element("span", one.namespace, class_="long"), *_figures(one), format_count(one.keys))
-        for one in history.namespaces
+        (element("span", namespace.namespace, class_="long"), *_figures(namespace), format_count(namespace.keys))
+        for namespace in history.namespaces
     )
     heads = ("namespace", "busy", "busy time", "reconciles", "errors", "conflicts", "keys")
     table = wide_table("By namespace", heads, rows, numbers=(1, 2, 3, 4, 5, 6))
@@ -269,7 +273,7 @@ def _render_one_key(
         text = f"No load of {wanted} is known in the {span.words}: it was not one of the top keys."
         yield Section("key", "This key", blocks([element("p", text, class_="empty"), back]))
         return
-    rows = [_row(one, name, span) for one in found]
+    rows = [_row(history, name, span) for history in found]
     table = wide_table("This key", _HEADS, rows, numbers=(2, 3, 4, 5, 6))
     yield Section("key", "This key", blocks([*_describe_hot_keys(found), table, back]))
     rendered = []
@@ -277,7 +281,7 @@ def _render_one_key(
         ("Share of busy worker time", Unit.RATIO, "shares"),
         ("Reconciles per second", Unit.PER_SECOND, "rates"),
     ):
-        if lines := select_lines((one.controller, getattr(one, pick)) for one in found):
+        if lines := select_lines((history.controller, getattr(history, pick)) for history in found):
             rendered.append(Chart(title, unit, history.bounds, lines, ()))
     if rendered:
         yield Section("over-time", "Over time", layout_charts(rendered, "key"))
@@ -286,7 +290,9 @@ def _render_one_key(
 def _render_start(service: Service, name: str, wanted: str) -> Iterator[Section]:
     """Yield what one RayCluster waited for, if the last report has its start."""
     last = service.latest_report(name)
-    start = next((one for one in last[1].starts if f"{one.namespace}/{one.name}" == wanted), None) if last else None
+    start = (
+        next((start for start in last[1].starts if f"{start.namespace}/{start.name}" == wanted), None) if last else None
+    )
     if start is not None:
         title = "Start" if start.is_ready else "Start, not ready yet"
         yield Section("start", title, wide_table(title, START_HEADS, phase_cells(start.phases), numbers=(1, 2)))
@@ -298,13 +304,13 @@ def _render_starts(service: Service, name: str, span: Span) -> Iterator[Section]
     if last is None or not last[1].starts:
         return
     rows = []
-    for one in last[1].starts:
-        key = f"{one.namespace}/{one.name}"
-        phase, seconds = max(one.phases.items(), key=lambda item: item[1])
+    for start in last[1].starts:
+        key = f"{start.namespace}/{start.name}"
+        phase, seconds = max(start.phases.items(), key=lambda item: item[1])
         link = element(
             "a", wrap_name(key), href=url_for("pages.keys", name=name, window=span.name, key=key), class_="long"
         )
-        until = format_seconds(one.seconds) + ("" if one.is_ready else ", not ready yet")
+        until = format_seconds(start.seconds) + ("" if start.is_ready else ", not ready yet")
         rows.append((link, until, START_PHASES[phase], format_seconds(seconds)))
     heads = ("RayCluster", "until ready", "longest phase", "took")
     yield Section("starts", "Slowest starts", wide_table("Slowest starts", heads, rows, numbers=(1, 3)))

@@ -86,7 +86,9 @@ def _operator(service: Service, draw: Draw, name: str) -> View:
     row = status.report
     # Rendered first, because an unreadable report adds a problem.
     rendered = None if row is None else _readable(service, draw, row)
-    issues = [element("p", f"{one.text}.", class_="stale") for one in service.health_issues() if one.operator == name]
+    issues = [
+        element("p", f"{issue.text}.", class_="stale") for issue in service.health_issues() if issue.operator == name
+    ]
     outdated = explain_outdated(service, (status,)).get(name)
     history, earlier = list(_history(service, status, outdated)), list(_earlier_reports(service, row))
     if row is None or rendered is None:

@@ -38,13 +38,13 @@ from advisor.service.web.pages.keys import finding_rows
 
 _FIGURE: Final = ".depth_by_priority."
 _WAIT: Final = ".queue_wait_seconds_mean"
-_FEWEST_REPORTS: Final = 3
+_MIN_REPORTS: Final = 3
 _CLASSIC: Final = "none"
 
 
 def starvation_finding(row: ReportRow, report: Report) -> Iterator[Markup]:
     """Yield the report's finding about starvation, if any."""
-    found = next((one for one in report.findings if one.code is FindingCode.PRIORITY_STARVATION), None)
+    found = next((finding for finding in report.findings if finding.code is FindingCode.PRIORITY_STARVATION), None)
     if found is not None:
         yield element(
             "p", "The report from ", link_report(row), " finds ", link_finding(found.code), f": {found.summary}"
@@ -64,10 +64,10 @@ def report_priorities(service: Service, name: str, span: Span) -> Iterator[Secti
         if table or finding:
             yield Section("report", "In the last report", blocks([about, table, *finding]))
     rows, found = finding_rows(service, name, span, FindingCode.PRIORITY_STARVATION)
-    waits = [(one.time, one.verdict.queue_wait_seconds) for one in reversed(rows)]
+    waits = [(row.time, row.verdict.queue_wait_seconds) for row in reversed(rows)]
     # A clock that was set back makes times that do not ascend.
     waits = [waits[0], *(after for before, after in pairwise(waits) if after[0] > before[0])] if waits else []
-    if len(waits) >= _FEWEST_REPORTS and has_values([value for _, value in waits[1:]]):
+    if len(waits) >= _MIN_REPORTS and has_values([value for _, value in waits[1:]]):
         line = Line("mean queue wait", "first", [value for _, value in waits[1:]])
         chart = Chart("Mean queue wait by report", Unit.SECONDS, [time for time, _ in waits], [line], ())
         note = element(
@@ -151,7 +151,7 @@ def _priorities(service: Service, name: str) -> View:
     else:
         sections = [
             Section("starvation", "Does a priority starve?", _verdict(service, name, history)),
-            *(_controller(history, one, number) for number, one in enumerate(history.controllers)),
+            *(_controller(history, controller, number) for number, controller in enumerate(history.controllers)),
             Section("quality", "Accuracy of these figures", _quality(history)),
         ]
     data = make_priority_values(service, name, span.name)
@@ -173,13 +173,13 @@ def _empty(service: Service, name: str, span: Span) -> Section:
 
 
 def _verdict(service: Service, name: str, history: PriorityHistory) -> Markup:
-    lines = [line for one in history.controllers for line in _describe_starvation(one)]
-    unknown = [one.controller for one in history.controllers if not _is_queue_known(one)]
+    lines = [line for controller in history.controllers for line in _describe_starvation(controller)]
+    unknown = [controller.controller for controller in history.controllers if not _is_queue_known(controller)]
     if unknown:
         which = "" if len(unknown) == len(history.controllers) else f" for {', '.join(unknown)}"
         lines.append(element("p", f"Not known{which}: {_NO_QUEUE}", class_="stale"))
     if not lines:
-        several = any(len(one.priorities) > 1 for one in history.controllers)
+        several = any(len(controller.priorities) > 1 for controller in history.controllers)
         text = (
             "No: keys of lower priorities were processed as well whenever they waited long."
             if several
@@ -196,58 +196,58 @@ _NO_QUEUE: Final = (
 )
 
 
-def _is_queue_known(one: ControllerPriorities) -> bool:
+def _is_queue_known(past: ControllerPriorities) -> bool:
     """Whether depths of the queue are known; a sidecar without watches sees only reconciles."""
-    return one.origin != "sidecar" or any(has_values(priority.depths) for priority in one.priorities)
+    return past.origin != "sidecar" or any(has_values(priority.depths) for priority in past.priorities)
 
 
-def _describe_starvation(one: ControllerPriorities) -> Iterator[Markup]:
+def _describe_starvation(past: ControllerPriorities) -> Iterator[Markup]:
     """Describe the priorities that starve, now or in the time range."""
-    for priority in one.priorities:
+    for priority in past.priorities:
         if not priority.starved_seconds and not priority.is_starving:
             continue
         when = "now" if priority.is_starving else "not now"
-        note = f"{one.controller}, priority {_name(priority)}: {when}"
+        note = f"{past.controller}, priority {_name(priority)}: {when}"
         if priority.starved_seconds:
             note += f", {format_seconds(priority.starved_seconds)} in total"
         if priority.oldest_peak_seconds is not None:
             note += f"; its oldest key waited up to {format_seconds(priority.oldest_peak_seconds)}"
         doubt = (
             " This follows from depths alone: the queue did not shrink while keys were processed."
-            if one.origin == "operator"
+            if past.origin == "operator"
             else ""
         )
         text = f"{note}, while keys of higher priorities were processed.{doubt}"
         yield element("p", text, class_="stale" if priority.is_starving else None)
 
 
-def _controller(history: PriorityHistory, one: ControllerPriorities, number: int) -> Section:
-    is_known = _is_queue_known(one)
-    rows = [_row(priority, is_known=is_known) for priority in one.priorities]
-    table = wide_table(f"Priorities of {one.controller}", _HEADS, rows, numbers=range(1, len(_HEADS)))
+def _controller(history: PriorityHistory, past: ControllerPriorities, number: int) -> Section:
+    is_known = _is_queue_known(past)
+    rows = [_row(priority, is_known=is_known) for priority in past.priorities]
+    table = wide_table(f"Priorities of {past.controller}", _HEADS, rows, numbers=range(1, len(_HEADS)))
     mean = (
-        f"Mean wait of all priorities: {format_seconds(one.wait_seconds_mean)} ({format_count(one.served)} keys "
+        f"Mean wait of all priorities: {format_seconds(past.wait_seconds_mean)} ({format_count(past.served)} keys "
         "processed)."
     )
     parts = [
         table,
         element("p", mean, class_="about"),
-        *_notes(one),
-        layout_charts(_render_charts(history, one), f"queue-{number}"),
+        *_notes(past),
+        layout_charts(_render_charts(history, past), f"queue-{number}"),
     ]
-    return Section(f"controller-{number}", one.controller, blocks(parts))
+    return Section(f"controller-{number}", past.controller, blocks(parts))
 
 
-def _notes(one: ControllerPriorities) -> Iterator[Markup]:
-    if not _is_queue_known(one):
+def _notes(past: ControllerPriorities) -> Iterator[Markup]:
+    if not _is_queue_known(past):
         yield element("p", f"Queue and priorities are not known: {_NO_QUEUE}", class_="about")
-    elif [priority.priority for priority in one.priorities] == [""]:
+    elif [priority.priority for priority in past.priorities] == [""]:
         text = "This is the classic queue of KubeRay up to 1.6: first in, first out, without priorities."
         yield element("p", text, class_="about")
-    elif one.origin == "operator" and len(one.priorities) > 1:
+    elif past.origin == "operator" and len(past.priorities) > 1:
         text = "The operator's metrics have depths by priority, but waits only for all priorities. A sidecar has both."
         yield element("p", text, class_="about")
-    errors = [abs(each.depth_error) for each in one.priorities if each.depth_error is not None]
+    errors = [abs(each.depth_error) for each in past.priorities if each.depth_error is not None]
     if errors:
         off = (
             f"differed from the operator's by {format_count(max(errors))}" if max(errors) else "matched the operator's"
@@ -256,43 +256,43 @@ def _notes(one: ControllerPriorities) -> Iterator[Markup]:
         yield element("p", text, class_="about")
 
 
-def _row(one: PriorityPast, *, is_known: bool) -> list[Child]:
-    starved = format_seconds(one.starved_seconds) if one.starved_seconds else "no"
+def _row(past: PriorityPast, *, is_known: bool) -> list[Child]:
+    starved = format_seconds(past.starved_seconds) if past.starved_seconds else "no"
     return [
-        _name(one) if is_known or one.priority else "all priorities",
-        format_count(one.depth_now),
-        format_count(one.depth_peak),
-        format_seconds(one.wait_seconds_mean),
-        format_seconds(one.oldest_now_seconds),
-        format_seconds(one.oldest_peak_seconds),
-        format_count(one.served),
-        format_share(one.served_share),
+        _name(past) if is_known or past.priority else "all priorities",
+        format_count(past.depth_now),
+        format_count(past.depth_peak),
+        format_seconds(past.wait_seconds_mean),
+        format_seconds(past.oldest_now_seconds),
+        format_seconds(past.oldest_peak_seconds),
+        format_count(past.served),
+        format_share(past.served_share),
         starved if is_known else UNKNOWN,
-        one.quality.value.replace("_", " "),
+        past.quality.value.replace("_", " "),
     ]
 
 
-def _name(one: PriorityPast) -> str:
+def _name(past: PriorityPast) -> str:
     """Return the priority with KubeRay's use of it."""
-    known = _NAMES.get(one.priority)
-    return f"{one.priority} ({known})".strip() if known and one.priority else known or one.priority
+    known = _NAMES.get(past.priority)
+    return f"{past.priority} ({known})".strip() if known and past.priority else known or past.priority
 
 
-def _render_charts(history: PriorityHistory, one: ControllerPriorities) -> Iterator[Chart]:
-    waits = [(_name(priority), priority.waits) for priority in one.priorities]
+def _render_charts(history: PriorityHistory, past: ControllerPriorities) -> Iterator[Chart]:
+    waits = [(_name(priority), priority.waits) for priority in past.priorities]
     if not any(has_values(values) for _, values in waits):
-        waits = [("all priorities", one.waits)]
+        waits = [("all priorities", past.waits)]
     for title, unit, rows in (
-        ("Keys waiting", Unit.COUNT, [(_name(each), each.depths) for each in one.priorities]),
+        ("Keys waiting", Unit.COUNT, [(_name(each), each.depths) for each in past.priorities]),
         ("Mean queue wait", Unit.SECONDS, waits),
-        ("Oldest ready key", Unit.SECONDS, [(_name(each), each.oldest) for each in one.priorities]),
+        ("Oldest ready key", Unit.SECONDS, [(_name(each), each.oldest) for each in past.priorities]),
     ):
         if lines := select_lines(rows):
-            yield Chart(f"{title}: {one.controller}", unit, history.bounds, lines, ())
+            yield Chart(f"{title}: {past.controller}", unit, history.bounds, lines, ())
 
 
 def _quality(history: PriorityHistory) -> Markup:
-    shown = {priority.quality for one in history.controllers for priority in one.priorities}
-    texts = [_QUALITIES[one] for one in Quality if one in shown]
+    shown = {priority.quality for controller in history.controllers for priority in controller.priorities}
+    texts = [_QUALITIES[quality] for quality in Quality if quality in shown]
     texts += _MEANT
     return blocks([bullets(texts), element("p", "The finding: ", link_finding(FindingCode.PRIORITY_STARVATION))])

@@ -211,7 +211,7 @@ class ObjectDecoder:
             listed = self._list.decode(body)
         except (msgspec.DecodeError, UnicodeDecodeError):
             return self._page_by_object(body)
-        objects = [one for item in listed.items or () if (one := self._make_observed(item)) is not None]
+        objects = [obj for item in listed.items or () if (obj := self._make_observed(item)) is not None]
         return Page(objects, listed.metadata.resource_version, listed.metadata.next)
 
     def object(self, body: bytes | msgspec.Raw) -> ObservedObject | None:
@@ -234,25 +234,28 @@ class ObjectDecoder:
             if event.type == "ERROR":
                 raise _error(event.object)
             kind = _TYPES.get(event.type)
-            one = None if kind is None else self.object(event.object)
-            if kind is None or one is None:
+            obj = None if kind is None else self.object(event.object)
+            if kind is None or obj is None:
                 return Bookmark(self._versioned.decode(event.object).metadata.resource_version)
         except (msgspec.DecodeError, UnicodeDecodeError):
             self.skipped += 1
             return None
-        return WatchEvent(kind, one, None) if kind is EventType.DELETED else WatchEvent(kind, None, one)
+        return WatchEvent(kind, obj, None) if kind is EventType.DELETED else WatchEvent(kind, None, obj)
 
     def _page_by_object(self, body: bytes) -> Page:
         try:
             listed = self._raw_list.decode(body)
         except (msgspec.DecodeError, UnicodeDecodeError) as error:
             raise KubeError(f"the response is no list of {self._kind.plural}: {error}") from error
-        objects = [one for item in listed.items or () if (one := self.object(item)) is not None]
+        objects = [obj for item in listed.items or () if (obj := self.object(item)) is not None]
         return Page(objects, listed.metadata.resource_version, listed.metadata.next)
 
     def _make_observed(self, item: _RayObject | _Pod | _Other) -> ObservedObject | None:
         metadata = item.metadata
-        owners = tuple(_owner(one.kind, one.name, one.uid, one.controller) for one in metadata.owner_references or ())
+        owners = tuple(
+            _owner(reference.kind, reference.name, reference.uid, reference.controller)
+            for reference in metadata.owner_references or ()
+        )
         if self._kind.needs_ray_owner and not any(owner.kind in RAY_KINDS for owner in owners):
             return None
         try:
@@ -388,10 +391,10 @@ def _digests(annotations: dict[str, str] | None) -> Mapping[str, str]:
 def _writers(managed: list[_ManagedFields] | None) -> tuple[Writer, ...]:
     """Return each manager once, with its last write; managers without a time are left out."""
     last: dict[str, float] = {}
-    for one in managed or ():
-        time = to_timestamp(one.time)
+    for entry in managed or ():
+        time = to_timestamp(entry.time)
         if time is not None:
-            last[one.manager] = max(time, last.get(one.manager, time))
+            last[entry.manager] = max(time, last.get(entry.manager, time))
     return tuple(Writer(_intern(manager), time) for manager, time in last.items())
 
 

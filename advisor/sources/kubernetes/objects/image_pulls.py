@@ -15,7 +15,7 @@ from advisor.model.start import PodStart
 from advisor.sources.kubernetes.kinds import ObservedObject
 from advisor.sources.kubernetes.objects.event_receiver import EventReceiver
 
-_MOST_PODS: Final = 10_000
+_MAX_PODS: Final = 10_000
 
 
 class ImagePulls(EventReceiver):
@@ -54,6 +54,6 @@ class ImagePulls(EventReceiver):
         (pod,) = event.owners
         with self._lock:
             self._began_by_uid.setdefault(pod.uid, event.created)
-            if len(self._began_by_uid) > _MOST_PODS:
+            if len(self._began_by_uid) > _MAX_PODS:
                 del self._began_by_uid[next(iter(self._began_by_uid))]
         self._on_pull(time, f"{event.namespace}/{pod.name}")

@@ -142,7 +142,11 @@ class PodStatus(_Conditions, rename="camel"):
 
     def times(self, created: float, *, is_head: bool) -> PodStart:
         """Return when each step was reached, in whole seconds as Kubernetes stores them."""
-        reached = {one.type: one.last_transition_time for one in self.conditions or () if one.status == "True"}
+        reached = {
+            condition.type: condition.last_transition_time
+            for condition in self.conditions or ()
+            if condition.status == "True"
+        }
         containers = list(_list_starts(self.container_statuses))
         has_all = bool(containers) and None not in containers
         return PodStart(
@@ -172,8 +176,8 @@ class PodStatus(_Conditions, rename="camel"):
 
 def _list_starts(statuses: list[_ContainerStatus] | None) -> Iterable[float | None]:
     """Yield when each container started, None if it has not."""
-    for one in statuses or ():
-        state = one.state or _State()
+    for status in statuses or ():
+        state = status.state or _State()
         run = state.running or state.terminated
         yield None if run is None else to_timestamp(run.started_at)
 

@@ -193,8 +193,8 @@ class Credentials:
         """Replace recently sent secrets in a text: a server may repeat them."""
         with self._lock:
             hidden = sorted((secret.reveal() for secret in (*self._given, *self._seen)), key=len, reverse=True)
-        for one in hidden:
-            text = text.replace(one, "***")
+        for value in hidden:
+            text = text.replace(value, "***")
         return text
 
     def _guard(self, texts: Iterable[str]) -> None:

@@ -134,7 +134,7 @@ def _classify_timeout(error: BaseException, deadline: Deadline, connect_seconds:
 def _classify_network_error(error: BaseException) -> Failure:
     if _find_cause(error, socket.gaierror) is not None:
         return Failure("the name of the host is not known", "check the host of the URL", again=True)
-    system = next((one for one in _chain(error) if isinstance(one, OSError) and one.strerror), None)
+    system = next((cause for cause in _chain(error) if isinstance(cause, OSError) and cause.strerror), None)
     if isinstance(system, ConnectionRefusedError):
         return Failure("the connection is refused", "check that the store runs, and its port", again=True)
     if system is not None:
@@ -152,7 +152,7 @@ def _classify_network_error(error: BaseException) -> Failure:
 
 
 def _find_cause(error: BaseException, kind: type[_E]) -> _E | None:
-    return next((one for one in _chain(error) if isinstance(one, kind)), None)
+    return next((cause for cause in _chain(error) if isinstance(cause, kind)), None)
 
 
 def _chain(error: BaseException) -> Iterator[BaseException]:
@@ -160,12 +160,12 @@ def _chain(error: BaseException) -> Iterator[BaseException]:
     waiting: list[BaseException] = [error]
     seen: set[int] = set()
     while waiting:
-        one = waiting.pop(0)
-        if id(one) in seen:
+        cause = waiting.pop(0)
+        if id(cause) in seen:
             continue
-        seen.add(id(one))
-        yield one
-        inner = (getattr(one, "reason", None), *one.args, one.__cause__, one.__context__)
+        seen.add(id(cause))
+        yield cause
+        inner = (getattr(cause, "reason", None), *cause.args, cause.__cause__, cause.__context__)
         waiting.extend(found for found in inner if isinstance(found, BaseException))
 
 

@@ -65,7 +65,7 @@ class Result:
     @property
     def samples(self) -> int:
         """Number of samples, including those of histograms."""
-        return sum(map(len, self.series)) + sum(len(one.times) for one in self.histograms)
+        return sum(map(len, self.series)) + sum(len(histogram.times) for histogram in self.histograms)
 
 
 def join_results(results: Sequence[Result]) -> Result:
@@ -75,12 +75,12 @@ def join_results(results: Sequence[Result]) -> Result:
     series: dict[SeriesKey, Series] = {}
     histograms: dict[SeriesKey, HistogramSeries] = {}
     for result in results:
-        for one in result.series:
-            kept = series.setdefault(make_series_key(one.name, one.labels), one)
-            if kept is not one:
-                new = bisect_right(one.times, kept.times[-1])
-                kept.times.extend(one.times[new:])
-                kept.values.extend(one.values[new:])
+        for member in result.series:
+            kept = series.setdefault(make_series_key(member.name, member.labels), member)
+            if kept is not member:
+                new = bisect_right(member.times, kept.times[-1])
+                kept.times.extend(member.times[new:])
+                kept.values.extend(member.values[new:])
         for many in result.histograms:
             before = histograms.setdefault(make_series_key(many.name, many.labels), many)
             if before is not many:
@@ -97,17 +97,19 @@ def join_results(results: Sequence[Result]) -> Result:
 
 def make_classic_series(histograms: Iterable[HistogramSeries], *, buckets: bool = True) -> Iterator[Series]:
     """Convert native histograms to classic ``_count``, ``_sum`` and ``_bucket`` series."""
-    for one in histograms:
-        counts, sums = ([getattr(sample, name) for sample in one.samples] for name in ("count", "sum"))
-        yield Series(f"{one.name}_count", one.labels, array("d", one.times), array("d", counts))
-        yield Series(f"{one.name}_sum", one.labels, array("d", one.times), array("d", sums))
-        bounds = {bucket.high for sample in one.samples for bucket in sample.buckets} | {math.inf}
-        if one.name == LIMITER:
+    for histogram in histograms:
+        counts, sums = ([getattr(sample, name) for sample in histogram.samples] for name in ("count", "sum"))
+        yield Series(f"{histogram.name}_count", histogram.labels, array("d", histogram.times), array("d", counts))
+        yield Series(f"{histogram.name}_sum", histogram.labels, array("d", histogram.times), array("d", sums))
+        bounds = {bucket.high for sample in histogram.samples for bucket in sample.buckets} | {math.inf}
+        if histogram.name == LIMITER:
             # The bound that analysis and rules read of the classic histogram.
             bounds.add(UNNOTICED_WAIT_SECONDS)
         for bound in sorted(bounds) if buckets else ():
-            labels = {**one.labels, "le": "+Inf" if bound == math.inf else repr(bound)}
-            yield Series(f"{one.name}_bucket", labels, array("d", one.times), _count_up_to(one.samples, bound))
+            labels = {**histogram.labels, "le": "+Inf" if bound == math.inf else repr(bound)}
+            yield Series(
+                f"{histogram.name}_bucket", labels, array("d", histogram.times), _count_up_to(histogram.samples, bound)
+            )
 
 
 def merge_native_histograms(
@@ -115,8 +117,12 @@ def merge_native_histograms(
 ) -> list[Series]:
     """Add native histograms as classic series, with or without buckets, unless the classic ones exist."""
     found = list(series)
-    classic = {make_series_key(one.name, one.labels) for one in found if one.name.endswith("_count")}
-    only_native = (one for one in histograms if make_series_key(f"{one.name}_count", one.labels) not in classic)
+    classic = {make_series_key(series.name, series.labels) for series in found if series.name.endswith("_count")}
+    only_native = (
+        histogram
+        for histogram in histograms
+        if make_series_key(f"{histogram.name}_count", histogram.labels) not in classic
+    )
     return [*found, *make_classic_series(only_native, buckets=buckets)]
 
 
@@ -126,7 +132,9 @@ def _count_up_to(samples: Iterable[Histogram], bound: float) -> "array[float]":
     before = 0.0
     for sample in samples:
         value = (
-            sample.count if bound == math.inf else sum(_share_up_to(one, bound) * one.count for one in sample.buckets)
+            sample.count
+            if bound == math.inf
+            else sum(_share_up_to(bucket, bound) * bucket.count for bucket in sample.buckets)
         )
         # Wider buckets, to which a process changes when it has too many, must not look like a restart.
         if found and sample.count >= before:

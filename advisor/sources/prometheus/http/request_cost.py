@@ -9,7 +9,7 @@ from typing import Final
 
 from advisor.errors import StoreBudgetError
 
-_MOST_WARNINGS: Final = 50
+_MAX_WARNINGS: Final = 50
 _PURPOSE: Final[ContextVar[str]] = ContextVar("purpose", default="")
 
 
@@ -89,7 +89,7 @@ class Ledger:
             for text in texts:
                 if text in self._warnings:
                     continue
-                if len(self._warnings) < _MOST_WARNINGS:
+                if len(self._warnings) < _MAX_WARNINGS:
                     self._warnings[text] = None
                 else:
                     self._unreported += 1

@@ -132,7 +132,7 @@ def _decode_series(raw: msgspec.Raw) -> _EncodedSeries:
         None if text.value is None else _number(text.value),
         list(map(_number, text.values)),
         None if text.histogram is None else (text.histogram[0], _numbers(text.histogram[1])),
-        [(time, _numbers(one)) for time, one in text.histograms],
+        [(time, _numbers(histogram)) for time, histogram in text.histograms],
     )
 
 
@@ -163,7 +163,9 @@ class _SeriesCollector:
             self._add_values(name, labels, pairs)
         if histograms:
             times = array("d", [time for time, _ in histograms])
-            self._histograms.append(HistogramSeries(name, labels, times, [_histogram(one) for _, one in histograms]))
+            self._histograms.append(
+                HistogramSeries(name, labels, times, [_histogram(histogram) for _, histogram in histograms])
+            )
 
     def _add_values(self, name: str, labels: dict[str, str], pairs: list[_Value]) -> None:
         values = array("d", [value for _, value in pairs])

@@ -38,7 +38,7 @@ from advisor.sources.prometheus.http.transport import Transport, read_body
 
 _POSTED: Final = frozenset({"/api/v1/query", "/api/v1/query_range", "/api/v1/series"})
 _SEE_OTHER: Final = 303
-_MOST_REDIRECTS: Final = 3
+_MAX_REDIRECTS: Final = 3
 _NO_POST: Final = 405
 _UNAUTHORISED: Final = 401
 _FORBIDDEN: Final = 403
@@ -200,7 +200,7 @@ class PrometheusSession(requests.Session):
         """Send a request, follow redirects and return the response; may raise any of ``EXPECTED``."""
         method = sent_method = cost.method
         url, body = call.target(method)
-        for _ in range(_MOST_REDIRECTS + 1):
+        for _ in range(_MAX_REDIRECTS + 1):
             self._ledger.spend(call.url)
             cost.attempts += 1
             request = requests.Request(method, url, data=body, headers=_HEADERS).prepare()

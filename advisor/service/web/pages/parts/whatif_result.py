@@ -51,7 +51,7 @@ _SETTINGS: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst"
 
 def get_candidate_cell(answer: WhatIf) -> SettingsCell | None:
     """Return the candidate's forecast, or the current settings' if they are equal."""
-    return next((one for one in answer.cells if not one.is_now), answer.now)
+    return next((cell for cell in answer.cells if not cell.is_now), answer.now)
 
 
 def summarise_result(answer: WhatIf) -> str:
@@ -92,7 +92,7 @@ def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Ma
     then, now = then or get_candidate_cell(answer), answer.now
     if then is None or now is None:
         return
-    measured = {one.quantity: format_value(one.value, one.unit) for one in answer.measured}
+    measured = {figure.quantity: format_value(figure.value, figure.unit) for figure in answer.measured}
     rows = []
     for quantity in _QUANTITIES:
         before, after = now.estimate(quantity), then.estimate(quantity)
@@ -101,7 +101,7 @@ def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Ma
         cells: list[Child] = [
             describe_quantity(quantity),
             measured.get(quantity, UNKNOWN),
-            *(_text(one) for one in (before, after)),
+            *(_text(value) for value in (before, after)),
         ]
         rows.append([*cells, _change(before, after)])
     heads = ("", "measured", "model, current settings", "model, new settings", "change")
@@ -110,8 +110,8 @@ def _prediction(answer: WhatIf, then: SettingsCell | None = None) -> Iterator[Ma
     yield element("p", INTERVAL_NOTE, class_="about")
 
 
-def _text(one: Interval | None) -> str:
-    return UNKNOWN if one is None else format_interval(one)
+def _text(interval: Interval | None) -> str:
+    return UNKNOWN if interval is None else format_interval(interval)
 
 
 def _change(before: Interval | None, after: Interval | None) -> str:
@@ -152,8 +152,8 @@ def _without_gain(answer: WhatIf, around: WhatIf | None) -> Iterator[str]:
     if then is None or then.is_now:
         return
     cells = () if around is None else around.cells
-    same = (one for one in cells if (one.concurrency, one.qps) == (then.concurrency, then.qps))
-    axes = dict.fromkeys([*then.no_gain, *(axis for one in same for axis in one.no_gain)])
+    same = (cell for cell in cells if (cell.concurrency, cell.qps) == (then.concurrency, then.qps))
+    axes = dict.fromkeys([*then.no_gain, *(axis for cell in same for axis in cell.no_gain)])
     for axis in axes:
         yield f"Raising {_SETTINGS[axis]} this far gains less than 5 % over the next smaller value."
 
@@ -170,7 +170,7 @@ def _advice(report: Report, now: SettingsCell, then: SettingsCell) -> Iterator[s
     for name, knob in against:
         if knob.reason:
             yield f"The report does not recommend raising {name}: {knob.reason}."
-    first = next((one for one in report.findings if rule_for(one.code).needs_attention), None)
+    first = next((finding for finding in report.findings if rule_for(finding.code).needs_attention), None)
     if against and first is not None and first.severity is not Severity.INFO:
         page = rule_for(first.code).page
         yield f"The report finds: {first.summary} {page.what_not_to_do}"
@@ -194,7 +194,7 @@ def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selecte
         about += " Select a cell to see all its figures."
         content = blocks([*notes, element("div", maps, class_="charts"), element("p", about, class_="about")])
         yield Section("map", "Queue wait by concurrency and QPS", content)
-    cell = next((one for one in shown.cells if name_cell(one) == selected), None)
+    cell = next((cell for cell in shown.cells if name_cell(cell) == selected), None)
     if cell is not None:
         yield Section("cell", "The selected settings", blocks(_prediction(answer, cell)))
     curves = blocks(_curves(shown, answer))
@@ -204,7 +204,7 @@ def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selecte
 
 def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
     """Return only the combinations with this CPU limit."""
-    kept = [index for index, one in enumerate(around.cells) if one.cpu_limit_cores == limit]
+    kept = [index for index, cell in enumerate(around.cells) if cell.cpu_limit_cores == limit]
     smallest = kept.index(around.smallest) if around.smallest in kept else None
     cells = tuple(around.cells[index] for index in kept)
     return msgspec.structs.replace(around, cells=cells, smallest=smallest, best=())
@@ -213,7 +213,7 @@ def _with_limit(around: WhatIf, limit: float | None) -> WhatIf:
 def _curves(around: WhatIf, answer: WhatIf) -> Iterator[Markup]:
     """Yield a chart per quantity, with the candidate's and the current QPS."""
     then, now = get_candidate_cell(answer), answer.now
-    workers = sorted({one.concurrency for one in around.cells})
+    workers = sorted({cell.concurrency for cell in around.cells})
     if then is None or now is None or len(workers) < _FEWEST:
         return
     rates = list(dict.fromkeys((then.qps, now.qps)))
@@ -226,10 +226,10 @@ def _curves(around: WhatIf, answer: WhatIf) -> Iterator[Markup]:
             )
             for qps, style in zip(rates, ("first", "second"), strict=False)
         ]
-        curves = [one for one in curves if any(value is not None for value in one.values)]
+        curves = [curve for curve in curves if any(value is not None for value in curve.values)]
         if not curves:
             continue
-        legend = [element("span", draw_swatch(one.style), f" {one.name}") for one in curves]
+        legend = [element("span", draw_swatch(curve.style), f" {curve.name}") for curve in curves]
         caption = element("figcaption", element("strong", title), *legend)
         picture = draw_curves(Curves(title, unit, "workers", places, curves), f"curve-{index}")
         yield element("figure", blocks([caption, picture]))
@@ -242,8 +242,8 @@ def _place(count: int, then: SettingsCell, now: SettingsCell) -> str:
 
 def _values(around: WhatIf, workers: Sequence[int], qps: float, quantity: str) -> list[Interval | None]:
     # The current settings may have another burst than the cell with the same QPS, which is preferred.
-    cells = sorted((one for one in around.cells if one.qps == qps), key=lambda one: one.is_now)
-    at = {one.concurrency: one for one in reversed(cells)}
+    cells = sorted((cell for cell in around.cells if cell.qps == qps), key=lambda cell: cell.is_now)
+    at = {cell.concurrency: cell for cell in reversed(cells)}
     return [None if count not in at else at[count].estimate(quantity) for count in workers]
 
 
