@@ -31,5 +31,5 @@ def get(port: int, path: str, headers: Mapping[str, str] | None = None) -> tuple
 
 def port_of(log: Path) -> int | None:
     """Where a program serves, from what it tells; None as long as it does not say so."""
-    line = next((splitline for splitline in log.read_text().splitlines() if splitline.startswith("serving ")), None)
+    line = next((line for line in log.read_text().splitlines() if line.startswith("serving ")), None)
     return None if line is None else int(line.partition(";")[0].rstrip("/").rpartition(":")[2])

@@ -74,6 +74,9 @@ def _called(args: list[str] | None) -> int:
             error.show()
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
+        if args is None:
+            # The process ends now, and objects that the interrupt left half made would complain when freed.
+            sys.unraisablehook = lambda _: None
         return _report_interrupt()
     except AdvisorError as error:
         return _print_error(error)

@@ -34,7 +34,7 @@ from advisor.service.web.security import Access, protect, serve_below_prefix
 from advisor.service.webhook import Webhook, WebhookSettings, make_webhooks
 from advisor.sources.metrics.scraping import Clock
 
-_LOG: Final = logging.getLogger("advisor.service.web.assembly")
+_LOG: Final = logging.getLogger("advisor.web.assembly")
 _MAX_BYTES: Final = 65_536
 """Maximum size of a request body; forms are small."""
 _THREADS: Final = 8

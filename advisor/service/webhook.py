@@ -24,7 +24,7 @@ from advisor.sources.net.http_client import Deadline, send_request
 from advisor.sources.net.http_url import HttpUrl
 
 SCHEMA: Final = "kuberay-advisor/notices/v1"
-_LOG: Final = logging.getLogger("advisor.service.webhook")
+_LOG: Final = logging.getLogger("advisor.web.webhook")
 _MAX_WAITING: Final = 200
 _MAX_SLACK_NOTICES: Final = 20
 _LONGEST_SLACK_TEXT: Final = 600

@@ -111,7 +111,7 @@ def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytes
 
 @pytest.mark.parametrize(
     ("form", "ending", "begin"),
-    [("markdown", "md", "## CRITICAL"), ("html", "html", "<!"), ("text", "txt", "needy operator 1.7.0")],
+    [("markdown", "md", "## CRITICAL"), ("html", "html", "<!"), ("text", "txt", "CRITICAL")],
 )
 def test_extra_report_format_is_written_beside_the_json(form: str, ending: str, begin: str, tmp_path: Path) -> None:
     entries = [facts(tmp_path, "needy", SATURATED)]

@@ -38,7 +38,9 @@ def test_each_page_of_the_service_is_documented() -> None:
 def test_each_api_route_is_in_the_openapi_document() -> None:
     app = World().app()
     rules = {rule.rule.removeprefix("/api/v1") for rule in app.url_map.iter_rules() if rule.rule.startswith("/api/")}
-    described = json.loads((Path(advisor.__file__).parent / "web" / "openapi.json").read_text(encoding="utf-8"))
+    described = json.loads(
+        (Path(advisor.__file__).parent / "service" / "web" / "openapi.json").read_text(encoding="utf-8")
+    )
     plain = {re.sub(r"<(?:\w+:)?(\w+)>", "{}", rule) for rule in rules} - {"/openapi.json"}
     assert {re.sub(r"\{\w+\}", "{}", path).removeprefix("/api/v1") for path in described["paths"]} >= plain
 

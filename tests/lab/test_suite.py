@@ -85,7 +85,7 @@ class TestRun:
     def test_run_with_expected_verdict_has_no_faults(self, throttled: Run) -> None:
         assert throttled.faults == ()
         assert throttled.finding == "client-throttled"
-        assert throttled.advice == "concurrency keep, qps raise, burst raise"
+        assert throttled.advice == "concurrency raise, qps raise, burst raise"
         assert throttled.workers == 1
         assert throttled.wait == 1.5
 
@@ -221,7 +221,7 @@ class TestReports:
         assert lines[0] == "Runs of 2026-11-29: 5."
         assert lines[2].startswith("Machine: ")
         assert "Kubernetes v1." in lines[3]
-        throttled = "client-throttled: concurrency keep, qps raise, burst raise"
+        throttled = "client-throttled: concurrency raise, qps raise, burst raise"
         wrong = "says client-throttled first, not hot-key"
         assert f"| throttled-one-worker | 1.7.0 | 2 | {throttled} | 2 of 2 | {throttled} | {wrong} |" in lines
         standby = "not-leader: concurrency no-number, qps no-number, burst no-number"

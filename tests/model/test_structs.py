@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import advisor.model
-from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk
+from advisor.model.advice import Advice, Contribution, Direction, Knob, KnobAdvice, Patch, Prediction, Risk, Upgrade
 from advisor.model.chain import Cause, Chain, ChainReport, ChainState, Link, LinkKind, LinkState
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, PossibleCause, Question, Severity
 from advisor.model.inputs.facts import (
@@ -101,6 +101,7 @@ ADVICE: Final = Advice(
     patches=(Patch(kind="helm-values", title="values", text="a: 1\n"),),
     contributions=(Contribution(setting="qps", with_seconds=1.0, without_seconds=3.0),),
     risk=Risk(summary="may get worse", watch="the wait", rollback={"qps": 1.0}),
+    upgrade=Upgrade(release="1.5", reason="its QPS is fixed", qps=100.0),
 )
 PREDICTION: Final = Prediction(quantity="wait", unit="seconds", now=4.0, then=1.0, low=0.5, high=2.0, method="m")
 KEY: Final = KeyLoad(
@@ -315,7 +316,7 @@ def structs() -> list[type[msgspec.Struct]]:
     """Every struct that the model defines."""
     found = {
         each
-        for module in pkgutil.iter_modules(advisor.model.__path__, "advisor.model.")
+        for module in pkgutil.walk_packages(advisor.model.__path__, "advisor.model.")
         for _, each in inspect.getmembers(importlib.import_module(module.name), inspect.isclass)
         if issubclass(each, msgspec.Struct)
         and each.__module__.startswith("advisor.model.")

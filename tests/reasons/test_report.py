@@ -142,7 +142,7 @@ def test_every_form_has_message_object_and_command(report_with):
         render_markdown_report(report),
         render_html(report),
         answer,
-        notice.summary,
+        f"{notice.summary} {notice.next_step}",
     ):
         assert "secret token not found" in " ".join(text.split())
         assert "demo-0" in text

@@ -83,7 +83,7 @@ def expected(folder: Path) -> dict[str, Any]:
 
 def row(name: str, *cells: str, found: Iterable[Firing]) -> str:
     """A line of the table."""
-    names = ", ".join(f"`{fromkey}`" for fromkey in dict.fromkeys(firing.alert for firing in found))
+    names = ", ".join(f"`{name}`" for name in dict.fromkeys(firing.alert for firing in found))
     return f"| {' | '.join((f'`{name}`', *cells, names or 'nothing'))} |"
 
 

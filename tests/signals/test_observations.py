@@ -182,7 +182,9 @@ class TestOrigins:
 def test_selection_has_core_series_and_sums_per_object_series() -> None:
     assert set(CORE_SERIES) <= SELECTION.names
     assert SELECTION.names.isdisjoint(SELECTION.aggregated)
-    assert {label for labels in SELECTION.aggregated.values() for label in labels}.isdisjoint({"name", "uid"})
+    # The API server's `name` is that of a webhook.
+    per_object = [labels for name, labels in SELECTION.aggregated.items() if not name.startswith("apiserver_")]
+    assert {label for labels in per_object for label in labels}.isdisjoint({"name", "uid"})
 
 
 class TestConfiguredConcurrency:

@@ -204,6 +204,7 @@ class TestSetup:
             "configuration",
             *place,
             "has_live_log",
+            "installer",
         }
 
     @pytest.mark.parametrize(

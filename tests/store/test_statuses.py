@@ -54,12 +54,16 @@ def test_recent_verdicts_are_the_last_of_each_operator(name: str) -> None:
             store.add_report("a", NOW - number, verdict(wait_seconds=float(number)), b"{}")
             store.add_report(name, NOW, verdict(wait_seconds=9.0), b"{}")
         store.add_failure("never", NOW, FAILURE)
-        assert store.recent_verdicts(["a", "never", "unknown"], limit=3) == {
+
+        def get_recent(names, limit):
+            return {key: [row[:3] for row in rows] for key, rows in store.recent_verdicts(names, limit=limit).items()}
+
+        assert get_recent(["a", "never", "unknown"], limit=3) == {
             "a": [(NOW - wait, "healthy", wait) for wait in (2.0, 3.0, 4.0)],
             "never": [],
             "unknown": [],
         }
-        assert store.recent_verdicts([name], limit=1) == {name: [(NOW, "healthy", 9.0)]}
+        assert get_recent([name], limit=1) == {name: [(NOW, "healthy", 9.0)]}
         assert store.recent_verdicts([], limit=3) == {}
 
 

@@ -69,7 +69,7 @@ def get(advisor: Advisor, path: str, token: str = "") -> tuple[int, str]:
 
 def newest(advisor: Advisor, name: str = "op0") -> int:
     """The id of an operator's newest report; 0 before there is one."""
-    status = advisor.service.store.status(name)
+    status = advisor.store.status(name)
     return 0 if status is None or status.report is None else status.report.id
 
 
@@ -100,9 +100,9 @@ def test_full_disk_is_shown_and_service_recovers(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
         until(lambda: newest(advisor))
         kept = newest(advisor)
-        writer = advisor.service.store._connections.writer
+        writer = advisor.store._connections.writer
         assert writer is not None
-        with advisor.service.store._connections.write():
+        with advisor.store._connections.write():
             (pages,) = writer.execute("PRAGMA page_count").fetchone()
         writer.execute(f"PRAGMA max_page_count = {pages}")
         until(lambda: 'role="alert"' in get(advisor, "/")[1])
@@ -135,7 +135,7 @@ def test_damaged_database_is_set_aside_and_reported(tmp_path: Path) -> None:
 def test_damaged_row_is_reported_and_skipped(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
         until(lambda: newest(advisor))
-        with advisor.service.store._connections.write() as connection:
+        with advisor.store._connections.write() as connection:
             damaged = connection.execute("SELECT max(id) FROM reports").fetchone()[0]
             connection.execute("UPDATE reports SET verdict = x'7b7d' WHERE id = ?", (damaged,))
         until(lambda: newest(advisor) > damaged)
@@ -152,7 +152,7 @@ def test_clock_jumps_lose_no_report(tmp_path: Path) -> None:
         until(lambda: _is_clock_known(advisor))
         for ahead in (1000.0 * DAY, -1000.0 * DAY, 0.0):
             clock.ahead = ahead
-            advisor.service.store.prune(clock.wall())
+            advisor.store.prune(clock.wall())
             until(lambda: newest(advisor) > reports[-1] + 1)
             reports.append(newest(advisor))
             until(lambda: " s ago" in get(advisor, "/")[1])
@@ -163,7 +163,7 @@ def test_clock_jumps_lose_no_report(tmp_path: Path) -> None:
 
 
 def _is_clock_known(advisor: Advisor) -> bool:
-    with advisor.service.store._connections.read() as connection:
+    with advisor.store._connections.read() as connection:
         return connection.execute("SELECT 1 FROM clock").fetchone() is not None
 
 
@@ -175,7 +175,7 @@ def test_served_reports_survive_repeated_sigkill(tmp_path: Path) -> None:
             log = tmp_path / f"log{turn}"
             with log.open("w") as file, subprocess.Popen([*command, "--scrape", good.url], stderr=file) as process:
                 until(lambda log=log: "; Ctrl-C ends it" in log.read_text())
-                line = next(splitline for splitline in log.read_text().splitlines() if splitline.startswith("serving "))
+                line = next(line for line in log.read_text().splitlines() if line.startswith("serving "))
                 connection = HTTPConnection(urlsplit(line.split()[1]).netloc.rstrip("/;"), timeout=20.0)
                 before = len(seen)
                 until(lambda: _look(connection, seen) > before)  # noqa: B023 - called in this turn alone
@@ -184,7 +184,7 @@ def test_served_reports_survive_repeated_sigkill(tmp_path: Path) -> None:
             assert "damaged" not in log.read_text()
     assert len(seen) >= 2
     with running(configured(tmp_path, store__path=str(tmp_path / "h.db"))) as advisor:
-        assert advisor.service.store.problem is None
+        assert advisor.store.problem is None
         for path, document in seen.items():
             assert get(advisor, path) == (200, document.decode())
 
@@ -222,7 +222,7 @@ def test_reload_applies_login_and_webhook_settings_immediately(tmp_path: Path) -
             same = advisor._webhooks
             advisor.apply(configured(tmp_path, notify__webhook_url_file=str(there), store__keep_reports="1h"))
             assert advisor._webhooks == same
-            assert advisor.service.store.retention.reports_seconds == 3600.0
+            assert advisor.store.retention.reports_seconds == 3600.0
             assert get(advisor, "/findings")[0] == 200
 
 

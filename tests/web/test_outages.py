@@ -38,12 +38,12 @@ def simulated_operator(port: int, workload: Path, pace: float = 1.0) -> Iterator
 
 
 def _metric(advisor: Advisor, name: str) -> float:
-    lines = [splitline for splitline in get(advisor, "/metrics")[1].splitlines() if splitline.startswith(f"{name}{{")]
+    lines = [line for line in get(advisor, "/metrics")[1].splitlines() if line.startswith(f"{name}{{")]
     return max((float(one.rpartition(" ")[2]) for one in lines), default=-1.0)
 
 
 def test_killed_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.INFO, "advisor.service.web.scrapes")
+    caplog.set_level(logging.INFO, "advisor.web.scrapes")
     port, workload = free_port(), WORKLOADS / "hot-key.yaml"
     with running(configured(tmp_path, f"http://127.0.0.1:{port}/metrics")) as advisor:
         with simulated_operator(port, workload) as process:

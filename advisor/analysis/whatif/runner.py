@@ -40,7 +40,7 @@ class RateLimiter:
         return 0.0
 
 
-_LOG: Final = logging.getLogger("advisor.service.web.whatifs")
+_LOG: Final = logging.getLogger("advisor.web.whatifs")
 _IDLE_SECONDS: Final = 60.0
 _STOP_SECONDS: Final = 2.0
 _GRACE_SECONDS: Final = 5.0

@@ -13,7 +13,7 @@ from advisor.sources.metrics.exposition_parser import ExpositionParser, Unusable
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
 
-_LOG: Final = logging.getLogger("advisor.service.web.scrapes")
+_LOG: Final = logging.getLogger("advisor.web.scrapes")
 _SCRAPE_SECONDS: Final = 10.0
 _MIN_SCRAPE_SECONDS: Final = 1.0
 """The time limit of a scrape is its interval, within these bounds."""

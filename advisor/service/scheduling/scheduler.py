@@ -19,7 +19,7 @@ from advisor.sources.metrics.scraping import Clock
 if TYPE_CHECKING:
     from advisor.service.state.history import StoreSink
 
-_LOG: Final = logging.getLogger("advisor.service.web.scheduler")
+_LOG: Final = logging.getLogger("advisor.web.scheduler")
 _STOP_SECONDS: Final = 2.0
 _IDLE_SECONDS: Final = 60.0
 

@@ -39,7 +39,7 @@ from advisor.sources.recordings.sidecar import get_metrics_url, parse_sidecar_ur
 from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from advisor.sources.text.log_time import parse_duration
 
-_LOG: Final = logging.getLogger("advisor.service.web.targets")
+_LOG: Final = logging.getLogger("advisor.web.targets")
 _LOOK_SECONDS: Final = 0.2
 _GRACE_SECONDS: Final = 5.0
 """Allowance for the start and end of a worker process."""

@@ -27,7 +27,7 @@ from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ChangeRow, ReportRow
 from advisor.service.store.store import Store
 
-_LOG: Final = logging.getLogger("advisor.service.web.changes")
+_LOG: Final = logging.getLogger("advisor.web.changes")
 _MAX_SETTINGS: Final = 5
 """Number of settings, and so of rows that one change may have."""
 _Read = TypeVar("_Read")

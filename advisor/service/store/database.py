@@ -3,6 +3,7 @@
 import os
 import sqlite3
 import threading
+import weakref
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -40,6 +41,9 @@ class Connections:
         self._closed = False
         self.revision = 0
         """Number of durable transactions, which shows readers whether anything but samples was added."""
+        if uri is None and writer is not None:
+            # A database in memory has nothing to write out, so its owner need not close it.
+            weakref.finalize(self, writer.close)
 
     @contextmanager
     def read(self) -> Iterator[sqlite3.Connection]:

@@ -16,7 +16,7 @@ from advisor.simulator.queueing.outcome import SUCCESS, ReconcileOutcome, make_e
 from advisor.simulator.queueing.priority_queue import PriorityQueue
 from advisor.simulator.queueing.types import IMMEDIATE, NANOSECONDS_PER_SECOND, AddOptions, Handoff
 
-_LOGGER = logging.getLogger("advisor.sidecar.runtime")
+_LOGGER = logging.getLogger("advisor.runtime")
 
 Reconciler = Callable[[str], float | None]
 """Reconciles a key; returns the seconds until its next reconcile, None for not before it is added again.

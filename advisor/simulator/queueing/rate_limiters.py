@@ -118,8 +118,10 @@ def client_bucket(qps: float, burst: int) -> TokenBucket | None:
     Raises:
         ValueError: `burst` is negative, or `qps` is not finite or beyond single precision.
     """
-    # Native format: values beyond single precision become infinite, as in Go.
-    (rounded,) = struct.unpack("@f", struct.pack("@f", qps))
+    try:
+        (rounded,) = struct.unpack("<f", struct.pack("<f", qps))
+    except OverflowError:
+        rounded = math.copysign(math.inf, qps)  # as in Go
     if rounded < 0.0:
         return None
     return TokenBucket(rounded or DEFAULT_CLIENT_QPS, burst or DEFAULT_CLIENT_BURST)

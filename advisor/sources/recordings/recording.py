@@ -117,13 +117,13 @@ class RecordingSource:
         self.log_lines = 0
         self.object_changes = 0
         try:
-            exists = path.exists()
+            path.stat()
+        except (FileNotFoundError, NotADirectoryError, ValueError) as error:
+            raise InputNotFoundError("no such file or folder", where=str(path), hint="check the path") from error
         except OSError as error:
             raise InputNotFoundError(
                 f"cannot be accessed: {error.strerror}", where=str(path), hint="check the path and its permissions"
             ) from error
-        if not exists:
-            raise InputNotFoundError("no such file or folder", where=str(path), hint="check the path")
         unpacked = unpack_archive(path) if path.is_file() else None
         if unpacked is not None:
             finalize(self, rmtree, unpacked)
