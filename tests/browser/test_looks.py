@@ -48,7 +48,13 @@ SETTLED: Final = """
   (one) => Math.abs(one.firstElementChild.offsetWidth - one.clientWidth) <= 1)
 """
 CUT_TABLES: Final = """
-[...document.querySelectorAll(".wide")].filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.ariaLabel)
+() => {
+  const folded = [...document.querySelectorAll("details:not([open]):has(.wide)")];
+  folded.forEach((fold) => { fold.open = true; });
+  const cut = [...document.querySelectorAll(".wide")].filter((table) => table.scrollWidth > table.clientWidth);
+  folded.forEach((fold) => { fold.open = false; });
+  return cut.map((table) => table.ariaLabel);
+}
 """
 UNSEEN_FOCUS: Final = """
 () => {

@@ -55,7 +55,7 @@ from advisor.model.results.comparison import (
     Side,
     Trend,
 )
-from advisor.model.results.fleet import FleetFinding, FleetForecast
+from advisor.model.results.fleet import FleetFinding, FleetForecast, FleetPeriod
 from advisor.model.results.gate import AllowedRange, AllowedRanges, CheckedFigure
 from advisor.model.signal import Quality, Signal, Unit, Window, measured, missing
 from advisor.model.signals import ApiServerSignals, Episode, EpisodeKind, Figures, KeyLoad, NamespaceLoad
@@ -299,6 +299,7 @@ EXAMPLES: Final[tuple[msgspec.Struct, ...]] = (
     Policy(),
     fleet_examples.example(),
     FleetFinding(code=FindingCode.HOT_KEY, severity=Severity.WARNING, lost_ratio=0.5),
+    FleetPeriod(code=FindingCode.HOT_KEY, severity=Severity.WARNING, since=1.0, until=None),
     FleetForecast(then=1.0, low=0.5, high=2.0, simulated=True),
     ChangePrediction(report=7, time=10.0, predictions=(PREDICTION,), reason=""),
     ChangeBasis(report=7, time=10.0, predictions=(), reason="it advised nothing", before=REPORT),

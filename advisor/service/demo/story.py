@@ -120,6 +120,7 @@ CHAPTERS: Final = (
         name="fixed",
         title="The API server has recovered.",
         pause_seconds=_DRAIN_SECONDS,
+        seconds=105.0,  # its backlog has to drain first
         expected=FindingCode.HEALTHY,
         clusters_per_second=1.2,
     ),
