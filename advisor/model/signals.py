@@ -240,6 +240,7 @@ class KeyLoad(msgspec.Struct, frozen=True, kw_only=True):
     errors: int
     conflicts: int
     pods_created: int
+    writer: str = ""  # the field manager that made most of its changes; "" if unknown
 
 
 class NamespaceLoad(msgspec.Struct, frozen=True, kw_only=True):

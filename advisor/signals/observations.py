@@ -63,6 +63,7 @@ class Observations:
     ) -> None:
         self._store = store
         self._digest = digest
+        self._objects = timeline
         self._setup = setup
         self._traces = traces
         self._instances = Instances(store)
@@ -187,7 +188,10 @@ class Observations:
             log=log_signals(self._digest, window),
             external=missing_external_signals(window),
             budget=time_budget(controllers, client, process, window, callers),
-            keys=key_loads(totals, _MAX_KEYS),
+            keys=tuple(
+                msgspec.structs.replace(key, writer=self._objects.find_writer(key.controller, key.namespace, key.name))
+                for key in key_loads(totals, _MAX_KEYS)
+            ),
             namespaces=namespace_loads(totals),
             queue=self._queue(),
             absent_series=tuple(name for name in CORE_SERIES if name not in self._store.names()),

@@ -54,6 +54,7 @@ def test_ray_object_keeps_metadata_and_status() -> None:
     assert one.labels == {"team": "x"}
     assert {name: len(value) for name, value in one.annotations.items()} == {"a": 16, "long": 16}
     assert one.writers == (Writer("kubectl", CREATED + 1), Writer("operator", CREATED + 9))
+    assert one.details.written_by == "operator"
     assert (one.state, one.desired_workers, one.ready_workers, one.observed_generation) == ("ready", 4, 3, 2)
     assert one.phase is None
     assert one.ready is None

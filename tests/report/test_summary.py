@@ -1,5 +1,11 @@
+import gzip
+import json
+import shutil
+
+import pytest
 from msgspec.structs import replace
 
+from advisor import Options, RecordingSource, analyse
 from advisor.model.finding import FindingCode, Severity
 from advisor.model.reason import State
 from advisor.report.summary import make_summary
@@ -33,3 +39,20 @@ def test_settings_for_an_earlier_load_are_not_the_next_step():
     summary = make_summary(replace(report, findings=(failing, *example().findings)))
     assert "--reconcile-concurrency" not in summary.next_step
     assert "9.1 s" not in summary.headline
+
+
+@pytest.mark.parametrize(("managers", "named"), [(["exporter"] * 3 + ["kubectl"], "exporter"), (["a", "b", "c"], "")])
+def test_headline_names_the_writer_of_most_changes(shared, tmp_path, managers, named):
+    folder = shutil.copytree(shared / "recordings" / "hot-key-annotation-writer", tmp_path / "recording")
+    objects = folder / "objects.jsonl.gz"
+    changes = map(json.loads, gzip.decompress(objects.read_bytes()).splitlines())
+    lines = (
+        json.dumps(change | {"details": {"written_by": managers[number % len(managers)]}}) + "\n"
+        for number, change in enumerate(changes)
+    )
+    objects.write_bytes(gzip.compress("".join(lines).encode()))
+
+    report = analyse(RecordingSource(folder), Options())
+
+    assert report.keys[0].writer == named
+    assert make_summary(report).headline.endswith(f"from {named}." if named else "of the load.")

@@ -169,6 +169,7 @@ class RayDetails(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     work_state: str = ""
     work_message: str = ""
     written_at: float | None = None
+    written_by: str = ""  # the field manager of that last write; "" if several wrote in that second
     reached_at: float | None = None
     cluster_ready_at: float | None = None  # from a RayJob's copy of its RayCluster's status, which outlives that
 

@@ -118,13 +118,14 @@ def describe_wait(report: Report, *, is_over: bool) -> str:
 
 
 def _describe_standout(report: Report, *, is_over: bool) -> str:
-    """Name the object or namespace that causes most of the load, as a further sentence."""
+    """Name the object with its writer, or the namespace, that causes most of the load, as a further sentence."""
     verb = "caused" if is_over else "causes"
     is_hot = report.findings[0].code is FindingCode.HOT_KEY
     for key in report.keys[:1]:
         if key.name and (is_hot or (key.busy_share >= _STANDOUT_SHARE and len(report.keys) > 1)):
             name = capitalise(f"{format_kind(key.controller)} {key.namespace}/{key.name}")
-            return f" {name} {verb} {key.busy_share:.0%} of the load."
+            writer = key.writer and f"; most of its changes {'came' if is_over else 'come'} from {key.writer}"
+            return f" {name} {verb} {key.busy_share:.0%} of the load{writer}."
     for load in report.namespaces[:1]:
         if load.busy_share >= _STANDOUT_SHARE and len(report.namespaces) > 1:
             return f" Namespace {load.namespace} {verb} {load.busy_share:.0%} of the load."

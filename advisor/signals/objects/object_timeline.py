@@ -2,6 +2,7 @@
 
 import math
 from bisect import bisect_left, bisect_right
+from collections import Counter
 from collections.abc import Iterator
 from operator import attrgetter
 from typing import NamedTuple
@@ -18,6 +19,8 @@ from advisor.signals.objects.unready_clusters import group_unready, make_start
 from advisor.signals.samples.interval_index import IntervalIndex
 
 _USUAL_START_QUANTILE = 0.95
+_MIN_WRITES = 10
+"""More than the operator's own writes of a status during one start."""
 
 
 class _Index(NamedTuple):
@@ -40,6 +43,7 @@ class ObjectTimeline:
         self._pods: dict[tuple[str, str], PodHistory] = {}
         self._every_pod: list[PodHistory] = []
         self._others: dict[str, set[tuple[str, str]]] = {}
+        self._writes: dict[tuple[str, str, str], Counter[str]] = {}
         self._has_ready_workers = False
         self._index: _Index | None = None
         self.changes = 0
@@ -49,6 +53,8 @@ class ObjectTimeline:
         self.changes += 1
         self._index = None
         name = (change.namespace, change.name)
+        if change.event == "MODIFIED" and change.details and change.details.written_by:
+            self._writes.setdefault((change.kind.lower(), *name), Counter())[change.details.written_by] += 1
         if change.kind == "RayCluster":
             self._add_cluster(name, change)
         elif change.kind == "Pod":
@@ -119,6 +125,11 @@ class ObjectTimeline:
     def count(self, kind: str) -> int:
         """Return the number of objects of a kind at the end."""
         return self._indexed().counts.get(kind, len(self._others.get(kind, ())))
+
+    def find_writer(self, controller: str, namespace: str, name: str) -> str:
+        """Return the field manager that changed an object more often than all others together; "" without one."""
+        writes = self._writes.get((controller, namespace, name), Counter())
+        return next((manager for manager, count in writes.items() if count > max(_MIN_WRITES, writes.total() / 2)), "")
 
     def kinds(self) -> tuple[str, ...]:
         """Return the observed kinds."""

@@ -198,6 +198,7 @@ class Pseudonyms:
             cluster=details.cluster and self.get(details.cluster),
             queue=details.queue and self.get(details.queue),
             other_manager=details.other_manager and self.get(details.other_manager),
+            written_by=details.written_by and self.get(details.written_by),
             submission_mode=details.submission_mode if details.submission_mode in _SUBMISSION_MODES else "",
             work_state=details.work_state if _REASON.fullmatch(details.work_state) else "",
             work_message=self.text(details.work_message),

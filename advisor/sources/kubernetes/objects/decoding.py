@@ -294,6 +294,8 @@ def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...])
         return None
     spec = item.spec or _RaySpec()
     groups = spec.worker_group_specs
+    written_at = max((writer.time for writer in writers), default=None)
+    last_managers = [writer.manager for writer in writers if writer.time == written_at]
     return msgspec.structs.replace(
         (item.status or RayStatus()).make_details(),
         is_cluster_selected=bool(spec.cluster_selector),
@@ -302,7 +304,8 @@ def _read_details(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...])
         other_manager="" if spec.managed_by == KUBERAY_CONTROLLER else spec.managed_by or "",
         submission_mode=_intern(spec.submission_mode or ""),
         workers=None if groups is None else sum(group.count_pods() for group in groups),
-        written_at=max((writer.time for writer in writers), default=None),
+        written_at=written_at,
+        written_by=last_managers[0] if len(last_managers) == 1 else "",
     )
 
 
