@@ -72,9 +72,13 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     first = findings[0]
     basis = last if any(first is finding for finding in lasting) else verdict
     window = (last if first.until is None and is_cause(first) else basis).case.episode.window
+    starts = [format_instant(window.start if is_cause(first) else verdict.case.whole.window.start)]
+    if first.until is None and first.code is FindingCode.ERROR_RETRIES:
+        # The errors may have begun late in an episode that they did not dominate.
+        starts += [reason.first_seen for reason in reasons if reason.is_ongoing and reason.kind is ReasonKind.OTHER]
     state = State(
         is_ongoing=first.until is None,
-        since=format_instant(window.start if is_cause(first) else verdict.case.whole.window.start),
+        since=min(starts),
         until=None if first.until is None else format_instant(first.until),
     )
     stuck = last.case.signals.demand.stuck_clusters.or_else(0.0)

@@ -16,6 +16,7 @@ from advisor.model.formatting import format_signal
 from advisor.model.inputs.facts import Facts
 from advisor.model.inputs.policy import Policy
 from advisor.model.inputs.source_data import Setup
+from advisor.model.reason import Reason, ReasonKind
 from advisor.report.report_wording import describe_finding
 from advisor.sources.forms.contents import Contents
 from tests.analysis.contradictions import find_contradictions
@@ -92,3 +93,23 @@ def test_impossible_facts_are_noted_beside_other_input():
     combined = load_contents(Contents(facts=(("facts.yaml", facts),)), Setup(version="1.7.0"))
     assert combined.info.notes == load_facts(facts).info.notes != ()
     assert all("facts file" not in absent.reason for absent in make_report(combined, Options()).missing)
+
+
+def test_lasting_errors_date_from_their_first_message():
+    failing = diagnose(builders.case(builders.controller(error_ratio=1.0), builders.client()))
+    earlier = "1960-01-01T00:00:00Z"
+    error = Reason(
+        kind=ReasonKind.OTHER,
+        message="internal error",
+        objects=("RayCluster team-a/demo",),
+        object_count=1,
+        count=9,
+        first_seen=earlier,
+        last_seen=earlier,
+        next_step="",
+        fix="",
+        summary="",
+        is_ongoing=True,
+    )
+    present = judge_present(failing, failing, failing, (error,))
+    assert (present.findings[0].code, present.state.since) == (FindingCode.ERROR_RETRIES, earlier)
