@@ -16,7 +16,7 @@ _LATE_PATCH: Final = 99
 
 
 def has_feature_gates_first(version: KubeRayVersion) -> bool:
-    """Whether the chart's first argument has the feature gates; without any it is empty, and hides all flags."""
+    """Whether the chart passes the feature gates first; without gates, that empty argument hides all flags."""
     return (1, 2, 0) <= version.first_release < (1, 6, 0)
 
 

@@ -62,18 +62,18 @@ def effective_flags(args: tuple[str, ...]) -> Iterator[tuple[int, str, bool]]:
         if not text.startswith("-") or text in ("-", "--"):
             return
         name, equals, _ = text.removeprefix("-").removeprefix("-").partition("=")
-        alone = bool(equals) or _is_switch(name, args[index + 1 : index + 2])
-        if not alone and index + 1 >= len(args):
+        is_complete = bool(equals) or _is_switch(name, args[index + 1 : index + 2])
+        if not is_complete and index + 1 >= len(args):
             return
         yield index, name, bool(equals)
-        index += 1 if alone else 2
+        index += 1 if is_complete else 2
 
 
 def flag_values(args: tuple[str, ...]) -> dict[str, str]:
     """Return the last value of each flag; ``true`` for a switch."""
     values = {}
-    for index, name, joined in effective_flags(args):
-        if joined:
+    for index, name, has_value in effective_flags(args):
+        if has_value:
             values[name] = args[index].partition("=")[2]
         else:
             values[name] = "true" if _is_switch(name, args[index + 1 : index + 2]) else args[index + 1]

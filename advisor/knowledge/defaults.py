@@ -65,6 +65,6 @@ CACHED_POD_BYTES_HIGH: Final = 1_000_000
 """From the comment in the chart's values: 500 Pods need about 500 MB, five to ten times the measured figure."""
 
 # CPU time of the operator for each request, over recordings of KubeRay 1.6 to 1.8 with 1 to 16 workers and no CPU
-# limit; one of them is advisor/examples/saturated-one-worker. The most is that of 1,000 RayClusters.
+# limit; one of them is advisor/examples/saturated-one-worker. The high value was measured with 1,000 RayClusters.
 REQUEST_CPU_SECONDS_LOW: Final = 0.0018
 REQUEST_CPU_SECONDS_HIGH: Final = 0.0042

@@ -85,13 +85,13 @@ REQUEUE_MESSAGE: Final = "Unconditional requeue after"
 REQUEUE_SECONDS_FIELD: Final = "seconds"
 STATUS_CONFLICT_MESSAGE: Final = "Error updating status"
 POD_CREATED_MESSAGES: Final = ("Created head Pod for RayCluster", "Created worker Pod for RayCluster", "Created pod")
-"""Head and worker; up to KubeRay 1.1 only the last, for workers."""
+"""Up to KubeRay 1.1, only the last message is logged, and only for worker Pods."""
 SOURCE_STARTED_MESSAGE: Final = "Starting EventSource"
 """One for each watched kind, immediately before its initial list."""
 LAST_MESSAGES: Final[Mapping[str, float | None]] = MappingProxyType(
     {message: seconds for spec in LOGGERS for message, seconds in spec.last_messages.items()}
 )
-"""Of all controllers."""
+"""The ``last_messages`` of all controllers."""
 WORKERS_STARTED_MESSAGE: Final = "Starting workers"
 WORKERS_STARTED_COUNT_FIELD: Final = "worker count"
 EXPECTATION_FIELD: Final = "Expectation"
@@ -106,7 +106,7 @@ CONFLICT_TEXT: Final = "the object has been modified; please apply your changes 
 ALREADY_EXISTS_TEXT: Final = "already exists"
 
 
-# Verbosity 5, standard output alone.
+# Verbosity 5; written only to standard output.
 VERBOSE_LEVEL: Final = 5
 VERBOSE_START_MESSAGE: Final = "Reconciling"
 VERBOSE_REQUEUE_AFTER_PREFIX: Final = "Reconcile done, requeueing after "

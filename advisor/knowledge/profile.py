@@ -76,7 +76,7 @@ class ControllerProfile(_Part, frozen=True, kw_only=True):
 class Profile(_Part, frozen=True, kw_only=True):
     """One kind of operator.
 
-    ``deployment`` and ``container``, the first one there, are needed for patches. ``docs`` are pages about tuning.
+    Patches need ``deployment`` and ``container`` (the Deployment's first). ``docs`` are pages about tuning.
     """
 
     schema: Annotated[str, Meta(pattern=f"^{SCHEMA}$")] = SCHEMA

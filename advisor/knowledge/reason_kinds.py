@@ -13,8 +13,8 @@ from advisor.model.reason import ReasonKind as Kind
 class ReasonPage(NamedTuple):
     """One kind of reason.
 
-    ``finding`` is the finding that it leads to where it holds up Ray objects. Of ``commands``, the first one whose
-    values are all known is the next step. A vague reason does not outrank a cause that the figures prove.
+    ``finding`` is reported if the reason blocks Ray objects. The next step is the first of ``commands`` whose
+    values are all known. A vague reason does not outrank a cause that the figures prove.
     """
 
     finding: FindingCode
@@ -49,7 +49,7 @@ OPERATOR_FAILURES: Final = frozenset(
         Kind.API_UNREACHABLE,
     }
 )
-"""Kinds that hold up the operator itself if it logs them outside of a reconcile."""
+"""Kinds that block the operator itself if it logs them outside of a reconcile."""
 
 PAGES: Final[Mapping[Kind, ReasonPage]] = MappingProxyType(
     {

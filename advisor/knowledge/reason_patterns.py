@@ -1,4 +1,4 @@
-"""Which statement has which kind of reason: the first pattern that matches decides.
+"""Patterns that classify statements by kind of reason; the first match decides.
 
 The wording is that of these sources:
 
@@ -59,7 +59,7 @@ class Match(NamedTuple):
 
     @property
     def is_known(self) -> bool:
-        """Whether a pattern other than the last one has matched."""
+        """Whether a specific pattern matched, and not the final catch-all."""
         return self.rank < len(PATTERNS) - 1
 
 
@@ -99,7 +99,7 @@ _HARMLESS = {
         rf"|^log (?:Throttling request took|Waited for) .*{re.escape(DISCOVERY_QUERY)}$"
     ),
 }
-"""By the reason why they are."""
+"""Patterns of harmless statements, keyed by why they are harmless."""
 _QUOTA = (
     r"(?:(?:exceeded|failed|status unknown for) quota: (?P<quota>[^\s,:]+)|insufficient quota to (?:consume|match))"
 )
@@ -321,7 +321,7 @@ def explain_harmless(statement: Statement) -> str | None:
 
 
 def find_quoted_message(text: str) -> Match | None:
-    """Return the pattern of a program's message in any text; a word such as OOMKilled also occurs in sentences."""
+    """Return the pattern of a message quoted in free text; a single word such as OOMKilled is not enough."""
     searched = _get_searched_text(Statement(source=StatementSource.LOG, message=text))
     match, words = _match_text(searched), _search(searched)[1][0]
     has_context = " " in words or (bool(words) and f"is waiting to start: {words}" in text)
@@ -336,16 +336,16 @@ def _get_searched_text(statement: Statement) -> str:
 
 def _search(text: str) -> tuple[int, re.Match[str]]:
     searches = (expression.search(text) for expression in _compile_patterns())
-    return next((rank, found) for rank, found in enumerate(searches) if found)
+    return next((rank, hit) for rank, hit in enumerate(searches) if hit)
 
 
 @lru_cache(maxsize=1024)
 def _match_text(text: str) -> Match | None:
-    rank, found = _search(text)
+    rank, hit = _search(text)
     pattern = PATTERNS[rank]
     if pattern.kind is None:
         return None
-    values = tuple((name, value) for name, value in found.groupdict().items() if value is not None)
+    values = tuple((name, value) for name, value in hit.groupdict().items() if value is not None)
     return _share_match(
         Match(pattern.kind, rank, pattern.usual_seconds, pattern.is_symptom, values, pattern.is_routine)
     )

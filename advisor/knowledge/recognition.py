@@ -30,7 +30,7 @@ class SeenOperator(msgspec.Struct, frozen=True, kw_only=True):
     leases: Collection[str] = ()
     series: Collection[str] = ()
     labels: Mapping[str, Collection[str]] = {}
-    typical_series: str | None = None  # with the prefix of most of its own series, unless that is KubeRay's
+    typical_series: str | None = None  # a series with the program's usual prefix; None for KubeRay
 
 
 class ProfileChoice(msgspec.Struct, frozen=True, kw_only=True):
@@ -49,9 +49,10 @@ def recognise_profile(seen: SeenOperator) -> ProfileChoice:
         )
         if named is not None:
             return ProfileChoice(profile=named, why=f"it is called {seen.operator}")
-    best, found = max(((profile, list_matches(profile, seen)) for profile in PROFILES), key=lambda pair: _rank(pair[1]))
-    if any(found.values()):
-        what, names = next((what, names) for what, names in found.items() if names)
+    candidates = ((profile, list_matches(profile, seen)) for profile in PROFILES)
+    best, matches = max(candidates, key=lambda pair: _rank(pair[1]))
+    if any(matches.values()):
+        what, names = next((what, names) for what, names in matches.items() if names)
         return ProfileChoice(profile=best, why=f"{what} {format_names(names, _MAX_NAMED)}")
     if seen.operator is not None:
         return ProfileChoice(profile=GENERIC, why=f"no profile is for an operator called {seen.operator}")
@@ -106,5 +107,5 @@ def describe_other_program(seen: SeenOperator) -> tuple[str, str] | None:
     )
 
 
-def _rank(found: dict[str, list[str]]) -> tuple[int, ...]:
-    return tuple(map(len, found.values()))
+def _rank(matches: dict[str, list[str]]) -> tuple[int, ...]:
+    return tuple(map(len, matches.values()))

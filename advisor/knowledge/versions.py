@@ -2,7 +2,7 @@
 
 The records come from the tags of ray-project/kuberay: ray-operator/go.mod, ray-operator/main.go and
 helm-chart/kuberay-operator. Each contains the changes since the one before it, so a new release is one more
-``replace``. What an operator exposes decides what it can do; the version only adds to that. A release newer than all
+``replace``. An operator's exposed series take precedence over its version. A release newer than all
 known ones is treated as the newest of them.
 """
 
@@ -136,7 +136,7 @@ _V1_6: Final = replace(
     configuration_file_carries_settings=True,
 )
 
-# A stop may take the whole grace period of 30 s (deadlock in the queue's shutdown), which 1.8 mended.
+# A stop may take the whole grace period of 30 s (deadlock in the queue's shutdown), which 1.8 fixed.
 _V1_7: Final = replace(
     _V1_6,
     series="1.7",

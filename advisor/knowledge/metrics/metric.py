@@ -23,7 +23,7 @@ class Metric(msgspec.Struct, frozen=True, kw_only=True):
 
     name: str  # as in the text exposition; counters with ``_total``, histograms without suffix
     labels: tuple[str, ...] = ()  # labels in the newest release
-    unit: str  # for a histogram, of what is observed
+    unit: str  # for a histogram, the unit of its observations
     family: Family
     exposed_by: MetricOrigin
     meaning: str
@@ -35,7 +35,7 @@ class Metric(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def kind(self) -> MetricKind:
-        """How the value behaves."""
+        """The Prometheus metric type."""
         if self.buckets:
             return "histogram"
         return "counter" if self.name.endswith("_total") else "gauge"

@@ -48,7 +48,7 @@ _LIBRARY_PREFIXES: Final = (
     *("hidden_", "http_", "jvm_", "kubernetes_", "leader_", "process_", "promhttp_", "python_", "reflector_"),
     *("registered_", "rest_", "scrape_", "workqueue_", "container_", "kube_"),
 )
-"""Series of libraries, which do not show what a program is."""
+"""Prefixes of libraries' series, which do not identify a program."""
 _KUBERAY_PREFIXES: Final = ("kuberay_", "ray_operator_")
 _MIN_OWN_NAMES: Final = 3
 
@@ -63,12 +63,13 @@ def find_alias(name: str) -> SeriesAlias | None:
 
 
 def find_typical_name(names: frozenset[str]) -> str | None:
-    """Return a name with the prefix that most of a program's own series have; None for KubeRay, or without one."""
+    """Return a name with the majority prefix of a program's own series; None for KubeRay, or without a majority."""
     if any(name.startswith(_KUBERAY_PREFIXES) for name in names):
         return None
     by_prefix: dict[str, list[str]] = {}
     for name in sorted(names):
         if "_" in name.strip("_") and not name.startswith(_LIBRARY_PREFIXES):
             by_prefix.setdefault(name.partition("_")[0], []).append(name)
-    most = max(by_prefix.values(), key=len, default=[])
-    return most[0] if len(most) >= _MIN_OWN_NAMES and 2 * len(most) > sum(map(len, by_prefix.values())) else None
+    largest = max(by_prefix.values(), key=len, default=[])
+    is_majority = 2 * len(largest) > sum(map(len, by_prefix.values()))
+    return largest[0] if len(largest) >= _MIN_OWN_NAMES and is_majority else None

@@ -24,13 +24,13 @@ _HELM: Final = dict(VERSIONS[-1].helm_value_paths)
 
 
 def _limit_defaults(name: str) -> tuple[Default, ...]:
-    """What the client's limit was, with each release that changed it."""
-    found: list[Default] = []
+    """Return the default QPS or Burst of each release that changed it."""
+    defaults: list[Default] = []
     for release in VERSIONS:
         value = release.default_qps if name == "qps" else float(release.default_burst)
-        if not found or found[-1].value != value:
-            found.append(Default(value=value, since=release.series, source=_LIMITS))
-    return tuple(found)
+        if not defaults or defaults[-1].value != value:
+            defaults.append(Default(value=value, since=release.series, source=_LIMITS))
+    return tuple(defaults)
 
 
 def _knob(name: str, *defaults: Default) -> Knob:
@@ -72,5 +72,5 @@ PROFILES: Final = (KUBERAY, FLUX, KUEUE, CERT_MANAGER, ARGO_CD, ARGO_WORKFLOWS, 
 
 
 def get_profile(name: str) -> Profile | None:
-    """The profile of a name; None where there is none."""
+    """Return the built-in profile with this name, or None."""
     return next((profile for profile in PROFILES if profile.name == name), None)

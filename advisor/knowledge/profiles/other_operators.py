@@ -77,7 +77,7 @@ _KUEUE_NAMES: Final = ("workload", "clusterqueue", "localqueue")
 
 
 def _kueue_workers(controller: str, before: float, raised: float) -> tuple[Default, ...]:
-    """Workers of one controller by default, up to 0.18 and from 0.19 on."""
+    """Return a controller's default workers up to 0.18, and from 0.19 on."""
     return (
         Default(value=before, controller=controller, source=_KUEUE_0_18),
         Default(value=raised, controller=controller, since="0.19", source=_KUEUE_0_19),

@@ -105,7 +105,7 @@ def read_chains(settings: ClientSettings, query: ChainQuery) -> ChainReport:
 
 
 class _Reader:
-    """One reading. Only the Ray objects that were asked for are needed; any other failure is a note."""
+    """Reads one query. Only the requested Ray objects are required; other failures become notes."""
 
     def __init__(self, client: KubeClient, pool: ThreadPoolExecutor, query: ChainQuery) -> None:
         self._client = client
@@ -170,7 +170,7 @@ class _Reader:
             raise error
         lists = [request.result() for request in [self._start(KINDS[kind], is_whole=False) for kind in query.kinds]]
         _raise_unless_read(result for result in lists if not (result.error and is_forbidden(result.error)))
-        names = [found.name for result in lists for found in result.objects]
+        names = [obj.name for result in lists for obj in result.objects]
         raise InputNotFoundError(
             f"there is no {' or '.join(query.kinds)} {query.name} in the namespace {query.namespace}",
             hint=nearest(query.name, names, "check --namespace and --context"),
@@ -181,18 +181,16 @@ class _Reader:
         kind = first.result().kind
         if not first.result().is_cut:
             return [first]
-        pods = sorted((found for found in objects if found.kind == PODS.name), key=_rank_pod)
-        names = {
-            found.name for found in (*(found for found in objects if found.kind in RAY_KINDS), *pods[:_MAX_EVENT_PODS])
-        }
+        pods = sorted((obj for obj in objects if obj.kind == PODS.name), key=_rank_pod)
+        names = {obj.name for obj in (*(obj for obj in objects if obj.kind in RAY_KINDS), *pods[:_MAX_EVENT_PODS])}
         selectors = (f"{kind.field_selector},involvedObject.name={name}" for name in sorted(names))
         return [first, *(self._start(replace(kind, field_selector=selector)) for selector in selectors)]
 
     def _fetch_workloads(self, objects: Sequence[ObservedObject]) -> _Result:
         """List the Workloads of objects that may be in a queue, in the version that Kueue serves."""
-        queued = [found for found in objects if found.details and (found.details.queue or found.details.is_suspended)]
+        queued = [obj for obj in objects if obj.details and (obj.details.queue or obj.details.is_suspended)]
         # A RayJob's RayCluster only inherits the label.
-        uids = {found.uid for found in queued if not any(owner.kind == "RayJob" for owner in found.owners)}
+        uids = {obj.uid for obj in queued if not any(owner.kind == "RayJob" for owner in obj.owners)}
         selector = f"{_WORKLOAD_LABEL}={min(uids)}" if len(uids) == 1 else ""
         for kind in WORKLOADS if uids else ():
             result = self._fetch(replace(kind, selector=selector), "", is_whole=True)
@@ -211,11 +209,11 @@ class _Reader:
         try:
             if name:
                 body = self._client.get(selection, name, timeout_seconds=_TIMEOUT_SECONDS)
-                if (found := decoder.object(body)) is None:
+                if (obj := decoder.object(body)) is None:
                     raise KubeError(
                         f"the response is no {kind.name}", where=f"GET {kind.path(selection.namespace, name)}"
                     )
-                return _Result(kind, [found])
+                return _Result(kind, [obj])
             while True:
                 page = decoder.page(self._client.list_page(selection, token, timeout_seconds=_TIMEOUT_SECONDS))
                 objects += page.objects
@@ -228,11 +226,11 @@ class _Reader:
             return _Result(kind, error=None if name and error.status == HTTPStatus.NOT_FOUND else error)
 
     def _collect(self, requests: Iterable[Future[_Result]]) -> list[ObservedObject]:
-        """Wait for some requests, and note those that failed."""
+        """Wait for the requests, and note those that failed."""
         objects: list[ObservedObject] = []
         for request in requests:
-            kind, found, error, _, skipped = request.result()
-            objects += found
+            kind, fetched, error, _, skipped = request.result()
+            objects += fetched
             if error is not None or skipped:
                 self._unread |= {kind.name, "Job"} if kind.name == PODS.name else {kind.name}
                 message = describe_failure(error, _format_rule(kind)) if error else f"{skipped} could not be decoded"
@@ -245,7 +243,7 @@ def _format_rule(kind: Kind) -> str:
 
 
 def _raise_unless_read(results: Iterable[_Result]) -> None:
-    """Raise the first error if all of some lists failed."""
+    """Raise the first error if every list failed."""
     errors = [result.error for result in results]
     if errors and all(errors) and (error := errors[0]) is not None:
         if error.status == HTTPStatus.NOT_FOUND:
@@ -274,8 +272,8 @@ def _make_snapshot(
     warnings.listed(now, warning_events)
     pulls.listed(now, pull_events)
     # Owners come first, as the tracker expects.
-    unique = {(found.kind, found.name): found for found in objects}
-    ordered = sorted(unique.values(), key=lambda found: (found.kind not in RAY_KINDS, found.kind == "RayCluster"))
+    unique = {(obj.kind, obj.name): obj for obj in objects}
+    ordered = sorted(unique.values(), key=lambda obj: (obj.kind not in RAY_KINDS, obj.kind == "RayCluster"))
     changes = list(_list_changes(ordered, now, pulls, warnings))
     for change in changes:
         tracker.add_change(change)
@@ -285,20 +283,20 @@ def _make_snapshot(
 def _list_changes(
     objects: Iterable[ObservedObject], now: float, pulls: ImagePulls, warnings: WarningEvents
 ) -> Iterator[ObjectChange]:
-    for found in objects:
-        listed = Change(ChangeType.CREATE, None, found, is_initial_list=True)
+    for obj in objects:
+        listed = Change(ChangeType.CREATE, None, obj, is_initial_list=True)
         change = as_object_change(now, listed, pulls.get_start, warnings.get_statements)
         assert change is not None
-        job = next((owner.name for owner in found.owners if owner.kind == "Job"), None)
+        job = next((owner.name for owner in obj.owners if owner.kind == "Job"), None)
         is_submitter = job is not None and change.node_type is None
         yield msgspec.structs.replace(change, owner=f"RayJob/{job}", cluster=None) if is_submitter else change
 
 
 def _name_cluster(chain: Chain, settings: ClientSettings) -> Chain:
-    """Let the next step select the cluster that was read; pasted, it would reach the current context."""
+    """Add --kubeconfig and --context to the next step, which would otherwise use the current context."""
     options = {"--kubeconfig": settings.kubeconfig, "--context": settings.context}
     selection = shlex.join(f"{name}={value}" for name, value in options.items() if value)
     if chain.cause is None or not selection:
         return chain
-    command = re.sub(f"^(?:kubectl|{ANALYZE_COMMAND})", lambda found: f"{found[0]} {selection}", chain.cause.next_step)
+    command = re.sub(f"^(?:kubectl|{ANALYZE_COMMAND})", lambda match: f"{match[0]} {selection}", chain.cause.next_step)
     return msgspec.structs.replace(chain, cause=msgspec.structs.replace(chain.cause, next_step=command))

@@ -1,4 +1,4 @@
-"""What is read of a Deployment, and the variables in its containers' arguments."""
+"""The fields that are read from a Deployment, and expansion of variables in its arguments."""
 
 import re
 from typing import Final
@@ -152,7 +152,7 @@ class Deployment(_Struct, frozen=True):
 
     @property
     def installer(self) -> Installer:
-        """What it is made from, by its labels. A chart's stay when Argo CD or Flux renders it."""
+        """The tool that installed it, by its labels; a chart's labels remain if Argo CD or Flux renders it."""
         labels = self.metadata.labels or {}
         manager = labels.get("app.kubernetes.io/managed-by", "")
         if manager == "Helm" or "helm.sh/chart" in labels:
@@ -181,7 +181,7 @@ def read_config_map(client: KubeClient, namespace: str, name: str) -> dict[str, 
 
 
 def expand_variables(client: KubeClient, namespace: str, container: Container, text: str) -> str:
-    """Replace each ``$(NAME)`` as the kubelet does; one stays if its value cannot be read, as that of a Secret."""
+    """Replace each ``$(NAME)`` as the kubelet does; unreadable ones, such as a Secret's, are left unchanged."""
 
     def expand(text: str, variables: tuple[_Variable, ...]) -> str:
         return _VARIABLE.sub(lambda match: match[0] if (value := look_up(match[1], variables)) is None else value, text)

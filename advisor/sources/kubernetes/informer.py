@@ -23,7 +23,7 @@ from advisor.sources.net.backoff import Backoff
 
 _LOGGER = logging.getLogger("advisor.sidecar")
 _FIRST_PAUSE_SECONDS = 0.8
-_LONGEST_PAUSE_SECONDS = 30.0
+_MAX_PAUSE_SECONDS = 30.0
 _JITTER = (1.0, 2.0)
 _WATCH_SECONDS = 300
 """Shortest time after which the server is asked to end a watch; up to twice that, as in client-go."""
@@ -38,11 +38,11 @@ Listener = Callable[[float, Change[ObservedObject]], None]
 
 def make_backoff(random: Callable[[], float]) -> Backoff:
     """Return the back-off of requests to the API server, with client-go's pauses."""
-    return Backoff(_FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS, _JITTER, random)
+    return Backoff(_FIRST_PAUSE_SECONDS, _MAX_PAUSE_SECONDS, _JITTER, random)
 
 
 class Receiver(Protocol):
-    """Takes what a reflector reads, with the Unix time."""
+    """Receives a reflector's lists, events and failures; times are Unix times."""
 
     def listed(self, time: float, objects: list[ObservedObject]) -> None:
         """Process a full list."""
@@ -141,7 +141,7 @@ class Reflector:
             if error.status in _RELIST_STATUSES:
                 self.version = ""
             if error.status == HTTPStatus.GONE:
-                # The version of an idle watch expires in the normal course.
+                # The version of an idle watch expires routinely.
                 return self._backoff.next_seconds()
             raise
         if not has_reported and time.monotonic() - began < _SHORT_WATCH_SECONDS:
@@ -196,7 +196,7 @@ class SharedInformer:
         self._cache: InformerCache[ObservedObject] = InformerCache(
             namespaces=namespaces, resync_period_ns=resync_period_ns, index=get_cluster_key
         )
-        # Held while changes are reported, so that they stay in order; the other one only while the cache is used, so
+        # _notify_lock is held while changes are reported, so that they stay in order. _lock guards only the cache, so
         # that a listener, or a thread that it waits for, may look up objects.
         self._notify_lock = threading.Lock()
         self._lock = threading.Lock()

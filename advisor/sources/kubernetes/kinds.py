@@ -39,7 +39,7 @@ class Kind:
     selector: str = ""
     field_selector: str = ""
     is_metadata_only: bool = False  # without spec and status
-    # Keeps labels, annotations and writers, since events are filtered by them; others keep the labels of their place.
+    # Keeps labels, annotations and writers, since events are filtered by them; other kinds keep _KEPT_LABELS.
     is_ray: bool = False
     needs_ray_owner: bool = False  # drops objects without an owner of a Ray kind
 
@@ -55,7 +55,7 @@ class Kind:
         return f"/{group}/{self.version}{scope}/{self.plural}{f'/{name}' if name else ''}"
 
     def accept(self, *, is_list: bool) -> str:
-        """Return the header Accept for a list, or for a watch or object."""
+        """Return the Accept header for a list, or for a watch or object."""
         if not self.is_metadata_only:
             return _JSON
         return _AS.format("PartialObjectMetadataList" if is_list else "PartialObjectMetadata")
@@ -159,7 +159,7 @@ _NODE_TYPE_LABEL = "ray.io/node-type"
 
 
 StartLookup = Callable[[ObservedObject], PodStart | None]
-"""Returns better times of a Pod's start than its status has."""
+"""Returns the times of a Pod's start, more precise than those in its status."""
 
 
 def as_object_change(

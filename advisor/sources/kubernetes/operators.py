@@ -59,7 +59,7 @@ class InstalledOperator:
 
 
 @dataclass(frozen=True, slots=True)
-class _Found:
+class _Candidate:
     deployment: Deployment
     profile: Profile
     container: Container
@@ -78,39 +78,39 @@ def find_operator(
     ``own_namespace`` and the usual ones are searched if the user may not read all. Without the ``name`` of its
     Deployment it is found by labels, container and image.
 
-    It is a NothingToAnalyseError if there is none or it is scaled to zero, an UnknownNameError if there are several.
+    Raises NothingToAnalyseError if there is none or it is scaled to zero, and UnknownNameError if there are several.
     """
     wanted = profile or KUBERAY
     # Labels find the usual installations without reading every Deployment of a large cluster.
     selectors = (*(OPERATOR_SELECTORS if wanted.is_kuberay and not name else ()), "")
     deployments, scope = _list_deployments(reader, selectors, namespace, own_namespace)
-    found = [one for each in deployments if (one := _recognise(each, (wanted,), name)) is not None]
-    if not found:
-        raise _make_absence(reader, deployments, wanted, scope, name)
-    if len(found) > 1:
+    candidates = [match for deployment in deployments if (match := _recognise(deployment, (wanted,), name))]
+    if not candidates:
+        raise _make_not_found_error(reader, deployments, wanted, scope, name)
+    if len(candidates) > 1:
         raise UnknownNameError(
-            f"there are {len(found)} operators: {', '.join(operator.deployment.title for operator in found)}",
+            f"there are {len(candidates)} operators: {', '.join(operator.deployment.title for operator in candidates)}",
             where="cluster",
             hint="choose one with --namespace, or --operator NAME for its Deployment",
         )
-    deployment = found[0].deployment
+    deployment = candidates[0].deployment
     if deployment.spec.replicas == 0:
         raise NothingToAnalyseError(
             "the operator is scaled to zero, so nothing is reconciled",
             where=deployment.title,
             hint=f"kubectl -n {deployment.metadata.namespace} scale deployment {deployment.metadata.name} --replicas=1",
         )
-    return _read_operator(reader, found[0])
+    return _read_operator(reader, candidates[0])
 
 
 def _list_deployments(
     reader: KubeClient, selectors: Sequence[str], namespace: str, own_namespace: str
 ) -> tuple[list[Deployment], str]:
     """Return the Deployments of the first selector that has any, and the namespace searched ("" for all)."""
-    found: list[Deployment] = []
+    deployments: list[Deployment] = []
     try:
         for selector in selectors:
-            if found := list(_list(reader, Selection(DEPLOYMENTS, namespace, selector), Deployment)):
+            if deployments := list(_list(reader, Selection(DEPLOYMENTS, namespace, selector), Deployment)):
                 break
     except KubeError as error:
         if error.status != HTTPStatus.FORBIDDEN:
@@ -124,8 +124,8 @@ def _list_deployments(
         if not readable:
             hint = f"name the operator's namespace with --namespace; this rule allows it: {format_rule(DEPLOYMENTS)}"
             raise KubeError(error.message, where=error.where, hint=hint, status=error.status) from error
-        return [value for each in readable.values() for value in each], next(iter(readable))
-    return found, namespace
+        return [deployment for listed in readable.values() for deployment in listed], next(iter(readable))
+    return deployments, namespace
 
 
 def _list(reader: KubeClient, selection: Selection, kind: type[_T]) -> Iterator[_T]:
@@ -145,7 +145,7 @@ def _list(reader: KubeClient, selection: Selection, kind: type[_T]) -> Iterator[
             return
 
 
-def _recognise(deployment: Deployment, profiles: Sequence[Profile], name: str) -> _Found | None:
+def _recognise(deployment: Deployment, profiles: Sequence[Profile], name: str) -> _Candidate | None:
     """Return the operator that a Deployment runs, None for anything else."""
     if name and deployment.metadata.name != name:
         return None
@@ -157,7 +157,7 @@ def _recognise(deployment: Deployment, profiles: Sequence[Profile], name: str) -
         if container is None and (name or is_labelled) and containers:
             container = containers[0]
         if container is not None:
-            return _Found(deployment, profile, container)
+            return _Candidate(deployment, profile, container)
     return None
 
 
@@ -174,15 +174,14 @@ def _is_operator(deployment: Deployment, container: Container, profile: Profile)
     return any(matches_pattern(pattern, text) for label, text in names.items() for pattern in signs.get(label, ()))
 
 
-def _make_absence(
+def _make_not_found_error(
     reader: KubeClient, deployments: Sequence[Deployment], profile: Profile, scope: str, name: str
 ) -> NothingToAnalyseError:
-    """Return the error that says why there is no operator."""
     where = f"namespace {scope}" if scope else "cluster"
     if name:
         known = ", ".join(deployment.title for deployment in deployments[:10]) or "none"
         return NothingToAnalyseError(f"there is no Deployment {name}", where=where, hint=f"there are: {known}")
-    others = [one for each in deployments if (one := _recognise(each, PROFILES, "")) is not None]
+    others = [match for deployment in deployments if (match := _recognise(deployment, PROFILES, ""))]
     if profile.is_kuberay and _has_served_clusters(reader, scope):
         hint = f"name its namespace with --namespace. If there is none, {_VENDOR}" if scope else _VENDOR
         return NothingToAnalyseError(
@@ -202,7 +201,7 @@ def _has_served_clusters(reader: KubeClient, namespace: str) -> bool:
         status: dict[str, msgspec.Raw] | None = None
 
     try:
-        return any(pod.status for pod in _list(reader, Selection(KINDS["RayCluster"], namespace), Cluster))
+        return any(cluster.status for cluster in _list(reader, Selection(KINDS["RayCluster"], namespace), Cluster))
     except KubeError:
         return False
 
@@ -211,14 +210,14 @@ def read_again(reader: KubeClient, operator: InstalledOperator) -> InstalledOper
     """Return an operator's present settings, or the known ones if they cannot be read."""
     try:
         answer = reader.get(Selection(DEPLOYMENTS, operator.namespace), operator.name)
-        found = _recognise(msgspec.json.decode(answer, type=Deployment), (operator.profile,), operator.name)
+        candidate = _recognise(msgspec.json.decode(answer, type=Deployment), (operator.profile,), operator.name)
     except (KubeError, msgspec.DecodeError):
         return operator
-    return operator if found is None else _read_operator(reader, found)
+    return operator if candidate is None else _read_operator(reader, candidate)
 
 
-def _read_operator(reader: KubeClient, found: _Found) -> InstalledOperator:
-    deployment, container = found.deployment, found.container
+def _read_operator(reader: KubeClient, candidate: _Candidate) -> InstalledOperator:
+    deployment, container = candidate.deployment, candidate.container
     namespace, args = deployment.metadata.namespace, (*(container.command or ()), *(container.args or ()))
     written = flag_values((*(container.command or ())[1:], *(container.args or ())))
     flags = {
@@ -229,7 +228,7 @@ def _read_operator(reader: KubeClient, found: _Found) -> InstalledOperator:
     notes, configuration = [], None
     if (path := flags.get("config")) is not None:
         try:
-            configuration = _read_configuration(reader, found, path)
+            configuration = _read_configuration(reader, candidate, path)
         except KubeError as error:
             message = describe_failure(error, format_rule(CONFIG_MAPS, "get"))
             notes.append(ReadNote(where=f"the configuration file {path}", message=message))
@@ -245,14 +244,14 @@ def _read_operator(reader: KubeClient, found: _Found) -> InstalledOperator:
     return InstalledOperator(
         namespace=namespace,
         name=deployment.metadata.name,
-        profile=found.profile,
+        profile=candidate.profile,
         container=container.name,
         pod_selector=deployment.spec.selector.format(),
-        metrics_port=_find_metrics_port(found, str(address or "")),
+        metrics_port=_find_metrics_port(candidate, str(address or "")),
         setup=Setup(
-            version=_find_version(found),
+            version=_find_version(candidate),
             args=args,
-            profile=found.profile.name,
+            profile=candidate.profile.name,
             configuration=None if configuration is None else _select_numbers(configuration),
             namespace=namespace,
             deployment=deployment.metadata.name,
@@ -268,9 +267,10 @@ def _read_operator(reader: KubeClient, found: _Found) -> InstalledOperator:
     )
 
 
-def _find_version(found: _Found) -> str | None:
-    image = found.container.image.rpartition("@")[0] or found.container.image
-    return image.rpartition("/")[2].partition(":")[2] or (found.deployment.metadata.labels or {}).get(_VERSION_LABEL)
+def _find_version(candidate: _Candidate) -> str | None:
+    image = candidate.container.image.rpartition("@")[0] or candidate.container.image
+    labels = candidate.deployment.metadata.labels or {}
+    return image.rpartition("/")[2].partition(":")[2] or labels.get(_VERSION_LABEL)
 
 
 def _select_numbers(configuration: dict[str, object]) -> dict[str, float]:
@@ -281,17 +281,17 @@ def _select_numbers(configuration: dict[str, object]) -> dict[str, float]:
     }
 
 
-def _read_configuration(reader: KubeClient, found: _Found, path: str) -> dict[str, object]:
+def _read_configuration(reader: KubeClient, candidate: _Candidate, path: str) -> dict[str, object]:
     """Read the file that ``--config`` names from its ConfigMap."""
-    mounts = tuple(Mount(mount.name, mount.mount_path, mount.sub_path) for mount in found.container.volume_mounts or ())
+    mounts = tuple(Mount(item.name, item.mount_path, item.sub_path) for item in candidate.container.volume_mounts or ())
     mount = find_mount(path, mounts)
-    volumes = {volume.name: volume.config_map for volume in found.deployment.spec.template.spec.volumes or ()}
+    volumes = {volume.name: volume.config_map for volume in candidate.deployment.spec.template.spec.volumes or ()}
     volume = None if mount is None else volumes.get(mount.volume)
     if mount is None or volume is None:
         raise KubeError("it is in no ConfigMap, so its values are not known", status=HTTPStatus.NOT_FOUND)
     inside = mount.sub_path or posixpath.relpath(posixpath.normpath(path), mount.path)
     key = next((item.key for item in volume.items or () if posixpath.normpath(item.path) == inside), inside)
-    text = read_config_map(reader, found.deployment.metadata.namespace, volume.name).get(key, "")
+    text = read_config_map(reader, candidate.deployment.metadata.namespace, volume.name).get(key, "")
     try:
         content = yaml.safe_load(text)
     except yaml.YAMLError as error:
@@ -299,10 +299,10 @@ def _read_configuration(reader: KubeClient, found: _Found, path: str) -> dict[st
     return content if isinstance(content, dict) else {}
 
 
-def _find_metrics_port(found: _Found, address: str) -> int:
+def _find_metrics_port(candidate: _Candidate, address: str) -> int:
     """Return the port of ``/metrics``: that of the address, else that of the container's port for it."""
     match = _PORT.fullmatch(address)
     if match is not None:
         return int(match[1])
-    named = {port.name: port.container_port for port in found.container.ports or ()}
+    named = {port.name: port.container_port for port in candidate.container.ports or ()}
     return next((named[name] for name in _METRICS_PORT_NAMES if name in named), METRICS_PORT)

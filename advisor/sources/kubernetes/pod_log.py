@@ -1,8 +1,8 @@
 """Follows the log of the operator's Pod through the API server, across restarts and new Pods.
 
 A log can only be requested from a whole second on. So each line is requested with its time, which the kubelet adds with
-nanoseconds: lines that came before the connection was lost are recognised by it and dropped, however slow this clock
-is. Lines that the kubelet has rotated away in between are lost without notice.
+nanoseconds: after a reconnect, repeated lines are recognised by that time and dropped, whatever the local clock
+says. Lines that the kubelet has rotated away in between are lost without notice.
 """
 
 import re
@@ -30,8 +30,8 @@ _DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 def _choose_container(pod: dict[str, Any]) -> str:
     """Return the container with the log, "" for a Pod with only one.
 
-    Of several it is the one that the Pod's annotation names, else the one with the name in KubeRay's chart, else the
-    first, as for kubectl.
+    Among several, prefer the one that the Pod's annotation names, then the one named as in KubeRay's chart, then the
+    first, as kubectl does.
     """
     names: list[str] = [container["name"] for container in pod["spec"].get("containers") or ()]
     wanted = ((pod["metadata"].get("annotations") or {}).get(_DEFAULT_CONTAINER), CONTAINER_NAME)
@@ -134,7 +134,7 @@ class PodLog:
         while True:
             began = self._monotonic()
             try:
-                yield from self._one_connection()
+                yield from self._read_connection()
                 if self._monotonic() - began > _HEALTHY_SECONDS:
                     self._backoff.reset()
                 # The container has ended, and the next one takes a moment.
@@ -156,18 +156,18 @@ class PodLog:
             self._uid, self._last = pod.uid, _LastLine()
         self.pod = pod.key
 
-    def _one_connection(self) -> Iterator[bytes]:
-        found = self._find()
-        if found is None:
+    def _read_connection(self) -> Iterator[bytes]:
+        source = self._find()
+        if source is None:
             self.pod = ""
             raise KubeError("no running Pod of the operator is found")
-        pod = found.pod
+        pod = source.pod
         self._select(pod)
         since_time = self._last.second()
         since_seconds = None if since_time else self._past_seconds()
         try:
             stream = self._client.pod_log(
-                pod.namespace, pod.name, container=found.container, since_time=since_time, since_seconds=since_seconds
+                pod.namespace, pod.name, container=source.container, since_time=since_time, since_seconds=since_seconds
             )
             self.connections += 1
             self.problem = ""
@@ -180,9 +180,9 @@ class PodLog:
             self.problem = ""
 
     def _past_seconds(self) -> int | None:
-        """Return how much of the past to read before the first line: the configured time, and all time since the start.
+        """Return how far back to read until a line has arrived: ``since_seconds`` plus the time since the start.
 
-        So nothing is lost of a Pod that came later, or that wrote nothing before the connection was lost.
+        This loses no lines of a Pod that started later, or that wrote nothing before the connection was lost.
         """
         now = self._monotonic()
         if self._first_opened is None:

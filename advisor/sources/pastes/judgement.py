@@ -1,7 +1,7 @@
 """When a pasted statement counts as a reason, and how the reasons of several parts are joined.
 
 A paste is a small part of what happened, and was chosen because it looked wrong. So a stated failure counts
-immediately. What every healthy start shows counts unless the paste shows it to be young.
+immediately. A statement that also occurs in healthy starts counts unless the paste shows that it is recent.
 """
 
 import math
@@ -44,7 +44,7 @@ def judge_log(tracker: ReasonTracker, errors: LogErrors, *, is_excerpt: bool) ->
 
     reasons = tracker.list_reasons(-math.inf, errors.end, get_usual_seconds)
     return [
-        msgspec.structs.replace(found, when=_describe_logged(found, is_dated=errors.has_dates)) for found in reasons
+        msgspec.structs.replace(reason, when=_describe_logged(reason, is_dated=errors.has_dates)) for reason in reasons
     ]
 
 
@@ -63,7 +63,7 @@ def judge_objects(snapshot: Snapshot) -> list[Reason]:
         own = ObjectId(change.kind, change.namespace, change.name)
         tracker.add_change(change, ObjectId(kind, change.namespace, name) if name else own)
     reasons = tracker.list_reasons(-math.inf, snapshot.now, get_usual_seconds)
-    return [msgspec.structs.replace(found, when=_describe_stated(found, snapshot)) for found in reasons]
+    return [msgspec.structs.replace(reason, when=_describe_stated(reason, snapshot)) for reason in reasons]
 
 
 def _to_seconds(instant: str) -> float:
@@ -84,7 +84,7 @@ def _describe_logged(reason: Reason, *, is_dated: bool) -> str:
 
 
 def _describe_stated(reason: Reason, snapshot: Snapshot) -> str:
-    """Say what the paste shows of a reason's time: ages give no date, and dates no age."""
+    """Describe when a reason applied: as a date if the paste has only dates, else as an age."""
     instant = reason.first_seen if reason.is_ongoing else reason.last_seen
     if instant in map(format_instant, snapshot.dates):
         return f"{'stated at' if reason.is_ongoing else 'over,'} {_format_date(instant)}"

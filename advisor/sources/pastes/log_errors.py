@@ -1,4 +1,4 @@
-"""Gives the errors and waits in an operator's log to the tracker of reasons."""
+"""Passes the errors and waits in an operator's log to a `ReasonTracker`."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -21,7 +21,7 @@ _CONTROLLER: Final = re.compile(r"ray(?:cluster|job|service|cronjob)", re.IGNORE
 _KEY_FIELDS: Final = ("NamespacedName", "ServiceName", "cluster name", "name")
 """Where releases before 1.1 name the object."""
 _EMPTY_MESSAGES: Final = (ERROR_MESSAGE, "Reconciliation error", "Error reconcile resources")
-"""They add nothing to their error."""
+"""Generic messages that add nothing to the field ``error``."""
 _ERROR_LEVELS: Final = frozenset({"error", "dpanic", "panic", "fatal"})
 _RECONCILE_START: Final = re.compile(r"reconciling (?:RayCluster|RayJob|RayService|the cluster component)", re.I)
 """The first line of a reconcile before KubeRay 1.1, which had no reconcile IDs."""
@@ -35,7 +35,7 @@ _STATED_BY_MESSAGE: Final = frozenset(
         ReasonKind.OTHER,
     }
 )
-"""What lines below the level of errors can state without a field ``error``."""
+"""Kinds that a line below error level can state without a field ``error``."""
 _WAITING_STATES: Final = ("", "New", "Initializing")
 _FROM_PARSER: Final = frozenset({Subject.ERROR, Subject.FAILURE, Subject.LEADER_LOST})
 _SAME_RECONCILE_SECONDS: Final = 0.1
@@ -164,10 +164,10 @@ class LogErrors:
 
     def _find_key(self, fields: dict[str, Any]) -> _Key:
         """Return the object that a line is about; old releases name it only in some lines of a reconcile."""
-        found = _CONTROLLER.search(_get_text(fields, "reconciler kind", "controllerKind", "logger", "controller"))
-        if found is None:
+        match = _CONTROLLER.search(_get_text(fields, "reconciler kind", "controllerKind", "logger", "controller"))
+        if match is None:
             return _Key()
-        controller = found[0].lower()
+        controller = match[0].lower()
         latest = self._keys.get(controller, _Key(controller))
         own = (value for field, value in fields.items() if field.lower() == controller)
         for value in (*own, *map(fields.get, _KEY_FIELDS)):
@@ -182,7 +182,7 @@ class LogErrors:
 
 
 def _is_failure(match: Match, level: str, *, has_error: bool) -> bool:
-    """Whether a line below the level of errors states a failure."""
+    """Whether a line below error level states a failure."""
     by_message = match.kind in _STATED_BY_MESSAGE and not match.is_routine
     return match.is_known and (has_error or level == "warn" or by_message)
 
@@ -197,8 +197,8 @@ def _shows_progress(fields: dict[str, Any], kind: ReasonKind) -> bool:
 
 def _get_text(fields: dict[str, Any], *names: str) -> str:
     """Return the first of the fields that is a text."""
-    found = next((value for value in map(fields.get, names) if value and isinstance(value, str)), "")
-    return _SURROGATES.sub("\N{REPLACEMENT CHARACTER}", found)
+    text = next((value for value in map(fields.get, names) if value and isinstance(value, str)), "")
+    return _SURROGATES.sub("\N{REPLACEMENT CHARACTER}", text)
 
 
 @lru_cache(maxsize=4096)

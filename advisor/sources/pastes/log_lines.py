@@ -69,7 +69,7 @@ def is_unfinished(entry: str) -> bool:
 
 
 def normalise(entry: str) -> bytes:
-    """Return an entry in a format that the operator itself writes, if it was changed by copying."""
+    """Restore the operator's own format of an entry that was changed by copying."""
     text = entry.strip()
     head = text[:_MAX_SEARCHED_CHARACTERS]
     console, embedded = _CONSOLE.search(head), _JSON.search(head)
@@ -95,7 +95,7 @@ def _encode(text: str) -> bytes:
 
 
 def read_fields(line: bytes) -> dict[str, Any]:
-    """Return the fields of a line under zap's names; none if it is no entry."""
+    """Return the fields of a line under zap's names; empty if it is not a log entry."""
     text = line.decode("utf-8", "replace")
     if text.startswith("{"):
         try:

@@ -23,17 +23,17 @@ _MAX_WRAPPED_LINES: Final = 8
 
 def list_loose_messages(lines: Sequence[tuple[str, ObjectId]], now: float) -> Iterator[ObjectChange]:
     """Yield an object for each kind of message; it has no name unless a command gave one."""
-    found: dict[tuple[ObjectId, ReasonKind], tuple[Match, str]] = {}
+    best: dict[tuple[ObjectId, ReasonKind], tuple[Match, str]] = {}
     for text, given in _list_texts(lines[-_MAX_LINES:]):
         match = find_quoted_message(text)
         if match is None or _is_about_user(match):
             continue
         is_operator = match.kind in OPERATOR_FAILURES or names.is_operator(given.name)
         subject = ObjectId(OPERATOR_KIND, "", "") if is_operator else _find_subject(text, given)
-        if (subject, match.kind) not in found or match.rank < found[subject, match.kind][0].rank:
-            found[subject, match.kind] = match, text
-    for subject in dict.fromkeys(subject for subject, _ in found):
-        texts = (text for (other, _), (_, text) in found.items() if other == subject)
+        if (subject, match.kind) not in best or match.rank < best[subject, match.kind][0].rank:
+            best[subject, match.kind] = match, text
+    for subject in dict.fromkeys(subject for subject, _ in best):
+        texts = (text for (other, _), (_, text) in best.items() if other == subject)
         statements = tuple(Statement(source=StatementSource.LOG, message=cut_message(text)) for text in texts)
         yield ObjectChange(t=now, event="EXISTING", statements=statements, **subject._asdict())
 

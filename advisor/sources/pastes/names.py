@@ -26,7 +26,7 @@ def get_node_type(pod: str) -> str | None:
 
 
 def get_head_cluster(pod: str) -> str | None:
-    """Return the RayCluster of a head Pod; a worker's name does not show where its group's begins."""
+    """Return the RayCluster of a head Pod; in a worker's name, cluster and group cannot be separated."""
     head = _HEAD.fullmatch(pod)
     return head[1] if head and get_node_type(pod) == "head" else None
 
@@ -39,8 +39,8 @@ def get_parent(name: str) -> str | None:
 
 def get_workload_owner(name: str) -> tuple[str, str] | None:
     """Return the kind, in lower case, and the name of the object that Kueue made a Workload for."""
-    found = _WORKLOAD.fullmatch(name)
-    return (found[1], found[2]) if found else None
+    match = _WORKLOAD.fullmatch(name)
+    return (match[1], match[2]) if match else None
 
 
 def list_prefixes(name: str) -> list[str]:

@@ -27,13 +27,13 @@ class Snapshot:
 
     now: float
     changes: list[ObjectChange] = field(default_factory=list)
-    dates: set[float] = field(default_factory=set)  # times of statements for which nothing shows how long ago they were
+    dates: set[float] = field(default_factory=set)  # times of statements whose age is unknown
     unrelated: list[ObjectChange] = field(default_factory=list)  # listed beside Ray's objects
     operator_memory_limit_bytes: float | None = None
 
 
 def make_snapshot(views: Sequence[PastedObject], events: Sequence[PastedEvent], saved_at: float) -> Snapshot:
-    """Return the objects as a list from the API server would show them; ages count from ``saved_at`` if need be."""
+    """Return the objects as a list from the API server would show them; without dates, ages count from ``saved_at``."""
     latest = max(filter(None, _list_dates(views, events)), default=0.0)
     printed = max(_list_print_times(views, events), default=0.0)
     # A second later, so that a statement without a time is not taken for one of the latest date.
@@ -65,7 +65,7 @@ def _list_dates(views: Sequence[PastedObject], events: Sequence[PastedEvent]) ->
     for view in views:
         if not view.has_ages:
             yield from (view.latest, view.change.created_at)
-            yield from (time for found in view.change.statements for time in (found.since, found.at))
+            yield from (time for statement in view.change.statements for time in (statement.since, statement.at))
     yield from (time for event in events if not event.has_ages for time in (event.first, event.last))
 
 
@@ -87,8 +87,8 @@ def _shift_view(view: PastedObject, now: float) -> PastedObject:
     if not view.has_ages:
         return view
     statements = tuple(
-        msgspec.structs.replace(found, since=_shift(found.since, now), at=_shift(found.at, now))
-        for found in view.change.statements
+        msgspec.structs.replace(statement, since=_shift(statement.since, now), at=_shift(statement.at, now))
+        for statement in view.change.statements
     )
     created = _shift(view.change.created_at, now)
     return replace(view, change=msgspec.structs.replace(view.change, statements=statements, created_at=created))
@@ -150,7 +150,7 @@ def _join(earlier: PastedObject, later: PastedObject) -> PastedObject:
 
 
 def _list_unreadiness(pasted: PastedObject) -> Iterator[Statement]:
-    """Yield that a RayCluster or a Pod is not ready, for which their status has no reason."""
+    """Yield a NotReady statement for an unready RayCluster or Pod, since its status has none."""
     change, message = pasted.change, ""
     if change.kind == "RayCluster" and pasted.has_status and change.state not in ("ready", "suspended"):
         workers = f"; workers: {change.ready_workers or 0} of {change.desired}" if change.desired else ""

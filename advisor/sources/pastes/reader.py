@@ -1,4 +1,4 @@
-"""Reads pasted texts and log files, and says what they state."""
+"""Reads pasted texts and log files, and returns their reasons, notes and facts."""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -38,7 +38,7 @@ _MAX_TIME: Final = 1e10
 
 
 class Pasted(NamedTuple):
-    """What all texts state together."""
+    """The combined result of all texts."""
 
     reasons: tuple[Reason, ...]
     notes: tuple[ReadNote, ...]
@@ -151,8 +151,8 @@ def _describe_log(errors: LogErrors, reasons: Sequence[Reason], lines_left_out: 
 
 def _describe_objects(snapshot: Snapshot, reasons: Sequence[Reason]) -> Iterator[str]:
     if not reasons:
-        harmless = {explain_harmless(found): found for change in snapshot.changes for found in change.statements}
-        yield from (f"no reason, {meaning}: {_quote(found.text)}" for meaning, found in harmless.items() if meaning)
+        harmless = {explain_harmless(stated): stated for change in snapshot.changes for stated in change.statements}
+        yield from (f"no reason, {meaning}: {_quote(stated.text)}" for meaning, stated in harmless.items() if meaning)
         unready = (change for change in snapshot.changes if change.name and not change.ready)
         if young := [
             change.name

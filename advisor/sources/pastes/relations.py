@@ -23,7 +23,7 @@ _INIT_STEP: Final = re.compile(r"Init:(\d{1,3})/(\d{1,3})")
 
 
 class Relations:
-    """What the objects of a paste show about each other."""
+    """Infers the owners and clusters of pasted objects from their names."""
 
     def __init__(self, objects: Mapping[ObjectId, PastedObject]) -> None:
         self._objects = objects
@@ -50,7 +50,7 @@ class Relations:
             yield PastedObject(change=change, has_status=False)
 
     def is_related(self, pasted: PastedObject) -> bool:
-        """Whether an object may be Ray's or the operator's; where no name is Ray's, all may."""
+        """Whether an object may be Ray's or the operator's; if no name looks like Ray's, any object may be."""
         change = pasted.change
         if not pasted.is_listed or change.cluster or change.owner or pasted.is_operator:
             return True
@@ -70,14 +70,14 @@ class Relations:
     def _link_pod(self, pod: ObjectChange) -> ObjectChange:
         node_type = pod.node_type or names.get_node_type(pod.name)
         clusters = (ObjectId("RayCluster", pod.namespace, name) for name in names.list_prefixes(pod.name) if node_type)
-        cluster = pod.cluster or next((found.name for found in clusters if found in self._clusters), None)
+        cluster = pod.cluster or next((subject.name for subject in clusters if subject in self._clusters), None)
         pod = msgspec.structs.replace(pod, node_type=node_type, cluster=cluster)
         parent = names.get_parent(pod.name)
         job = None if cluster else self._objects.get(ObjectId("RayJob", pod.namespace, parent or ""))
         if pod.phase == "Terminating" or (job is not None and job.change.state == "Complete"):
             return msgspec.structs.replace(pod, statements=())
         phase = pod.phase
-        if phase == "Failed" and any(found.source is StatementSource.STATUS for found in pod.statements):
+        if phase == "Failed" and any(statement.source is StatementSource.STATUS for statement in pod.statements):
             # An evicted Pod stays for days; its failure is over once another has replaced it.
             phase = phase if (pod.namespace, parent) in self._ready_groups else None
         statements = (*self._copy_head_condition(pod), *pod.statements)
@@ -91,8 +91,8 @@ class Relations:
         cluster = self._objects.get(ObjectId("RayCluster", pod.namespace, pod.cluster or ""))
         if cluster is None or pod.node_type != "head" or pod.ready:
             return []
-        copies = (found for found in cluster.change.statements if found.about == "HeadPodReady")
-        return [msgspec.structs.replace(found, about="Pod") for found in copies if match_statement(found)]
+        copies = (statement for statement in cluster.change.statements if statement.about == "HeadPodReady")
+        return [msgspec.structs.replace(statement, about="Pod") for statement in copies if match_statement(statement)]
 
 
 def _is_ray(subject: ObjectId) -> bool:

@@ -13,20 +13,20 @@ from advisor.sources.pastes.text import Command, clean_line, is_fence, join_wrap
 
 _WHOLE_ENTRY: Final = b'{"level":'
 _RUNTIME_PREFIX: Final = re.compile(rb"\S+ std(?:out|err) [PF] ")
-"""Of a container runtime, which cuts long lines into parts itself."""
+"""A container runtime's prefix; the runtime splits long lines itself."""
 _PROSE: Final = re.compile(r"[A-Z][a-z]*[ ,]|\W*$|#|\d{4}-\d\d-\d\d ")
 _IN_OUTPUT: Final = re.compile(r" {4,}+(?!\$ )")
-"""A container's script may run kubectl, too."""
+"""Deeply indented lines are output, not commands: a container's script may run kubectl, too."""
 _MAX_PIECES: Final = 100
 _WRAP_WIDTHS: Final = range(60, 241)
 _USUAL_WIDTHS: Final = frozenset({80, 100, 120, 132, 160, 200})
 _MAX_BLOCK_LINES: Final = 500_000
 _MAX_LINE_CHARACTERS: Final = 20_000
-"""Of lines outside the log; kubectl's JSON on one line may be longer."""
+"""Applies to lines outside the log; kubectl's JSON on one line may be longer."""
 
 
 class Splitter:
-    """Yields the log's entries, one on a line, and gives everything else to the reader of kubectl's output."""
+    """Yields the log's entries, one per line, and passes everything else to the reader of kubectl's output."""
 
     def __init__(self, output: KubectlOutput) -> None:
         self.lines_left_out = 0

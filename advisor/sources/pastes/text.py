@@ -1,4 +1,4 @@
-"""Lines as they were printed, from what terminals, chats and Markdown make of them; and the commands among them."""
+"""Undoes what terminals, chats and Markdown do to pasted lines, and parses kubectl commands."""
 
 import html
 import re
@@ -12,7 +12,7 @@ _DECORATION: Final = re.compile(r"\x1b\[[\d;?]*[A-Za-z]|[\u200b\ufeff\r\0]|^(?: 
 _TYPOGRAPHY: Final = str.maketrans("\u00a0\u202f\u201c\u201d\u2018\u2019", "  \"\"''")
 _ENTITY: Final = re.compile(r"&(?:quot|lt|gt|amp|nbsp|#\d{2,4});")
 _LINK: Final = re.compile(r"\[(https?://[^\]\s]{1,500})\]\(https?://[^)\s]{1,500}\)")
-"""An address that an editor of Markdown has made a link."""
+"""A URL that a Markdown editor has turned into a link."""
 _FENCE: Final = re.compile(r"\s*(?:```+|~~~+)[\w-]*\s*|\s*(?:</?(?:details|pre|code)>\s*)+|\s*\{(?:code|noformat).*\}")
 _CODE_MARKS: Final = re.compile(r"^ {0,3}`+|`+$")
 _COMMAND: Final = re.compile(
@@ -87,19 +87,19 @@ def parse_command(line: str) -> Command | None:
     """Return the kubectl command after a prompt or in a sentence; None if there is none."""
     if len(line) > _MAX_PROMPT_CHARACTERS:
         return None
-    found = _COMMAND.search(_ALIAS.sub(lambda alias: f"k {_VERBS[alias[1]]} {alias[2] and 'pod'} ", line))
-    if found is None:
+    match = _COMMAND.search(_ALIAS.sub(lambda alias: f"k {_VERBS[alias[1]]} {alias[2] and 'pod'} ", line))
+    if match is None:
         return None
-    namespace = _NAMESPACE.search(f"{found['before']} {found['after']}")
-    words = _OPTION.sub("", found["after"]).split()
+    namespace = _NAMESPACE.search(f"{match['before']} {match['after']}")
+    words = _OPTION.sub("", match["after"]).split()
     if words and "/" in words[0]:
         words = words[0].split("/")
-    elif found["verb"] == "logs":
+    elif match["verb"] == "logs":
         words = ["pod", *words]
     kind, name = (*words, "", "")[:2]
     is_name = re.fullmatch(NAME, name) is not None
     return Command(
-        found["verb"],
+        match["verb"],
         _KINDS.get(kind.partition(".")[0].lower(), ""),
         namespace[1] if namespace else "",
         name if is_name else "",

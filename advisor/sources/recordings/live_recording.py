@@ -93,7 +93,7 @@ class _Scrapes:
 class LiveRecording:
     """One observation of an operator, for a `Recorder`; all its times are by the API server's clock.
 
-    It closes the client at its end, and fills the empty ``folder`` with log and objects. No missing part ends it.
+    It closes the client at its end, and fills the empty ``folder`` with log and objects. Missing parts become notes.
 
     Attributes:
         on_snapshot: called after the first seconds, and again once a snapshot is complete; True ends the observation.
@@ -199,7 +199,7 @@ class LiveRecording:
             if self._interrupted.wait(_POLL_SECONDS):
                 return
             self._tasks.check()
-            # Read before the scrapes are collected, so that none is missed which they count.
+            # Read before the scrapes are collected, so that every scrape counted in these flags is collected.
             is_complete = self._is_complete()
             is_scraping = any(observer.is_scraping for observer in self._observers.values())
             while not self._delivered.empty():
@@ -250,7 +250,7 @@ class LiveRecording:
         return Exposition(samples, {}, 0, ended=True)
 
     def _save(self, schedule: ScrapeSchedule, scrapes: _Scrapes) -> ScrapeSummary:
-        """Write the files of `details` as far as they have come."""
+        """Write the files of `details` with the data so far."""
         self._objects.release()
         self._objects.copy_to(self._folder / "objects.jsonl")
         merge_logs([observer.log for observer in self._observers.values()], self._folder / "operator.log")

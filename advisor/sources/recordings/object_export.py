@@ -19,8 +19,7 @@ from advisor.sources.text.log_time import SECONDS_BELOW, to_seconds, to_unix_sec
 from advisor.sources.text.text_stream import LineReader
 
 _FRONT: Final = re.compile(rb'\{"t":\s*\d')
-_LARGEST_BYTES: Final = 64 << 20
-"""Size of the largest document that is read as a whole."""
+_MAX_DOCUMENT_BYTES: Final = 64 << 20
 _YAML: Final = re.compile(rb"(?:---|apiVersion:|kind:|items:|- apiVersion:)")
 _BLANKS: Final = re.compile(r"\s*")
 _EVENTS: Final = {"ADDED": "ADDED", "MODIFIED": "MODIFIED", "DELETED": "DELETED"}
@@ -70,7 +69,7 @@ class ChangeParser:
 
 
 class ChangeLines:
-    """Iterates over a file's lines, each with one object change; others stay as they are."""
+    """Converts a file to lines with one object change each; unknown lines pass unchanged."""
 
     def __init__(self, reader: LineReader) -> None:
         self._reader = reader
@@ -93,13 +92,13 @@ class ChangeLines:
             yield from self._convert(_decode(rest), rest)
 
     def _read_whole(self, lines: Iterable[bytes]) -> Iterator[bytes]:
-        """Yield the changes of the documents that the lines are together; the lines if they are none."""
+        """Parse all lines as one text and yield its changes; yield the lines unchanged if that fails."""
         kept: list[bytes] = []
         size = 0
         for line in lines:
             kept.append(line)
             size += len(line)
-            if size > _LARGEST_BYTES:
+            if size > _MAX_DOCUMENT_BYTES:
                 yield from kept
                 yield from lines
                 return
@@ -113,21 +112,21 @@ class ChangeLines:
             yield from self._convert(document, b"?")
 
     def _convert(self, document: Any, line: bytes) -> Iterable[bytes]:
-        """Return the changes that a document shows as lines; the line itself if it shows none."""
+        """Return a document's changes as JSON lines; ``line`` itself if it has none."""
         match document:
             case {"t": str(time)}:
-                found = [_stated_change(document, time)]
-            case {"type": str(event), "object": dict(one)}:
-                found = [_change(one, _EVENTS.get(event))]
+                parsed = [_stated_change(document, time)]
+            case {"type": str(event), "object": dict(obj)}:
+                parsed = [_change(obj, _EVENTS.get(event))]
             case {"items": list(items)} | list(items):
                 self.is_snapshot = True
-                found = [change for item in items for change in _history(item)]
+                parsed = [change for item in items for change in _history(item)]
             case {"metadata": dict()}:
                 self.is_snapshot = True
-                found = _history(document)
+                parsed = _history(document)
             case _:
                 return (line,)
-        changes = sorted((change for change in found if change is not None), key=lambda change: change.t)
+        changes = sorted((change for change in parsed if change is not None), key=lambda change: change.t)
         return map(msgspec.json.encode, changes) if changes else (line,)
 
 
@@ -169,7 +168,7 @@ def _stated_change(document: dict[str, Any], time: str) -> ObjectChange | None:
 
 
 def _history(document: Any) -> list[ObjectChange | None]:
-    """Return an object's creation, and its present state with the time of that."""
+    """Return two changes: an object's creation, and its current state."""
     return [_change(document, "ADDED"), _change(document, "MODIFIED")]
 
 
@@ -178,19 +177,19 @@ def _change(document: Any, event: str | None) -> ObjectChange | None:
     if event is None:
         return None
     try:
-        found = msgspec.convert(document, _Object, strict=False)
-        status_type = PodStatus if found.kind == "Pod" else RayStatus
-        status = cast("PodStatus | RayStatus", msgspec.convert(found.status or {}, status_type, strict=False))
+        obj = msgspec.convert(document, _Object, strict=False)
+        status_type = PodStatus if obj.kind == "Pod" else RayStatus
+        status = cast("PodStatus | RayStatus", msgspec.convert(obj.status or {}, status_type, strict=False))
     except msgspec.ValidationError:
         return None
-    metadata, is_new = found.metadata, event == "ADDED"
+    metadata, is_new = obj.metadata, event == "ADDED"
     created, labels = metadata.creation_timestamp, metadata.labels or {}
     deleted = metadata.deletion_timestamp if event == "DELETED" else None
     change = partial(
         ObjectChange,
         t=(created if is_new else deleted or status.get_state_since(created) or created).timestamp(),
         event=event,
-        kind=found.kind,
+        kind=obj.kind,
         namespace=metadata.namespace,
         name=metadata.name,
         generation=metadata.generation,

@@ -141,11 +141,11 @@ class Pseudonyms:
         """Return the pseudonym of a name; "" stays empty."""
         if not name:
             return ""
-        found = self._known.get(name)
-        if found is None:
+        pseudonym = self._known.get(name)
+        if pseudonym is None:
             digest = hmac.new(self._secret, name.encode("utf-8", "surrogatepass"), hashlib.sha256).hexdigest()
-            found = self._known[name] = f"n-{digest[:_DIGITS]}"
-        return found
+            pseudonym = self._known[name] = f"n-{digest[:_DIGITS]}"
+        return pseudonym
 
     def exposition(self, exposition: Exposition) -> Exposition:
         """Return a scrape with pseudonyms."""

@@ -39,7 +39,7 @@ class RecordingDetails:
     installer: Installer | None = None
 
     def fill(self, others: Self) -> Self:
-        """Return the details, with the others where they are empty."""
+        """Return these details, with empty fields taken from ``others``."""
         return replace(others, **{field.name: value for field in fields(self) if (value := getattr(self, field.name))})
 
 
@@ -110,7 +110,7 @@ class Recorder:
         return outcome
 
     def keep(self, series: Iterable[Series], version: str | None, start: float, end: float) -> None:
-        """Write series of another source, whose version of the operator counts where ``details`` has none."""
+        """Write the series of another source; ``version`` is used if the details have none."""
         names = self._pseudonyms
         try:
             write_series(self._folder / _METRICS, map(names.series, series) if names else series)

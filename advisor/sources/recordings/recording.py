@@ -1,7 +1,7 @@
 """Reader of recordings: a folder, or a metrics file alone (docs/formats.md).
 
-Of ``setup.json`` only the operator's version, arguments and time range are read. Its other keys, like
-``expected.json``, hold what a test knows and an operator would not.
+Of ``setup.json`` only the fields of `Setup` are read. Its other keys, like ``expected.json``, hold
+what a test knows and an operator would not.
 """
 
 import tarfile
@@ -59,7 +59,7 @@ class _Parser(Protocol[_Record_co]):
 
 
 class _RecordParser:
-    """Parses log records as a sidecar serves them, one JSON object a line."""
+    """Parses log records as a sidecar serves them, one JSON object per line."""
 
     reason = "not JSON of the expected form"
 
@@ -105,7 +105,7 @@ class RecordingSource:
     """Source that reads a recording, of which only the metrics are required.
 
     ``path`` is the folder, an archive of it, or a file with metrics alone; ``log`` may lie elsewhere. ``notes`` grows
-    while it is read. An InputNotFoundError tells of missing metrics.
+    while it is read. Missing metrics raise an InputNotFoundError.
     """
 
     kind = "recording"
@@ -237,14 +237,14 @@ class RecordingSource:
         self.notes.append(ReadNote(where=path.name, message=message))
 
 
-_LARGEST_BYTES: Final = 4 << 30
+_MAX_ARCHIVE_BYTES: Final = 4 << 30
 _CHUNK_BYTES: Final = 1 << 20
 
 
 def unpack_archive(path: Path) -> Path | None:
     """Unpack the files of an archive into a new temporary folder; None if the file is no archive.
 
-    One that is damaged or too large, or has two files of one name, is an InputFormatError.
+    Raises InputFormatError if it is damaged or too large, or has two files with the same name.
     """
     if zipfile.is_zipfile(path):
         members = _zip_members(path)
@@ -278,7 +278,7 @@ def _tar_members(path: Path) -> Iterator[tuple[str, IO[bytes]]]:
 
 
 def _write(members: Iterator[tuple[str, IO[bytes]]], folder: Path) -> None:
-    """Write the members by their last name alone, so that no path leads out of the folder."""
+    """Write the members by their base name only, so that no path leads out of the folder."""
     written = 0
     for member, file in members:
         name = PurePosixPath(member.replace("\\", "/")).name
@@ -290,6 +290,6 @@ def _write(members: Iterator[tuple[str, IO[bytes]]], folder: Path) -> None:
         with closing(file), (folder / name).open("wb") as target:
             while chunk := file.read(_CHUNK_BYTES):
                 written += len(chunk)
-                if written > _LARGEST_BYTES:
-                    raise ValueError(f"it holds more than {_LARGEST_BYTES >> 30} GiB")
+                if written > _MAX_ARCHIVE_BYTES:
+                    raise ValueError(f"it holds more than {_MAX_ARCHIVE_BYTES >> 30} GiB")
                 target.write(chunk)

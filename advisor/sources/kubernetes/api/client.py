@@ -1,6 +1,6 @@
 """Client of the API server; it sends GET requests only.
 
-Responses are returned undecoded, since decoding what is not kept would cost most of the sidecar's CPU budget.
+Responses are returned undecoded, since decoding unused fields would cost most of the sidecar's CPU budget.
 """
 
 import contextlib
@@ -171,10 +171,10 @@ class KubeClient:
         }
         kind = selection.kind
         path = kind.path(selection.namespace)
-        return self._whole((kind.name, "list"), path, parameters, kind.accept(is_list=True), timeout_seconds)
+        return self._get_body((kind.name, "list"), path, parameters, kind.accept(is_list=True), timeout_seconds)
 
     def watch(self, selection: Selection, version: str, seconds: int) -> AnswerStream:
-        """Return the events after a version, one a line, with bookmarks; the server ends them after some seconds."""
+        """Stream the events after a version, one per line, with bookmarks; the server stops after ``seconds``."""
         kind = selection.kind
         parameters = {
             "watch": "true",
@@ -190,7 +190,7 @@ class KubeClient:
     def pod_log(
         self, namespace: str, name: str, *, container: str = "", since_time: str = "", since_seconds: int | None = None
     ) -> AnswerStream:
-        """Return a Pod's log as it grows, each line after its time and a space.
+        """Stream a Pod's log; each line begins with its timestamp and a space.
 
         The start is a second in RFC 3339, or a number of seconds ago. A Pod with one container needs no container.
         """
@@ -207,11 +207,11 @@ class KubeClient:
         """Return one object; the error's status is 404 if there is none."""
         kind = selection.kind
         path = kind.path(selection.namespace, name)
-        return self._whole((kind.name, "get"), path, {}, kind.accept(is_list=False), timeout_seconds)
+        return self._get_body((kind.name, "get"), path, {}, kind.accept(is_list=False), timeout_seconds)
 
     def get_text(self, path: str, kind: str, *, timeout_seconds: float | None = None, **parameters: str) -> bytes:
         """Return a plain text, such as metrics behind the server's proxy; the kind is for limiter and counts."""
-        return self._whole((kind, "get"), path, parameters, "*/*", timeout_seconds)
+        return self._get_body((kind, "get"), path, parameters, "*/*", timeout_seconds)
 
     def get_forwarded(self, namespace: str, pod: str, port: int, path: str, *, timeout_seconds: float) -> bytes:
         """Return the body of a GET request to a Pod's port, through a port-forward; see `PORT_FORWARD_VERBS`."""
@@ -232,7 +232,7 @@ class KubeClient:
             return RequestCounts(dict(self._requests), dict(self._seconds), self._limiter.wait_seconds())
 
     def close(self) -> None:
-        """End all streams and waits, in any thread; later requests fail."""
+        """End all streams and waits, from any thread; later requests fail."""
         with self._lock:
             self._is_closed = True
             streams = tuple(self._streams)
@@ -241,7 +241,7 @@ class KubeClient:
             stream.close()
         self._leave(0)
 
-    def _whole(
+    def _get_body(
         self,
         identity: tuple[str, str],
         path: str,
@@ -307,14 +307,14 @@ class KubeClient:
         where = request.where
         # Compression would cost both ends more CPU than it saves on a cluster's own network.
         headers = request.headers | {"Accept-Encoding": "identity"}
-        given = {name: value for name, value in request.parameters.items() if value}
+        parameters = {name: value for name, value in request.parameters.items() if value}
         sent_at = time.monotonic()
         left = max(deadline - sent_at, _MIN_TIMEOUT_SECONDS)
         silence = request.silence_seconds if request.timeout_seconds is None else left
         timeout = (min(_CONNECT_SECONDS, left), silence, min(_READ_SECONDS, left), min(_CONNECT_SECONDS, left))
         self._enter(where)
         try:
-            answer = self._http.send(credential, request.path, given, headers, timeout)
+            answer = self._http.send(credential, request.path, parameters, headers, timeout)
         except BaseException:
             self._leave()
             raise

@@ -22,7 +22,7 @@ _TOKEN_FILE_SECONDS: Final = 60.0
 
 @dataclass(frozen=True, slots=True)
 class Credential:
-    """The header Authorization, and a client certificate with its key in PEM; both may be empty."""
+    """The Authorization header, and a client certificate with its key in PEM; both may be empty."""
 
     authorization: str = field(default="", repr=False)
     certificate: bytes = field(default=b"", repr=False)
@@ -30,7 +30,7 @@ class Credential:
 
 
 class Credentials:
-    """The current credential, for any thread; only one at a time runs a plugin.
+    """The current credential; thread-safe, and only one thread at a time runs a plugin.
 
     A credential that cannot be used is a ValueError, and a plugin that fails is a KubeError.
     """

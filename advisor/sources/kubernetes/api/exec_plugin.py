@@ -102,7 +102,7 @@ def _wait_for_output(process: "subprocess.Popen[bytes]", cancellation: threading
 
 @contextlib.contextmanager
 def _share_stderr(tail: bytearray) -> Iterator[int | None]:
-    """Yield a plugin's standard error, whose prompts appear on ours immediately.
+    """Yield the file descriptor for a plugin's standard error, so that its prompts appear immediately.
 
     A terminal is passed on, since plugins test for one. Otherwise the end of the text is also kept for the error.
     """

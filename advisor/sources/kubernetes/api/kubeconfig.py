@@ -42,7 +42,7 @@ _REQUIRED_KEYS: Final = {
     "as-groups": ("as",),
     "as-user-extra": ("as",),
 }
-"""Keys that need one of some others."""
+"""Each key needs at least one of the listed keys."""
 _CONTEXTS_HINT: Final = "choose one with --context; `kubectl config get-contexts` lists them"
 
 
@@ -54,7 +54,7 @@ class Extension(msgspec.Struct, frozen=True):
 
 
 class Context(msgspec.Struct, frozen=True):
-    """The names of a cluster and a user; that of `kubectl proxy` has no user."""
+    """The names of a cluster and a user; a context for `kubectl proxy` has no user."""
 
     cluster: str
     user: str = ""
@@ -123,7 +123,7 @@ class User(msgspec.Struct, frozen=True, rename="kebab"):
 
 @dataclass(frozen=True, slots=True)
 class ClusterAccess:
-    """One context, resolved; ``where`` names its files, and ``unknown_keys`` are those that kubectl lacks too."""
+    """A resolved context; ``where`` names its files, and ``unknown_keys`` are unknown to kubectl as well."""
 
     cluster: Cluster
     user: User
@@ -160,14 +160,14 @@ def list_files(environ: Mapping[str, str]) -> list[Path]:
 def merge_files(files: Sequence[Path]) -> dict[str, Any]:
     """Read kubeconfigs as one: the first file that has an entry or a current context sets it.
 
-    Paths in a file are relative to its folder. Files that do not exist are left out, but one has to.
+    Paths in a file are relative to its folder. Missing files are skipped, but at least one must exist.
     """
-    found = [path for path in files if os.path.exists(path)]
-    if not found:
+    existing = [path for path in files if os.path.exists(path)]
+    if not existing:
         raise InputNotFoundError("not found", where=os.pathsep.join(map(str, files)))
     merged: dict[str, dict[str, Any]] = {kind: {} for kind in _PATH_KEYS}
     current = None
-    for path in reversed(found):
+    for path in reversed(existing):
         try:
             content = _parse(path.read_bytes())
             content = {} if content is None else content
@@ -189,7 +189,7 @@ def merge_files(files: Sequence[Path]) -> dict[str, Any]:
 
 
 def read_pem(key: str, path: str, data: str) -> bytes:
-    """Return the file that a key names, or the base64 of its `-data` twin; a ValueError names the key."""
+    """Read the file at ``path``, or else decode the base64 ``data``; a ValueError names the key."""
     try:
         return Path(path).read_bytes() if path else base64.b64decode(data)
     except (OSError, ValueError) as error:
@@ -257,7 +257,7 @@ def _check_combinations(entry: dict[str, Any]) -> None:
 
 
 def _list_unknown_keys(entry: dict[str, Any], entry_type: type[msgspec.Struct], prefix: str) -> Iterator[str]:
-    known = {known.encode_name for known in msgspec.structs.fields(entry_type)}
+    known = {member.encode_name for member in msgspec.structs.fields(entry_type)}
     yield from (f"{prefix}.{key}" for key in entry if key not in known)
     if entry_type is User and "exec" in entry:
         yield from _list_unknown_keys(entry["exec"], ExecPlugin, f"{prefix}.exec")

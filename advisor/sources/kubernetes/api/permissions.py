@@ -7,7 +7,7 @@ from advisor.sources.kubernetes.kinds import Kind
 
 
 def format_rule(kind: Kind, verbs: str = "get, list, watch", subresource: str = "") -> str:
-    """Format the line of a Role that allows something."""
+    """Format the rule of a Role that allows verbs on a kind."""
     resource = f"{kind.plural}/{subresource}" if subresource else kind.plural
     return f'{{apiGroups: ["{kind.group}"], resources: ["{resource}"], verbs: [{verbs}]}}'
 
@@ -18,7 +18,7 @@ def is_forbidden(error: KubeError) -> bool:
 
 
 def describe_failure(error: KubeError, rule: str) -> str:
-    """Say why something was not read, with the rule if that is what is missing."""
+    """Describe a failed read; if it was forbidden, name the rule that allows it."""
     if is_forbidden(error):
         return f"not read, since your user may not; this rule allows it: {rule}"
     return f"not read: {error.message}"

@@ -83,7 +83,7 @@ class _Tunnel(io.RawIOBase):
         self._write(BytesMessage(bytes([_DATA_CHANNEL]) + data))
 
     def hang_up(self) -> None:
-        """End the WebSocket in order, which spares the node an error in its log."""
+        """Close the WebSocket cleanly, so that the node logs no error."""
         with contextlib.suppress(httpcore2.TimeoutException, *_FAILURES):
             self._write(CloseConnection(CloseReason.NORMAL_CLOSURE))
 

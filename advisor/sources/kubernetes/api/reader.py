@@ -16,12 +16,12 @@ from advisor.errors import InputError
 from advisor.sources.net.backoff import retry_after_seconds
 
 LONGEST_LINE_BYTES = 16 * 1024 * 1024
-"""A line of a watch is one object, which etcd limits to some 1.5 MB."""
+"""A line of a watch is one object, which etcd limits to about 1.5 MB."""
 
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
 Wait = Callable[[float], bool]
-"""Sleeps for some seconds, at most until a stop; returns whether one came."""
+"""Sleeps for the given seconds or until a stop is requested; returns True after a stop."""
 
 
 class KubeError(InputError):
@@ -57,7 +57,7 @@ def split_lines(chunks: Iterable[bytes]) -> Iterator[list[bytes]]:
 
 
 def read_bounded(chunks: Iterable[bytes], where: str, deadline: float = math.inf) -> bytes:
-    """Return a whole body; a KubeError if it is too large, or still arriving at a monotonic time."""
+    """Return a whole body; a KubeError if it is too large, or incomplete at the monotonic deadline."""
     parts: list[bytes] = []
     size = 0
     for chunk in chunks:
@@ -70,7 +70,7 @@ def read_bounded(chunks: Iterable[bytes], where: str, deadline: float = math.inf
     return b"".join(parts)
 
 
-_LONGEST_REASON_BYTES: Final = 64 * 1024
+_MAX_REASON_BYTES: Final = 64 * 1024
 _HINTS: Final = {
     401: "the credentials are not accepted, or have expired",
     403: "the service account needs get, list and watch; the chart's ClusterRole has them",
@@ -125,7 +125,7 @@ class AnswerStream:
         with self._lock:
             self._is_closed = True
             if self._socket is not None:
-                # Of the base class: that of a TLS socket would drop the connection's state while it is read.
+                # The base class's method: a TLS socket's own would drop its state while another thread reads.
                 with contextlib.suppress(OSError):
                     socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
         if self._reader == threading.get_ident():
@@ -147,7 +147,7 @@ class AnswerStream:
 
 
 def failure(what: str, error: Exception, where: str) -> KubeError:
-    """Return the error for a failure of the client's library."""
+    """Convert an exception of the HTTP library to a KubeError."""
     # Imported here, as it is optional; a failure shows that it is installed.
     is_silent = isinstance(error, importlib.import_module("httpx2").ReadTimeout)
     kind = SilenceError if is_silent else KubeError
@@ -162,7 +162,7 @@ def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
     with contextlib.suppress(KubeError):
         for part in body:
             text += part
-            if len(text) > _LONGEST_REASON_BYTES:
+            if len(text) > _MAX_REASON_BYTES:
                 break
     status: int = answer.status_code
     message = _message(text) or answer.reason_phrase or "no reason is given"
@@ -184,7 +184,7 @@ def make_error(answer: Any, body: AnswerStream, where: str) -> KubeError:
 def get_retry_pause_seconds(answer: Any) -> float | None:
     """Return the pause after which a refused request is to be sent again; None if it is not.
 
-    That takes a status of 429 or 5xx, and Retry-After in seconds. Source: client-go, rest/with_retry.go.
+    A retry needs a status of 429 or 5xx, and Retry-After in seconds. Source: client-go, rest/with_retry.go.
     """
     is_transient = answer.status_code == HTTPStatus.TOO_MANY_REQUESTS or answer.is_server_error
     return retry_after_seconds(answer.headers.get("Retry-After")) if is_transient else None

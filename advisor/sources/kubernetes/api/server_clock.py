@@ -13,11 +13,11 @@ RESOLUTION_SECONDS: Final = 1.0
 """A Date header has whole seconds, rounded down."""
 _SETTLED_WIDTH_SECONDS: Final = 2 * RESOLUTION_SECONDS
 _MIN_SPEED: Final = 0.9
-"""A settled clock that finds itself ahead runs at this speed until it is right."""
+"""A settled clock that is ahead runs at this relative speed until it is correct."""
 
 
 class ServerClock:
-    """Unix time by the server's clock, for any thread.
+    """Unix time by the server's clock; thread-safe.
 
     Each response bounds the difference between that clock and the local monotonic one, so setting the local time does
     not disturb the estimate. The local time is used unless the bounds prove it off by more than the resolution.
@@ -50,7 +50,7 @@ class ServerClock:
             return self._estimate_offset(self._wall(), self._monotonic())
 
     def now(self) -> float:
-        """Return the time, which never decreases after the first prompt response."""
+        """Return the time, which never decreases after the first fast response."""
         with self._lock:
             wall, monotonic = self._wall(), self._monotonic()
             result = wall + self._estimate_offset(wall, monotonic)

@@ -17,7 +17,7 @@ class Display(Protocol):
 
 
 class Terminal:
-    """Runs a display only while no plugin does, for any thread."""
+    """Shows a display only while no plugin runs; thread-safe."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

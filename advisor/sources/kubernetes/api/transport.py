@@ -67,7 +67,7 @@ class Transport:
         headers: dict[str, str],
         timeout: tuple[float, float, float, float],
     ) -> httpx2.Response:
-        """Return the response once it starts; after a 401, that to renewed credentials if there are any.
+        """Return the response once it starts; after a 401, retry once if the credentials can be renewed.
 
         The timeouts are seconds to connect, to read, to write, and to wait for the pool.
         """
@@ -159,7 +159,7 @@ def _parse_server(access: ClusterAccess) -> httpx2.URL:
 def _make_tls_context(cluster: Cluster, certificate: bytes) -> ssl.SSLContext:
     authority = read_pem("certificate-authority", cluster.certificate_authority, cluster.certificate_authority_data)
     if cluster.certificate_authority or cluster.certificate_authority_data:
-        # Not create_default_context: since Python 3.13 it refuses certificates without key identifiers, which Go takes.
+        # Not create_default_context: since Python 3.13 it refuses certificates without key identifiers, unlike Go.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         # Go also trusts an intermediate CA without its root.
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN

@@ -1,1 +1,1 @@
-"""What is read of objects and Events."""
+"""Decoding of objects and Events."""

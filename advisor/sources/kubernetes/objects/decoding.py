@@ -36,7 +36,7 @@ class _Owner(msgspec.Struct):
 
 
 class _ManagedFields(msgspec.Struct):
-    """Without fieldsV1, which is most of it."""
+    """Omits fieldsV1, the largest part of an entry."""
 
     manager: str = ""
     time: datetime | None = None
@@ -332,7 +332,7 @@ def _read_status(item: _RayObject | _Pod | _Other, kind: str) -> dict[str, Any]:
 
 
 def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ...]) -> Iterator[Statement]:
-    """Yield what an object states; of one that is being deleted only that, since its containers are killed."""
+    """Yield an object's statements; during deletion only Terminating, since its containers are killed."""
     metadata = item.metadata
     if metadata.deletion_timestamp is not None:
         finalizers = ", ".join(metadata.finalizers or ()) if isinstance(metadata, _Metadata) else ""
@@ -357,20 +357,20 @@ def _list_statements(item: _RayObject | _Pod | _Other, writers: tuple[Writer, ..
 
 
 def _share_message(statement: Statement) -> Statement:
-    """Return the statement with texts that equal ones share: thousands of Pods may state the same."""
+    """Return the statement with shared strings, since thousands of Pods may have the same message."""
     texts = {name: _intern(getattr(statement, name)) for name in ("reason", "message", "about")}
     return msgspec.structs.replace(statement, **texts)
 
 
 @lru_cache(maxsize=4096)
 def _intern(text: str) -> str:
-    """Return one string for all equal ones; not interned, as Python 3.12 never frees those."""
+    """Return a shared copy of a string; Python 3.12 never frees those of `sys.intern`."""
     return text
 
 
 @lru_cache(maxsize=4096)
 def _owner(kind: str, name: str, uid: str, controller: bool) -> OwnerReference:
-    """Return one object for all Pods of a cluster."""
+    """Return a reference that all Pods of a cluster share."""
     return OwnerReference(_intern(kind), name, uid, controller)
 
 

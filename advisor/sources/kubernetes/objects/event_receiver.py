@@ -13,7 +13,7 @@ class EventReceiver(ABC):
     """A `Receiver` that adds Events in order of time, and knows whether they can be read.
 
     Args:
-        consequence: what it means for the user if they cannot.
+        consequence: what the user loses if Events cannot be read.
     """
 
     def __init__(self, consequence: str) -> None:

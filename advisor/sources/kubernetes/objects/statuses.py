@@ -1,4 +1,4 @@
-"""What is read of the status of Pods, Ray objects and Kueue's Workloads, and what it states."""
+"""Status fields of Pods, Ray objects and Kueue's Workloads, and the statements in them."""
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime
@@ -30,7 +30,7 @@ QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
 
 @lru_cache(maxsize=1024)
 def to_timestamp(time: datetime | None) -> float | None:
-    """Return the Unix time, or None; equal times share one object, as most of a Pod's are."""
+    """Return the Unix time, or None; cached to save memory, since most of a Pod's times are equal."""
     return None if time is None else time.timestamp()
 
 
@@ -62,7 +62,7 @@ class _Conditions(msgspec.Struct, rename="camel"):
 
     def get_condition(self, name: str, status: str) -> _Condition | None:
         """Return the condition of that type, if it has that status."""
-        return next((found for found in self.conditions or () if (found.type, found.status) == (name, status)), None)
+        return next((item for item in self.conditions or () if (item.type, item.status) == (name, status)), None)
 
     def get_true_since(self, name: str) -> float | None:
         """Return since when a condition has been true; None if it is not."""
@@ -127,7 +127,7 @@ class _ContainerStatus(msgspec.Struct, rename="camel"):
 
 
 class PodStatus(_Conditions, rename="camel"):
-    """What is read of a Pod's status."""
+    """The fields that are read from a Pod's status."""
 
     phase: str | None = None
     container_statuses: list[_ContainerStatus] | None = None
@@ -161,7 +161,7 @@ class PodStatus(_Conditions, rename="camel"):
         )
 
     def list_statements(self) -> Iterator[Statement]:
-        """Yield what holds the Pod up, and how its containers last failed."""
+        """Yield what blocks the Pod, and how its containers last failed."""
         unready = self.get_condition("Ready", "False")
         since = None if unready is None else to_timestamp(unready.last_transition_time)
         if self.reason:
@@ -210,7 +210,7 @@ class _ServeStatus(msgspec.Struct, rename="camel"):
 
 
 class RayStatus(_Conditions, rename="camel"):
-    """What is read of the status of a RayCluster, a RayJob or a RayService."""
+    """The fields that are read from the status of a RayCluster, a RayJob or a RayService."""
 
     state: str | None = None
     job_deployment_status: str | None = None
@@ -265,7 +265,7 @@ class RayStatus(_Conditions, rename="camel"):
         )
 
     def list_statements(self, labels: dict[str, str], last_write: float | None) -> Iterator[Statement]:
-        """Yield what holds the object up, or why it failed; its state is at least as old as ``last_write``."""
+        """Yield what blocks the object, or why it failed; its state is at least as old as ``last_write``."""
         source = StatementSource.STATUS
         if (self.any_state or "").startswith(("failed", "Failed", "ValidationFailed", "WaitFor")):
             # Before KubeRay 1.2 a RayCluster's reason is the error of its last reconcile; before 1.1 the other kinds
@@ -293,7 +293,7 @@ class _AdmissionCheck(msgspec.Struct, rename="camel"):
 
 
 class WorkloadStatus(_Conditions, rename="camel"):
-    """What is read of the status of Kueue's Workload."""
+    """The fields that are read from the status of Kueue's Workload."""
 
     admission_checks: list[_AdmissionCheck] | None = None
 

@@ -16,8 +16,8 @@ _MAX_STATEMENTS: Final = 4
 class WarningEvents(EventReceiver):
     """The latest Warning Events of the latest objects; a thread-safe `Receiver` of Events.
 
-    Events of all Pods arrive, but only those of an observed object are handed out. The Pods that submit a RayJob have
-    no label of Ray: their Events, and those of their Job, are the RayJob's, whose name the Job has.
+    Events of all Pods arrive, but only those of an observed object are returned. Submitter Pods have no Ray label, so
+    their Events and those of their Job are assigned to the RayJob that has the Job's name.
 
     Args:
         on_event: called with the Unix time, and the kind and key of an object that may have a new statement.
@@ -30,10 +30,10 @@ class WarningEvents(EventReceiver):
         self._statements: dict[tuple[str, str], tuple[Statement, ...]] = {}
 
     def get_statements(self, observed: ObservedObject) -> tuple[Statement, ...]:
-        """Return the Events of an object, without those of an earlier one of its name."""
+        """Return the Events of an object, without those of an earlier object with the same name."""
         kind = "Pod" if observed.kind == OPERATOR_KIND else observed.kind
-        found = self._statements.get((kind, observed.key), ())
-        return tuple(statement for statement in found if (statement.at or 0.0) >= (observed.created or 0.0))
+        statements = self._statements.get((kind, observed.key), ())
+        return tuple(statement for statement in statements if (statement.at or 0.0) >= (observed.created or 0.0))
 
     def _get_time(self, event: ObservedObject) -> float:
         return event.statements[0].at or 0.0

@@ -21,7 +21,7 @@ _ABOUT_OPERATOR: Final = re.compile(
 )
 _ABOUT_RAY: Final = re.compile(r"\b(?:head|worker|submitter)s?\b|ray\.io/|created-by=", re.IGNORECASE)
 _TEXT_FIELDS: Final = ("textPayload", "log", "line")
-"""Where exports of logs have a line that is no JSON."""
+"""Fields in which log exports store a plain-text line."""
 _MAX_MESSAGE_LINES: Final = 40
 
 
@@ -47,7 +47,7 @@ class KubectlOutput:
         self._is_about_operator = False
 
     def note_topic(self, line: str) -> None:
-        """Note whether a sentence or a command speaks of the operator's Pod or of Ray's, for a part without a name."""
+        """Remember whether a line is about the operator's Pod or Ray's, to assign objects without a name."""
         if _ABOUT_RAY.search(line):
             self._is_about_operator = False
         elif _ABOUT_OPERATOR.search(line):
@@ -95,7 +95,7 @@ class KubectlOutput:
         return index
 
     def _read_structure(self, lines: Sequence[str]) -> Iterator[str | dict[str, Any]]:
-        """Read the documents among lines, and from the first line of a description on the descriptions."""
+        """Read YAML and JSON documents up to the first description, and descriptions from there on."""
         first = next((index for index, line in enumerate(lines) if describe.is_start(line)), len(lines))
         yield from self._read_documents(lines[:first])
         starts = [
@@ -123,16 +123,16 @@ class KubectlOutput:
         self.other_lines += [("" if index in used else line, self._subject) for index, line in enumerate((*lines, ""))]
 
     def _add_tree(self, tree: Any) -> bool:
-        found = list(read_tree(tree, self._subject))
-        objects = [part for part in found if isinstance(part, PastedObject)]
+        parts = list(read_tree(tree, self._subject))
+        objects = [part for part in parts if isinstance(part, PastedObject)]
         self.objects += [
             replace(view, is_operator=True) if self._is_about_operator and not view.subject.name else view
             for view in objects
         ]
-        self.events += [part for part in found if isinstance(part, PastedEvent)]
+        self.events += [part for part in parts if isinstance(part, PastedEvent)]
         if objects:
             self._subject = objects[0].subject
-        return bool(found)
+        return bool(parts)
 
 
 def _list_log_entries(tree: Any) -> Iterator[str | dict[str, Any]]:

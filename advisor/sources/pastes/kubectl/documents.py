@@ -1,4 +1,4 @@
-"""YAML and JSON documents, as far as they are whole: they may be cut off at either end, shortened, or amid prose."""
+"""Tolerant reader of YAML and JSON documents that may be cut off, shortened, or surrounded by prose."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -12,7 +12,7 @@ _OMISSION: Final = re.compile(r"\s*(?:\.{3,}|…|\[\.\.\.\]|<snip>|\(\.\.\.\)),?
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _MAX_DEPTH: Final = 40
 _MAX_ERRORS: Final = 30
-"""In one document; with more it is no YAML."""
+"""A document with more errors is not treated as YAML."""
 
 
 class Document(NamedTuple):

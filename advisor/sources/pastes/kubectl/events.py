@@ -46,7 +46,7 @@ _NAMED_OWNER: Final = re.compile(
 
 
 def is_header(line: str) -> bool:
-    """Whether a line stands above the rows of Events."""
+    """Whether a line is part of the header of a table of Events."""
     return _HEADER.fullmatch(line) is not None
 
 
@@ -97,9 +97,9 @@ def name_subject(events: list[PastedEvent]) -> list[PastedEvent]:
     """Give the rows of one table the name of their object, if only a message states it."""
     for event in events:
         pattern = _NAMED_POD if event.subject.kind == "Pod" else _NAMED_OWNER
-        if not event.subject.name and (found := pattern.search(event.message)):
+        if not event.subject.name and (match := pattern.search(event.message)):
             named = ObjectId(
-                event.subject.kind, found["namespace"] or found["pod_namespace"], found["name"] or found["pod"]
+                event.subject.kind, match["namespace"] or match["pod_namespace"], match["name"] or match["pod"]
             )
             return [replace(other, subject=named) if other.subject == event.subject else other for other in events]
     return events

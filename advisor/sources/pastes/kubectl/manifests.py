@@ -35,11 +35,11 @@ _MARKS: Final = {
 _PATH: Final = re.compile(r" - at `\$(.+)`$")
 _MAX_REPAIRS: Final = 10
 _WAITING_PHASES: Final = (None, "Pending", "Inqueue", "Unknown")
-"""Of a PodGroup, which keeps its condition Unschedulable after it was scheduled."""
+"""Phases of an unscheduled PodGroup; its condition Unschedulable remains after it is scheduled."""
 
 
 def read_tree(tree: Any, default: ObjectId, *, is_listed: bool = False) -> Iterator[PastedObject | PastedEvent]:
-    """Yield the objects and Events of a document; ``default`` has what it does not say about itself."""
+    """Yield the objects and Events of a document; ``default`` supplies a missing kind, namespace or name."""
     items = tree.get("items") if isinstance(tree, dict) else tree
     if isinstance(items, list):
         if any(isinstance(item, dict) and ("metadata" in item or "involvedObject" in item) for item in items):
@@ -75,7 +75,7 @@ def _as_text(value: Any) -> str:
 
 
 def _complete(part: dict[str, Any]) -> dict[str, Any]:
-    """Return the manifest that a part of a status would stand in."""
+    """Wrap a fragment of a status in a manifest."""
     if isinstance(part.get("status"), dict) or "involvedObject" in part or "regarding" in part:
         return part
     if "exitCode" in part:
@@ -197,7 +197,7 @@ def _get_memory_limit(container: dict[str, Any]) -> float | None:
 
 def _list_group_statements(status: dict[str, Any]) -> Iterator[Statement]:
     if status.get("phase") in _WAITING_PHASES and status:
-        conditions = [found for found in _as_list(status.get("conditions")) if found.get("type") == "Unschedulable"]
+        conditions = [item for item in _as_list(status.get("conditions")) if item.get("type") == "Unschedulable"]
         message = _as_text(conditions[-1].get("message")) if conditions else ""
         if message or "phase" in status:
             yield Statement(source=StatementSource.STATUS, reason="PodGroup", message=message or status["phase"])

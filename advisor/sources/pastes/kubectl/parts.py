@@ -1,4 +1,4 @@
-"""What the readers of kubectl's output return, and kubectl's way to write ages."""
+"""Results of the readers of kubectl's output, and a parser of kubectl's ages."""
 
 import re
 from dataclasses import dataclass

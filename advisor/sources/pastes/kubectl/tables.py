@@ -39,7 +39,7 @@ _EXITED: Final = re.compile(r"Error|OOMKilled|CrashLoopBackOff|StartError|Contai
 _MANY_RESTARTS: Final = 5
 _DAY_SECONDS: Final = 86400.0
 _RECENT_SECONDS: Final = 600.0
-"""The kubelet forgets a crash after as long."""
+"""The kubelet resets a container's crash back-off after this time."""
 
 
 class _Row(NamedTuple):
@@ -61,7 +61,7 @@ def is_pod_row(line: str) -> bool:
 
 
 def read_row(line: str, header: str, command: Command) -> PastedObject | None:
-    """Return the object of a row; None if the line is no row of a kind that matters."""
+    """Return the object of a row; None if the line is not a row of a relevant kind."""
     pod = _POD.match(line)
     if pod is not None:
         change = _make_change("Pod", pod["namespace"] or command.namespace, pod["name"], **_read_pod(pod))

@@ -26,7 +26,7 @@ _START_SECONDS: Final = 10.0
 
 
 class ContainerLog:
-    """Writes a container's log into a file, each line after the kubelet's time.
+    """Writes a container's log into a file, each line prefixed with the kubelet's timestamp.
 
     ``wait`` sleeps between attempts, and returns whether to end.
     """

@@ -1,4 +1,4 @@
-"""Lists and watches one kind as far as the user may, and says what is missing."""
+"""Lists and watches one kind as far as RBAC allows, and reports what is missing."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -90,7 +90,7 @@ class ObjectChanges:
         if operator.profile.is_kuberay:
             targets = [target(title=f"objects of kind {name}", versions=(KINDS[name],)) for name in _RECORDED_KINDS]
             targets.append(target(title="Kueue's Workloads", versions=WORKLOADS, is_optional=True))
-            self._object_watches += [watch(each, partial(self._add_cache, self._caches, watched)) for each in targets]
+            self._object_watches += [watch(kind, partial(self._add_cache, self._caches, watched)) for kind in targets]
             pulls = target(title="Events of image pulls", versions=(PULL_EVENTS,))
             self._event_watches.append(watch(pulls, lambda: self._pulls))
 
@@ -155,8 +155,8 @@ class ObjectChanges:
         with self._lock:
             if self._held is None:
                 for cache in (*self._operator_caches, *self._caches):
-                    if (found := cache.objects.get(key)) is not None and found.kind == kind:
-                        self._add_changes([Change(ChangeType.UPDATE, found, found)])
+                    if (obj := cache.objects.get(key)) is not None and obj.kind == kind:
+                        self._add_changes([Change(ChangeType.UPDATE, obj, obj)])
 
 
 def _is_own(observed: ObservedObject | None) -> bool:

@@ -28,7 +28,7 @@ _NODES: Final = Kind(name="Node", group="", plural="nodes")
 
 
 def make_target_samples(operator: InstalledOperator, pod: str, *, is_up: bool) -> list[Sample]:
-    """Return what Prometheus has of a Pod without its answer: ``up``, and its limits as in kube-state-metrics."""
+    """Return the samples that do not come from the Pod: ``up``, and its limits as in kube-state-metrics."""
     labels = (("container", operator.container), ("instance", pod), ("namespace", operator.namespace), ("pod", pod))
     return [
         Sample("up", (("instance", pod),), float(is_up)),
@@ -136,7 +136,7 @@ class PodMetrics:
         parser = ExpositionParser(self._selection, self._pod)
         try:
             parser.feed(text)
-            # Alone first: with the container's figures any answer would look like a scrape.
+            # Validate the Pod's text first: with the container's figures, any response would look like a scrape.
             parser.finish()
             lines, self._container_lines = self._container_lines, []
             parser.feed(b"".join((b"\n", *lines)))

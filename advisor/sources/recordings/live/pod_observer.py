@@ -44,7 +44,7 @@ class ScrapeSchedule:
     deliver: Callable[[Scrape], None]
 
     def align(self, at: float) -> float:
-        """Return the time of the tick that a scrape was punctual for, else its own time."""
+        """Return the nearest tick if a scrape was on time, else the scrape's own time."""
         tick = self.start_time + round((at - self.start_time) / self.plan.interval) * self.plan.interval
         return round(tick if abs(at - tick) <= _PUNCTUAL_SHARE * self.plan.interval else at, 3)
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 
 class Tasks:
-    """Runs functions in daemon threads; they sleep with `wait`, and return when it says so."""
+    """Runs functions in daemon threads; they sleep with `wait`, and end when it returns True."""
 
     def __init__(self) -> None:
         self._stopped = threading.Event()
@@ -27,7 +27,7 @@ class Tasks:
         self._threads.append(thread)
 
     def wait(self, seconds: float) -> bool:
-        """Sleep, at most until the stop; return whether it has come."""
+        """Sleep for ``seconds`` or until `stop`; return True if stopped."""
         return self._stopped.wait(seconds)
 
     def check(self) -> None:
