@@ -215,41 +215,36 @@ PROCESS_METRICS: Final[tuple[Metric, ...]] = (
 )
 
 _CONTAINER: Final = ("namespace", "pod", "container")
-_container_metric = partial(Metric, family="container", exposed_by="cadvisor", since=None)
-_state_metric = partial(Metric, family="container", exposed_by="kube-state-metrics", since=None)
+_container_metric = partial(Metric, family="container", exposed_by="cadvisor", since=None, labels=_CONTAINER)
+_state_metric = partial(Metric, family="container", exposed_by="kube-state-metrics", since=None, labels=_CONTAINER)
 
 CONTAINER_METRICS: Final[tuple[Metric, ...]] = (
     _container_metric(
         name="container_cpu_cfs_periods_total",
-        labels=_CONTAINER,
         unit="periods",
         meaning="Scheduler periods (100 ms) in which the container wanted to run.",
         not_meaning="A constant value is not a fault: it only counts when there is a CPU limit.",
     ),
     _container_metric(
         name="container_cpu_cfs_throttled_periods_total",
-        labels=_CONTAINER,
         unit="periods",
         meaning="Periods in which the container used up its CPU quota and was stopped; divide by all periods.",
         not_meaning="Not time: one throttled period may have lost 1 ms or 90 ms.",
     ),
     _container_metric(
         name="container_cpu_cfs_throttled_seconds_total",
-        labels=_CONTAINER,
         unit="seconds",
         meaning="Time that threads were held back by the CPU quota.",
         not_meaning="Not wall time lost: it adds up over threads and can exceed the window.",
     ),
     _container_metric(
         name="container_cpu_usage_seconds_total",
-        labels=_CONTAINER,
         unit="seconds",
         meaning="CPU time used by the container.",
         not_meaning="An average below the limit does not exclude throttling in single periods.",
     ),
     _container_metric(
         name="container_memory_working_set_bytes",
-        labels=_CONTAINER,
         unit="bytes",
         meaning="Memory that counts against the container's limit.",
         not_meaning="Not a leak when it rises after a start: caches fill with every watched object.",
@@ -263,7 +258,6 @@ CONTAINER_METRICS: Final[tuple[Metric, ...]] = (
     ),
     _state_metric(
         name="kube_pod_container_status_restarts_total",
-        labels=_CONTAINER,
         unit="restarts",
         meaning="Restarts of the container within one Pod.",
         not_meaning="Not restarts of the operator over time: a new Pod starts again at 0.",
