@@ -50,7 +50,7 @@ def recognise_profile(seen: SeenOperator) -> ProfileChoice:
         if named is not None:
             return ProfileChoice(profile=named, why=f"it is called {seen.operator}")
     candidates = ((profile, list_matches(profile, seen)) for profile in PROFILES)
-    best, matches = max(candidates, key=lambda pair: _rank(pair[1]))
+    best, matches = max(candidates, key=lambda pair: [len(names) for names in pair[1].values()])
     if any(matches.values()):
         what, names = next((what, names) for what, names in matches.items() if names)
         return ProfileChoice(profile=best, why=f"{what} {format_names(names, _MAX_NAMED)}")
@@ -105,7 +105,3 @@ def describe_other_program(seen: SeenOperator) -> tuple[str, str] | None:
         f"these seem to be the metrics of {program} ({seen.typical_series}), not of KubeRay, and show no work queue",
         f"state what is known of its controllers in a facts file. {_FIND_OPERATOR}",
     )
-
-
-def _rank(matches: dict[str, list[str]]) -> tuple[int, ...]:
-    return tuple(map(len, matches.values()))

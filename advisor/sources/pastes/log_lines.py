@@ -74,7 +74,7 @@ def normalise(entry: str) -> bytes:
     head = text[:_MAX_SEARCHED_CHARACTERS]
     console, embedded = _CONSOLE.search(head), _JSON.search(head)
     if _ENVELOPE.match(head):
-        return _encode(text)
+        return text.encode("utf-8", "replace")
     if console and not (embedded and embedded.start() < console.start()):
         message, *fields = _FIELDS.split(text[console.end() :], maxsplit=1)
         level = console["level"] or console["bare"]
@@ -87,10 +87,6 @@ def normalise(entry: str) -> bytes:
         text = json.dumps(dict(zip(parts[-2::-2], parts[::-2], strict=True)))
     elif _LOGFMT.search(head):
         text = json.dumps(dict(_list_pairs(text)))
-    return _encode(text)
-
-
-def _encode(text: str) -> bytes:
     return text.encode("utf-8", "replace")
 
 

@@ -92,7 +92,7 @@ class SidecarSource:
                 self._fetch(name, kind)
             except ScrapeFailedError as error:
                 (self._folder / name).unlink(missing_ok=True)
-                self._note(name, str(error))
+                self._notes.append(ReadNote(where=name, message=str(error)))
         self._recording = RecordingSource(self._folder)
         store = self._recording.series(selection)
         return SeriesStore(store, origin=f"sidecar {self._sidecar.instance}")
@@ -120,6 +120,3 @@ class SidecarSource:
         endpoint = replace(self._sidecar, path=f"{self._sidecar.path}{RECORDING}{name}")
         with (self._folder / name).open("wb") as file:
             fetch(endpoint, self._access, _TIMEOUT_SECONDS, file.write, (kind,))
-
-    def _note(self, name: str, message: str) -> None:
-        self._notes.append(ReadNote(where=name, message=message))
