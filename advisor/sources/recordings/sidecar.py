@@ -84,8 +84,9 @@ class SidecarSource:
         except ScrapeFailedError as error:
             raise InputNotFoundError(
                 str(error),
-                where=self._url(METRICS),
-                hint=error.hint or f"check the address; curl -v {self._url(METRICS)} shows what it answers",
+                where=self._get_endpoint(METRICS).url,
+                hint=error.hint
+                or f"check the address; curl -v {self._get_endpoint(METRICS).url} shows what it answers",
             ) from error
         for name, kind in _OPTIONAL_FILES.items():
             try:
@@ -111,12 +112,11 @@ class SidecarSource:
         """Return version, arguments and time range, where the sidecar knows them."""
         return Setup() if self._recording is None else self._recording.setup()
 
-    def _url(self, name: str) -> str:
-        return replace(self._sidecar, path=f"{self._sidecar.path}{RECORDING}{name}").url
+    def _get_endpoint(self, name: str) -> Endpoint:
+        return replace(self._sidecar, path=f"{self._sidecar.path}{RECORDING}{name}")
 
     def _fetch(self, name: str, kind: str) -> None:
         """Download one file."""
         assert self._folder is not None
-        endpoint = replace(self._sidecar, path=f"{self._sidecar.path}{RECORDING}{name}")
         with (self._folder / name).open("wb") as file:
-            fetch(endpoint, self._access, _TIMEOUT_SECONDS, file.write, (kind,))
+            fetch(self._get_endpoint(name), self._access, _TIMEOUT_SECONDS, file.write, (kind,))
