@@ -153,7 +153,6 @@ def get_cluster_key(one: ObservedObject) -> str | None:
     return f"{one.namespace}/{name}" if name else None
 
 
-_POD = "Pod"
 _CLUSTER_LABEL = "ray.io/cluster"
 _NODE_TYPE_LABEL = "ray.io/node-type"
 
@@ -172,7 +171,7 @@ def as_object_change(
     obj = change.new or change.old
     if obj is None:
         return None
-    is_pod = obj.kind == _POD
+    is_pod = obj.kind == PODS.name
     # The Events of a ready Pod are about its past.
     events = () if get_events is None or (is_pod and obj.ready) else get_events(obj)
     owners = (f"{owner.kind}/{owner.name}" for owner in obj.owners if owner.kind in RAY_KINDS)
@@ -200,10 +199,6 @@ def as_object_change(
 
 
 def _event(change: Change[ObservedObject]) -> str:
-    match change.type:
-        case ChangeType.CREATE:
-            return "EXISTING" if change.is_initial_list else "ADDED"
-        case ChangeType.DELETE:
-            return "DELETED"
-        case _:
-            return "MODIFIED"
+    if change.type is ChangeType.CREATE:
+        return "EXISTING" if change.is_initial_list else "ADDED"
+    return "DELETED" if change.type is ChangeType.DELETE else "MODIFIED"

@@ -24,7 +24,6 @@ from advisor.sources.kubernetes.api.reader import KubeError, SilenceError, read_
 _DATA_CHANNEL: Final = 0
 _PORT_BYTES: Final = 2
 _READ_BYTES: Final = 64 * 1024
-_BAD_GATEWAY: Final = 502
 _FAILURES: Final = (httpcore2.NetworkError, http.client.HTTPException, ProtocolError, OSError, ValueError)
 
 
@@ -52,7 +51,7 @@ def fetch_forwarded(network: Any, port: int, path: str, deadline: float, where: 
             response.begin()
             if response.status != http.client.OK:
                 message = f"port {port} responds to {path} with {response.status} {response.reason[:100]}"
-                raise KubeError(message, where=where, status=_BAD_GATEWAY)
+                raise KubeError(message, where=where, status=http.client.BAD_GATEWAY)
             body = read_bounded(iter(lambda: response.read(_READ_BYTES), b""), where)
             if response.length:
                 raise http.client.IncompleteRead(body, response.length)
