@@ -8,6 +8,7 @@ says. Lines that the kubelet has rotated away in between are lost without notice
 import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from http import HTTPStatus
 from math import ceil
@@ -235,16 +236,14 @@ def _order(stamp: bytes) -> tuple[int, str] | None:
         return None
 
 
+@dataclass(slots=True)
 class _LastLine:
     """Time of the last line, and the number of lines with that time."""
 
-    __slots__ = ("_is_resuming", "_seen_again", "count", "stamp")
-
-    def __init__(self) -> None:
-        self.stamp = b""
-        self.count = 0
-        self._is_resuming = False
-        self._seen_again = 0
+    stamp: bytes = b""
+    count: int = 0
+    _is_resuming: bool = False
+    _seen_again: int = 0
 
     def second(self) -> str:
         """Return the second from which to continue, in RFC 3339; "" before the first line."""
