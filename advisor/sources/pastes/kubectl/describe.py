@@ -72,9 +72,7 @@ def read_description(lines: Sequence[str], kind: str) -> dict[str, Any]:
     names = {entry.name for entry in fields}
     kind = next((other for name, other in _KIND_BY_FIELD.items() if name in names), kind)
     has_run = any(entry.name == "State" and entry.value[:1].isupper() for entry in fields)
-    has_run |= any(
-        _POD_CONDITION.fullmatch(line) for entry in fields if entry.name == "Conditions" for line in entry.more
-    )
+    has_run |= bool(_list_pod_conditions(fields))
     is_pod = not names & _RESOURCE_FIELDS and (kind == "Pod" or bool(names & _POD_FIELDS) or has_run)
     manifest = _read_pod(fields) if is_pod and kind in ("", "Pod") else _read_resource(fields)
     if kind in _KIND_BY_FIELD.values():
@@ -162,15 +160,15 @@ def _read_pod(fields: Sequence[_Field]) -> dict[str, Any]:
         status.setdefault(section, []).append(container)
         if section == "containerStatuses":
             manifest["spec"].setdefault("containers", []).append(container)
-    conditions = (
-        _POD_CONDITION.fullmatch(line) for entry in fields if entry.name == "Conditions" for line in entry.more
-    )
-    status["conditions"] = [
-        {"type": row[1], "status": row[2], "message": f"{row[1]} is {row[2]}"} for row in conditions if row
-    ]
+    status["conditions"] = _list_pod_conditions(fields)
     gates = [name for entry in fields if entry.name == "SchedulingGates" for name in entry.text.split()]
     manifest["spec"]["schedulingGates"] = [{"name": name} for name in gates]
     return manifest
+
+
+def _list_pod_conditions(fields: Sequence[_Field]) -> list[dict[str, str]]:
+    rows = (_POD_CONDITION.fullmatch(line) for entry in fields if entry.name == "Conditions" for line in entry.more)
+    return [{"type": row[1], "status": row[2], "message": f"{row[1]} is {row[2]}"} for row in rows if row]
 
 
 def _list_containers(fields: Sequence[_Field]) -> Iterator[tuple[str, dict[str, Any]]]:
