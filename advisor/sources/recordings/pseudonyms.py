@@ -39,6 +39,7 @@ from advisor.knowledge.logs import (
     control_flow_error,
 )
 from advisor.knowledge.reason_patterns import PATTERNS
+from advisor.knowledge.versions import find_controller
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Series, Subject
 from advisor.model.reason import Statement
 from advisor.sources.logs.operator_log import BACKOFF
@@ -163,8 +164,8 @@ class Pseudonyms:
         return tuple((label, self._value(name, label, value)) for label, value in labels)
 
     def _value(self, name: str, label: str, value: str) -> str:
-        # Before KubeRay 1.1 the queue's series have the controller in the label name.
-        queue = label == "name" and name.startswith("workqueue_") and value in _CONTROLLERS
+        # The queue's series have the controller in the label "name"; before KubeRay 1.3.1 only there.
+        queue = label == "name" and name.startswith("workqueue_") and find_controller(value) in _CONTROLLERS
         container = label == "container" and value in _OPEN_CONTAINERS
         return value if label in _OPEN_LABELS or queue or container else self.get(value)
 
