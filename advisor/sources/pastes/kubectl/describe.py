@@ -78,7 +78,7 @@ def read_description(lines: Sequence[str], kind: str) -> dict[str, Any]:
     if kind in _KIND_BY_FIELD.values():
         manifest["kind"] = kind
     metadata = manifest.setdefault("metadata", {})
-    for entry in fields[:12] if fields[0].name == "Name" and names & _HEAD_FIELDS else ():
+    for entry in fields[:12] if names & _HEAD_FIELDS and fields[0].name == "Name" else ():
         if entry.name in ("Name", "Namespace"):
             metadata.setdefault(entry.name.lower(), entry.value)
         elif entry.name == "Labels":
