@@ -34,12 +34,13 @@ _MODULES = {
     "why": "advisor.cli.analyzing.why",
     "simulate": "advisor.cli.forecasting.simulate",
 }
-_ELSEWHERE = {
+_HINTS = {
     "help": "write --help behind any command, or alone",
     "version": "write kuberay-advisor --version",
 }
 """Words that are commands in other programs, and what to use here."""
-_WHOLE = 1000
+_MAX_SHORT_HELP_CHARACTERS = 1000
+"""Length limit of a short help text, high enough that click truncates none."""
 _EPILOG = """\
 \b
 First steps:
@@ -78,13 +79,17 @@ class _Commands(click.Group):
         if word in _MODULES or word.startswith("-"):
             return super().resolve_command(ctx, args)
         otherwise = f"commands are {', '.join(self.list_commands(ctx))}"
-        hint = _ELSEWHERE.get(word) or nearest(word, self.list_commands(ctx), otherwise)
+        hint = _HINTS.get(word) or nearest(word, self.list_commands(ctx), otherwise)
         raise click.UsageError(f"No such command {word!r}; {hint}", ctx)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """List each command with its whole first sentence."""
         commands = ((name, self.get_command(ctx, name)) for name in self.list_commands(ctx))
-        rows = [(name, command.get_short_help_str(_WHOLE)) for name, command in commands if command is not None]
+        rows = [
+            (name, command.get_short_help_str(_MAX_SHORT_HELP_CHARACTERS))
+            for name, command in commands
+            if command is not None
+        ]
         with formatter.section("Commands"):
             formatter.write_dl(rows)
 

@@ -24,7 +24,7 @@ READER_LEFT = 141
 TERMINATED = 143
 KUBECTL_PLUGIN = "kubectl kuberay-advisor"
 """Name of the program when kubectl starts it; the cluster is the default input then."""
-_UNWRITTEN = frozenset((errno.EBADF, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.ENOSPC))
+_OUTPUT_ERRNOS = frozenset((errno.EBADF, errno.EDQUOT, errno.EFBIG, errno.EIO, errno.ENOSPC))
 """Errors of standard output; commands report those of files themselves."""
 
 
@@ -38,18 +38,20 @@ def main(args: list[str] | None = None) -> None:
 def _run(args: list[str] | None) -> int:
     """Run the command and return the exit code, whatever is raised."""
     try:
-        return _called(args)
+        return _call_command(args)
     except SystemExit as request:
         # Raised by click and rich when the output pipe is closed; nothing else here raises it.
         return READER_LEFT if request.code == 1 else int(request.code or 0)
     except OSError as error:
-        return _unwritten(error) if error.filename is None and error.errno in _UNWRITTEN else _fault()
+        return (
+            _report_output_error(error) if error.filename is None and error.errno in _OUTPUT_ERRNOS else _report_fault()
+        )
     except Exception as error:  # noqa: BLE001 - reported with its traceback
-        return _report_interrupt() if _is_interrupt(error) else _fault()
+        return _report_interrupt() if _is_interrupt(error) else _report_fault()
 
 
 def _is_interrupt(error: BaseException) -> bool:
-    """Return whether an error only followed from an interrupt."""
+    """Return whether an error was raised while an interrupt was handled."""
     before = error.__context__
     return before is not None and (isinstance(before, KeyboardInterrupt) or _is_interrupt(before))
 
@@ -59,7 +61,7 @@ def _report_interrupt() -> int:
     return INTERRUPTED
 
 
-def _called(args: list[str] | None) -> int:
+def _call_command(args: list[str] | None) -> int:
     """Run the command and return its exit code, or that of an expected error."""
     try:
         # Imported here, so that Ctrl-C is handled while the rest of the program is imported.
@@ -75,7 +77,7 @@ def _called(args: list[str] | None) -> int:
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
         if args is None:
-            # The process ends now, and objects that the interrupt left half made would complain when freed.
+            # The process ends now, and half-initialised objects would print errors when they are freed.
             sys.unraisablehook = lambda _: None
         return _report_interrupt()
     except AdvisorError as error:
@@ -91,14 +93,14 @@ def _flush(code: int) -> int:
                 stream.flush()
         except BrokenPipeError:
             code = code or READER_LEFT
-            _drop(stream)
+            _discard_buffer(stream)
         except OSError as error:
-            code = code or _unwritten(error)
-            _drop(stream)
+            code = code or _report_output_error(error)
+            _discard_buffer(stream)
     return code
 
 
-def _drop(stream: TextIO) -> None:
+def _discard_buffer(stream: TextIO) -> None:
     """Discard what a stream still buffers, since Python would write it again at exit."""
     with suppress(OSError, ValueError):
         nowhere = os.open(os.devnull, os.O_WRONLY)
@@ -106,7 +108,7 @@ def _drop(stream: TextIO) -> None:
         os.close(nowhere)
 
 
-def _unwritten(error: OSError) -> int:
+def _report_output_error(error: OSError) -> int:
     return _print_error(
         OutputError(
             f"cannot be written: {error.strerror}", where="standard output", hint="the disk that it goes to may be full"
@@ -114,7 +116,7 @@ def _unwritten(error: OSError) -> int:
     )
 
 
-def _fault() -> int:
+def _report_fault() -> int:
     import traceback
 
     _print_line(traceback.format_exc().rstrip("\n"))
@@ -137,7 +139,7 @@ def _print_line(text: str) -> None:
 
 @contextmanager
 def _exit_on_signal() -> Iterator[list[int]]:
-    """Treat SIGTERM like Ctrl-C while inside; yield a list that gets the signal.
+    """Treat SIGTERM like Ctrl-C within the block; yield the list of received signals.
 
     Commands that serve handle both signals themselves. If the signal was ignored before, it still is.
     """

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from advisor.manifests.inject.injection import InjectionResult
 
-_LARGEST_BYTES = 64 * 1024**2
+_MAX_MANIFEST_BYTES = 64 * 1024**2
 """KubeRay's chart with all its CRDs has two megabytes."""
 _option = functools.partial(click.option, show_default=True)
 
@@ -110,16 +110,16 @@ def read_manifest(file: Path | None) -> tuple[str, str]:
     where = "standard input" if file is None or str(file) == "-" else str(file)
     try:
         if file is None or str(file) == "-":
-            data = sys.stdin.buffer.read(_LARGEST_BYTES + 1)
+            data = sys.stdin.buffer.read(_MAX_MANIFEST_BYTES + 1)
         else:
             with file.open("rb") as stream:
-                data = stream.read(_LARGEST_BYTES + 1)
+                data = stream.read(_MAX_MANIFEST_BYTES + 1)
     except OSError as error:
         raise InputNotFoundError(
             f"cannot be read: {error.strerror}", where=where, hint="check the path and its permissions"
         ) from error
-    if len(data) > _LARGEST_BYTES:
-        raise InputFormatError(f"is longer than {_LARGEST_BYTES >> 20} MiB, which no manifest is", where=where)
+    if len(data) > _MAX_MANIFEST_BYTES:
+        raise InputFormatError(f"is longer than {_MAX_MANIFEST_BYTES >> 20} MiB, which no manifest is", where=where)
     try:
         return data.decode(), where
     except UnicodeDecodeError as error:

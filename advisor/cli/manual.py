@@ -1,4 +1,4 @@
-"""The command that shows the manual, which the wheel carries."""
+"""The command that shows the manual, which is included in the wheel."""
 
 import re
 from pathlib import Path
@@ -18,7 +18,7 @@ _MOVED = "Moved to "
 def find_pages() -> dict[str, Path]:
     """Return the file of each page by name; a folder's name stands for its README.
 
-    A page of validation/ has the name of the pointer to it and replaces that. The wheel has only the pointer.
+    A page in validation/ replaces the stub of the same name that links to it. The wheel has only the stub.
     """
     # In a checkout the manual is beside the package.
     folder = _PACKAGE / "docs" if (_PACKAGE / "docs").is_dir() else _PACKAGE.parent / "docs"

@@ -17,14 +17,14 @@ if TYPE_CHECKING:
 
     from advisor.analysis.inputs.loading import Progress
 
-_PATIENCE_SECONDS = 1.0
+_PROGRESS_DELAY_SECONDS = 1.0
 """Shorter runs show nothing, so that they do not flicker."""
 
 
 @contextmanager
 def delayed_progress(first: str) -> Iterator["Progress"]:
     """Yield a function that shows the current step on a terminal, beginning with ``first``."""
-    # Imported here, as commands that analyse nothing start faster without.
+    # Imported here, as commands that analyse nothing start faster without it.
     from advisor.analysis.inputs.loading import ignore_progress
 
     if not sys.stderr.isatty():
@@ -39,7 +39,7 @@ def delayed_progress(first: str) -> Iterator["Progress"]:
         yield ignore_progress
         return
     status = console.status(first, spinner="line")
-    timer = threading.Timer(_PATIENCE_SECONDS, TERMINAL.set_display, (status,))
+    timer = threading.Timer(_PROGRESS_DELAY_SECONDS, TERMINAL.set_display, (status,))
     timer.daemon = True
     timer.start()
     try:
@@ -58,7 +58,7 @@ def show_document(
     verbose: bool = False,
     file: Path | None = None,
 ) -> None:
-    """Write or print a result in a form of ``--output``; text is styled on a terminal (NO_COLOR is honoured)."""
+    """Write or print a result in an ``--output`` format; text is styled on a terminal (NO_COLOR is honoured)."""
     if file is None and form == "text" and (console := _get_terminal()):
         from advisor.report.rendering.text_renderer import print_document
 

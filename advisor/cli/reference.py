@@ -18,18 +18,16 @@ from advisor.report.rendering.json_report import format_json
 from advisor.sources.files.profiles import select_profile
 
 
-def _codes(_context: click.Context, _parameter: click.Parameter, begun: str) -> list[CompletionItem]:
-    """Complete finding codes, each with its title."""
-    return [CompletionItem(rule.code.value, help=rule.title) for rule in RULES if rule.code.startswith(begun)]
+def _complete_code(_context: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
+    return [CompletionItem(rule.code.value, help=rule.title) for rule in RULES if rule.code.startswith(prefix)]
 
 
-def _names(_context: click.Context, _parameter: click.Parameter, begun: str) -> list[CompletionItem]:
-    """Complete metric names."""
-    return [CompletionItem(metric.name, help=metric.meaning) for metric in METRICS if metric.name.startswith(begun)]
+def _complete_metric(_context: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
+    return [CompletionItem(metric.name, help=metric.meaning) for metric in METRICS if metric.name.startswith(prefix)]
 
 
 @click.command()
-@click.argument("code", required=False, shell_complete=_codes)
+@click.argument("code", required=False, shell_complete=_complete_code)
 def explain(code: str | None) -> None:
     """Explain a finding: what it means, when it is reported, and what to do. Without CODE: list them."""
     if code is None:
@@ -41,7 +39,7 @@ def explain(code: str | None) -> None:
 
 
 @click.command()
-@click.argument("name", required=False, shell_complete=_names)
+@click.argument("name", required=False, shell_complete=_complete_metric)
 @output_option("Format of the output.", "text", "json")
 def metrics(name: str | None, output: Literal["text", "json"]) -> None:
     """Show the metric catalogue, or what one metric means and does not mean."""

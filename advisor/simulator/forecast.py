@@ -19,7 +19,7 @@ from advisor.simulator.simulation import simulate
 from advisor.simulator.workload import Workload
 from advisor.simulator.world.api_client import Random
 
-# What differs between equal runs of a real operator besides its response times, which are drawn: 80 % intervals as
+# Noise between equal runs of a real operator that the drawn response times do not explain: 80 % intervals as
 # factors (docs/validation/fidelity.md). The mean queue wait depends on how many short last reconciles precede the
 # last scrape.
 _RESIDUAL = {
@@ -29,14 +29,14 @@ _RESIDUAL = {
     "limiter_wait_seconds_mean": 1.02,
 }
 QUANTITIES = tuple(_RESIDUAL)
-# With enough workers, polled objects wait only while they are new, which the simulator has only roughly.
+# With enough workers, polled objects wait only while they are new, which the simulator models only roughly.
 _POLLED_RESIDUAL = _RESIDUAL | {"queue_wait_seconds_mean": 1.8}
 # Bound of the 80 % interval of a standard normal number.
 _Z80 = 1.2816
 # Beyond this factor of the calibrated workers a forecast is a guess about contention.
 _TRUSTED_FACTOR = 4.0
-# Factors between a value and an end of its interval that the noise of equal runs does not reach. Where Pods start
-# slowly, a saturated API server shows only in the queue wait.
+# An interval is wide if an end differs from the value by this factor, which exceeds the noise of equal runs. If Pods
+# start slowly, a saturated API server shows only in the queue wait.
 _WIDE_FACTORS = {"ready_seconds_mean": 1.3, "queue_wait_seconds_mean": 2.0}
 _NOISE_SECONDS = 0.2
 OFF = -1.0
@@ -94,7 +94,7 @@ class Forecast:
 def make_forecast_task(point: OperatingPoint, calibration: Calibration, draws: int) -> ForecastTask:
     """Make the task to forecast a point's load under its settings.
 
-    When its observation ended is part of the outcome, so the usual time after the last ready cluster is used.
+    The end of its observation depends on the outcome, so the usual time after the last ready cluster is used.
     """
     workload = point.workload
     if workload.duration_seconds is None:
@@ -155,13 +155,13 @@ def forecast(task: ForecastTask, random: RandomSource, cache: RunCache | None = 
 
 def _quantities(result: RunResult, controller: str) -> list[tuple[str, float]]:
     main = result.controller(controller)
-    found = {
+    values = {
         "makespan_seconds": result.makespan_seconds,
         "ready_seconds_mean": result.ready_seconds_mean,
         "queue_wait_seconds_mean": None if main is None else main.queue_wait_seconds_mean,
         "limiter_wait_seconds_mean": result.limiter_wait_seconds_mean,
     }
-    return [(quantity, value) for quantity, value in found.items() if value is not None]
+    return [(quantity, value) for quantity, value in values.items() if value is not None]
 
 
 def _estimate(quantity: str, value: float, samples: list[float]) -> Estimate:
@@ -246,14 +246,14 @@ class GridAxes:
         """
         self._check()
         limits = self.cpu_limit_cores or (base.cpu_limit_cores,)
-        found = {
+        cells = {
             replace(base, concurrency=workers, qps=qps, burst=burst, cpu_limit_cores=limit): None
             for workers, pace, limit in product(self.concurrency, self.qps, limits)
             for qps, burst in self._buckets(pace, base)
         }
-        if len(found) > MAX_CELLS:
-            raise ValueError(f"{len(found)} combinations are more than {MAX_CELLS}")
-        return tuple(sorted(found, key=get_size))
+        if len(cells) > MAX_CELLS:
+            raise ValueError(f"{len(cells)} combinations are more than {MAX_CELLS}")
+        return tuple(sorted(cells, key=get_size))
 
     def _buckets(self, qps: float, base: OperatorSettings) -> list[tuple[float, int]]:
         if qps < 0:
@@ -294,8 +294,8 @@ def grid_tasks(
     seed: int = 1,
 ) -> list[ForecastTask]:
     """Return a task for the current settings and one for each other cell, in order of size."""
-    others = [setting for setting in axes.settings(base) if get_size(setting) != get_size(base)]
-    return [ForecastTask(workload, value, calibration, draws, seed) for value in (base, *others)]
+    others = [settings for settings in axes.settings(base) if get_size(settings) != get_size(base)]
+    return [ForecastTask(workload, settings, calibration, draws, seed) for settings in (base, *others)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -379,7 +379,7 @@ class Grid:
         ]
         known = [pair for pair in known if not pair[1].is_beyond] or known
         lowest = min((value for value, _ in known), default=0.0)
-        return next((other for value, other in known if not _is_gain(value, lowest)), None)
+        return next((cell for value, cell in known if not _is_gain(value, lowest)), None)
 
 
 def _is_complete(workload: Workload, result: RunResult) -> bool:
@@ -395,9 +395,9 @@ def _is_complete(workload: Workload, result: RunResult) -> bool:
 
 def _no_gain(forecast: Forecast, others: Iterable[Forecast]) -> Iterable[str]:
     """Yield the axes on which the last increase up to these settings gains nothing."""
-    mine = get_size(forecast.settings)
+    size = get_size(forecast.settings)
     for index, axis in enumerate(AXES):
-        smaller = [candidate for candidate in others if _is_below(get_size(candidate.settings), mine, index)]
+        smaller = [candidate for candidate in others if _is_below(get_size(candidate.settings), size, index)]
         if not smaller:
             continue
         before = max(smaller, key=lambda candidate: get_size(candidate.settings)[index])
@@ -410,12 +410,12 @@ def _no_gain(forecast: Forecast, others: Iterable[Forecast]) -> Iterable[str]:
             yield axis
 
 
-def _is_below(other: tuple[float, ...], mine: tuple[float, ...], index: int) -> bool:
+def _is_below(other: tuple[float, ...], size: tuple[float, ...], index: int) -> bool:
     """Return whether only the value at the index is smaller; the burst may decrease with the QPS."""
     burst = AXES.index("burst")
     free = (index, burst) if AXES[index] == "qps" else (index,)
-    same = all(a == b for place, (a, b) in enumerate(zip(other, mine, strict=True)) if place not in free)
-    return same and other[index] < mine[index] and other[burst] <= mine[burst]
+    same = all(a == b for place, (a, b) in enumerate(zip(other, size, strict=True)) if place not in free)
+    return same and other[index] < size[index] and other[burst] <= size[burst]
 
 
 def _is_gain(before: float, after: float) -> bool:

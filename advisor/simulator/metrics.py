@@ -229,7 +229,7 @@ def _client_families(watcher: RunRecorder, *, is_new: bool) -> Iterator[Family]:
         ("rest_client_request_duration_seconds", client.durations),
         ("rest_client_rate_limiter_duration_seconds", client.limiter_waits),
     ):
-        yield _histograms(name, (((host, ("verb", verb)), count) for verb, count in sorted(by_verb.items())))
+        yield _histograms(name, (((host, ("verb", verb)), times) for verb, times in sorted(by_verb.items())))
 
 
 def _process_families(operator: SimulatedOperator) -> Iterator[Family]:
@@ -245,25 +245,26 @@ def _process_families(operator: SimulatedOperator) -> Iterator[Family]:
 def _object_families(watcher: RunRecorder) -> Iterator[Family]:
     infos, conditions, durations = [], [], []
     for key, known in watcher.objects.clusters.items():
-        infos.append((_label(key, known.uid, owner_kind=known.look.owner_kind), 1.0))
+        infos.append((_object_labels(key, known.uid, owner_kind=known.look.owner_kind), 1.0))
         if known.look.observed is not None:
-            conditions.append((_label(key, known.uid, condition=str(known.look.was_ready).lower()), 1.0))
+            conditions.append((_object_labels(key, known.uid, condition=str(known.look.was_ready).lower()), 1.0))
         if known.ready_after_ns is not None:
-            durations.append((_label(key, known.uid), known.ready_after_ns / 1e9))
+            durations.append((_object_labels(key, known.uid), known.ready_after_ns / 1e9))
     yield _make_family("kuberay_cluster_info", "gauge", infos)
     yield _make_family("kuberay_cluster_condition_provisioned", "gauge", conditions)
     yield _make_family("kuberay_cluster_provisioned_duration_seconds", "gauge", durations)
     owners = watcher.objects.owners.items()
     jobs = [(key, owner) for (kind, key), owner in owners if kind == "RayJob"]
-    states = ((_label(key, job.uid, deployment_status=job.state), 1.0) for key, job in jobs if job.state is not None)
-    services = ((_label(key, owner.uid), 1.0) for (kind, key), owner in owners if kind == "RayService")
-    yield _make_family("kuberay_job_info", "gauge", ((_label(key, job.uid), 1.0) for key, job in jobs))
+    states = (
+        (_object_labels(key, job.uid, deployment_status=job.state), 1.0) for key, job in jobs if job.state is not None
+    )
+    services = ((_object_labels(key, owner.uid), 1.0) for (kind, key), owner in owners if kind == "RayService")
+    yield _make_family("kuberay_job_info", "gauge", ((_object_labels(key, job.uid), 1.0) for key, job in jobs))
     yield _make_family("kuberay_job_deployment_status", "gauge", states)
     yield _make_family("kuberay_service_info", "gauge", services)
 
 
-def _label(key: str, uid: str, **more: str) -> Labels:
-    """Return the labels of an object."""
+def _object_labels(key: str, uid: str, **more: str) -> Labels:
     namespace, _, name = key.rpartition("/")
     return tuple(sorted((("name", name), ("namespace", namespace), ("uid", uid), *more.items())))
 

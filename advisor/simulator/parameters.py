@@ -78,13 +78,13 @@ class WorldParameters:
     pod_stop_seconds: float = 0.0  # time from the request to delete a Pod to its removal, outside the queue
     watch_lag_seconds: float = 0.002  # time from a write until the operator's cache has it, outside the queue
     watch_lag_spread: tuple[float, ...] = (1.0,)  # quantiles of that time as factors with mean 1
-    watch_share: float = 1.0  # share of the queue's backlog that delays a watch event, from 0 to 1
+    watch_share: float = 1.0  # share of the queue's backlog that delays a watch event; calibrated up to 1.5
     reconcile_seconds: float = 0.002  # CPU time of a reconcile without its requests
     # Time from the start of a reconcile until it reads the cache; None: it reads after its CPU time.
     read_seconds: float | None = None
     request_cpu_seconds: float = 0.0
     event_cpu_seconds: float = 0.0  # CPU time of each watch event; it occupies no worker
-    # Share of its CPU time that a job needs after a wait for the quota: work that piled up saves threads' wake-ups.
+    # Share of its CPU time that a job needs after a wait for the quota: batched work needs fewer thread wake-ups.
     throttled_cpu_share: float = 1.0
     dashboard_seconds: float = 0.0
     dashboard_timeout_seconds: float = 2.0  # timeout of a call to a dashboard; KubeRay's direct connections have 2 s

@@ -87,8 +87,8 @@ class RunResult:
 
     def busy_worker_seconds(self, name: str) -> float:
         """Return the busy time of a controller with `--reconcile-concurrency` workers; 0 if it did not run."""
-        found = self.controller(name)
-        return 0.0 if found is None else found.utilisation * self.settings.concurrency * self.run_seconds
+        result = self.controller(name)
+        return 0.0 if result is None else result.utilisation * self.settings.concurrency * self.run_seconds
 
     def controller(self, name: str) -> ControllerResult | None:
         """Return the result of a controller, None if it did not run."""

@@ -51,7 +51,7 @@ class OperatorProcess:
         """Start a process with full rate limiters and empty queues, and take the lease.
 
         A new process first lists all objects, which adds their keys at low priority. The first process of a run has
-        been up for long and lists nothing.
+        been running for a long time and lists nothing.
         """
         self.is_up = True
         resources = self.resources
@@ -184,7 +184,7 @@ class Simulation:
             run_seconds=now_ns / 1e9,
             makespan_seconds=progress.makespan_seconds,
             ready_seconds=tuple(progress.ready_seconds),
-            controllers=tuple(controller_result(name, their, now_ns) for name, their in processes.items()),
+            controllers=tuple(controller_result(name, instances, now_ns) for name, instances in processes.items()),
             requests=request_results(self.client),
             server_requests=self.line.served,
             pod_running_seconds_mean=pods.starting_ns / pods.started / 1e9 if pods.started else None,

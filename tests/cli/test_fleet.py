@@ -208,7 +208,7 @@ from advisor.cli.analyzing.fleet_command import FleetRequest, run_fleet
 from advisor.cli.options.fleet_options import FleetOptions
 from advisor.cli import output
 from advisor.sources.fleet_file import read_fleet
-output._PATIENCE_SECONDS = 0.0
+output._PROGRESS_DELAY_SECONDS = 0.0
 file, folder = Path(sys.argv[1]), Path(sys.argv[2])
 sys.exit(run_fleet(FleetRequest(read_fleet(file), folder, "text", Options(), FleetOptions(file, jobs=2))))
 """

@@ -118,7 +118,7 @@ def test_text_file_has_pipe_width(tmp_path: Path) -> None:
 PROGRESS = """
 import time
 from advisor.cli import output
-output._PATIENCE_SECONDS = {patience}
+output._PROGRESS_DELAY_SECONDS = {patience}
 with output.delayed_progress("reading metrics") as tell:
     tell("reading the log")
     time.sleep({seconds})
@@ -167,7 +167,7 @@ import time
 from advisor.cli.analyzing import analyze
 from advisor.cli import main
 from advisor.cli import output
-output._PATIENCE_SECONDS = 0.0
+output._PROGRESS_DELAY_SECONDS = 0.0
 def slow(given, reporter, **_):
     reporter.update("reading metrics")
     time.sleep(30)

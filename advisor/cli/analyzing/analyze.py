@@ -25,7 +25,7 @@ from advisor.sources.specs import KubernetesSpec, PrometheusSpec, SourceSpec
 
 @dataclass(frozen=True, slots=True)
 class ReportOutput:
-    """Form and file of a report; standard output if there is no file."""
+    """Format and file of a report; standard output if there is no file."""
 
     form: str
     file: Path | None
@@ -40,7 +40,6 @@ class ReportOutput:
 
 
 def _take_output(values: dict[str, Any]) -> ReportOutput:
-    """Build the output of a report."""
     form, file, verbose = (values.pop(name) for name in ("form", "file", "verbose"))
     if file is not None and not file.absolute().parent.is_dir():
         raise click.UsageError(f"--out: there is no folder {file.absolute().parent}.")
@@ -65,7 +64,7 @@ output_options = option_group(
     ),
     _take_output,
 )
-"""Adds the argument ``output``; inside of ``fleet_options``."""
+"""Adds the argument ``output``. It reads ``fleet``, so it must come after ``fleet_options``."""
 
 
 @click.command()
@@ -139,12 +138,12 @@ def analyze(
 
         saved = output.file if output.form == "json" else None
         click.echo(write_patch(patched, report, loaded.args, given, saved, loaded.placement), nl=False)
-    least = -1 if fail_on is None else Severity(fail_on).rank
-    return FOUND if any(finding.severity.rank <= least for finding in report.findings) else 0
+    failing_rank = -1 if fail_on is None else Severity(fail_on).rank
+    return FOUND if any(finding.severity.rank <= failing_rank for finding in report.findings) else 0
 
 
 def _check_patched(path: Path, output: ReportOutput, *, is_fleet: bool) -> None:
-    """Reject a wrong use of --write-patch before minutes of observing."""
+    """Reject a wrong use of --write-patch before the observation, which can take minutes."""
     from advisor.cli.analyzing.write_patch import open_checkout
 
     if is_fleet:

@@ -23,7 +23,7 @@ from advisor.sources.specs import SourceSpec
 from advisor.sources.text.text_stream import plain_text
 
 WORSE = 1
-"""Exit code of ``--fail-on-worse`` where it got worse."""
+"""Exit code of ``--fail-on-worse`` for a worse outcome, and of ``gate`` for a failed check."""
 _PATH = click.Path(path_type=Path)
 
 
@@ -76,7 +76,6 @@ def load_report(path: Path, options: Options, progress: Progress, overrides: Set
 
 
 def _read_report(path: Path) -> Report:
-    """Read a report from its JSON."""
     try:
         report = msgspec.json.decode(plain_text(path.read_bytes()), type=Report)
     except OSError as error:

@@ -22,13 +22,13 @@ from advisor.sources.fleet_file import FleetEntry, read_fleet
 from advisor.sources.specs import PrometheusSpec, SourceSpec
 
 ALL_FAILED: Final = 3
-"""Exit code where no operator could be analysed."""
+"""Exit code when no operator could be analysed."""
 _FORMS: Final = ("text", "json", "markdown")
 
 
 @dataclass(frozen=True, slots=True)
 class FleetRequest:
-    """A run over many operators; `form` is that of the summary."""
+    """A run over many operators; `form` is the format of the summary."""
 
     entries: Sequence[FleetEntry]
     folder: Path | None
@@ -96,5 +96,5 @@ def _exit_code(fleet: Fleet, fail_on: str | None) -> int:
     verdicts = [verdict for _, verdict in fleet.analysed()]
     if not verdicts:
         return ALL_FAILED
-    grave = fail_on is not None and any(verdict.severity.rank <= Severity(fail_on).rank for verdict in verdicts)
-    return FOUND if grave else 0
+    is_severe = fail_on is not None and any(verdict.severity.rank <= Severity(fail_on).rank for verdict in verdicts)
+    return FOUND if is_severe else 0

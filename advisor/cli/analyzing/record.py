@@ -75,7 +75,7 @@ def record(
             recorder = Recorder(out, details, names)
             try:
                 notes = _from_store(spec, overrides.profile, recorder, progress, all_series=all_series)
-            except BaseException:  # also Ctrl-C: a store is recorded whole or not at all
+            except BaseException:  # also Ctrl-C: a store is recorded completely or not at all
                 recorder.withdraw()
                 raise
     for problem in (*(f"{note.where}: {note.message}" for note in notes), *recorder.problems):
@@ -86,7 +86,7 @@ def record(
 def _from_store(
     spec: PrometheusSpec, profile: str | None, recorder: Recorder, progress: Progress, *, all_series: bool
 ) -> Sequence[ReadNote]:
-    """Read the store's samples."""
+    """Record the store's samples, and return the notes from reading them."""
     if all_series:
         raise click.UsageError("--all-series belongs to --scrape: of a store, what an analysis reads is taken.")
     from advisor.analysis.inputs.prometheus_source import get_time_range, open_prometheus

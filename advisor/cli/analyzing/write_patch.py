@@ -74,7 +74,7 @@ def _list_checks(report: Report, given: SourceSpec, saved: Path | None) -> Itera
 
 
 def _list_input_words(report: Report, given: SourceSpec) -> Iterator[str]:
-    """Yield the options that read the same operator again; in place of files, the cluster."""
+    """Yield the options that read the same operator again; --kubernetes if the input was files."""
     live = given.live or KubernetesSpec()
     if isinstance(live, PrometheusSpec):
         yield f'--prometheus "$PROMETHEUS_URL" --last {report.source.window.seconds:.0f}s'

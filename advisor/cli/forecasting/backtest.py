@@ -34,18 +34,18 @@ def backtest(targets: tuple[Path, ...], calibration: tuple[Path, ...], draws: in
     The simulator is calibrated on the recordings after --calibrate. Of each DIR only the settings and the demand are
     used: which clusters of which size were created when.
     """
-    from advisor.analysis.operating_points import backtest as rows_of
+    from advisor.analysis.operating_points import backtest as run_backtest
     from advisor.report.documents.backtest import make_backtest_document
     from advisor.report.rendering.json_report import format_json
 
     with delayed_progress("reading") as progress:
-        calibrated_on = [_point(path, progress) for path in calibration]
-        points = [_point(path, progress) for path in targets]
-        rows = list(rows_of(calibrated_on, points, draws=draws, progress=progress))
+        calibrated_on = [_load_point(path, progress) for path in calibration]
+        points = [_load_point(path, progress) for path in targets]
+        rows = list(run_backtest(calibrated_on, points, draws=draws, progress=progress))
     show_document(output, lambda: make_backtest_document(rows), lambda: format_json(rows))
 
 
-def _point(path: Path, progress: Progress) -> "OperatingPoint":
+def _load_point(path: Path, progress: Progress) -> "OperatingPoint":
     from advisor.analysis.inputs.loading import load_source
     from advisor.analysis.operating_points import get_operating_point
     from advisor.sources.recordings.recording import RecordingSource

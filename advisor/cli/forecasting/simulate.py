@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 _DEFAULT_ADDRESS = "127.0.0.1:8080"
 _TICK_SECONDS = 0.02
-_BEHIND_SECONDS = 5.0
+_MAX_LAG_SECONDS = 5.0
 
 
 class _Start(click.ParamType[float]):
@@ -140,12 +140,12 @@ def _serve(file: "WorkloadFile", address: tuple[str, int], *, pace: float, secon
 def _keep_up(
     catch_up: Callable[[], float], is_over: Callable[[], bool], stop: threading.Event, seconds: float | None
 ) -> None:
-    """Advance the run with the clock until stopped, or for some seconds."""
+    """Advance the run with the clock until it is stopped or ``seconds`` have passed."""
     end = None if seconds is None else time.monotonic() + seconds
     has_reported_delay = has_reported_end = False
     while not stop.wait(_TICK_SECONDS):
         behind = catch_up()
-        if behind > _BEHIND_SECONDS and not has_reported_delay:
+        if behind > _MAX_LAG_SECONDS and not has_reported_delay:
             has_reported_delay = True
             click.echo(f"this machine is too slow for that pace: {behind:.0f} s behind", err=True)
         if not has_reported_end and is_over():

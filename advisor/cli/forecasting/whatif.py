@@ -38,8 +38,8 @@ class WhatIfInputs:
 
     def __post_init__(self) -> None:
         """Check that the inputs can be combined."""
-        ways_in = sum((bool(self.recordings), self.scrape is not None, self.facts is not None))
-        if ways_in > 1 or (self.facts is not None and self.workload is not None) or not (ways_in or self.workload):
+        inputs = sum((bool(self.recordings), self.scrape is not None, self.facts is not None))
+        if inputs > 1 or (self.facts is not None and self.workload is not None) or not (inputs or self.workload):
             raise click.UsageError(
                 "Give --recording PATH, --scrape URL or --facts FILE; or --workload FILE, alone or with one of the "
                 "first two."
@@ -64,7 +64,7 @@ class WhatIfInputs:
         return scenario_from_inputs(loaded, named, progress), seed
 
     def _load(self, progress: Progress) -> list[tuple[str, "LoadedInput"]]:
-        """Read the observed or stated operators, each with a name."""
+        """Read the facts, the scrape or the recordings; return each with its name."""
         if self.facts is not None:
             facts = SourceSpec(None, (FileSpec(self.facts, "facts"),), self.overrides)
             return [(self.facts.name, open_source(facts, StderrReporter(progress)))]
@@ -114,7 +114,7 @@ whatif_inputs = option_group(
 """Adds the argument ``inputs``."""
 
 _Value = TypeVar("_Value")
-_SHORTEST_TARGET = 0.001
+_MIN_TARGET_SECONDS = 0.001
 _ENGINES = ("local", "ray")
 """As in advisor.analysis.engines.base, which is not imported to list the commands."""
 
@@ -124,29 +124,29 @@ class _List(click.ParamType[tuple[_Value, ...]], Generic[_Value]):
 
     name = "list"
 
-    def __init__(self, one: Callable[[str], _Value], what: str) -> None:
-        self._one = one
-        self._what = what
+    def __init__(self, parse_item: Callable[[str], _Value], description: str) -> None:
+        self._parse_item = parse_item
+        self._description = description
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[_Value, ...]:
         """Return the values in the given order."""
         if isinstance(value, tuple):
             return value
         try:
-            return tuple(self._one(part.strip()) for part in str(value).split(","))
+            return tuple(self._parse_item(part.strip()) for part in str(value).split(","))
         except (ValueError, OverflowError):
-            self.fail(f"{value!r} is no list of {self._what}", param, ctx)
+            self.fail(f"{value!r} is no list of {self._description}", param, ctx)
 
 
-def _qps(text: str) -> float:
-    return -1.0 if text == "off" else _finite(text)
+def _parse_qps(text: str) -> float:
+    return -1.0 if text == "off" else _parse_positive(text)
 
 
-def _limit(text: str) -> float | None:
-    return None if text == "off" else _finite(text)
+def _parse_cpu_limit(text: str) -> float | None:
+    return None if text == "off" else _parse_positive(text)
 
 
-def _finite(text: str) -> float:
+def _parse_positive(text: str) -> float:
     value = float(text)
     if not 0.0 < value < 1e9:  # more than any client or machine has
         raise ValueError(text)
@@ -164,18 +164,20 @@ def _finite(text: str) -> float:
 )
 @click.option(
     "--qps",
-    type=_List(_qps, "rates such as 20,100,off"),
+    type=_List(_parse_qps, "rates such as 20,100,off"),
     default="20,50,100,200,off",
     show_default=True,
     help="QPS to try; off is no limiter.",
 )
 @click.option("--burst", type=_List(int, "whole numbers such as 50,200"), help="Bursts.  [default: twice the QPS]")
-@click.option("--cpu", type=_List(_limit, "cores such as 0.5,1,off"), help="CPU limits.  [default: the one set]")
+@click.option(
+    "--cpu", type=_List(_parse_cpu_limit, "cores such as 0.5,1,off"), help="CPU limits.  [default: the one set]"
+)
 @click.option("--draws", type=click.IntRange(0, 1000), default=12, show_default=True, help="Runs for each interval.")
 @click.option("--seed", type=click.IntRange(0, 2**31), help="Random seed.  [default: the workload's, or 1]")
 @click.option(
     "--wait-target",
-    type=NumberRange(_SHORTEST_TARGET, 1e6),
+    type=NumberRange(_MIN_TARGET_SECONDS, 1e6),
     default=Options().thresholds.wait_target_seconds,
     show_default=True,
     metavar="SECONDS",

@@ -17,7 +17,7 @@ _DEFAULT_SECONDS: Final = 120.0
 
 @dataclass(frozen=True, slots=True)
 class FleetOptions:
-    """Which operators to analyse (all of a store without a file), and how."""
+    """Which operators to analyse, and how; without a file, all operators of a store."""
 
     file: Path | None
     jobs: int | None = None
@@ -28,7 +28,6 @@ class FleetOptions:
 
 
 def _take_fleet(values: dict[str, Any]) -> FleetOptions | None:
-    """Build the options of a fleet."""
     file, every = values.pop("fleet_file"), values.pop("every")
     given = {field.name: values.pop(field.name) for field in fields(FleetOptions) if field.name != "file"}
     if file is not None and every:

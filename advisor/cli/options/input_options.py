@@ -44,7 +44,6 @@ _SCRAPE: Final = ("seconds", "interval", *_SHARED)
 
 
 def _take_scrape(values: dict[str, Any]) -> ScrapeSpec | None:
-    """Build the specification of a scrape."""
     given = take_given(values, "urls", _SCRAPE, "--scrape URL")
     if given is None:
         return None
@@ -100,14 +99,13 @@ _PROMETHEUS: Final = (
 
 
 def take_shared(values: dict[str, Any]) -> dict[str, Any]:
-    """Move the shared options out of ``values``, so that they do not ask for scraping."""
+    """Move the shared options out of ``values``, so that they are not rejected for lack of --scrape."""
     shared = {name: values[name] for name in _SHARED}
     values.update(dict.fromkeys(_SHARED), headers=())
     return shared
 
 
 def _take_prometheus(values: dict[str, Any]) -> PrometheusSpec | None:
-    """Build the specification of a Prometheus."""
     given = take_given(values, "url", _PROMETHEUS, "--prometheus URL")
     if given is None:
         return None
@@ -151,11 +149,10 @@ prometheus_options = option_group(
     ),
     _take_prometheus,
 )
-"""Adds the argument ``prometheus``, None without ``--prometheus``; outside of ``scrape_options``."""
+"""Adds the argument ``prometheus``, None without ``--prometheus``; must come before ``scrape_options``."""
 
 
 def _take_sidecar(values: dict[str, Any]) -> SidecarSpec | None:
-    """Build the specification of a sidecar."""
     url = values.pop("sidecar_url")
     if url is None:
         return None
@@ -182,11 +179,10 @@ sidecar_options = option_group(
     ),
     _take_sidecar,
 )
-"""Adds the argument ``sidecar``, None without ``--sidecar``; outside of ``scrape_options``."""
+"""Adds the argument ``sidecar``, None without ``--sidecar``; must come before ``scrape_options``."""
 
 
 def _take_kubernetes(values: dict[str, Any]) -> KubernetesSpec | None:
-    """Build the specification of an operator behind the API server."""
     given = {name: values.pop(name) for name in ("use_kubernetes", "kubeconfig", "context", "operator")}
     is_plugin = click.get_current_context().find_root().info_name == KUBECTL_PLUGIN
     if not given.pop("use_kubernetes") and not (is_plugin and not has_input()):
@@ -194,7 +190,7 @@ def _take_kubernetes(values: dict[str, Any]) -> KubernetesSpec | None:
         return None
     from advisor.analysis.inputs.cluster_source import make_plan
 
-    # These three also belong to --prometheus and --scrape, which must not ask for their address then.
+    # These three also belong to --prometheus and --scrape, whose groups would reject them without a URL.
     shared = {name: values[name] for name in ("namespace", "seconds", "interval")}
     values.update(dict.fromkeys(shared))
     spec = KubernetesSpec(**given | shared | {"kubeconfig": given["kubeconfig"] and str(given["kubeconfig"])})
@@ -221,7 +217,7 @@ kubernetes_options = option_group(
     ),
     _take_kubernetes,
 )
-"""Adds the argument ``kubernetes``; outside of ``prometheus_options`` and ``scrape_options``."""
+"""Adds the argument ``kubernetes``; must come before ``prometheus_options`` and ``scrape_options``."""
 
 
 def _file_option(form: str, metavar: str, help: str) -> Callable[[Command], Command]:
@@ -229,7 +225,7 @@ def _file_option(form: str, metavar: str, help: str) -> Callable[[Command], Comm
 
 
 def _take_files(values: dict[str, Any]) -> tuple[FileSpec, ...]:
-    """Build the list of files; an option names the form that is expected."""
+    """Build the list of files; the name of an option is the expected kind of content."""
     for path in map(str, values["paths"]):
         if path.startswith(("http:/", "https:/")):
             url = path.replace(":/", "://", 1)
@@ -265,7 +261,6 @@ profile_option = click.option(
 
 
 def _take_overrides(values: dict[str, Any]) -> Setup:
-    """Build the overrides: what the user states about the operator."""
     version, args, profile = (values.pop(name) for name in ("version", "args", "profile"))
     try:
         words = tuple(shlex.split(args))
@@ -285,7 +280,7 @@ override_options = option_group(
     ),
     _take_overrides,
 )
-"""Adds the argument ``overrides``."""
+"""Adds the argument ``overrides``: what the user states about the operator."""
 
 GIVE_ONE_INPUT: Final = (
     "Give one input: --kubernetes, --prometheus URL, --scrape URL, --sidecar URL, or files (- for standard input). "

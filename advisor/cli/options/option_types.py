@@ -11,8 +11,8 @@ from advisor.sources.text.log_time import parse_duration
 
 Command = Callable[..., object]
 
-_SHORTEST_SECONDS = 0.1
-_LARGEST_PORT = 65_535
+_MIN_SECONDS = 0.1
+_MAX_PORT = 65_535
 _HAS_INPUT = "advisor.has_input"
 
 
@@ -22,13 +22,13 @@ class Duration(click.ParamType[float]):
     name = "duration"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """Return the seconds, at least a tenth."""
+        """Return the seconds; reject less than 0.1 s."""
         try:
             seconds = parse_duration(value)
         except ValueError as error:
             self.fail(str(error), param, ctx)
-        if seconds < _SHORTEST_SECONDS:
-            self.fail(f"{value!r} is shorter than {_SHORTEST_SECONDS:g} s", param, ctx)
+        if seconds < _MIN_SECONDS:
+            self.fail(f"{value!r} is shorter than {_MIN_SECONDS:g} s", param, ctx)
         return seconds
 
 
@@ -57,7 +57,7 @@ class Address(click.ParamType[tuple[str, int]]):
         if isinstance(value, tuple):
             return value
         host, _, port = str(value).rpartition(":")
-        if not (port.isascii() and port.isdigit()) or int(port) > _LARGEST_PORT:
+        if not (port.isascii() and port.isdigit()) or int(port) > _MAX_PORT:
             self.fail(f"{value!r} is no address such as {self._hint}", param, ctx)
         return host.removeprefix("[").removesuffix("]") or self._default_host, int(port)
 
@@ -70,7 +70,7 @@ def output_option(help: str, *forms: str, argument: str = "output") -> Callable[
 def option_group(
     argument: str, options: Sequence[Callable[[Any], Any]], take: Callable[[dict[str, Any]], object]
 ) -> Callable[[Command], Command]:
-    """Return a decorator that makes options one argument, which `take` builds from their values."""
+    """Return a decorator that combines options into one argument, which `take` builds from their values."""
 
     def decorate(command: Command) -> Command:
         @functools.wraps(command)
@@ -86,7 +86,7 @@ def option_group(
 
 
 def select_input(context: click.Context, _: click.Parameter, value: Any) -> Any:
-    """Note that an input is selected; the callback of each option that selects one."""
+    """Record that an input is selected; the callback of every input option."""
     context.meta[_HAS_INPUT] = context.meta.get(_HAS_INPUT) or bool(value)
     return value
 
@@ -97,7 +97,7 @@ def has_input() -> bool:
 
 
 def take_given(values: dict[str, Any], first: str, others: Sequence[str], owner: str) -> dict[str, Any] | None:
-    """Move options out of ``values``; None without the first, which the others need."""
+    """Move options out of ``values``; if the first is not given, reject the others and return None."""
     given = {name: values.pop(name) for name in (first, *others)}
     if given[first]:
         return given
@@ -106,7 +106,7 @@ def take_given(values: dict[str, Any], first: str, others: Sequence[str], owner:
 
 
 def reject_stray_options(values: dict[str, Any], owner: str) -> None:
-    """Reject an option that needs another one."""
+    """Reject any of these options that is given, because it needs the option ``owner``."""
     for param in click.get_current_context().command.params:
         if values.get(param.name or ""):
             raise click.UsageError(f"{param.opts[0]} belongs to {owner}.")

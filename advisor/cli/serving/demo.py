@@ -20,7 +20,7 @@ _PORT = 8095
 _TICK_SECONDS = 0.1
 _CHECK_START = 1_767_225_600.0
 """2026-01-01 00:00 UTC; any time will do, since it is not shown."""
-_WRONG = 1
+_CHECK_FAILED = 1
 
 
 @click.command()
@@ -75,22 +75,22 @@ def _check() -> int:
         finally:
             operator.end()
     judged = judge(story, seen)
-    click.echo(_table(judged))
-    return 0 if all(chapter_result.is_right for chapter_result in judged) else _WRONG
+    click.echo(_format_table(judged))
+    return 0 if all(result.is_right for result in judged) else _CHECK_FAILED
 
 
-def _table(judged: "Sequence[Judgement]") -> str:
+def _format_table(judged: "Sequence[Judgement]") -> str:
     rows = [("chapter", "expected", "found", "after", "")]
-    for chapter_result in judged:
-        found = "no analysis" if chapter_result.found is None else chapter_result.found.value
-        after = "" if chapter_result.after_seconds is None else f"{chapter_result.after_seconds:.0f} s"
+    for result in judged:
+        found = "no analysis" if result.found is None else result.found.value
+        after = "" if result.after_seconds is None else f"{result.after_seconds:.0f} s"
         rows.append(
             (
-                chapter_result.chapter.name,
-                chapter_result.chapter.expected.value,
+                result.chapter.name,
+                result.chapter.expected.value,
                 found,
                 after,
-                "right" if chapter_result.is_right else "WRONG",
+                "right" if result.is_right else "WRONG",
             )
         )
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]

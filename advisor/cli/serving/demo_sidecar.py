@@ -1,4 +1,4 @@
-"""A sidecar beside a simulated operator, which reads its log and objects on its time."""
+"""A sidecar that reads a simulated operator's log and objects in simulated time."""
 
 import threading
 from collections.abc import Iterable
@@ -35,9 +35,9 @@ _POD_STEPS: Final = {"scheduled": 0.1, "sandbox": 0.2, "started": 0.8, "ready": 
 
 
 class DemoSidecar:
-    """A sidecar whose caller says when to read; it serves at a free port on loopback.
+    """A sidecar that reads only when called; it listens on a free loopback port.
 
-    It holds as much of the past as a real one, and is the source of analyses before the operator is live.
+    It keeps as much history as a real one, and is the source of analyses before the operator is live.
     """
 
     def __init__(self, operator: DemoOperator, intervals: WatchIntervals) -> None:
@@ -92,13 +92,13 @@ class DemoSidecar:
 
 
 def _make_ready(start: PodStart, time: float) -> PodStart:
-    """Play the kubelet, which the simulator lacks: divide the time until a Pod was ready."""
+    """Divide a Pod's start into the kubelet's steps, which the simulator does not model."""
     steps = {step: start.created + share * (time - start.created) for step, share in _POD_STEPS.items()}
     return msgspec.structs.replace(PodStart(created=start.created, is_head=start.is_head, has_pull=True), **steps)
 
 
 class _Writers:
-    """Adds to updates of RayClusters who made them, which the lines of a recording do not have.
+    """Adds the writer to updates of RayClusters, since recordings do not have it.
 
     The operator writes the status. An update that leaves it as it was is an annotation of the other client.
     """
@@ -124,7 +124,7 @@ class _Writers:
 
 @dataclass(frozen=True, slots=True)
 class HeldSource:
-    """What a sidecar holds, as a source."""
+    """A sidecar's history as a source."""
 
     held: HeldData
     kind: str = "sidecar"
@@ -132,7 +132,7 @@ class HeldSource:
     log_lines: int = 0
 
     def series(self, selection: Selection) -> SeriesStore:
-        """Return the samples of the operator, which the selection chose before."""
+        """Return the operator's samples, which were already filtered when scraped."""
         return SeriesStore(self.held.series(), origin="sidecar")
 
     def log(self) -> Iterable[LogRecord]:

@@ -1,4 +1,4 @@
-"""Runs simulated operators with the service, with a past in its history."""
+"""Runs the service with simulated operators, after it has filled their history."""
 
 import gc
 import math
@@ -37,7 +37,7 @@ MAIN, QUIET = "kuberay", "kuberay-staging"
 """Names of the operator with faults, and of the one whose burst is over."""
 _TIMEOUT_SECONDS = 60.0
 _PAST_OPTIONS = Options(policy=Policy(most_simulated_pods=0))
-"""Simulated advice would take most of the time in which the past is played."""
+"""Simulated advice would take most of the time needed to replay the past."""
 _PERIODS_BEFORE = 3.0
 """Analyses of the closing chapter that are already in the past, so that its fault is found when the demo starts."""
 
@@ -46,7 +46,7 @@ _QUIET_SECONDS = 300.0
 
 
 @dataclass(frozen=True, slots=True)
-class _At(Clock):
+class _FixedClock(Clock):
     """A clock that always returns the same time."""
 
     time: float
@@ -71,8 +71,8 @@ def make_operator_spec(operator: DemoOperator, intervals: WatchIntervals) -> Ope
 class PastService:
     """Scrapes and analyses operators at past times; calls `seen` with name, Unix time and report.
 
-    Each what-if snapshot replaces the one before, so they are taken only from a Unix time on. Before that, an
-    analysis is made only where `is_due` for the operator.
+    Each what-if snapshot replaces the one before, so they are taken only from `snapshots_since` on. Before that, an
+    operator is analysed only if `is_due` returns True for it.
     """
 
     def __init__(
@@ -108,7 +108,7 @@ class PastService:
             _PAST_OPTIONS,
             _TIMEOUT_SECONDS,
             self._last_seconds,
-            clock=_At(time),
+            clock=_FixedClock(time),
             snapshots=snapshots,
             get_settings=self._history.get_settings,
         )
@@ -161,7 +161,7 @@ class LiveDemo:
         now = time.time()
         start = now - story.get_begin(story.get_number(CLOSING_CHAPTER)) - _PERIODS_BEFORE * intervals.analysis_seconds
         self._main = make_main_operator(story, start, self._advisor.store, intervals)
-        # The short past last, since the other operator is not scraped while it is played.
+        # The short history is replayed last, since the other operator is not scraped meanwhile.
         self._starts = {
             self._main: start,
             DemoOperator(QUIET, make_quiet_operator(now - _QUIET_SECONDS)): now - _QUIET_SECONDS,
@@ -177,11 +177,11 @@ class LiveDemo:
 
     @property
     def seconds(self) -> float:
-        """Seconds since the begin of the story."""
+        """Seconds since the start of the story."""
         return self._main.seconds
 
     def begin(self, stop: threading.Event) -> None:
-        """Start the service, play the past, then follow the clock."""
+        """Start the service, replay the past, then follow the clock."""
         self._advisor.start()
         for operator in self._operators:
             operator.serve()
@@ -189,7 +189,7 @@ class LiveDemo:
         service = PastService(
             self._advisor.store, self._advisor.sink, self._intervals, snapshots_since=recently, is_due=self._is_due
         )
-        # Collections would take a tenth of the time, and find little.
+        # Garbage collection would take a tenth of the time and free little.
         gc.disable()
         try:
             for operator, start in self._starts.items():
@@ -204,13 +204,13 @@ class LiveDemo:
         self.tick()
 
     def _is_due(self, operator: DemoOperator) -> bool:
-        """Whether to analyse at this time of the past; every analysis would take twice as long to start."""
+        """Whether to analyse at this time of the past; with all analyses the start would take twice as long."""
         return operator is not self._main or self._story.is_decisive(self.seconds, self._intervals.analysis_seconds)
 
     def tick(self) -> None:
         """Advance the operators to the present, and pass changed settings to the service.
 
-        QPS and Burst are in no series, so the service gets them by a reload of its configuration, as in a real one.
+        No series has QPS and Burst, so the service gets them by a configuration reload, as in production.
         """
         for operator in self._operators:
             operator.catch_up()

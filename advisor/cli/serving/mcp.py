@@ -111,7 +111,7 @@ def mcp(
 
 
 def _make_chain_reader(given: SourceSpec) -> "ReadChains | None":
-    """Return what reads Ray objects, if the input is a cluster."""
+    """Return the function that reads Ray objects; None unless the input is a cluster."""
     if not isinstance(given.live, KubernetesSpec):
         return None
     from advisor.sources.kubernetes.api.client import ClientSettings

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 _FILE = click.Path(path_type=Path)
 _NAME = "kuberay"
-_END, _AGAIN = "end", "again"
+_END, _RELOAD = "end", "again"
 
 
 @click.command()
@@ -82,14 +82,14 @@ def _run(config: "Config", file: Path | None, flags: dict[str, object]) -> int:
     from advisor.sources.net.interruption import first_signal
 
     requested: SimpleQueue[str] = SimpleQueue()
-    with first_signal(lambda: requested.put(_END)), _on_hangup(lambda: requested.put(_AGAIN)):
+    with first_signal(lambda: requested.put(_END)), _on_hangup(lambda: requested.put(_RELOAD)):
         advisor = Advisor(config)
         advisor.start()
         for warning in config.warnings:
             click.echo(f"warning: {warning}", err=True)
         click.echo(f"serving {advisor.address}; Ctrl-C ends it", err=True)
         try:
-            while requested.get() == _AGAIN:
+            while requested.get() == _RELOAD:
                 config = _reload(advisor, config, file, flags)
         finally:
             advisor.stop()
@@ -103,20 +103,20 @@ def _reload(advisor: "Advisor", before: "Config", file: Path | None, flags: dict
 
     log = logging.getLogger(__name__)
     try:
-        found = reload_config(before, file, os.environ, flags)
-        advisor.apply(found.config)
+        reloaded = reload_config(before, file, os.environ, flags)
+        advisor.apply(reloaded.config)
     except AdvisorError as error:
         log.error("cannot reload the settings, so the previous ones stay in effect: %s", error)
         return before
-    log.info("settings read again; changed: %s", ", ".join(found.changed) or "none")
-    if found.after_restart:
-        log.warning("these take effect after a restart of the service: %s", ", ".join(found.after_restart))
-    return found.config
+    log.info("settings read again; changed: %s", ", ".join(reloaded.changed) or "none")
+    if reloaded.after_restart:
+        log.warning("these take effect after a restart of the service: %s", ", ".join(reloaded.after_restart))
+    return reloaded.config
 
 
 @contextmanager
 def _on_hangup(act: "Callable[[], None]") -> "Iterator[None]":
-    """Call ``act`` on SIGHUP while inside, if the system has that signal."""
+    """Call ``act`` on SIGHUP within the block, if the system has that signal."""
     number = getattr(signal, "SIGHUP", None)
     if number is None:
         yield

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from advisor.sidecar.settings import Settings
 
-_LAST_SECONDS = 1.7
+_STOP_TIMEOUT_SECONDS = 1.7
 """Time to stop after a signal; then the process exits in any case."""
 _FILE = click.Path(path_type=Path)
 _option = functools.partial(click.option, show_default=True)
@@ -123,13 +123,13 @@ def _listen_for_stop() -> Iterator["SimpleQueue[None]"]:
         requested.put(None)
         ends.put(True)
 
-    def end_at_last() -> None:
+    def exit_after_timeout() -> None:
         if ends.get():
-            time.sleep(_LAST_SECONDS)
+            time.sleep(_STOP_TIMEOUT_SECONDS)
             os._exit(0)
 
     # Started now, since a signal may interrupt the start of another thread.
-    threading.Thread(target=end_at_last, name="end", daemon=True).start()
+    threading.Thread(target=exit_after_timeout, name="end", daemon=True).start()
     try:
         with first_signal(stop):
             yield requested

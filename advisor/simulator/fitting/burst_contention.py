@@ -15,14 +15,14 @@ from advisor.simulator.fitting.hidden_limiter import HiddenLimiter
 
 MIN_STARTERS = 4
 """Pods that kwok starts at the same time, on all its nodes together (podPlayStageParallelism)."""
-# A Pod that runs within the time of so many writes has no containers: its node is one of kwok.
+# A Pod that runs within the time of this many writes has no containers: kwok simulates its node.
 _KWOK_START_WRITES = 3.0
-# A quantile of fewer Pods is chance.
+# A quantile of fewer Pods is mostly noise.
 _MIN_PODS = 5
 # With many Pods even a small difference is significant, but caches and batches cause one too.
 _MIN_SLOWDOWN = 0.25
 _STANDARD_ERRORS = 2.0
-# Below this even a server with one write at a time has no such slowdown (M/M/1), so it has another cause.
+# Below this utilisation even a serial server (M/M/1) does not slow down that much, so the cause is another.
 _MIN_UTILISATION = _MIN_SLOWDOWN / (1.0 + _MIN_SLOWDOWN)
 # Creation, binding, the scheduler's event and the status.
 _WRITES_PER_POD = 4
@@ -70,14 +70,14 @@ def find_arrival_contention(pods: PodTimes, arrival_seconds: Sequence[float]) ->
     is_burst = len(after) >= max(_MIN_PODS, len(during))
     if not (is_burst and busy and quiet and _is_slower(during, after)):
         return None
-    found = _make_contention(pods, end, min(fmean(during) - fmean(after), fmean(busy) - fmean(quiet)))
-    if found is None or found.queue_seconds <= _MIN_SLOWDOWN * fmean(after):
+    contention = _make_contention(pods, end, min(fmean(during) - fmean(after), fmean(busy) - fmean(quiet)))
+    if contention is None or contention.queue_seconds <= _MIN_SLOWDOWN * fmean(after):
         return None
-    write = found.quiet_bound_seconds
+    write = contention.quiet_bound_seconds
     was_busy = (len(arrival_seconds) + _WRITES_PER_POD * len(during)) * write > _MIN_UTILISATION * end
     # If the later writes overlapped, the server handles several at a time or had a queue throughout.
     was_quiet = _WRITES_PER_POD * len(after) * write < pods.started[-1][0] - end
-    return found if was_busy and was_quiet else None
+    return contention if was_busy and was_quiet else None
 
 
 def _make_contention(pods: PodTimes, end_seconds: float, queue_seconds: float) -> BurstContention | None:
@@ -119,9 +119,9 @@ def _split(durations: Sequence[tuple[float, float]], end_seconds: float) -> tupl
     ]
 
 
-def _is_slower(these: Sequence[float], those: Sequence[float]) -> bool:
+def _is_slower(durations: Sequence[float], baseline: Sequence[float]) -> bool:
     """Return whether durations are longer than others beyond chance (Mann-Whitney U test)."""
-    ordered = sorted(those)
-    wins = sum(bisect_left(ordered, seconds) + bisect_right(ordered, seconds) for seconds in these) / 2
-    pairs = len(these) * len(those)
-    return wins - pairs / 2 > _STANDARD_ERRORS * math.sqrt(pairs * (len(these) + len(those) + 1) / 12)
+    ordered = sorted(baseline)
+    wins = sum(bisect_left(ordered, seconds) + bisect_right(ordered, seconds) for seconds in durations) / 2
+    pairs = len(durations) * len(baseline)
+    return wins - pairs / 2 > _STANDARD_ERRORS * math.sqrt(pairs * (len(durations) + len(baseline) + 1) / 12)

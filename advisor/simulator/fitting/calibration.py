@@ -1,7 +1,7 @@
 """Calibration: fits the simulator's parameters to measured operating points.
 
-Each parameter is changed until a simulated run repeats the measured figure that depends on it. Times without load come
-from the point with the fewest workers, contention from the one with the most, or else from a burst of requests.
+Each parameter is changed until a simulated run reproduces the measured figure that depends on it. Times without load
+come from the point with the fewest workers, contention from the one with the most, or else from a burst of requests.
 Parameters without data get a default and wide bounds.
 """
 
@@ -22,31 +22,31 @@ from advisor.simulator.world.api_client import Random
 RandomSource = Callable[[int], Random]
 # Least and greatest share of a write's time that is work of the API server, used without data on contention.
 _WORK_SHARE = (0.01, 0.3)
-# Assumed work as a share of a quick binding and of a write, whichever is less: as on the servers whose capacity was
-# measured. Larger ones are faster.
+# Assumed work as a share of a quick binding and of a write; the smaller result counts. The shares are those of the
+# servers whose capacity was measured; larger servers are faster.
 _LIKELY_WORK_SHARES = (0.95, 0.18)
 # Factor by which times of the same system differ between runs (docs/validation/fidelity.md#noise-of-equal-runs).
 _RUN_TO_RUN = 1.08
-# Default without conflicts: about one in five changes then reaches the cache after the reconcile that follows
-# immediately, as in recordings of clusters that arrive at a steady pace (docs/validation/fidelity.md).
+# Watch lag if no conflicts were measured. About one in five changes then reaches the cache too late for the next
+# reconcile, as in recordings of clusters that arrive at a steady pace (docs/validation/fidelity.md).
 _UNKNOWN_LAG_SECONDS = 0.0006
-_LONGEST_LAG_SECONDS = 0.05
+_MAX_LAG_SECONDS = 0.05
 # Least time between two reconciles of a cluster: the way through queue and cache.
 _MIN_RECONCILE_SECONDS = 0.001
 _DEFAULT_WRITE_SECONDS = 0.02
 # Requests that occupy no worker.
-_ASIDE = frozenset({"Event", "Lease"})
+_BACKGROUND_KINDS = frozenset({"Event", "Lease"})
 _LAG_QUANTILES = 32
 # Up to this share of limiter wait, the interval between Pods gives the time of a request.
 _UNLIMITED_SHARE = 0.1
-# Factor between the time of a Pod and that of all POST requests from which Pods get a time of their own.
+# Pods get their own request time if they take this many times as long as the mean POST request.
 _SLOWER_POD = 1.25
 _MANY_STARTERS = 1000
 _STARTERS = (1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 16, 24, 32, 64, _MANY_STARTERS)
 _ROUNDS = 2
-# Length of the API server's queue from which it certainly was at its capacity.
+# With a longer queue, in writes, the API server certainly was at its capacity.
 _SATURATED_WRITES = 2.0
-# Factor between the workers of two points from which they show contention.
+# Two points show contention if one has at least this many times the workers of the other.
 _MORE_WORKERS = 1.5
 
 UNKNOWN_REQUEST_SECONDS = (
@@ -139,7 +139,7 @@ class _Fit:
         quick_seconds = min(self.low.measured.quick_bound_seconds or math.inf, self.work_bounds[1])
         self.work_seconds = min(_LIKELY_WORK_SHARES[0] * quick_seconds, _LIKELY_WORK_SHARES[1] * self.write_seconds)
         if self.low.measured.is_limiter_hidden:
-            # Its time of a request is that of a burst, with the queue in it.
+            # The request time was measured during a burst, so it includes queueing.
             self.work_seconds = math.sqrt(self.work_bounds[0] * self.work_bounds[1])
         self.starters = infer_starters(self.low.measured.pod_bound_seconds, self.low.measured.pod_running_seconds)
         self.has_quota = self.low.settings.cpu_limit_cores is not None and bool(self.low.measured.cpu_seconds)
@@ -150,7 +150,7 @@ class _Fit:
     def _work_bounds(self) -> tuple[float, float]:
         """Return the least and greatest work of a write, without data on contention.
 
-        Binding a Pod is a write from next to the server, so its time is an upper bound.
+        Binding a Pod is a write by a client close to the server, so its time is an upper bound.
         """
         most = _WORK_SHARE[1] * self.write_seconds
         bound = [point.measured.pod_bound_seconds for point in self.points]
@@ -173,7 +173,7 @@ class _Fit:
             if self.sees_contention:
                 self._fit_contention()
                 self._fit_watch_share()
-            elif self.queueing or (not self.low.measured.is_limiter_hidden and self._line_is_too_long()):
+            elif self.queueing or (not self.low.measured.is_limiter_hidden and self._is_server_queue_too_long()):
                 self._fit_server_work(self.low)
         self._fit_watch_lag()
         self._fit_low_point()
@@ -239,9 +239,9 @@ class _Fit:
             self._fit_delay_by_busy_time()
             return
         result = self._simulate(point, self.world)
-        got = result.request_seconds_mean
-        if got and measured.write_seconds:
-            change = measured.write_seconds - got
+        simulated = result.request_seconds_mean
+        if simulated and measured.write_seconds:
+            change = measured.write_seconds - simulated
             delays = {verb: max(0.0, delay + change) for verb, delay in self.world.request_seconds.items()}
             self.world = replace(self.world, request_seconds=delays)
             result = self._simulate(point, self.world)
@@ -280,16 +280,16 @@ class _Fit:
         delay = solve(busy, wanted, 0.0, 2.0 * self.write_seconds)
         # The busy time has random jumps, which can mislead the bisection; one step along the slope corrects it.
         result = self._simulate(self.low, with_delay(delay))
-        waited_for = sum(request.requests for request in result.requests if request.kind not in _ASIDE)
+        waited_for = sum(request.requests for request in result.requests if request.kind not in _BACKGROUND_KINDS)
         nearer = max(0.0, delay + (wanted - result.busy_worker_seconds("raycluster")) / max(1, waited_for))
         errors = {value: abs(busy(value) - wanted) for value in (delay, nearer)}
         self.world = with_delay(min(errors, key=errors.__getitem__))
 
-    def _line_is_too_long(self) -> bool:
+    def _is_server_queue_too_long(self) -> bool:
         """Return whether requests take longer than measured even without a delay outside the server's queue."""
         wanted, delay = self.low.measured.write_seconds, self.world.request_seconds["POST"]
-        got = self._simulate(self.low, self.world).request_seconds_mean
-        return bool(wanted and got and delay <= 0.0 and got > wanted)
+        simulated = self._simulate(self.low, self.world).request_seconds_mean
+        return bool(wanted and simulated and delay <= 0.0 and simulated > wanted)
 
     def _fit_server_work(self, point: OperatingPoint) -> None:
         """Fit the work of a request by the time of requests at a point, or else by its busy time."""
@@ -326,7 +326,7 @@ class _Fit:
         self.world = self._with_work(solve(queue_seconds, burst.queue_seconds, 0.0, burst.quiet_bound_seconds))
 
     def _with_work(self, work: float) -> WorldParameters:
-        """Return the world with another work of a request, and the same time of a request without load."""
+        """Return the world with this server work per request; the request time without load stays the same."""
         shift = work - self.world.server_work_seconds
         delays = {verb: max(0.0, delay - shift) for verb, delay in self.world.request_seconds.items()}
         return replace(self.world, request_seconds=delays, server_work_seconds=work, pod_work_seconds=work)
@@ -344,12 +344,12 @@ class _Fit:
             middle = (fewest + most) // 2
             self.world = replace(self.world, pod_starters=_STARTERS[middle])
             self._fit_server_work(self.high)
-            got = self._simulate(self.high, self.world).pod_running_seconds_mean
-            if wanted is None or got is None:
+            simulated = self._simulate(self.high, self.world).pod_running_seconds_mean
+            if wanted is None or simulated is None:
                 return
-            if abs(got - wanted) < best_error:
-                best, best_error = self.world, abs(got - wanted)
-            if got > wanted:
+            if abs(simulated - wanted) < best_error:
+                best, best_error = self.world, abs(simulated - wanted)
+            if simulated > wanted:
                 fewest = middle + 1
             else:
                 most = middle - 1
@@ -368,7 +368,7 @@ class _Fit:
         def conflicts(lag: float) -> float:
             return float(self._simulate(self.low, replace(self.world, watch_lag_seconds=lag)).conflicts)
 
-        most = measured.pod_bound_seconds or _LONGEST_LAG_SECONDS
+        most = measured.pod_bound_seconds or _MAX_LAG_SECONDS
         lag = solve(conflicts, measured.conflicts, 0.0, most)
         start = self._pod_start(self.world.pod_work_seconds, lag)
         self.world = replace(self.world, watch_lag_seconds=lag, pod_start_seconds=start)

@@ -1,4 +1,4 @@
-"""Finds the time of a request where the client limiter's wait is in no series.
+"""Finds the request time when no series shows the wait in the client limiter.
 
 client-go's token bucket lets a burst pass without a wait, then one request each 1 / QPS. So Pods that were created
 while the bucket had tokens show the time of a request, and all later ones may show the limiter.
@@ -9,15 +9,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import median
 
-# Up to this share of Pods that may have waited, the limiter hardly counts.
+# Up to this share of Pods that may have waited, the limiter is negligible.
 _SMALL_SHARE = 0.1
-# The median of fewer intervals is chance.
+# The median of fewer intervals is mostly noise.
 _MIN_INTERVALS = 5
 
 
 @dataclass(frozen=True, slots=True)
 class HiddenLimiter:
-    """What the times of Pods show of a limiter without series."""
+    """What the creation times of Pods show about a limiter that has no series."""
 
     is_limiting: bool  # whether more than a few Pods may have waited for it
     request_seconds: float | None  # median time to create a Pod without that wait; None for too few such Pods

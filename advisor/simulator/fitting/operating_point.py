@@ -80,7 +80,7 @@ class OperatingPoint:
 def make_operating_point(
     name: str, signals: OperatorSignals, trace: DemandTrace, *, look_on_seconds: float | None = None
 ) -> OperatingPoint:
-    """Make an operating point of signals and load.
+    """Make an operating point from signals and load.
 
     The window of the signals begins no later than the first arrival, at which the trace begins. Without
     `look_on_seconds` the point gets that of the trace.
@@ -164,21 +164,21 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
     write_seconds, is_limiter_hidden = client.write_api_seconds_mean.value, False
     settings = get_settings(signals)
     arrivals = [arrival.created_seconds or 0.0 for arrival in trace.arrivals]
-    found = find_hidden_limiter(
+    hidden = find_hidden_limiter(
         trace.pods.created,
         settings.qps,
         settings.burst,
         was_idle=trace.was_idle,
         last_arrival_seconds=max(arrivals, default=0.0),
     )
-    if found.is_limiting:
-        burst = find_burst_contention(found, trace.pods)
+    if hidden.is_limiting:
+        burst = find_burst_contention(hidden, trace.pods)
     else:
         burst = find_arrival_contention(trace.pods, arrivals)
-    if not write_seconds and found.is_limiting:
+    if not write_seconds and hidden.is_limiting:
         # Calibration subtracts a measured queue itself.
-        quiet = None if burst else found.quiet_request_seconds
-        write_seconds, is_limiter_hidden = quiet or found.request_seconds, True
+        quiet = None if burst else hidden.quiet_request_seconds
+        write_seconds, is_limiter_hidden = quiet or hidden.request_seconds, True
     elif not write_seconds:
         write_seconds = trace.pods.interval_seconds
     conflicts = client.conflicts_per_second.value
@@ -213,8 +213,8 @@ def _measure(signals: OperatorSignals, trace: DemandTrace) -> MeasuredFigures:
 def _measure_queueing(signals: OperatorSignals, bindings: list[float], write_seconds: float | None) -> float | None:
     """Return the time of a write in the API server's queue; None if no queue shows.
 
-    The scheduler's bindings show it too, of which the quickest found no queue. They count without series of request
-    times, and where a CPU quota or the limiter distorts those. Bindings that take longer than a write wait for nodes.
+    The scheduler's bindings show it too: the quickest found no queue. They are used if no series has request
+    times, or if a CPU quota or the limiter distorts those. Bindings that take longer than a write wait for nodes.
     """
     if not write_seconds:
         return None

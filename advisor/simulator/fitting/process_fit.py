@@ -37,13 +37,13 @@ def scale_cpu(world: WorldParameters, factor: float) -> WorldParameters:
 
 
 def with_dashboard(world: WorldParameters, seconds: float) -> WorldParameters:
-    """Return the world with another time of a dashboard's answer, which is no timeout."""
+    """Return the world with this response time of dashboards, and a timeout well above it."""
     timeout_seconds = max(world.dashboard_timeout_seconds, 2.0 * seconds)
     return replace(world, dashboard_seconds=seconds, dashboard_timeout_seconds=timeout_seconds)
 
 
 def fit_dashboard(world: WorldParameters, result: RunResult, measured: PollingFigures) -> WorldParameters:
-    """Return the world in which calls to dashboards take what a run lacks of the measured time of a reconcile."""
+    """Adjust the response time of dashboards so that a run approaches the measured reconcile time."""
     controller = result.controller(measured.controller)
     if controller is None or controller.reconcile_seconds_mean is None or not controller.budget_seconds["external"]:
         return world

@@ -40,7 +40,7 @@ class ClassicQueue:
         self.is_shut_down = False
 
     def __len__(self) -> int:
-        """Return the queued keys, without blocked and delayed ones."""
+        """Return the number of queued keys, without blocked and delayed ones."""
         return len(self._queue)
 
     @property

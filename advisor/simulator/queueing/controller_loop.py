@@ -112,7 +112,7 @@ class ControllerLoop:
         self.metrics.active_workers += 1
         # A third of the cost of Work(...), whose constructor is written in Python. This loop's waiters are numbers.
         work = tuple.__new__(Work, (worker, key, priority, now_ns))
-        self.in_work[worker] = work  # type: ignore[index] # likewise
+        self.in_work[worker] = work  # type: ignore[index] # the waiter is an int
         return work
 
     def finish(self, now_ns: int, work: Work, outcome: ReconcileOutcome) -> None:
@@ -120,7 +120,7 @@ class ControllerLoop:
 
         The key is requeued before it is given back, so it is never lost between the two.
         """
-        # Unpacking is faster than reading fields of a named tuple. The same below.
+        # Unpacking is faster than reading fields of a named tuple.
         worker, _, _, began_ns = work
         self._requeue(now_ns, work, outcome)
         duration, time_ns = self.metrics.reconcile_time, now_ns - began_ns

@@ -44,7 +44,7 @@ class EventHandler(Protocol):
 
 
 def is_unchanged(change: AnyChange) -> bool:
-    """Whether a change is of the initial list, or an update with equal versions."""
+    """Whether a change comes from the initial list, or an update with equal versions."""
     if change.type is ChangeType.UPDATE:
         old, new = change.old, change.new
         return old is not None and new is not None and old.resource_version == new.resource_version

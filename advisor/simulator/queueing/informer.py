@@ -109,13 +109,13 @@ class InformerCache(Generic[_T]):
         if self._resync_at_ns is not None and now_ns >= self._resync_at_ns:
             changes += [Change(ChangeType.UPDATE, obj, obj) for obj in self._objects.values()]
             self._restart_resync(now_ns)
-        one = event.new if event.new is not None else event.old
-        if one is None or not self._is_in_scope(one):
+        changed = event.new if event.new is not None else event.old
+        if changed is None or not self._is_in_scope(changed):
             return changes
         if event.new is not None:
-            changes.append(self._put(one))
-        elif one.key in self._objects:
-            changes.append(self._take_out(one))
+            changes.append(self._put(changed))
+        elif changed.key in self._objects:
+            changes.append(self._take_out(changed))
         return changes
 
     def _is_in_scope(self, obj: _T) -> bool:

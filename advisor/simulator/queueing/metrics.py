@@ -154,7 +154,7 @@ class QueueMetrics:
         duration.sum_ns += waited_ns
 
     def refresh_unfinished(self, now_ns: int, started_ns: dict[str, int]) -> None:
-        """Set both gauges of unfinished work; due every `UNFINISHED_WORK_PERIOD_NS`."""
+        """Set both gauges of unfinished work; the real queue does so every 500 ms."""
         ages = [now_ns - began for began in started_ns.values()]
         self.unfinished_work_ns = sum(ages)
         self.longest_running_ns = max(ages, default=0)

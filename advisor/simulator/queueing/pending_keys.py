@@ -99,7 +99,7 @@ class ReadyOrder:
         self.live += 1
 
     def leave(self, priority: int) -> None:
-        """Count a ready record out that has just left a priority."""
+        """Update the counts after a ready record has left a priority."""
         lane = self._lanes[priority]
         lane.live -= 1
         self.live -= 1
@@ -116,7 +116,7 @@ class ReadyOrder:
         if early:
             record = _pop_either(lane, priority)
         else:
-            # As `_is_in_lane` for each, without the cost of a call.
+            # Inlined `_is_in_lane`: saves a call per record.
             record = line.popleft()
             while record.priority != priority or record.place != PLACE_READY:
                 record = line.popleft()
@@ -195,7 +195,7 @@ class WaitingOrder:
         self._tidy()
 
     def leave(self) -> None:
-        """Count a waiting record out that has just left."""
+        """Update the counts after a waiting record has left."""
         self.live -= 1
         self._tidy()
 

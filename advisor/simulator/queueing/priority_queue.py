@@ -52,7 +52,7 @@ class PriorityQueue:
         self.is_shut_down = False
 
     def __len__(self) -> int:
-        """Return the ready keys, including blocked ones."""
+        """Return the number of ready keys, including blocked ones."""
         return self._ready.live + self._blocked
 
     @property
@@ -136,7 +136,7 @@ class PriorityQueue:
         return None if self.is_shut_down else self._waiting.next_due_ns()
 
     def may_be_due_before(self, time_ns: int) -> bool:
-        """Return False if no key is due before a time; True may be wrong."""
+        """Return whether a key may be due before a time; only False is certain."""
         return self._waiting.first_ns < time_ns
 
     def shut_down(self, now_ns: int) -> None:

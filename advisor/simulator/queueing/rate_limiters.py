@@ -156,11 +156,11 @@ class ClientBuckets:
 
     def _first_use(self, client: str, kind: str) -> TokenBucket | None:
         identity = (client, kind.partition("/")[0])
-        made = self._buckets.get(identity) or client_bucket(self._qps, self._burst)
-        if made is not None:
-            self._buckets[identity] = made
-        self._seen[client, kind] = made
-        return made
+        bucket = self._buckets.get(identity) or client_bucket(self._qps, self._burst)
+        if bucket is not None:
+            self._buckets[identity] = bucket
+        self._seen[client, kind] = bucket
+        return bucket
 
 
 BASE_DELAY_NS = 5_000_000
@@ -205,7 +205,7 @@ class ExponentialLimiter:
         return self._failures.get(key, 0)
 
     def __len__(self) -> int:
-        """Return the keys with failures, including those after a terminal error."""
+        """Return the number of keys with failures, including those after a terminal error."""
         return len(self._failures)
 
 

@@ -107,5 +107,5 @@ class WorkQueue(Protocol):
         ...
 
     def __len__(self) -> int:
-        """Return the ready keys, as the real queue's Len."""
+        """Return the number of ready keys, as the real queue's Len."""
         ...

@@ -59,7 +59,7 @@ class Request:
         self.verb = verb
         self.kind = kind
         self.client = client
-        # Response times outside the server's queue, of which each request draws one; usually and at present.
+        # Response times outside the server's queue, of which each request draws one: current and usual.
         self.delays_ns = self.usual_ns = delays_ns
         self.choices = float(len(delays_ns))
         self.bucket: TokenBucket | None = None  # token bucket of that client and kind; None without a limiter
@@ -68,7 +68,7 @@ class Request:
 
 
 class Call:
-    """A request in progress, with its callback. A class, since compiled code reads a protocol's fields by name."""
+    """A request in progress, with its callback. Not a protocol, whose fields compiled code reads by name."""
 
     __slots__ = ("_callback", "attempt", "cpu_ns", "limited_ns", "request", "sent_ns")
 
@@ -107,10 +107,10 @@ class Client:
         # CPU time of one request; without a quota it is a part of the delay.
         self.cpu_ns = round(world.request_cpu_seconds * 1e9)
         self._is_limited = cpu.limit_cores is not None and self.cpu_ns > 0
-        self._after_reading = self._judge if faults.throttled_ratio or faults.pod_refused_ratio else self._accept
+        self._after_reading = self._apply_faults if faults.throttled_ratio or faults.pod_refused_ratio else self._accept
         self._on_answer = self._read if self._is_limited else self._after_reading
         self._on_ready = self._arrive
-        self.requests: list[Request] = []  # all types of requests, those with shared counters once
+        self.requests: list[Request] = []  # all types of requests, without variants that share their counters
         self._variants: list[Request] = []
 
     def request(self, verb: str, kind: str, *, client: str = "typed") -> Request:
@@ -201,7 +201,7 @@ class Client:
         call.cpu_ns = done_ns - now_ns
         engine.at(done_ns, self._after_reading, call)
 
-    def _judge(self, call: Call) -> None:
+    def _apply_faults(self, call: Call) -> None:
         """Complete, retry or refuse a request in a run with faults."""
         faults, request = self._faults, call.request
         is_active = faults.are_active(self._engine.now_ns)
@@ -297,7 +297,7 @@ class Watch:
             engine.scheduled = number = engine.scheduled + 1
             heappush(self._heap, (seen_ns + self._lag_ns, number, callback, argument))
         else:
-            self._come(seen_ns, callback, argument)
+            self._deliver_with_lag(seen_ns, callback, argument)
 
     def write(self, work_ns: int, callback: Callable[[Any], None], argument: object) -> None:
         """Write on behalf of another client now; call back when the operator's cache has the change."""
@@ -311,16 +311,16 @@ class Watch:
             engine.scheduled = number = engine.scheduled + 1
             heappush(self._heap, (written_ns + self._lag_ns, number, callback, argument))
         else:
-            self._come(written_ns, callback, argument)
+            self._deliver_with_lag(written_ns, callback, argument)
 
-    def _come(self, written_ns: int, callback: Callable[[Any], None], argument: object) -> None:
+    def _deliver_with_lag(self, written_ns: int, callback: Callable[[Any], None], argument: object) -> None:
         """Deliver an event with a random lag and with CPU time for decoding."""
         lags_ns = self._lags_ns
-        come_ns = written_ns + (lags_ns[int(self._random() * len(lags_ns))] if len(lags_ns) > 1 else self._lag_ns)
+        arrival_ns = written_ns + (lags_ns[int(self._random() * len(lags_ns))] if len(lags_ns) > 1 else self._lag_ns)
         if self._event_cpu_ns:
-            self._engine.at(come_ns, self._read, (callback, argument))
+            self._engine.at(arrival_ns, self._read, (callback, argument))
         else:
-            self._engine.at(come_ns, callback, argument)
+            self._engine.at(arrival_ns, callback, argument)
 
     def _read(self, event: tuple[Callable[[Any], None], object]) -> None:
         engine = self._engine

@@ -98,7 +98,7 @@ class Owners(Generic[_T]):
         self._watch.deliver(self._see_created, owner)
 
     def add_existing(self, owner: Owner[_T], cluster: Cluster) -> None:
-        """Add an object that exists since before the start, with its cluster."""
+        """Add an object that existed before the run, with its cluster."""
         self.by_key[owner.key] = owner
         owner.seen_state, owner.seen_version = owner.state, owner.version
         owner.service_created = True
@@ -275,7 +275,7 @@ class RayJobs(Owners[JobState]):
         self.create(job)
 
     def exist(self, existing: Existing) -> None:
-        """Add a RayJob that runs since before the start."""
+        """Add a RayJob that was already running before the run."""
         job = Job(existing, 0)
         if existing.run_seconds is not None:
             job.ends_ns = round(existing.run_seconds * _SECOND_NS)
@@ -379,7 +379,7 @@ class RayServices(Owners[ServiceState]):
         self.create(Owner(arrival, self._engine.now_ns, ServiceState()))
 
     def exist(self, existing: Existing) -> None:
-        """Add a RayService that serves since before the start."""
+        """Add a RayService that was already serving before the run."""
         state = ServiceState(has_finalizer=True, is_named=True, is_serving=True)
         service: Owner[ServiceState] = Owner(existing, 0, state)
         self._labelled[service.key] = True

@@ -18,7 +18,7 @@ _NOT_READY = ReconcileOutcome(requeue_after_ns=round(MTLS_NOT_READY_SECONDS * _S
 _READY = ReconcileOutcome(requeue_after_ns=round(MTLS_CHECK_SECONDS * _SECOND_NS))
 _ERROR = "mTLS secrets not ready: certificate ray-head-cert-{} is not ready"
 _SECRETS = 3
-# Of cert-manager for each certificate: its Secret and its status.
+# Writes of cert-manager for each certificate: its Secret and its status.
 _WRITES = 2
 _ROLES = ("head", "workers")
 
@@ -53,7 +53,7 @@ class _GatedObjects:
         self._controller = controller
 
     def _wake(self, key: str) -> None:
-        # The controller at that time, not the one at the time of the write.
+        # Wakes the current controller: the process may have restarted since the write.
         self._controller.wake(key)
 
 
@@ -90,8 +90,8 @@ class Certificates(_GatedObjects):
 
     def list_all(self) -> list[str]:
         """Return the keys of all clusters, and of deleted ones whose Secrets still exist."""
-        there = [key for key, cluster in self._clusters.by_key.items() if not cluster.is_deleted]
-        return [*there, *(key for key in self._by_key if key not in self._clusters.by_key)]
+        existing_keys = [key for key, cluster in self._clusters.by_key.items() if not cluster.is_deleted]
+        return [*existing_keys, *(key for key in self._by_key if key not in self._clusters.by_key)]
 
     def reconcile(self, key: str) -> Reconcile:
         """Reconcile the certificates of a cluster."""
@@ -231,7 +231,7 @@ class NetworkPolicies(_GatedObjects):
 
 
 @dataclass(slots=True)
-class _Known:
+class _CronJobState:
     """One RayCronJob."""
 
     spec: CronJob
@@ -255,7 +255,7 @@ class RayCronJobs(_GatedObjects):
     def __init__(self, world: OwnersWorld, jobs: RayJobs, specs: Sequence[CronJob]) -> None:
         super().__init__(world)
         self._jobs = jobs
-        self._by_key = {spec.key: _Known(spec) for spec in specs}
+        self._by_key = {spec.key: _CronJobState(spec) for spec in specs}
         self._post_job = world.client.request("POST", "RayJob")
         self._put_status = world.client.request("PUT", "RayCronJob")
 
@@ -302,7 +302,7 @@ class RayCronJobs(_GatedObjects):
         wait_ns = known.due_ns(number + 1) - engine.now_ns
         return ReconcileOutcome(requeue_after_ns=wait_ns) if wait_ns > 0 else GONE
 
-    def _see(self, seen: tuple[_Known, int]) -> None:
+    def _see(self, seen: tuple[_CronJobState, int]) -> None:
         known, number = seen
         if number > known.seen:
             known.seen = number
@@ -316,11 +316,11 @@ def make_gated_controllers(
     gates: frozenset[str], world: OwnersWorld, clusters: WatchedRayClusters, jobs: RayJobs, specs: Sequence[CronJob]
 ) -> dict[str, GatedController]:
     """Return the controllers whose gates are on, by label."""
-    found: dict[str, GatedController] = {}
+    controllers: dict[str, GatedController] = {}
     if "raycronjob" in gates:
-        found["raycronjob"] = RayCronJobs(world, jobs, specs)
+        controllers["raycronjob"] = RayCronJobs(world, jobs, specs)
     if "networkpolicy" in gates:
-        found["networkpolicy"] = NetworkPolicies(world, clusters)
+        controllers["networkpolicy"] = NetworkPolicies(world, clusters)
     if "raycluster-mtls" in gates:
-        found["raycluster-mtls"] = Certificates(world, clusters)
-    return found
+        controllers["raycluster-mtls"] = Certificates(world, clusters)
+    return controllers

@@ -120,7 +120,7 @@ class Pods:
         self._watch.deliver(self._on_seen, pod)
 
     def add_running(self, group: Group) -> None:
-        """Add a Pod that runs since before the start."""
+        """Add a Pod that was already running before the run."""
         pod = Pod(group, 0)
         group.pods.append(pod)
         self._enter(pod)

@@ -157,7 +157,7 @@ class RayClusters:
         self._watch.deliver(self._see_created, cluster)
 
     def add_ready(self, cluster: Cluster) -> None:
-        """Add a cluster that is ready since before the start."""
+        """Add a cluster that was already ready before the run."""
         self._admit(cluster)
         cluster.service_created = True
         cluster.see_spec()
@@ -356,7 +356,7 @@ class RayClusters:
 _Seen = tuple[Cluster, int, ClusterStatus]
 
 
-def _nobody(_key: str) -> None:
+def _ignore(_key: str) -> None:
     return
 
 
@@ -364,9 +364,9 @@ class WatchedRayClusters(RayClusters):
     """RayClusters that other controllers watch too. Runs without feature gates use the quicker base class."""
 
     # Called with the key when a cluster is created or deleted, or its spec changes, in the cache.
-    on_generation: Callable[[str], None] = staticmethod(_nobody)
+    on_generation: Callable[[str], None] = staticmethod(_ignore)
     # Called for these and for all other changes in the cache, status included.
-    on_any: Callable[[str], None] = staticmethod(_nobody)
+    on_any: Callable[[str], None] = staticmethod(_ignore)
     # Returns why no Pod of a cluster can be created yet; "" if it can.
     unready: Callable[[Cluster], str] = staticmethod(lambda _: "")
 
@@ -388,13 +388,13 @@ class WatchedRayClusters(RayClusters):
         was_seen = cluster.seen
         super()._see_created(cluster)
         if cluster.seen and not was_seen:
-            self._tell(cluster)
+            self._notify(cluster)
 
     def _see_deleted(self, cluster: Cluster) -> None:
         was_seen = cluster.seen
         super()._see_deleted(cluster)
         if was_seen:
-            self._tell(cluster)
+            self._notify(cluster)
 
     def _see_spec(self, seen: _Seen) -> None:
         cluster = seen[0]
@@ -410,6 +410,6 @@ class WatchedRayClusters(RayClusters):
         if cluster.seen_version != version:
             self.on_any(cluster.key)
 
-    def _tell(self, cluster: Cluster) -> None:
+    def _notify(self, cluster: Cluster) -> None:
         self.on_generation(cluster.key)
         self.on_any(cluster.key)

@@ -15,7 +15,7 @@ _LETTERS = "bcdfghjklmnpqrstvwxz2456789"
 _LENGTH = 5
 _MASK = (1 << 64) - 1
 _GROUP = "g0"
-# An object exists from these events on; others about an unknown object are late and ignored.
+# Events that introduce an object. Other events about an unknown object are late, and are ignored.
 _FIRST_EVENTS = ("ADDED", "EXISTING")
 
 
@@ -86,7 +86,7 @@ class Stamps:
 
 
 class LogLines:
-    """Writes log lines, unless they are not kept; those of a reconcile have its key and id."""
+    """Writes log lines if `is_kept`; those of a reconcile have its key and id."""
 
     def __init__(self, stamps: Stamps, *, is_kept: bool = True) -> None:
         self.lines: list[str] = []  # lines that the caller has not removed yet, without line ends

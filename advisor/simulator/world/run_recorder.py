@@ -99,7 +99,7 @@ class ClientMetrics:
             progress.is_repeated = False
             progress.attempt += 1
         else:
-            # Callers that do not wait for responses, such as the lease, may send the next request before.
+            # Callers that do not wait for responses, such as the lease, may have several requests in progress.
             progress.first_ns = now_ns
             progress.under_way += 1
 

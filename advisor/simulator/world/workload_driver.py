@@ -48,7 +48,7 @@ class WorkloadDriver:
         for scaling in workload.scalings:
             self._at(scaling.at_seconds, self._scale, scaling)
         for deletion in workload.deletions:
-            self._at(deletion.at_seconds, partial(self._after_line, self._delete), deletion)
+            self._at(deletion.at_seconds, partial(self._after_server_queue, self._delete), deletion)
         for writer in workload.writers:
             self._write(writer, 0)
 
@@ -56,7 +56,7 @@ class WorkloadDriver:
         self._engine.at(round(seconds * _SECOND_NS), callback, argument)
 
     def _arrive_in_turn(self, pending: list[Arrival]) -> None:
-        """Create the last of the pending objects, and schedule the next; those of one instant do not wait."""
+        """Create the last of the pending objects, and schedule the next; simultaneous arrivals do not wait."""
         arrival, now_ns = pending.pop(), self._engine.now_ns
         backlog_ns = max(0, self._line.free_ns - now_ns)
         self._arrive(arrival)
@@ -84,7 +84,7 @@ class WorkloadDriver:
         cluster = self._clusters.by_key.get(scaling.key)
         if cluster is not None and not cluster.is_deleted:
             cluster.scaled_ns = self._engine.now_ns
-            self._after_line(self._scale_now, (cluster, scaling.workers))
+            self._after_server_queue(self._scale_now, (cluster, scaling.workers))
 
     def _scale_now(self, wanted: tuple[Cluster, int]) -> None:
         self._clusters.scale(*wanted)
@@ -98,10 +98,10 @@ class WorkloadDriver:
         writer, number = turn
         cluster = self._clusters.by_key.get(writer.keys[number % len(writer.keys)])
         if cluster is not None:
-            self._after_line(self._clusters.touch, cluster)
+            self._after_server_queue(self._clusters.touch, cluster)
         self._write(writer, number + 1)
 
-    def _after_line(self, callback: Callable[..., None], argument: object) -> None:
+    def _after_server_queue(self, callback: Callable[..., None], argument: object) -> None:
         engine = self._engine
         engine.at(self._line.finish_ns(engine.now_ns, self._write_ns), callback, argument)
 
