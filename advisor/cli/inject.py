@@ -8,10 +8,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from advisor import __version__
+from advisor.errors import InputError, InputFormatError, InputNotFoundError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from advisor.manifests.inject.injection import InjectionResult
 
 _MAX_MANIFEST_BYTES = 64 * 1024**2
@@ -92,7 +91,11 @@ def inject(
         raise click.UsageError(f"--out: {out} is a folder; name a file in it.")
     text, where = read_manifest(file)
     options = Options(**values)
-    outcome = _at(where, functools.partial(take_out if remove else put_in, text, options))
+    try:
+        outcome = take_out(text, options) if remove else put_in(text, options)
+    except InputError as error:
+        error.where = f"{where}, {error.where}" if error.where else where
+        raise
     _explain(outcome, quiet=quiet, remove=remove)
     if check:
         return FOUND if outcome.changed else 0
@@ -105,8 +108,6 @@ def inject(
 
 def read_manifest(file: Path | None) -> tuple[str, str]:
     """Read the input; return its text and name."""
-    from advisor.errors import InputFormatError, InputNotFoundError
-
     where = "standard input" if file is None or str(file) == "-" else str(file)
     try:
         if file is None or str(file) == "-":
@@ -125,17 +126,6 @@ def read_manifest(file: Path | None) -> tuple[str, str]:
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         raise InputFormatError(f"is not UTF-8, line {line}", where=where, hint="convert it first") from error
-
-
-def _at(where: str, call: "Callable[[], InjectionResult]") -> "InjectionResult":
-    """Call a function; name the input in its errors."""
-    from advisor.errors import InputError
-
-    try:
-        return call()
-    except InputError as error:
-        error.where = f"{where}, {error.where}" if error.where else where
-        raise
 
 
 def _explain(outcome: "InjectionResult", *, quiet: bool, remove: bool) -> None:
