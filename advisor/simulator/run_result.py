@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.queueing.metrics import DurationHistogram
-from advisor.simulator.world.api_client import Client
+from advisor.simulator.world.api_client import Client, RequestCounts
 from advisor.simulator.world.controller import SimulatedController
 
 
@@ -125,27 +125,18 @@ def controller_result(name: str, processes: Sequence[SimulatedController], now_n
 
 def request_results(client: Client) -> tuple[RequestResult, ...]:
     """Sum up the operator's requests by verb and kind, in order of first use."""
-    groups: dict[tuple[str, str], list[RequestResult]] = {}
+    groups: dict[tuple[str, str], list[RequestCounts]] = {}
     for request in client.requests:
-        counts = request.counts
-        if counts.attempts:
-            result = RequestResult(
-                verb=request.verb,
-                kind=request.kind,
-                requests=counts.requests,
-                attempts=counts.attempts,
-                limiter_seconds=counts.limiter_ns / 1e9,
-                api_seconds=counts.api_ns / 1e9,
-            )
-            groups.setdefault((result.verb, result.kind), []).append(result)
+        if request.counts.attempts:
+            groups.setdefault((request.verb, request.kind), []).append(request.counts)
     return tuple(
         RequestResult(
             verb=verb,
             kind=kind,
             requests=sum(counts.requests for counts in group),
             attempts=sum(counts.attempts for counts in group),
-            limiter_seconds=sum(counts.limiter_seconds for counts in group),
-            api_seconds=sum(counts.api_seconds for counts in group),
+            limiter_seconds=sum(counts.limiter_ns / 1e9 for counts in group),
+            api_seconds=sum(counts.api_ns / 1e9 for counts in group),
         )
         for (verb, kind), group in groups.items()
     )
