@@ -4,7 +4,7 @@ Requests and their order are those of KubeRay's ray-operator/controllers/ray/ray
 """
 
 from collections.abc import Callable, Generator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from advisor.simulator.parameters import Faults
 from advisor.simulator.queueing.outcome import ReconcileOutcome
@@ -13,9 +13,6 @@ from advisor.simulator.world.background_requests import EventRecorder
 from advisor.simulator.world.controller import FAILED, GONE, Reconcile, SimulatedController
 from advisor.simulator.world.pods import ClusterPods, Group, Pod, Pods
 from advisor.simulator.world.recorded_lines import ClusterView
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 _SECOND_NS = 1_000_000_000
 # A global name is quicker to read than an attribute.
