@@ -114,9 +114,8 @@ def _list_requests(pods: PodTimes) -> list[tuple[float, float]]:
 
 def _split(durations: Sequence[tuple[float, float]], end_seconds: float) -> tuple[list[float], list[float]]:
     """Return the durations up to a time, and those after it."""
-    return [duration for at, duration in durations if at <= end_seconds], [
-        duration for at, duration in durations if at > end_seconds
-    ]
+    during = [duration for at, duration in durations if at <= end_seconds]
+    return during, [duration for at, duration in durations if at > end_seconds]
 
 
 def _is_slower(durations: Sequence[float], baseline: Sequence[float]) -> bool:

@@ -152,14 +152,11 @@ class _Fit:
 
         Binding a Pod is a write by a client close to the server, so its time is an upper bound.
         """
-        most = _WORK_SHARE[1] * self.write_seconds
-        bound = [point.measured.pod_bound_seconds for point in self.points]
-        seen = [seconds for seconds in bound if seconds]
+        bindings = (point.measured.pod_bound_seconds or math.inf for point in self.points)
+        most = min(_WORK_SHARE[1] * self.write_seconds, *bindings)
         if self.low.measured.is_limiter_hidden:
             # Measured while every worker sent requests, which the server handles one after another.
             most = min(most, self.write_seconds / self.low.settings.concurrency)
-        if seen:
-            most = min(most, *seen)
         return min(_WORK_SHARE[0] * self.write_seconds, most / 2.0), most
 
     def run(self) -> None:
@@ -246,15 +243,14 @@ class _Fit:
             self.world = replace(self.world, request_seconds=delays)
             result = self._simulate(point, self.world)
         main = result.controller("raycluster")
-        if main is None or measured.busy_worker_seconds is None or not sum(main.reconciles.values()):
-            return
-        if self.has_quota:
+        reconciles = 0 if main is None else sum(main.reconciles.values())
+        if self.has_quota or measured.busy_worker_seconds is None or not reconciles:
             return
         missing = measured.busy_worker_seconds - result.busy_worker_seconds("raycluster")
-        seconds = self.world.reconcile_seconds + missing / sum(main.reconciles.values())
+        seconds = self.world.reconcile_seconds + missing / reconciles
         if measured.burst and measured.cpu_seconds and self.is_limited:
             # Workers that wait for the limiter are equally busy whatever a reconcile takes.
-            seconds = min(seconds, measured.cpu_seconds / sum(main.reconciles.values()))
+            seconds = min(seconds, measured.cpu_seconds / reconciles)
         self.world = replace(self.world, reconcile_seconds=max(_MIN_RECONCILE_SECONDS, seconds))
 
     def _fit_process(self) -> None:

@@ -11,8 +11,6 @@ from advisor.simulator.parameters import OperatorSettings, QueueKind
 from advisor.simulator.workload import Arrival, Deletion, Existing, Scaling, Workload
 
 _MAIN = "raycluster"
-# controller-runtime 0.23 made the priority queue the default, and event series came with the same release.
-_EVENT_SERIES_QUEUE = QueueKind.PRIORITY
 _POLLING = ("rayjob", "rayservice")
 # Fitted to a client that creates RayClusters one by one (docs/validation/fidelity.md).
 _ARRIVAL_WAIT_SHARE = 0.55
@@ -107,7 +105,8 @@ def get_settings(signals: OperatorSignals) -> OperatorSettings:
         burst=1 if burst is None else max(1, int(burst)),
         cpu_limit_cores=settings.cpu_limit_cores.value,
         queue=queue,
-        events_as_series=queue is _EVENT_SERIES_QUEUE,
+        # controller-runtime 0.23 made the priority queue the default, and event series came with the same release.
+        events_as_series=queue is QueueKind.PRIORITY,
     )
 
 

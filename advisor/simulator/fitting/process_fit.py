@@ -48,9 +48,8 @@ def fit_dashboard(world: WorldParameters, result: RunResult, measured: PollingFi
     if controller is None or controller.reconcile_seconds_mean is None or not controller.budget_seconds["external"]:
         return world
     calls = controller.budget_seconds["external"] / world.dashboard_seconds
-    missing = (measured.reconcile_seconds_mean - controller.reconcile_seconds_mean) * sum(
-        controller.reconciles.values()
-    )
+    reconciles = sum(controller.reconciles.values())
+    missing = (measured.reconcile_seconds_mean - controller.reconcile_seconds_mean) * reconciles
     # Faster answers mean more polls among the reconciles, so a full step would overshoot.
     seconds = min(2.0 * world.dashboard_seconds, world.dashboard_seconds + missing / calls)
     return with_dashboard(world, max(world.dashboard_seconds / 2.0, seconds))
