@@ -40,11 +40,8 @@ def demo(*, port: int | None, opens: bool, seconds: float | None, check: bool) -
     --check, exit code 1 says that a finding was not the expected one.
     """
     if check:
-        for option, is_given in (
-            ("--listen-port", port is not None),
-            ("--open", opens),
-            ("--for", seconds is not None),
-        ):
+        options = {"--listen-port": port is not None, "--open": opens, "--for": seconds is not None}
+        for option, is_given in options.items():
             if is_given:
                 raise click.UsageError(f"{option} does not belong to --check.")
         return _check()
@@ -84,15 +81,8 @@ def _format_table(judged: "Sequence[Judgement]") -> str:
     for result in judged:
         found = "no analysis" if result.found is None else result.found.value
         after = "" if result.after_seconds is None else f"{result.after_seconds:.0f} s"
-        rows.append(
-            (
-                result.chapter.name,
-                result.chapter.expected.value,
-                found,
-                after,
-                "right" if result.is_right else "WRONG",
-            )
-        )
+        verdict = "right" if result.is_right else "WRONG"
+        rows.append((result.chapter.name, result.chapter.expected.value, found, after, verdict))
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     lines = ("  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)) for row in rows)
     return "\n".join(line.rstrip() for line in lines)
