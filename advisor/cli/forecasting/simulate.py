@@ -4,7 +4,7 @@ import shlex
 import threading
 import time
 from collections.abc import Callable
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +13,7 @@ import click
 from advisor.cli.options.option_types import Address, Duration, NumberRange, reject_stray_options
 from advisor.cli.output import delayed_progress
 from advisor.errors import OutputError
+from advisor.sources.text.log_time import to_unix_seconds
 
 if TYPE_CHECKING:
     from advisor.sources.files.workload_file import WorkloadFile
@@ -32,8 +33,7 @@ class _Start(click.ParamType[float]):
         if value == "now":
             return time.time()
         try:
-            moment = datetime.fromisoformat(value)
-            seconds = (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp()
+            seconds = to_unix_seconds(datetime.fromisoformat(value))
         except (ValueError, OverflowError):
             seconds = -1.0
         if seconds < 0.0:
