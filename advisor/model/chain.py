@@ -57,7 +57,7 @@ CHAIN_PHASES: Final[Mapping[str, str]] = MappingProxyType(
         "serve": "Serve, until it last became ready",
     }
 )
-"""What the phases of a finished start are called."""
+"""Titles of the phases of a finished start."""
 
 
 class Link(msgspec.Struct, frozen=True, kw_only=True):

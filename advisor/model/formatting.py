@@ -9,7 +9,7 @@ from advisor.model.signal import Quality, Signal, Unit
 _MILLI, _MICRO = 1e-3, 1e-6
 UNKNOWN_SIGNAL = "unknown"
 _LONG_SECONDS, _HOURS_FROM, _DAYS_FROM = 120.0, 2 * 3600.0, 2 * 86400.0
-_MANIFOLD, _BEYOND_COUNTING = 2.0, 1000.0
+_MIN_FACTOR, _MAX_FACTOR = 2.0, 1000.0
 _LAST_INSTANT = 253402300799.0  # the end of the year 9999
 _BYTE_STEPS = ((1024.0**3, "GiB"), (1024.0**2, "MiB"), (1024.0, "KiB"))
 
@@ -42,7 +42,7 @@ def format_names(names: Sequence[str], most: int) -> str:
 
 
 def format_instant(time: float) -> str:
-    """Format a Unix time as RFC 3339 in UTC, in whole seconds; one outside of the calendar as its nearest end."""
+    """Format a Unix time as RFC 3339 in UTC, in whole seconds, clamped to the years 1970 to 9999."""
     return f"{datetime.fromtimestamp(max(0.0, min(time, _LAST_INSTANT)), tz=UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
@@ -58,10 +58,10 @@ def format_since(instant: str, now: float) -> str:
 
 
 def format_change(ratio: float) -> str:
-    """Format a ratio of after by before as ``-66%`` or ``+12%``, from 2 on as ``x 5.4``."""
-    if ratio > _BEYOND_COUNTING:
-        return f"over x {_BEYOND_COUNTING:.0f}"
-    if ratio >= _MANIFOLD:
+    """Format the ratio after / before as ``-66%`` or ``+12%``, from 2 on as ``x 5.4``."""
+    if ratio > _MAX_FACTOR:
+        return f"over x {_MAX_FACTOR:.0f}"
+    if ratio >= _MIN_FACTOR:
         return f"x {_number(ratio)}"
     percent = f"{ratio - 1.0:+.0%}"
     return "0%" if percent in ("+0%", "-0%") else percent
@@ -147,7 +147,7 @@ def format_setting(name: str, value: float | None, unknown: str = UNKNOWN) -> st
 
 
 def format_setting_change(name: str, before: float | None, after: float | None) -> str:
-    """Describe a change of a setting, such as ``concurrency 1 -> 4``; without a new value it is raised."""
+    """Describe a change of a setting, such as ``concurrency 1 -> 4``; without a new value, as an increase."""
     if after is None:
         now = "its value is not known" if before is None else f"now {format_setting(name, before)}"
         return f"a higher {get_setting_name(name)} ({now})"
@@ -156,7 +156,7 @@ def format_setting_change(name: str, before: float | None, after: float | None) 
     return f"{get_setting_name(name)} {format_setting(name, before)} -> {format_setting(name, after)}"
 
 
-_WORDS: Final = {
+_QUANTITY_TITLES: Final = {
     "queue_wait_seconds_mean": "mean queue wait",
     "ready_seconds_mean": "mean time until ready",
     "makespan_seconds": "time until all is ready",
@@ -171,7 +171,7 @@ _WORDS: Final = {
 
 def describe_quantity(name: str) -> str:
     """Return the title of a quantity."""
-    return _WORDS.get(name, name.replace("_", " "))
+    return _QUANTITY_TITLES.get(name, name.replace("_", " "))
 
 
 _KINDS: Final = {kind.lower(): kind for kind in ("RayCluster", "RayJob", "RayService", "RayCronJob")}

@@ -75,14 +75,14 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def text(self) -> str:
-        """The statement in one piece, with its message unchanged."""
-        is_repeated = self.message.startswith(f"{self.reason}\n")  # KubeRay joins its errors so
-        said = self.message if is_repeated else ": ".join(filter(None, (self.reason, self.message)))
+        """The statement as one text, with its message unchanged."""
+        is_repeated = self.message.startswith(f"{self.reason}\n")  # KubeRay joins its errors with newlines
+        text = self.message if is_repeated else ": ".join(filter(None, (self.reason, self.message)))
         if self.exit_code is not None:
             restarts = f"{self.count} restart{'' if self.count == 1 else 's'}"
             ended = f"last exit {self.exit_reason or 'Error'} with code {self.exit_code}, {restarts}"
-            said = f"{said}; {ended}" if said else ended
-        return f"container {self.about}: {said}" if self.source is StatementSource.CONTAINER and self.about else said
+            text = f"{text}; {ended}" if text else ended
+        return f"container {self.about}: {text}" if self.source is StatementSource.CONTAINER and self.about else text
 
 
 class Reason(msgspec.Struct, frozen=True, kw_only=True):

@@ -171,7 +171,7 @@ class DemandSignals(msgspec.Struct, frozen=True, kw_only=True):
     drain_seconds: Signal
     api_calls_per_item: Signal
     start_seconds: dict[str, Signal] = {}  # mean seconds of each `StartPhase`, of the starts that finished
-    # RayClusters that at the window's end have not been ready for longer than a usual start; suspended ones are not.
+    # RayClusters that have been unready for longer than a usual start at the window's end, without suspended ones.
     stuck_clusters: Signal = _unstated(Unit.COUNT)
     unready: UnreadyClusters = UnreadyClusters()  # at the window's end
     # Clusters that exist and wait for something other than the operator's queue.
@@ -197,7 +197,7 @@ class ApiServerSignals(msgspec.Struct, frozen=True, kw_only=True):
     # Wait in the queues of priority and fairness, at the level of service accounts.
     fairness_wait_seconds_mean: Signal = _unstated(Unit.SECONDS)
     slowest_webhook: str = ""  # the admission webhook that took most time in all
-    webhook_seconds_mean: Signal = _unstated(Unit.SECONDS)  # mean time of one call of it
+    webhook_seconds_mean: Signal = _unstated(Unit.SECONDS)  # mean time of one call to that webhook
 
 
 class LogSignals(msgspec.Struct, frozen=True, kw_only=True):

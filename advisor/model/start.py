@@ -47,7 +47,7 @@ START_PHASES: Final[Mapping[StartPhase, str]] = MappingProxyType(
         StartPhase.STATUS_WRITE: "operator's last status write",
     }
 )
-"""What the phases are called."""
+"""Titles of the phases."""
 OPERATOR_PHASES: Final = frozenset({StartPhase.OPERATOR_QUEUE, StartPhase.POD_CREATION, StartPhase.STATUS_WRITE})
 """The operator's own part of a start."""
 MIN_USUAL_START_SECONDS: Final = 60.0
@@ -67,11 +67,11 @@ _WAITS: Final = {
     StartPhase.CONTAINER_RESTARTS: "{pod}'s container does not stay up",
     StartPhase.STATUS_WRITE: "the status is being written",
 }
-"""What is seen of a RayCluster that is in each phase."""
+"""The visible state of a RayCluster in each phase."""
 
 
 def describe_phase(phase: StartPhase, *, is_head: bool) -> str:
-    """Say what is seen of a RayCluster that waits in a phase, for its head or a worker."""
+    """Describe a RayCluster that waits in a phase, for its head or for a worker."""
     return _WAITS[phase].format(pod="the head" if is_head else "a worker")
 
 
@@ -125,11 +125,11 @@ class UnreadyGroup(msgspec.Struct, frozen=True, kw_only=True):
     pod_seconds: float = 0.0  # the longest time that one has waited for its Pod; 0 if they wait for none
 
     def sum_seconds_within(self, last_seconds: float) -> float:
-        """Return the most time that they can have lost together in the last so many seconds."""
+        """Return the upper bound of their total wait within the last ``last_seconds``."""
         return self.count * min(self.seconds, last_seconds)
 
     def describe_wait(self) -> str:
-        """Say what they are seen to wait for."""
+        """Describe what the RayClusters wait for."""
         if self.is_suspended:
             return "queued or suspended"
         if not self.has_pods and self.phase is not StartPhase.ADMISSION:
@@ -154,5 +154,5 @@ class UnreadyClusters(msgspec.Struct, frozen=True, kw_only=True):
         return sum(group.count for group in self.groups)
 
     def describe_count(self) -> str:
-        """Say how many of how many they are."""
+        """Return a text such as ``3 of 20 RayClusters``."""
         return f"{self.count:,} of {self.total:,} RayCluster{'' if self.total == 1 else 's'}"

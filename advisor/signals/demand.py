@@ -40,7 +40,7 @@ _FROM_TIMELINE = (
 )
 """Signals that need object changes."""
 _RATE_SECONDS = 1.0
-_SUSTAINED_FEWEST = 20
+_MIN_SUSTAINED_PODS = 20
 _SUSTAINED_SECONDS = 5.0
 _SUSTAINED_FROM, _SUSTAINED_TO = 0.2, 0.9
 
@@ -55,12 +55,12 @@ class DemandSeries:
         self._origin = store.origin
         self._timeline = timeline
 
-        def counted(series: Iterable[Series]) -> Gauge:
+        def count_objects(series: Iterable[Series]) -> Gauge:
             """Return the largest count, since every replica counts the same objects."""
             return combine_gauges(instances.gauges(series), max)
 
-        self._info = {kind: counted(store.get(name)) for kind, name in _INFO.items()}
-        self._unprovisioned = counted(map(_select_unprovisioned, store.get(_PROVISIONED)))
+        self._info = {kind: count_objects(store.get(name)) for kind, name in _INFO.items()}
+        self._unprovisioned = count_objects(map(_select_unprovisioned, store.get(_PROVISIONED)))
 
     def starts(self, window: Window) -> list[ClusterStart]:
         """Return the starts of the RayClusters created in a window."""
@@ -71,11 +71,11 @@ class DemandSeries:
         counts = SignalFactory(window, self._origin)
         if self._timeline.changes:
             make = SignalFactory(window, _TIMELINE)
-            found = {**self._read_creations(make), **self._read_unready(make)}
+            signals = {**self._read_creations(make), **self._read_unready(make)}
         else:
             make, mean = counts, self._unprovisioned.mean(window)
             text = f'{_PROVISIONED}{{condition="false"}}'
-            found = {
+            signals = {
                 **{name: make.make(None, unit_of(name), "", reason=_NO_TIMELINE) for name in _FROM_TIMELINE},
                 **make.make_all(
                     Quality.ESTIMATED,
@@ -85,26 +85,26 @@ class DemandSeries:
             }
         # Figures that only a facts file can contain.
         for name in ("resync_seconds", "items_in_burst", "api_calls_per_item"):
-            found[name] = make.missing(unit_of(name))
+            signals[name] = make.missing(unit_of(name))
         finished = [start for start in self.starts(window) if start.is_ready]
         return DemandSignals(
             objects=self._objects(counts),
             start_seconds=_average_phases(finished, make),
             unready=self._timeline.find_unready(window.end, self._log),
-            **found,
+            **signals,
         )
 
     def _objects(self, make: SignalFactory) -> dict[str, Signal]:
-        found = {}
+        objects = {}
         for kind, gauge in self._info.items():
             last = gauge.last(make.window)
             if last is not None:
-                found[kind] = make.make(last, Unit.COUNT, f"number of {_INFO[kind]} series")
+                objects[kind] = make.make(last, Unit.COUNT, f"number of {_INFO[kind]} series")
         from_timeline = SignalFactory(make.window, _TIMELINE)
         for kind in self._timeline.kinds():
             count = float(self._timeline.count(kind))
-            found.setdefault(kind.lower(), from_timeline.make(count, Unit.COUNT, f"{kind} objects at the end"))
-        return found
+            objects.setdefault(kind.lower(), from_timeline.make(count, Unit.COUNT, f"{kind} objects at the end"))
+        return objects
 
     def _read_creations(self, make: SignalFactory) -> dict[str, Signal]:
         """Return the signals of created clusters and Pods."""
@@ -130,7 +130,7 @@ class DemandSeries:
                 Unit.PER_SECOND,
                 "rate of Pod creations from the first fifth to the last tenth of them",
                 quality=Quality.ESTIMATED,
-                reason=f"fewer than {_SUSTAINED_FEWEST} Pods, or all within {_SUSTAINED_SECONDS:.0f} s",
+                reason=f"fewer than {_MIN_SUSTAINED_PODS} Pods, or all within {_SUSTAINED_SECONDS:.0f} s",
             ),
             **make.make_all(
                 clusters_created=(float(timeline.count_created(window)), "RayClusters created"),
@@ -162,7 +162,7 @@ class DemandSeries:
 
 
 def _average_phases(starts: Sequence[ClusterStart], make: SignalFactory) -> dict[str, Signal]:
-    """Return the mean seconds of each phase of the starts, phases that never occurred left out."""
+    """Return the mean seconds of each phase of the starts, without phases that never occurred."""
     sums = {phase: sum(start.phases.get(phase, 0.0) for start in starts) for phase in StartPhase}
     origin = f"mean of {len(starts)} new RayClusters that got ready, on the path to the last Pod"
     return {
@@ -191,7 +191,7 @@ def _peak_rate(times: list[float]) -> float:
 
 def _sustained_rate(times: list[float]) -> float | None:
     """Return the rate in the middle of a long series of events, without initial burst and tail."""
-    if len(times) < _SUSTAINED_FEWEST or times[-1] - times[0] < _SUSTAINED_SECONDS:
+    if len(times) < _MIN_SUSTAINED_PODS or times[-1] - times[0] < _SUSTAINED_SECONDS:
         return None
     first, last = int(_SUSTAINED_FROM * len(times)), int(_SUSTAINED_TO * len(times))
     seconds = times[last] - times[first]
@@ -216,7 +216,7 @@ class _Cluster:
     generation: int | None = None
     spec_changed: float | None = None
     last_pod: float | None = None  # creation of its latest Pod
-    status_seconds: float | None = None  # from then to its next change
+    status_seconds: float | None = None  # from `last_pod` to its next change
     ready_workers: set[str] = field(default_factory=set)  # by its Pods, for releases without readyWorkerReplicas
 
 

@@ -54,14 +54,14 @@ def cut_episodes(
         return ()
     whole = Window(scrapes[0], scrapes[-1])
     episodes: list[Episode] = []
-    at = whole.start
+    reached = whole.start
     for start in starts:
         startup = _startup(controllers, scrapes, start, rules)
-        if startup is not None and startup.window.start >= at:
-            episodes.extend(_loads_and_quiet(controllers, _within(scrapes, at, startup.window.start), rules))
+        if startup is not None and startup.window.start >= reached:
+            episodes.extend(_loads_and_quiet(controllers, _within(scrapes, reached, startup.window.start), rules))
             episodes.append(startup)
-            at = startup.window.end
-    episodes.extend(_loads_and_quiet(controllers, _within(scrapes, at, whole.end), rules))
+            reached = startup.window.end
+    episodes.extend(_loads_and_quiet(controllers, _within(scrapes, reached, whole.end), rules))
     return tuple(episodes)
 
 
@@ -98,19 +98,19 @@ def _loads_and_quiet(
         return
     interval_seconds = (times[-1] - times[0]) / (len(times) - 1)
     loads = _merge(_active_intervals(controllers, times, rules), max(rules.merge_seconds, 1.5 * interval_seconds))
-    at = times[0]
+    reached = times[0]
     for load in loads:
         if load.seconds < rules.shortest_seconds:
             continue
-        if load.start > at:
-            yield Episode(EpisodeKind.QUIET, Window(at, load.start), "no key waited and hardly a worker was busy")
+        if load.start > reached:
+            yield Episode(EpisodeKind.QUIET, Window(reached, load.start), "no key waited and hardly a worker was busy")
         calm_seconds = max(rules.calm_seconds, _MIN_CALM_SCRAPES * interval_seconds)
         cuts = _cut_at_long_waits(controllers, _within(times, load.start, load.end), calm_seconds, rules)
         for start, end in pairwise((load.start, *cuts, load.end)):
             yield Episode(EpisodeKind.LOAD, Window(start, end), "keys waited or workers were busy")
-        at = load.end
-    if at < times[-1]:
-        yield Episode(EpisodeKind.QUIET, Window(at, times[-1]), "no key waited and hardly a worker was busy")
+        reached = load.end
+    if reached < times[-1]:
+        yield Episode(EpisodeKind.QUIET, Window(reached, times[-1]), "no key waited and hardly a worker was busy")
 
 
 def _active_intervals(
@@ -121,31 +121,31 @@ def _active_intervals(
         busy = _sums(busy, controller.busy_seconds_each(times))
         waiting = _sums(waiting, controller.backlog.get_each(times))
         unfinished = _sums(unfinished, controller.unfinished.get_each(times))
-    for at, (start, end) in enumerate(pairwise(times)):
-        working = busy[at] >= rules.busy_workers * (end - start)
-        if working or waiting[at + 1] > 0 or max(unfinished[at : at + 2]) >= rules.unfinished_seconds:
+    for index, (start, end) in enumerate(pairwise(times)):
+        working = busy[index] >= rules.busy_workers * (end - start)
+        if working or waiting[index + 1] > 0 or max(unfinished[index : index + 2]) >= rules.unfinished_seconds:
             yield Window(start, end)
 
 
 def _cut_at_long_waits(
     controllers: Sequence[ControllerSeries], times: Sequence[float], calm_seconds: float, rules: CutRules
 ) -> list[float]:
-    """Return the times within a load at which long waits begin after a calm, or give way to one."""
+    """Return the times within a load at which long waits begin after a calm period, or end before one."""
     if times[-1] - times[0] <= calm_seconds:
         return []
     waiting, long_waits = set[int](), list[float]()
     for controller in controllers:
         waits, gets = increases(controller.wait, times), increases(controller.gets, times)
-        for at, backlog in enumerate(controller.backlog.get_each(times)[1:]):
-            count, seconds = gets[at] or 0.0, times[at + 1] - times[at]
-            wait_seconds = (waits[at] or 0.0) / count if count else 0.0
+        for index, backlog in enumerate(controller.backlog.get_each(times)[1:]):
+            count, seconds = gets[index] or 0.0, times[index + 1] - times[index]
+            wait_seconds = (waits[index] or 0.0) / count if count else 0.0
             # A wait is counted when it ends; until then only the backlog shows it (Little's law).
             is_backlogged = backlog and backlog * seconds >= rules.short_wait_seconds * count
             if is_backlogged or wait_seconds >= rules.short_wait_seconds:
-                waiting.add(at)
+                waiting.add(index)
             if wait_seconds >= rules.long_wait_seconds:
-                long_waits.append(times[at + 1])
-    parts = _merge((Window(times[at], times[at + 1]) for at in sorted(waiting)), calm_seconds)
+                long_waits.append(times[index + 1])
+    parts = _merge((Window(times[index], times[index + 1]) for index in sorted(waiting)), calm_seconds)
     parts = [part for part in parts if any(time in part for time in long_waits)]
     begins = [part.start for part in parts if part.start - times[0] >= calm_seconds]
     return sorted((*begins, *(part.end for part in parts if times[-1] - part.end >= calm_seconds)))

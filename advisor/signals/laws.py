@@ -24,7 +24,7 @@ _USABLE_SPREAD = 1.5
 """Largest factor between the ends of a range that can replace a figure."""
 _FULL_TOLERANCE = 0.15
 """How far the request rate has to be below QPS for a bucket that is seldom empty."""
-_LEAST: Final = frozenset({"backlog_mean", "backlog_peak", "conflict_ratio", "oldest_wait_seconds_peak"})
+_LOWER_BOUNDS: Final = frozenset({"backlog_mean", "backlog_peak", "conflict_ratio", "oldest_wait_seconds_peak"})
 """Figures for which a lower bound is useful."""
 STUCK_RUNS = 10.0
 """A reconcile this many times as long as the mean may never end."""
@@ -74,9 +74,9 @@ class Interval(NamedTuple):
 UNKNOWN = Interval()
 
 
-def _multiply(one: float, other: float) -> float:
+def _multiply(left: float, right: float) -> float:
     """Return the product; zero times infinity is zero, since real quantities are finite."""
-    return one * other if one and other else 0.0
+    return left * right if left and right else 0.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,13 +95,13 @@ class Relation:
 
     def bounds(self, ranges: "Ranges") -> Iterable[tuple[str, Interval]]:
         """Yield the range of each quantity that follows from the others."""
-        for mine, other in ((self.left, self.right), (self.right, self.left)):
+        for side, other in ((self.left, self.right), (self.right, self.left)):
             total = _product(ranges, other)
-            for index, name in enumerate(mine):
-                found = total.over(_product(ranges, mine[:index] + mine[index + 1 :]))
+            for index, name in enumerate(side):
+                derived = total.over(_product(ranges, side[:index] + side[index + 1 :]))
                 if not self.is_equal:
-                    found = Interval(0.0, found.high) if mine is self.left else Interval(found.low)
-                yield name, found
+                    derived = Interval(0.0, derived.high) if side is self.left else Interval(derived.low)
+                yield name, derived
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +152,7 @@ class Ranges(dict[str, Interval]):
 def narrow(ranges: Ranges, laws: Sequence[Law]) -> tuple[Contradiction, ...]:
     """Narrow the ranges in place; a figure that contradicts the others keeps its range and is returned."""
     contradictions: dict[str, Contradiction] = {}
-    # A law says the same again until one of its quantities changes, counted from the start of its last turn.
+    # A law is skipped unless one of its quantities has changed since its last evaluation began.
     changes = 0
     changed_at: dict[str, int] = {}
     names = [law.names for law in laws]
@@ -164,12 +164,12 @@ def narrow(ranges: Ranges, laws: Sequence[Law]) -> tuple[Contradiction, ...]:
             if turn >= 0 and all(changed_at.get(name, -1) < turn for name in names[index]):
                 continue
             turns[index] = changes
-            for name, found in law.bounds(ranges):
+            for name, derived in law.bounds(ranges):
                 before = ranges[name]
-                after = Interval(max(before.low, found.low), min(before.high, found.high))
+                after = Interval(max(before.low, derived.low), min(before.high, derived.high))
                 if after.low > after.high:
                     if after.low > (1.0 + _TOLERANCE) * after.high:
-                        contradictions.setdefault(name, Contradiction(name, before, found, law.text))
+                        contradictions.setdefault(name, Contradiction(name, before, derived, law.text))
                 elif _is_narrower(after, before):
                     ranges[name] = after
                     ranges.reasons[name] = law.text
@@ -230,8 +230,8 @@ def _known(figures: Figures) -> Iterator[tuple[str, Interval]]:
     groups = [(f"controllers.{controller.controller}", controller) for controller in figures.controllers]
     for part, group in (*groups, ("client", figures.client), ("process", figures.process), ("demand", figures.demand)):
         for field in group.__struct_fields__:
-            found = getattr(group, field)
-            for name, signal in found.items() if isinstance(found, dict) else (("", found),):
+            content = getattr(group, field)
+            for name, signal in content.items() if isinstance(content, dict) else (("", content),):
                 if isinstance(signal, Signal) and signal.value is not None and signal.value >= 0.0:
                     yield f"{part}.{field}{'.' if name else ''}{name}", _range(signal)
     if figures.settings.limiter_off:
@@ -286,7 +286,7 @@ def _laws(figures: Figures) -> Iterator[Law]:
 
 def _controller_laws(part: str, name: str) -> Iterator[Law]:
     busy, rate, work = (
-        f"{part}.{value}" for value in ("busy_workers_mean", "reconciles_per_second", "work_seconds_mean")
+        f"{part}.{field}" for field in ("busy_workers_mean", "reconciles_per_second", "work_seconds_mean")
     )
     workers, depth = f"{part}.max_concurrent_reconciles", f"{part}.depth_mean"
     yield Relation((f"{part}.utilisation",), (_ALL,), "no more than all workers are busy", is_equal=False)
@@ -373,15 +373,15 @@ def _may_hang(controller: ControllerSignals) -> bool:
 
 def _filled(group: _Group, part: str, ranges: Ranges) -> _Group:
     """Return the group with missing signals filled in from their ranges."""
-    found = {}
+    filled = {}
     for field in group.__struct_fields__:
         signal = getattr(group, field)
         name = f"{part}.{field}"
         if isinstance(signal, Signal) and signal.value is None and name in ranges:
-            derived = _signal(signal, ranges[name], ranges.reasons.get(name, ""), is_bound=field in _LEAST)
+            derived = _signal(signal, ranges[name], ranges.reasons.get(name, ""), is_bound=field in _LOWER_BOUNDS)
             if derived is not None:
-                found[field] = derived
-    return msgspec.structs.replace(group, **found) if found else group
+                filled[field] = derived
+    return msgspec.structs.replace(group, **filled) if filled else group
 
 
 def _is_open(known: Interval) -> bool:

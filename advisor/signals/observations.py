@@ -43,7 +43,6 @@ from advisor.signals.settings import get_flag_concurrency, get_known_values, res
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
 _MAX_STARTS = 20
 _MAX_KEYS = 20
-"""Number of keys in the signals."""
 
 
 class Observations:
@@ -86,7 +85,7 @@ class Observations:
         self.starts = self._instances.starts()
         """Unix times of process starts, in order."""
         self.rollouts = self._find_rollouts()
-        """Those of them that came with changed settings."""
+        """The process starts that came with changed settings."""
 
     def whole(self) -> Window | None:
         """Return the window from the first to the last scrape; None with fewer than two."""
@@ -106,7 +105,7 @@ class Observations:
         )
 
     def since_rollout(self, start: float, min_scrapes: int) -> "Observations":
-        """Return the observations since a process start that changed the settings; all, until there are enough."""
+        """Return the observations since a rollout; all of them if it has fewer than ``min_scrapes`` scrapes."""
         recent, scrapes = copy(self), self.scrapes[bisect_left(self.scrapes, start) :]
         recent.rollouts = sorted({*self.rollouts, start})
         if len(scrapes) >= min_scrapes:
@@ -120,8 +119,8 @@ class Observations:
         starts = [] if whole is None else [start for start in self.starts if whole.start < start < whole.end]
         if whole is None or not starts:
             return []
-        lives = (Window(*bounds) for bounds in pairwise((whole.start, *starts, whole.end)))
-        values = (get_known_values(self.settings(life)) for life in lives)
+        lifetimes = (Window(*bounds) for bounds in pairwise((whole.start, *starts, whole.end)))
+        values = (get_known_values(self.settings(lifetime)) for lifetime in lifetimes)
         return [
             start
             for start, (before, after) in zip(starts, pairwise(values), strict=True)
@@ -284,7 +283,9 @@ def make_timeline(
     for controller in controllers:
         rows = [{} if interval is None else _interval_figures(controller, interval) for interval in intervals.windows]
         series += _columns(controller.name, dict(_CONTROLLER_UNITS), rows)
-    rows = [{} if at is None else client.mean_seconds(at, limiter_off=limiter_off) for at in intervals.windows]
+    rows = [
+        {} if window is None else client.mean_seconds(window, limiter_off=limiter_off) for window in intervals.windows
+    ]
     series += _columns("", dict.fromkeys(sorted(set().union(*rows)), Unit.SECONDS), rows)
     return Timeline(bounds=tuple(round(time, 3) for time in intervals.bounds), series=tuple(series))
 

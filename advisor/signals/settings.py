@@ -20,15 +20,15 @@ _CLIENT_GO_DEFAULTS = {"qps": ZERO_QPS_MEANS, "burst": float(ZERO_BURST_MEANS)}
 
 def get_argument(args: tuple[str, ...], name: str) -> str | None:
     """Return the value of ``--name=value``, ``--name value`` or ``-name=value``; the last one counts, as in Go."""
-    found = None
+    last_value = None
     for index, text in enumerate(args):
         flag, equals, value = text.lstrip("-").partition("=")
         if text.startswith("-") and flag == name:
             if equals:
-                found = value
+                last_value = value
             elif index + 1 < len(args):
-                found = args[index + 1]
-    return found
+                last_value = args[index + 1]
+    return last_value
 
 
 def _number(text: str | None) -> float | None:
@@ -78,7 +78,7 @@ def _profile_setting(name: str, setup: Setup, profile: Profile) -> Setting:
 
 
 def get_flag_concurrency(setup: Setup, profile: Profile = KUBERAY, controller: str = "") -> float | None:
-    """Return the workers that the flag sets; None without the flag or with a configuration file."""
+    """Return the workers that the flag sets, or the configuration file if there is one; None if unset."""
     flag = profile.concurrency.flag_for(controller)
     if flag is None:
         return None
@@ -104,10 +104,10 @@ def resolve_settings(
     limiter's histogram has no samples. client-go registers both at the same time, so there is no limiter. ``workers``
     is the smallest number over the controllers that the flag sets.
     """
-    signals = setup.version if profile.is_kuberay else None
-    version = lookup(signals)
+    given_version = setup.version if profile.is_kuberay else None
+    version = lookup(given_version)
     exposed_version = common_version(exposed) if version is None else None
-    stated = exposed_version or signals
+    stated = exposed_version or given_version
     version = lookup(exposed_version) if exposed_version else version
     flag = get_flag_concurrency(setup, profile)
     if workers is not None:

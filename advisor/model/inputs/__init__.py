@@ -1,1 +1,1 @@
-"""What an analysis starts from: samples, facts, settings and the load to repeat."""
+"""Input of an analysis: samples, facts, settings and the load to repeat."""

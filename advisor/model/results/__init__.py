@@ -1,1 +1,1 @@
-"""Results of the commands beside ``analyze``; each is a JSON contract."""
+"""Results of the commands other than ``analyze``; each is a JSON contract."""

@@ -56,7 +56,7 @@ def list_cluster_steps(snapshot: Snapshot, cluster: ObjectChange) -> Iterator[St
 
 
 def _make_status_step(snapshot: Snapshot, cluster: ObjectChange, pods: Sequence[ObjectChange]) -> Step:
-    """Return why a RayCluster whose Pods are ready is not called ready."""
+    """Return the step of a RayCluster whose Pods are ready while its state is not."""
     leaving = next(filter(is_deleting, snapshot.get_pods(get_id(cluster))), None)
     if leaving is None:
         return make_operator_step(snapshot, "all Pods are ready, but it has not written the state ready", *pods)
@@ -135,7 +135,7 @@ def _make_missing_step(
 
 
 def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectChange], count: str) -> Step:
-    """Return the step of some Pods, shown by the one with the most specific statement."""
+    """Return the step of a group of Pods, represented by the Pod with the most specific statement."""
     unready = [pod for pod in pods if not pod.ready]
     if not unready:
         exits = [f"earlier, {hold.statement.text}" for hold in snapshot.list_holds(*pods)[:1]]
@@ -158,7 +158,7 @@ def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectCha
 
 
 def rank_hold(hold: Hold, now: float) -> tuple[bool, bool, int]:
-    """Put first what has lasted unusually long, then causes before symptoms."""
+    """Return a sort key: unusually long holds first, then causes before symptoms."""
     return not hold.is_unusual(now), hold.match.is_symptom, hold.match.rank
 
 

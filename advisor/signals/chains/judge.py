@@ -51,7 +51,7 @@ def list_unready_chains(snapshot: Snapshot, limit: int | None = None) -> tuple[C
 
 
 class ChainCollector:
-    """Takes the changes of an observation in order, and gives the chains at its end."""
+    """Collects object changes in order, and returns the chains at the end of the observation."""
 
     def __init__(self) -> None:
         self._latest: dict[ObjectId, ObjectChange] = {}
@@ -82,7 +82,7 @@ def _get_hold(step: Step, now: float) -> Hold | None:
 
 
 def _judge(step: Step, now: float) -> Iterator[Step]:
-    """Yield a step as blocked if it has waited unusually long; before it the operator, if that is the cause."""
+    """Yield the step, as blocked if it has waited unusually long; first an operator step if that is the cause."""
     if step.state is not LinkState.WAITING:
         yield step
         return

@@ -30,9 +30,9 @@ _OPERATOR_TURNS: Final = {
     "Suspending": "it has not finished deleting the RayCluster and the submitter",
     "Retrying": "it has not finished deleting the RayCluster and the submitter of the failed attempt",
 }
-"""By the state of a RayJob that is not suspended."""
+"""What the operator has yet to do, by the state of a RayJob that is not suspended."""
 _UNSUBMITTED_STATES: Final = frozenset({"Initializing", "WaitForDashboard", "WaitForDashboardReady"})
-"""The last two are KubeRay 1.0's."""
+"""The two WaitForDashboard states are those of KubeRay 1.0."""
 _SUBMIT_USUAL_SECONDS: Final = 120.0
 _DASHBOARD: Final = f"the operator is behind or cannot reach Ray's dashboard, which `{ANALYZE_COMMAND}` shows"
 _SUBMITTER_FIX: Final = f"Read the submitter's log. If it has submitted the job, {_DASHBOARD}."
@@ -192,7 +192,7 @@ def _follow_submitter_pod(snapshot: Snapshot, step: Step, pods: Sequence[ObjectC
 
 def _list_ended_steps(snapshot: Snapshot, job: ObjectChange) -> Iterator[Step]:
     """Yield the steps of a RayJob that is complete or has failed; its RayCluster may be gone."""
-    stated = next((found for found in job.statements if found.source is StatementSource.STATUS), None)
+    stated = next((statement for statement in job.statements if statement.source is StatementSource.STATUS), None)
     if job.state == "Complete" or stated is None:
         has_failed = job.state == "Failed" or get_details(job).work_state == "FAILED"
         yield _make_job_step(snapshot, job, LinkState.FAILED if has_failed else LinkState.DONE)

@@ -25,7 +25,7 @@ class Snapshot:
     """The last change of each object at a Unix time.
 
     Args:
-        tracker: has been given the same objects.
+        tracker: must have received the same objects.
         unread: kinds of which objects may be missing, so that their absence proves nothing.
     """
 
@@ -73,7 +73,7 @@ class Snapshot:
         return self._children.get((parent, "Pod"), ())
 
     def list_holds(self, *objects: ObjectChange) -> list[Hold]:
-        """Return what is stated about some objects."""
+        """Return the holds of the given objects."""
         return [hold for change in objects for hold in self._holds.get(get_id(change), ())]
 
 

@@ -1,4 +1,4 @@
-"""Where the time of a finished start went, from the times that its objects still have."""
+"""Duration of each phase of a finished start, from the timestamps of its objects."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -14,7 +14,7 @@ from advisor.signals.objects.holds import Hold, ObjectId
 
 ANALYZE_COMMAND: Final = "kuberay-advisor analyze --kubernetes"
 OPERATOR_USUAL_SECONDS: Final = 30.0
-"""An operator that keeps up acts within a second or two; a restart takes it about as long as this."""
+"""An operator that keeps up acts within a second or two; this is about the time that a restart takes."""
 START_USUAL_SECONDS: Final = 600.0
 """Large images, runtime environments and models take minutes, and nothing is stated meanwhile."""
 _OPERATOR_FIX: Final = (
@@ -47,14 +47,14 @@ def format_kubectl(verb: str, subject: ObjectId, options: str = "") -> str:
 
 
 def get_last_change(*objects: ObjectChange) -> float | None:
-    """Return the last time at which one of some objects is known to have been created, written or made ready."""
+    """Return the latest known time at which any of the objects was created, written or became ready."""
     times = [time for change in objects for time in (change.created_at or change.t, get_details(change).written_at)]
     times += [change.pod_start.ready for change in objects if change.pod_start]
     return max(filter(None, times), default=None)
 
 
 def make_operator_step(snapshot: Snapshot, detail: str, *objects: ObjectChange) -> Step:
-    """Return the step of an operator whose turn it has been since some objects last changed."""
+    """Return a step that has waited for the operator since the objects last changed."""
     return Step(
         LinkKind.OPERATOR,
         LinkState.WAITING,

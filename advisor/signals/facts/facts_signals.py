@@ -211,12 +211,8 @@ def _client(origins: Origins, facts: ClientFacts) -> ClientSignals:
     counted = sum(codes.values())
 
     def part(name: str, *wanted: str) -> Signal:
-        found = (
-            sum(candidate for code, candidate in codes.items() if code.startswith(wanted)) / counted
-            if counted
-            else None
-        )
-        return _signal(origins, found, name, f"client.requests_per_second_by_code.{' and '.join(wanted)}")
+        share = sum(rate for code, rate in codes.items() if code.startswith(wanted)) / counted if counted else None
+        return _signal(origins, share, name, f"client.requests_per_second_by_code.{' and '.join(wanted)}")
 
     return _signals(
         origins,
@@ -224,8 +220,8 @@ def _client(origins: Origins, facts: ClientFacts) -> ClientSignals:
         "client",
         facts,
         requests_per_second_by_code={
-            code: _signal(origins, candidate, "requests_per_second", f"client.requests_per_second_by_code.{code}")
-            for code, candidate in codes.items()
+            code: _signal(origins, rate, "requests_per_second", f"client.requests_per_second_by_code.{code}")
+            for code, rate in codes.items()
         },
         post_requests_per_second=_signal(
             origins, codes.get("201"), "post_requests_per_second", "client.requests_per_second_by_code.201"

@@ -13,13 +13,12 @@ from advisor.model.signal import Signal, Unit, Window
 from advisor.model.signals import ControllerSignals, TimeBudget
 
 _Value = TypeVar("_Value")
-_MATERIAL: Final = 1.5
-"""Factor between two figures from which their difference is reported."""
+_MATERIAL_FACTOR: Final = 1.5
+"""Two figures that differ by more than this factor are reported."""
 _AMOUNT_UNITS: Final = (Unit.WORKER_SECONDS, Unit.KEY_SECONDS)
 _AMOUNTS: Final = frozenset({"cpu_seconds", "limiter_wait_seconds", "api_seconds", "reconciles", "counted_reconciles"})
 """Signals that grow with the window; the stated ones have another window than the samples."""
-_OWN_KINDS: Final = (Window, Profile, TimeBudget)
-"""Parts that are not filled."""
+_UNFILLED_TYPES: Final = (Window, Profile, TimeBudget)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,11 +39,11 @@ FACTS_FILE: Final = Origins()
 
 
 def differ(used: Any, other: Any) -> bool:
-    """Return whether two numbers differ so much that one misleads."""
+    """Return whether two numbers differ by enough to be reported."""
     if not all(isinstance(part, int | float) and not isinstance(part, bool) for part in (used, other)):
         return False
     low, high = sorted((abs(used), abs(other)))
-    return bool(high > _MATERIAL * low)
+    return bool(high > _MATERIAL_FACTOR * low)
 
 
 def fill_gaps(measured: _Value, stated: _Value, name: str, differences: list[str]) -> _Value:
@@ -55,7 +54,7 @@ def fill_gaps(measured: _Value, stated: _Value, name: str, differences: list[str
             result = _fill_signal(measured, stated, name, differences)
         case Setting(), Setting():
             result = measured if measured.known else stated
-        case msgspec.Struct(), msgspec.Struct() if not isinstance(measured, _OWN_KINDS):
+        case msgspec.Struct(), msgspec.Struct() if not isinstance(measured, _UNFILLED_TYPES):
             parts = {
                 field: fill_gaps(getattr(measured, field), getattr(stated, field), f"{name}.{field}", differences)
                 for field in measured.__struct_fields__

@@ -86,7 +86,7 @@ class ClientSeries:
             **self._count_requests(make),
             requests_per_second_by_code={
                 code: make.rate(
-                    self.requests(window, lambda found, _, code=code: found == code),  # type: ignore[misc]
+                    self.requests(window, lambda status, _, code=code: status == code),  # type: ignore[misc]
                     f'rate of {_REQUESTS}{{code="{code}"}}',
                 )
                 for code in sorted({labels.get("code", "") for labels, _ in self._requests})
@@ -158,7 +158,7 @@ class ClientSeries:
         total, count, waited, net = self._totals(None, window, limiter_off=limiter_off)
         limited = self._sum(self._limiter_count, window, None)
         writes = [self._totals(verb, window, limiter_off=limiter_off) for verb in self._duration_sum if verb in _WRITES]
-        known = [(each, number) for _, number, _, each in writes if each is not None and number is not None]
+        known = [(seconds, number) for _, number, _, seconds in writes if seconds is not None and number is not None]
         write_net, write_count = (sum(column) for column in zip(*known, strict=True)) if known else (None, None)
         reason = "" if self.exposes_durations else f"{REQUEST_DURATION} is {self._not_exposed}"
         limiter_reason = "" if self.exposes_limiter or limiter_off else f"{LIMITER} is {self._not_exposed}"
@@ -232,7 +232,7 @@ class ClientSeries:
 
     @staticmethod
     def _sum(curves: dict[str, list[Curve]], window: Window, verb: str | None) -> float | None:
-        chosen = [member for key, group in curves.items() if verb in (None, key) for member in group]
+        chosen = [curve for key, group in curves.items() if verb in (None, key) for curve in group]
         return increase(chosen, window)
 
 

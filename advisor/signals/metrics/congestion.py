@@ -14,11 +14,11 @@ from advisor.signals.samples.curves import Curve, increases, merge_times
 
 _VERB = "PUT"
 _MAX_QUIET_IN_FLIGHT = 2.0
-"""One worker and the events that it records."""
+"""Requests of one worker, and of the events that it records."""
 _MIN_BUSY_IN_FLIGHT = 3.0
 _MIN_QUIET_INTERVALS = 2
 _MARGIN_INTERVALS = 20
-"""Scrape intervals on each side of a window in which quiet ones count; later the server may be another."""
+"""Scrape intervals on each side of a window in which quiet ones count; further away the server may differ."""
 
 CurvesByVerb = Mapping[str, Sequence[Curve]]
 

@@ -54,8 +54,8 @@ class SeriesByController:
         for metric in _NAMED_BY:
             for series in self._store.get(metric):
                 samples[_label(series)] = samples.get(_label(series), 0) + len(series.times)
-        found = [name for name in samples if name and not name.startswith(_OWN_PREFIX)]
-        return sorted(found, key=lambda name: (-samples[name], name))
+        names = [name for name in samples if name and not name.startswith(_OWN_PREFIX)]
+        return sorted(names, key=lambda name: (-samples[name], name))
 
 
 _MAX_CONTROLLERS = 100
@@ -143,17 +143,17 @@ class ControllerSeries:
         return self.busy_seconds_each((window.start, window.end))[0]
 
     def busy_seconds_each(self, times: Sequence[float]) -> list[float | None]:
-        """Return the same for each interval between consecutive times."""
+        """Return busy worker seconds for each interval between consecutive times."""
         unfinished = [0.0] * len(times)
         for curve in self._unfinished_each:
-            for at, value in enumerate(curve.get_each(times)):
-                unfinished[at] += value or 0.0
+            for index, value in enumerate(curve.get_each(times)):
+                unfinished[index] += value or 0.0
         grown = map(sub, unfinished[1:], unfinished)
         seconds = map(sub, times[1:], times)
-        each = zip(increases(self.work, times), grown, self.workers.last_each(times), seconds, strict=True)
+        intervals = zip(increases(self.work, times), grown, self.workers.last_each(times), seconds, strict=True)
         return [
-            None if ended is None else min((workers or math.inf) * elapsed, max(0.0, ended + more))
-            for ended, more, workers, elapsed in each
+            None if ended is None else min((workers or math.inf) * elapsed, max(0.0, ended + growth))
+            for ended, growth, workers, elapsed in intervals
         ]
 
     def waiting_key_seconds(self, window: Window) -> float | None:
@@ -341,7 +341,7 @@ def _make_times(series: ControllerSeries, make: SignalFactory) -> dict[str, Sign
 
 def _make_results(series: ControllerSeries, make: SignalFactory, log: LogShare) -> dict[str, Signal]:
     window, total = make.window, "controller_runtime_reconcile_total"
-    results = [one for curves in series.results.values() if (one := increase(curves, window)) is not None]
+    results = [count for curves in series.results.values() if (count := increase(curves, window)) is not None]
     done = sum(results) if results else increase(series.done or series.gets, window)
     failed, terminal = (f"controller_runtime_{kind}reconcile_errors_total" for kind in ("", "terminal_"))
     errors, on_purpose, net = increase(series.errors, window), log.control_flow_errors, None

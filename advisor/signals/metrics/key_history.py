@@ -1,7 +1,7 @@
 """Load history by key from a sidecar's counters: busy time, hot periods and writers.
 
 If a key loses its series, the sidecar adds all of its counts to the sum of other keys
-(its `top_key_tracker`). Here these counts are subtracted again, since the key's own series contained them.
+(`TopKeyTracker`). Here these counts are subtracted again, since the key's own series contained them.
 """
 
 from bisect import bisect_left
@@ -33,12 +33,12 @@ class HotSpell:
 class HotSpells:
     """Hot periods of all keys; a key without a sample at a scrape of the sidecar is not hot."""
 
-    def __init__(self, found: Iterable[Series], scrapes: Sequence[float]) -> None:
+    def __init__(self, hot_series: Iterable[Series], scrapes: Sequence[float]) -> None:
         self._scrapes = scrapes
         self._longest = LONGEST_PAUSE * get_usual_pause(scrapes)
         self._times: dict[tuple[str, ...], set[float]] = {}
         self._writers: dict[tuple[str, ...], dict[str, float]] = {}
-        for series in found:
+        for series in hot_series:
             key = tuple(series.labels.get(name, "") for name in ("controller", "object_namespace", "object_name"))
             hot = [time for time, value in zip(series.times, series.values, strict=True) if value > 0]
             if not hot:
@@ -88,12 +88,12 @@ def make_rest_curve(rest: Series, keys: Sequence[Series], instances: Instances) 
         time for time, (before, after) in zip(rest.times[1:], pairwise(rest.values), strict=True) if after < before
     }
     result = Curve(Series(rest.name, rest.labels))
-    less, before = 0.0, 0.0
+    subtracted, before = 0.0, 0.0
     for time, total in zip(whole.times, whole.totals, strict=True):
         if time not in fallen:
-            less += min(left.get(time, 0.0), total - before)
+            subtracted += min(left.get(time, 0.0), total - before)
         result.times.append(time)
-        result.totals.append(total - less)
+        result.totals.append(total - subtracted)
         before = total
     return result
 
@@ -102,13 +102,13 @@ def _endings(series: Series, rest: Series) -> list[tuple[float, float]]:
     """Return when the series ended, as times of ``rest``, each with the last value before."""
     if series.times == rest.times:
         return []
-    found = []
+    endings = []
     places = [rest.index_at(time) + 1 for time in series.times]
-    for at, place in enumerate(places):
-        is_gone = at + 1 == len(places) or places[at + 1] > place + 1
+    for index, place in enumerate(places):
+        is_gone = index + 1 == len(places) or places[index + 1] > place + 1
         if place < len(rest) and is_gone:
-            found.append((rest.times[place], series.values[at]))
-    return found
+            endings.append((rest.times[place], series.values[index]))
+    return endings
 
 
 _COUNTERS = (names.KEY_BUSY, names.KEY_RECONCILES, names.KEY_ERRORS, names.KEY_CONFLICTS)
@@ -214,8 +214,8 @@ class _History:
     def _shares(self, intervals: Intervals, listed: Sequence[_Key]) -> dict[_Key, Values]:
         """Return the share of busy time of each key in each interval."""
         bounds = intervals.bounds
-        each = [curves[0] for curves in (*self._keys.values(), *self._rests.values())]
-        whole = increases([curve for curves in each for curve in curves], bounds)
+        busy_curves = [curves[0] for curves in (*self._keys.values(), *self._rests.values())]
+        whole = increases([curve for curves in busy_curves for curve in curves], bounds)
         gaps = [window is None for window in intervals.windows]
         shares = {}
         for key in listed:
@@ -247,20 +247,20 @@ class _History:
 
     def _last(self, metric: str, controller: str) -> float | None:
         """Return the newest sample of a gauge; None if the last scrape has none."""
-        found = [
+        samples = [
             (series.times[-1], series.values[-1])
             for series in self._store.get(metric)
             if series.labels.get("controller", "") == controller
             and len(series)
             and series.times[-1] == self.scrapes[-1]
         ]
-        return max(found)[1] if found else None
+        return max(samples)[1] if samples else None
 
 
-def _group_series(found: Sequence[Series]) -> Iterable[tuple[list[Series], list[Series]]]:
+def _group_series(counter: Sequence[Series]) -> Iterable[tuple[list[Series], list[Series]]]:
     """Group the series of a counter by sidecar and controller: those of keys, and of the sums."""
     groups: dict[tuple[str, str], tuple[list[Series], list[Series]]] = {}
-    for series in found:
+    for series in counter:
         key = _Key.from_labels(series.labels)
         keys, rests = groups.setdefault((get_instance(series.labels), key.controller), ([], []))
         (rests if key.is_rest else keys).append(series)
@@ -268,7 +268,7 @@ def _group_series(found: Sequence[Series]) -> Iterable[tuple[list[Series], list[
 
 
 def _count(curves: list[list[Curve]], window: Window) -> _Counted:
-    return _Counted(*(increase(curve, window) or 0.0 for curve in curves))
+    return _Counted(*(increase(counter, window) or 0.0 for counter in curves))
 
 
 def _past(key: _Key, counted: _Counted, whole: float, spell: HotSpell, over_time: tuple[Values, Values]) -> KeyPast:

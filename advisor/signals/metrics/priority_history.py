@@ -1,6 +1,6 @@
 """Queue history by priority, from a sidecar's model of the queues or the operator's own metrics.
 
-The label ``quality`` of a sidecar's series can change while they count on, so series that differ only in it are joined.
+The label ``quality`` of a sidecar's series can change without a reset, so series that differ only in it are joined.
 """
 
 import math
@@ -18,11 +18,11 @@ from advisor.signals.samples.curves import Gauge, increase, sum_gauges
 from advisor.signals.samples.instances import Instances
 
 _MAX_PRIORITIES = 10
-"""Number of priorities of one controller; KubeRay has two."""
+"""For each controller; KubeRay has two."""
 
 
 def sort_priorities(priorities: Iterable[str]) -> list[str]:
-    """Return the priorities, the highest first and invalid ones last, without the middle of very many."""
+    """Sort priorities, the highest first and invalid ones last; of too many, drop those in the middle."""
     order = sorted(priorities, key=lambda priority: (*_rank(priority), priority))
     half = _MAX_PRIORITIES // 2
     return order if len(order) <= _MAX_PRIORITIES else [*order[:half], *order[-half:]]
@@ -76,10 +76,10 @@ def sum_starved_seconds(
 
 
 def read_operator_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
-    """Return the queues of all controllers, by name."""
-    series, _ = controller_series(over.store, over.instances)
+    """Return the queues from the operator's own metrics, sorted by controller."""
+    controllers, _ = controller_series(over.store, over.instances)
     largest = {series.name: series for series in controller_series(over.peaks, Instances(over.peaks))[0]}
-    return [_controller(over, member, largest.get(member.name, member)) for member in series if member.depths]
+    return [_controller(over, series, largest.get(series.name, series)) for series in controllers if series.depths]
 
 
 def _controller(over: BinnedSeries, series: ControllerSeries, largest: ControllerSeries) -> ControllerPriorities:
@@ -99,7 +99,7 @@ def _controller(over: BinnedSeries, series: ControllerSeries, largest: Controlle
             active_now=over.last(series.active),
             wait_seconds_mean=mean,
             oldest_now_seconds=series.oldest_wait(Window(over.scrapes[-1], over.scrapes[-1])),
-            oldest_peak_seconds=max((curve for curve in oldest if curve is not None), default=None),
+            oldest_peak_seconds=max((age for age in oldest if age is not None), default=None),
             served=served,
             served_share=1.0 if served else None,
             waits=waits,
@@ -118,12 +118,12 @@ def _controller(over: BinnedSeries, series: ControllerSeries, largest: Controlle
 def _past(
     over: BinnedSeries, priority: str, gauges: Sequence[Gauge], peaks: Gauge, handed_out: Sequence[float | None]
 ) -> PriorityPast:
-    """Return what depths show of the last priority; the others are higher."""
+    """Return a priority's history from depths alone; its gauge is the last, after those of higher priorities."""
     *higher, own = gauges
     windows = over.intervals.windows
     marks = [
-        at is not None and bool(higher) and starves_by_depth(own, higher, count, at)
-        for at, count in zip(windows, handed_out, strict=True)
+        window is not None and bool(higher) and starves_by_depth(own, higher, count, window)
+        for window, count in zip(windows, handed_out, strict=True)
     ]
     starved_seconds, is_starving = sum_starved_seconds(marks, windows, STARVED_SECONDS)
     return PriorityPast(
@@ -148,21 +148,21 @@ def _past(
 
 
 def read_shadow_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
-    """Return the queues of all controllers that had a key, by name."""
-    found: dict[str, set[str]] = {}
+    """Return the queues that had a key from a sidecar's model, sorted by controller."""
+    priorities: dict[str, set[str]] = {}
     for metric in (names.DEPTH, names.ACTIVE):
         for series in over.store.get(metric):
-            controller, priority = _place(series)
-            found.setdefault(controller, set()).add(priority)
-    made = []
-    for controller in sorted(found):
-        order = sort_priorities(found[controller])
+            controller, priority = _get_controller_and_priority(series)
+            priorities.setdefault(controller, set()).add(priority)
+    queues = []
+    for controller in sorted(priorities):
+        order = sort_priorities(priorities[controller])
         shadows = [_Shadow(over, (controller, priority)) for priority in order]
         served = [curve for shadow in shadows for curve in shadow.served]
         waited = [curve for shadow in shadows for curve in shadow.waited]
         whole = increase(served, over.window)
         rows = enumerate(zip(order, shadows, strict=True))
-        made.append(
+        queues.append(
             ControllerPriorities(
                 controller=controller,
                 origin="sidecar",
@@ -172,7 +172,7 @@ def read_shadow_priorities(over: BinnedSeries) -> list[ControllerPriorities]:
                 priorities=tuple(row.past(priority, shadows[:at], whole) for at, (priority, row) in rows),
             )
         )
-    return made
+    return queues
 
 
 class _Shadow:
@@ -182,30 +182,29 @@ class _Shadow:
         self._over = over
 
         def of(metric: str, source: SeriesStore) -> list[Series]:
-            return [curve for curve in source.get(metric) if _place(curve) == labels]
+            return [series for series in source.get(metric) if _get_controller_and_priority(series) == labels]
 
         def gauge(metric: str, source: SeriesStore) -> Gauge | None:
-            found = of(metric, source)
-            return over.instances.gauge(found) if found else None
+            members = of(metric, source)
+            return over.instances.gauge(members) if members else None
 
         self.depth, self.depth_peaks = gauge(names.DEPTH, over.store), gauge(names.DEPTH, over.peaks)
         self.oldest, self.oldest_peaks = gauge(names.OLDEST_AGE, over.store), gauge(names.OLDEST_AGE, over.peaks)
         self.blocked, self.active = gauge(names.BLOCKED, over.store), gauge(names.ACTIVE, over.store)
         self.error = gauge(names.DEPTH_ERROR, over.store)
-        self.waited = [over.instances.curve(curve) for curve in _shadow_whole(of(names.WAIT_SUM, over.store))]
-        self.served = [over.instances.curve(curve) for curve in _shadow_whole(of(names.WAIT_COUNT, over.store))]
-        signals = of(names.DEPTH, over.store) or of(names.ACTIVE, over.store)
-        newest = max(signals, key=lambda signal: signal.times[-1] if len(signal) else 0.0)
+        self.waited = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_SUM, over.store))]
+        self.served = [over.instances.curve(series) for series in _join_qualities(of(names.WAIT_COUNT, over.store))]
+        candidates = of(names.DEPTH, over.store) or of(names.ACTIVE, over.store)
+        newest = max(candidates, key=lambda candidate: candidate.times[-1] if len(candidate) else 0.0)
         self.quality = _quality(newest.labels.get("quality", ""))
 
     def past(self, priority: str, above: Sequence["_Shadow"], whole: float | None) -> PriorityPast:
-        """Return the history of this priority."""
         over = self._over
         served, mean = increase(self.served, over.window), over.mean(self.waited, self.served)
         # Between two scrapes a key can grow older than at either.
         peak = over.peak(self.oldest_peaks)
         oldest = over.largest(self.oldest_peaks)
-        own, higher = over.count(self.served), over.count([level for upper in above for level in upper.served])
+        own, higher = over.count(self.served), over.count([curve for upper in above for curve in upper.served])
         marks = [starves_by_age(*row) for row in zip(oldest, own, higher, strict=True)]
         seconds, _ = sum_starved_seconds(marks, over.intervals.windows, 0.0)
         return PriorityPast(
@@ -234,18 +233,18 @@ class _Shadow:
         last, before = self._over.scrapes[-1], self._over.scrapes[-2]
         recent = Window(min(before, last - STARVED_SECONDS), last)
         return starves_by_age(
-            age, increase(self.served, recent), increase([c for level in above for c in level.served], recent)
+            age, increase(self.served, recent), increase([curve for upper in above for curve in upper.served], recent)
         )
 
 
-def _place(series: Series) -> tuple[str, str]:
+def _get_controller_and_priority(series: Series) -> tuple[str, str]:
     return series.labels.get("controller", ""), series.labels.get("priority", "")
 
 
-def _shadow_whole(found: Sequence[Series]) -> list[Series]:
+def _join_qualities(members: Sequence[Series]) -> list[Series]:
     """Join series that differ only in their quality."""
     groups: dict[frozenset[tuple[str, str]], list[Series]] = {}
-    for series in found:
+    for series in members:
         labels = frozenset((name, value) for name, value in series.labels.items() if name != "quality")
         groups.setdefault(labels, []).append(series)
     sums = ((group[0].name, dict(labels), sum_gauges(group)) for labels, group in groups.items())
@@ -273,8 +272,8 @@ def make_priority_history(store: SeriesStore, peaks: SeriesStore | None = None) 
         return None
     over = BinnedSeries(store, store if peaks is None else peaks, instances, Intervals.cut(scrapes), scrapes)
     is_shadow = store.get(names.ACTIVE) or store.get(names.DEPTH)
-    made = read_shadow_priorities(over) if is_shadow else read_operator_priorities(over)
-    if not made:
+    queues = read_shadow_priorities(over) if is_shadow else read_operator_priorities(over)
+    if not queues:
         return None
     bounds = tuple(round(time, 3) for time in over.intervals.bounds)
-    return PriorityHistory(window=over.window, scrapes=len(scrapes), bounds=bounds, controllers=tuple(made))
+    return PriorityHistory(window=over.window, scrapes=len(scrapes), bounds=bounds, controllers=tuple(queues))

@@ -42,10 +42,10 @@ class ProcessSeries:
         if not cpu:
             self._cpu_name = "container_cpu_usage_seconds_total"
             cpu = container(self._cpu_name)
-        self._cpu = [instances.curve(curve) for curve in cpu]
-        self._periods = [instances.curve(curve) for curve in container(_PERIODS)]
-        self._throttled = [instances.curve(curve) for curve in container(_THROTTLED)]
-        self._throttled_seconds = [instances.curve(curve) for curve in container(_THROTTLED_SECONDS)]
+        self._cpu = [instances.curve(series) for series in cpu]
+        self._periods = [instances.curve(series) for series in container(_PERIODS)]
+        self._throttled = [instances.curve(series) for series in container(_THROTTLED)]
+        self._throttled_seconds = [instances.curve(series) for series in container(_THROTTLED_SECONDS)]
         self._memory_name = "container_memory_working_set_bytes"
         memory = container(self._memory_name)
         if not memory:

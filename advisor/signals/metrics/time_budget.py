@@ -119,15 +119,15 @@ def _measured_bound(signal: Signal, busy: float) -> _Upper:
 def _cpu_bound(process: ProcessSignals, busy: float, window: Window) -> _Upper:
     """Return CPU time plus the time for which a CPU quota stopped busy workers."""
     if process.cpu_seconds.value is None:
-        most = process.cpu_limit_cores.or_else(0.0) * window.seconds
-        return _Upper(min(busy, most) if most else busy, known=False, origin=process.cpu_seconds.missing or "")
-    held = min(process.cpu_throttled_seconds.or_else(0.0), window.seconds) * busy / window.seconds
+        quota = process.cpu_limit_cores.or_else(0.0) * window.seconds
+        return _Upper(min(busy, quota) if quota else busy, known=False, origin=process.cpu_seconds.missing or "")
+    throttled_seconds = min(process.cpu_throttled_seconds.or_else(0.0), window.seconds) * busy / window.seconds
     origin = f"{process.cpu_seconds.origin} and busy workers x throttled time"
-    return _Upper(min(busy, process.cpu_seconds.value + held), known=True, origin=origin)
+    return _Upper(min(busy, process.cpu_seconds.value + throttled_seconds), known=True, origin=origin)
 
 
 def _estimate(busy: float, uppers: dict[str, _Upper]) -> dict[str, float]:
-    """Estimate each part: external calls get what the others cannot explain, which share the remainder."""
+    """Estimate each part: external calls get the time that the others cannot explain; those share the rest."""
     inner = {part: upper.seconds for part, upper in uppers.items() if part != "external"}
     external = min(uppers["external"].seconds, max(0.0, busy - sum(inner.values())))
     explained = sum(inner.values())

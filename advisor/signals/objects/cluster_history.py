@@ -56,7 +56,7 @@ class ClusterHistory:
     seen: float
     has_all_pods: bool  # false if the data begins in mid-watch, and has only the Pods that changed
     created: float | None = None  # None if it was created before the observation
-    began: float | None = None  # of its first start; None if it had been ready before the observation
+    began: float | None = None  # when its first start began; None if it had been ready before the observation
     ended: float | None = None  # when its deletion began
     deleted: float | None = None
     statuses: list[_Status] = field(default_factory=list)
@@ -83,7 +83,7 @@ class ClusterHistory:
             self.statuses.append(status)
 
     def replay(self, pods: Sequence[PodHistory], worker_count: WorkerCount) -> None:
-        """Work out when it was ready, not ready and suspended."""
+        """Calculate when it was ready, not ready and suspended."""
         self.pods, self.first_ready, self.unready, self.suspended = pods, None, [], []
         replay, end = _Replay(self, worker_count), math.inf if self.ended is None else self.ended
         steps: list[_PodStep | _Status] = [*(step for pod in pods for step in _list_steps(pod)), *self.statuses]
@@ -105,7 +105,7 @@ class ClusterHistory:
         return (self.statuses[known - 1].desired or 0) if known else 0
 
     def find_admission(self, time: float) -> float | None:
-        """Return when it was last resumed until a time: that time if it is suspended then, None if it never was."""
+        """Return its last resumption up to ``time``; ``time`` if it is suspended then, None if it never was."""
         ends = [min(end, time) for start, end in self.suspended if start <= time]
         if ends:
             return ends[-1]
@@ -122,13 +122,13 @@ class ClusterHistory:
         return self.first_ready - (self.find_admission(self.first_ready) or self.created)
 
     def is_ready_after(self, time: float) -> bool:
-        """Whether the wait that it is in at a time is seen to end with a ready RayCluster."""
+        """Whether the data shows that its wait at ``time`` ends with a ready RayCluster."""
         if self.first_ready is None or self.first_ready > time:
             return self.first_ready is not None
         return any(start <= time < end < (self.ended or math.inf) for start, end in self.unready)
 
     def find_unready_since(self, time: float) -> float | None:
-        """Return since when it is known not to be ready at a time, also before the observation; None if it is."""
+        """Return when its wait at ``time`` began, which may be before the observation; None if it does not wait."""
         since = next((start for start, end in self.unready if start <= time < end), None)
         if since is None or since > self.seen or self.created is not None:
             return since
@@ -140,7 +140,7 @@ class ClusterHistory:
 
 
 def _list_steps(pod: PodHistory) -> Iterator[_PodStep]:
-    """Yield how a Pod changes the numbers."""
+    """Yield the changes that a Pod makes to its RayCluster's Pod counts."""
     if pod.left > pod.seen:
         yield _PodStep(pod.there_since, pod.is_head, present=1)
         for start, end in pod.list_unready_spans():

@@ -1,4 +1,4 @@
-"""Holds: the statements about one object that mean something, and for how long they do."""
+"""Holds: statements about an object that match a known reason, and how long they apply."""
 
 import math
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from advisor.model.reason import OPERATOR_KIND, ReasonKind, Statement, Statement
 FINISHED_STATES: Final = frozenset({"Complete", "Failed"})
 """States of a RayJob after which nothing waits."""
 _OOM_SECONDS: Final = 600.0
-"""How long a kill for memory counts as ongoing: the kubelet forgets a crash after as long."""
+"""How long an OOM kill counts as ongoing: the kubelet resets its back-off after this time."""
 _CRASH_SECONDS: Final = 120.0
 """The same for other repeated exits of a container that runs again."""
 _OF_OPERATOR: Final = {
@@ -78,7 +78,7 @@ def list_holds(change: ObjectChange, operator_container: str | None = None) -> I
 
 def _list_pod_statements(pod: ObjectChange) -> Iterator[Statement]:
     """Yield a Pod's statements, without Events about a step that has succeeded since."""
-    if pod.phase == "Succeeded" or any(found.source is StatementSource.FINALIZER for found in pod.statements):
+    if pod.phase == "Succeeded" or any(stated.source is StatementSource.FINALIZER for stated in pod.statements):
         return
     start = pod.pod_start
     steps = () if start is None else (start.scheduled, start.sandbox, start.init_started, start.started)
@@ -96,7 +96,7 @@ def _list_ray_statements(change: ObjectChange) -> Iterator[Statement]:
         return
     is_complete = change.state == "ready" and (change.ready_workers or 0) >= (change.desired or 0)
     is_settled = (change.ready or is_complete) and StatementSource.FINALIZER not in sources
-    yield from (found for found in change.statements if found.source is not StatementSource.EVENT or not is_settled)
+    yield from (stated for stated in change.statements if stated.source is not StatementSource.EVENT or not is_settled)
     if change.state in ("Suspended", "Initializing") and StatementSource.STATUS not in sources:
         since = change.created_at if change.event == "EXISTING" else None
         yield Statement(source=StatementSource.STATUS, reason=change.state, since=since)
@@ -108,7 +108,7 @@ def _is_exit(statement: Statement) -> bool:
 
 
 def _is_single_exit(pod: ObjectChange, statement: Statement) -> bool:
-    """Whether a container was restarted once, as a worker is that the autoscaler has drained."""
+    """Whether a container was restarted at most once, like a worker that the autoscaler has drained."""
     is_killed = statement.exit_reason == "OOMKilled"
     return _is_exit(statement) and statement.count <= 1 and not is_killed and pod.phase != "Failed"
 

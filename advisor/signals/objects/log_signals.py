@@ -22,7 +22,7 @@ from advisor.signals.samples.interval_index import IntervalIndex
 from advisor.signals.samples.signal_factory import SignalFactory
 
 _WATCH_SKEW_SECONDS = 0.5
-"""The operator may see a change earlier than whoever recorded it."""
+"""The operator may see a change earlier than the recorder did."""
 _REFUSED_DETAIL = re.compile(r'"[^"]*"|\S*-[a-z0-9]{5}\b')
 
 
@@ -78,7 +78,7 @@ class _Spans:
 
 
 class _Index(NamedTuple):
-    """Contents of a log by time; ``held`` are key and worker group, start and end of each time it was skipped."""
+    """A log indexed by time; ``held`` has (key, worker group), start and end of each period of skipping."""
 
     spans: IntervalIndex
     failures: IntervalIndex
@@ -189,7 +189,7 @@ class LogDigest:
         return Window(self._begin, max(self._begin, throttled, last, *self.leader_losses))
 
     def _index_now(self) -> "_Index":
-        """Return the index of all that was added."""
+        """Return the index, rebuilt if records were added."""
         if self._indexed is None or self._indexed[0] != self.records:
             held = tuple(self._held_groups())
             index = _Index(
@@ -205,7 +205,7 @@ class LogDigest:
     def failures_in(self, window: Window) -> list[Failure]:
         """Return the failed reconciles of a window."""
         near = map(self.failures.__getitem__, self._index_now().failures.rows_near(window))
-        return [line for line in near if line.time in window]
+        return [failure for failure in near if failure.time in window]
 
     def throttles_in(self, window: Window) -> list[tuple[float, str]]:
         """Return seconds and request of each throttling wait in a window."""
@@ -251,7 +251,7 @@ class LogDigest:
         return longest
 
     def _held_groups(self) -> Iterator[tuple[tuple[Key, str], float, float]]:
-        """Yield key and group, start and end of each skipping: from a reconcile that says so to one that does not."""
+        """Yield each period in which a worker group was skipped, until a reconcile no longer logs that."""
         since: dict[int, dict[str, float]] = {}
         for row, number in enumerate(self._spans.key if self._unmet else ()):
             unmet, held = self._unmet.get(row, set()), since.get(number, {})
@@ -274,7 +274,7 @@ class LogDigest:
 
 
 def _find_writing_reconcile(begins: Sequence[float], seen: float) -> float | None:
-    """Return when the reconcile began whose write was seen at a time; the next one may have begun by then."""
+    """Return the start of the reconcile whose write was seen at ``seen``; the next may have begun by then."""
     last = min(bisect_left(begins, seen - _WATCH_SKEW_SECONDS), bisect_right(begins, seen) - 1)
     return begins[last] if last >= 0 else None
 

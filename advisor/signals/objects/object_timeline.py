@@ -24,7 +24,7 @@ _MIN_WRITES = 10
 
 
 class _Index(NamedTuple):
-    """What follows from all changes: objects by the time at which a window needs them, and their numbers."""
+    """Derived from all changes: objects indexed by the period in which they changed, and their counts."""
 
     clusters: IntervalIndex
     pods: IntervalIndex
@@ -171,7 +171,7 @@ class ObjectTimeline:
         return self._indexed().usual_start_seconds
 
     def count_stuck(self, time: float) -> int:
-        """Return the number of RayClusters that at a time have not been ready for longer than a usual start."""
+        """Return the number of RayClusters that have been unready for longer than a usual start at ``time``."""
         since = (cluster.find_unready_since(time) for cluster in self._clusters_near(Window(time, time)))
         return sum(start is not None and time - start > self.usual_start_seconds for start in since)
 

@@ -97,7 +97,7 @@ def _get_last_step(start: PodStart) -> float:
 
 @dataclass(slots=True)
 class _Relapse:
-    """A time at which a Pod that had been ready was not."""
+    """A period in which a Pod was unready after it had been ready."""
 
     start: float
     end: float = math.inf
@@ -180,13 +180,13 @@ class PodHistory:
         return self.left if self.ready_at is None else self.ready_at
 
     def get_start(self) -> PodStart:
-        """Return the times of its first start, as seen if its status was not recorded."""
+        """Return the times of its first start; the observed times if its status was not recorded."""
         return self._start or PodStart(
             created=self.seen, started=self._running_at, ready=self.ready_at, is_head=self.is_head, has_status=False
         )
 
     def get_start_at(self, time: float) -> PodStart:
-        """Return its start, opened again if it had been ready and was not at that time."""
+        """Return its start; if it was unready again at ``time``, a start that begins with that relapse."""
         start = self.get_start()
         for relapse in self._relapses:
             if relapse.start <= time < relapse.end:

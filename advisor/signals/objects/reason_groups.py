@@ -12,7 +12,7 @@ from advisor.model.reason import OPERATOR_KIND, WORKLOAD_KIND, Reason, ReasonKin
 from advisor.signals.objects.holds import Hold, ObjectId
 
 UNNAMED: Final = "an object"
-"""What a pasted message is about if nothing shows even its kind."""
+"""The subject of a pasted message that names neither object nor kind."""
 _MAX_REASONS: Final = 20
 _MAX_OBJECTS: Final = 20
 _VARYING: Final = re.compile(r"[\w.-]*\d[\w.-]*")
@@ -102,11 +102,11 @@ def _make_reason(group: Sequence[Blocked]) -> Reason:
     )
 
 
-def _format_object(found: ObjectId) -> str:
-    if not found.name:
-        return {OPERATOR_KIND: "the operator", "": UNNAMED}.get(found.kind, f"a {found.kind}")
-    path = f"{found.namespace}/{found.name}" if found.namespace else found.name
-    return f"{'Pod' if found.kind == OPERATOR_KIND else found.kind or 'object'} {path}"
+def _format_object(subject: ObjectId) -> str:
+    if not subject.name:
+        return {OPERATOR_KIND: "the operator", "": UNNAMED}.get(subject.kind, f"a {subject.kind}")
+    path = f"{subject.namespace}/{subject.name}" if subject.namespace else subject.name
+    return f"{'Pod' if subject.kind == OPERATOR_KIND else subject.kind or 'object'} {path}"
 
 
 def _format_group(group: Sequence[Blocked]) -> str:

@@ -27,11 +27,11 @@ _RESTART_SECONDS: Final = 300.0
 _RECONCILE_SECONDS: Final = 30.0
 """A reconcile that has been silent for that long has ended."""
 _SKEW_SECONDS: Final = 2.0
-"""Kubernetes cuts its times to whole seconds, and a watch is late by a little."""
+"""Kubernetes truncates its times to whole seconds, and a watch lags slightly."""
 _PAST_FACTOR: Final = 5.0
-"""A hold that is over is worth a mention if it lasted that many times longer than usual."""
+"""A hold that has ended is reported if it lasted this many times as long as usual."""
 _PAST_SECONDS: Final = 3600.0
-"""How long before the observation it may have ended: as long as Events are kept."""
+"""How long before the observation a reported hold may have ended: the time for which Events are kept."""
 
 
 _UsualSeconds = Callable[[Hold], float]
@@ -43,7 +43,7 @@ def _get_usual_seconds(hold: Hold) -> float:
 
 @dataclass(slots=True)
 class _RayObject:
-    """What is needed of a Ray object to judge the holds of it and its Pods."""
+    """The state of a Ray object that is needed to judge its holds and those of its Pods."""
 
     owner: ObjectId | None = None
     state: str | None = None
@@ -66,7 +66,7 @@ class ReasonTracker:
     """Takes changes and log records, each in order of time, and says what holds objects up.
 
     Args:
-        operator_container: name of the operator's container, to tell it from sidecars in its Pod.
+        operator_container: name of the operator's container, to distinguish it from sidecars in its Pod.
     """
 
     def __init__(self, operator_container: str | None = None) -> None:
@@ -176,7 +176,7 @@ class ReasonTracker:
                 self._past[held, hold.match.kind] = blocked if known is None else known.join(blocked)
 
     def _make_past(self, held: ObjectId, hold: Hold, time: float) -> Blocked | None:
-        """Return a hold that is over, if it is worth a mention."""
+        """Return the entry of a hold that has ended; None for a symptom or a short hold."""
         last = hold.get_last(time)
         is_indirect = hold.match.is_symptom or hold.statement.about == _HEAD_CONDITION
         if is_indirect or max(0.0, last - hold.first) < _PAST_FACTOR * hold.match.usual_seconds:
@@ -225,9 +225,9 @@ class ReasonTracker:
             elif hold.has_lasted(get_usual(hold), now):
                 current.setdefault(self._get_top(held), {}).setdefault(hold.match.kind, []).append(hold)
         for top, by_kind in current.items():
-            found = [Blocked.from_holds(top, holds, now, is_ongoing=True) for holds in by_kind.values()]
-            causes = [blocked for blocked in found if not blocked.hold.match.is_symptom]
-            yield from causes or [min(found, key=_rank_symptom)]
+            candidates = [Blocked.from_holds(top, holds, now, is_ongoing=True) for holds in by_kind.values()]
+            causes = [blocked for blocked in candidates if not blocked.hold.match.is_symptom]
+            yield from causes or [min(candidates, key=_rank_symptom)]
         yield from filter(None, expired)
 
     def list_current_holds(self, now: float) -> Iterator[Hold]:
@@ -239,7 +239,7 @@ class ReasonTracker:
     def count_blocked(self, now: float) -> Counter[tuple[str, ReasonKind]]:
         """Return the number of objects that are held up, by their kind and the kind of reason."""
         blocked = self._list_blocked(now)
-        return Counter((found.top.kind, found.hold.match.kind) for found in blocked if found.is_ongoing)
+        return Counter((entry.top.kind, entry.hold.match.kind) for entry in blocked if entry.is_ongoing)
 
     def list_reasons(
         self, start: float, end: float, get_usual: _UsualSeconds = _get_usual_seconds
@@ -247,19 +247,21 @@ class ReasonTracker:
         """Return the reasons of an observation, the lasting ones first; they count after ``get_usual`` seconds."""
         # The log may have been read before the changes that name a RayCluster's owner.
         past = (replace(blocked, top=self._get_top(blocked.top)) for blocked in self._past.values())
-        found = (*self._list_blocked(end, get_usual), *past)
+        candidates = (*self._list_blocked(end, get_usual), *past)
         return group_reasons(
-            blocked for blocked in found if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS
+            blocked for blocked in candidates if blocked.is_ongoing or blocked.last >= start - _PAST_SECONDS
         )
 
     def forget_before(self, time: float) -> None:
         """Drop what has been over since before a time, so that memory stays bounded."""
         self._past = {key: blocked for key, blocked in self._past.items() if blocked.last >= time}
         oldest = time - _RETRY_SECONDS
-        self._failures = {key: found for key, found in self._failures.items() if found.hold.get_last(time) >= oldest}
+        self._failures = {
+            key: failure for key, failure in self._failures.items() if failure.hold.get_last(time) >= oldest
+        }
         # An entry without a generation was made for a Pod whose RayCluster is gone, or is not watched.
         self._objects = {
-            key: found for key, found in self._objects.items() if found.generation or found.progress >= time
+            key: known for key, known in self._objects.items() if known.generation or known.progress >= time
         }
 
 
@@ -301,7 +303,7 @@ def _explain(crash: Hold, cause: Hold) -> Hold:
 
 
 def _is_outdated(hold: Hold, known: _RayObject) -> bool:
-    """Whether something newer or more direct is known about the Ray object than a statement."""
+    """Whether newer or more direct data about the Ray object supersedes a hold."""
     statement = hold.statement
     if hold.match.kind is ReasonKind.WAITS_FOR_HEAD:
         return known.is_head_ready is False  # then it is the head that needs a reason

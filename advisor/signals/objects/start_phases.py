@@ -9,7 +9,7 @@ from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.model.start import PodStart, StartPhase
 
 _UNLOGGED_WRITE_SECONDS = 1.0
-"""Longest time that counts as the last status write where no log shows when its reconcile began."""
+"""Longest duration of the last status write if no log shows when its reconcile began."""
 
 
 class _Span(NamedTuple):
@@ -126,7 +126,7 @@ def _make_path(cluster: ClusterTimes, pods: Sequence[PodStart]) -> Iterator[_Spa
 
 
 def _rank_by_lateness(pod: PodStart) -> tuple[float, bool, bool, bool]:
-    """Of Pods that are not ready, one without a node is furthest from it; then one that is held, then the head."""
+    """Rank by the time of readiness; among unready Pods, unscheduled ones are latest, then held ones, then the head."""
     return math.inf if pod.ready is None else pod.ready, pod.scheduled is None, pod.obstacle is not None, pod.is_head
 
 

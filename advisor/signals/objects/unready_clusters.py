@@ -1,4 +1,4 @@
-"""What RayClusters waited for until they were ready, and what those wait for that are not."""
+"""Start phases of RayClusters, and groups of unready ones by what they wait for."""
 
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -77,12 +77,12 @@ class BinnedSeries:
         """Return the largest value of each interval."""
         if gauge is None:
             return (None,) * len(self.intervals.windows)
-        return tuple(round_value(None if at is None else gauge.peak(at)) for at in self.intervals.windows)
+        return tuple(round_value(None if window is None else gauge.peak(window)) for window in self.intervals.windows)
 
     def count(self, curves: Sequence[Curve]) -> list[float | None]:
         """Return the increase in each interval; None in gaps."""
-        found = increases(curves, self.intervals.bounds)
-        return [None if at is None else value for value, at in zip(found, self.intervals.windows, strict=True)]
+        counts = increases(curves, self.intervals.bounds)
+        return [None if window is None else value for value, window in zip(counts, self.intervals.windows, strict=True)]
 
     def means(self, sums: Sequence[Curve], counts: Sequence[Curve]) -> Values:
         """Return the mean of each interval."""

@@ -34,9 +34,9 @@ class Curve:
         if before >= 0:
             self.times.append(scrapes[before])
             self.totals.append(0.0)
-        taken_up = 0.0 if before >= 0 else series.values[0]
+        initial = 0.0 if before >= 0 else series.values[0]
         self.times.extend(series.times)
-        at, total = 0, -taken_up
+        at, total = 0, -initial
         for begin in (*_beginnings(series, restarts), len(series)):
             self.totals.extend([value + total for value in series.values[at:begin]])
             at, total = begin, self.totals[-1]
@@ -58,7 +58,7 @@ class Curve:
         return self.totals[index] if index >= 0 else 0.0
 
     def get_each(self, times: Sequence[float]) -> list[float]:
-        """The same at several times."""
+        """Return the total at each of several times."""
         return [self.totals[index] if index >= 0 else 0.0 for index in _indices(self.times, times)]
 
     def increase(self, window: Window) -> float | None:
@@ -129,7 +129,7 @@ class Gauge:
         return self.values[index] if index >= 0 else None
 
     def get_each(self, times: Sequence[float]) -> list[float | None]:
-        """The same at several times."""
+        """Return the last sample up to each of several times."""
         return [self.values[index] if index >= 0 else None for index in _indices(self.times, times)]
 
     def combine(self, other: "Gauge", function: Callable[[float, float], float], default: float) -> "Gauge":
@@ -143,18 +143,18 @@ class Gauge:
 
 def increase(curves: Iterable[Curve], window: Window) -> float | None:
     """Return the total increase of several counters in the window; None if unknown."""
-    found = [one for curve in curves if (one := curve.increase(window)) is not None]
-    return sum(found) if found else None
+    amounts = [amount for curve in curves if (amount := curve.increase(window)) is not None]
+    return sum(amounts) if amounts else None
 
 
 def increases(curves: Sequence[Curve], times: Sequence[float]) -> list[float | None]:
-    """Return the same for each interval between consecutive times."""
+    """Return the total increase in each interval between consecutive times."""
     totals: list[float | None] = [None] * (len(times) - 1)
     for curve in curves:
         indices = _indices(curve.times, times)
-        for at, (first, last) in enumerate(pairwise(indices)):
+        for index, (first, last) in enumerate(pairwise(indices)):
             if last > max(0, first):
-                totals[at] = (totals[at] or 0.0) + curve.totals[last] - curve.totals[max(0, first)]
+                totals[index] = (totals[index] or 0.0) + curve.totals[last] - curve.totals[max(0, first)]
     return totals
 
 

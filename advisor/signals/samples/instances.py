@@ -1,4 +1,4 @@
-"""Scraped processes: scrape times, starts and leadership, and what is read with these.
+"""Scraped processes: scrape times, starts and leadership, and the curves and histograms that depend on them.
 
 Only the leader reconciles: a standby has no controller series, and after a change of leader the counters begin again
 for another instance.
@@ -53,7 +53,7 @@ class Instances:
         for series in store:
             if series.name != "up" and not is_foreign(series.name):
                 times.setdefault(get_instance(series.labels), []).append(series.times)
-        self._by_name = {name: _Instance(scrapes=merge_times(found)) for name, found in times.items()}
+        self._by_name = {name: _Instance(scrapes=merge_times(sample_times)) for name, sample_times in times.items()}
         for series in store.get(_START):
             self._note_starts(series)
         begin = min((instance.scrapes[0] for instance in self._by_name.values() if instance.scrapes), default=0.0)

@@ -1,4 +1,4 @@
-"""Search for what overlaps a window, without a pass over everything."""
+"""Index of intervals, to find those that overlap a window without a full scan."""
 
 import math
 from array import array
@@ -11,7 +11,7 @@ _ENDLESS_SECONDS = 1e9
 
 
 class IntervalIndex:
-    """Pairs of start and end, grouped by length so that a search passes few outside."""
+    """Pairs of start and end, grouped by length so that a search visits few outside its window."""
 
     def __init__(self, intervals: Iterable[tuple[float, float]]) -> None:
         groups: dict[float, list[tuple[float, int]]] = {}
@@ -27,7 +27,7 @@ class IntervalIndex:
 
     def rows_near(self, window: Window) -> list[int]:
         """Return the numbers of all intervals that overlap a window, and of a few others, in order."""
-        found: list[int] = []
+        near: list[int] = []
         for longest, starts, rows in self._groups:
-            found += rows[bisect_left(starts, window.start - longest) : bisect_right(starts, window.end)]
-        return sorted(found)
+            near += rows[bisect_left(starts, window.start - longest) : bisect_right(starts, window.end)]
+        return sorted(near)

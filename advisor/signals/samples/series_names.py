@@ -1,4 +1,4 @@
-"""Names of the series that the signals need, and of those that are stored of a sidecar (docs/sidecar.md)."""
+"""Names of the series that the signals need, and of a sidecar's stored series (docs/sidecar.md)."""
 
 import enum
 from collections.abc import Mapping
@@ -29,7 +29,7 @@ class SeriesFamily(NamedTuple):
     sum_by: tuple[str, ...] = ()
     """The labels to keep of Ray objects and the API server. Counters need the instance: they reset with it."""
     matchers: tuple[tuple[str, tuple[str, ...]], ...] = ()
-    """Labels and their values, of which a store is asked for the API server's series."""
+    """Label values that a query for the API server's series selects."""
 
 
 _MEAN: Final = ("_sum", "_count")
@@ -152,4 +152,4 @@ KEY_NAMES: Final = frozenset(
 """Series for the history of keys."""
 
 SIDECAR_SELECTION: Final = Selection(names=PRIORITY_NAMES | KEY_NAMES, aggregated={})
-"""The samples to store of a sidecar."""
+"""The samples of a sidecar that are stored."""
