@@ -1,7 +1,7 @@
 """Observations of one operator, from which the signals of any window are calculated."""
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from itertools import pairwise
 
@@ -13,7 +13,7 @@ from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
-from advisor.model.signal import Unit, Window
+from advisor.model.signal import Window, unit_of
 from advisor.model.signals import Episode
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
@@ -256,17 +256,6 @@ def _observe_operator(store: SeriesStore, controllers: Sequence[str]) -> SeenOpe
     )
 
 
-_CONTROLLER_UNITS = {
-    "depth_peak": Unit.COUNT,
-    "busy_workers_mean": Unit.COUNT,
-    "max_concurrent_reconciles": Unit.COUNT,
-    "queue_wait_seconds_mean": Unit.SECONDS,
-    "oldest_wait_seconds_peak": Unit.SECONDS,
-    "reconciles_per_second": Unit.PER_SECOND,
-    "errors_per_second": Unit.PER_SECOND,
-}
-
-
 def make_timeline(
     controllers: Sequence[ControllerSeries],
     client: ClientSeries,
@@ -282,11 +271,11 @@ def make_timeline(
     series: list[TimelineSeries] = []
     for controller in controllers:
         rows = [{} if interval is None else _interval_figures(controller, interval) for interval in intervals.windows]
-        series += _columns(controller.name, dict(_CONTROLLER_UNITS), rows)
+        series += _columns(controller.name, next(filter(None, rows), ()), rows)
     rows = [
         {} if window is None else client.mean_seconds(window, limiter_off=limiter_off) for window in intervals.windows
     ]
-    series += _columns("", dict.fromkeys(sorted(set().union(*rows)), Unit.SECONDS), rows)
+    series += _columns("", sorted(set().union(*rows)), rows)
     return Timeline(bounds=tuple(round(time, 3) for time in intervals.bounds), series=tuple(series))
 
 
@@ -307,10 +296,10 @@ def _interval_figures(series: ControllerSeries, interval: Window) -> dict[str, f
 
 
 def _columns(
-    controller: str, units: dict[str, Unit], rows: Sequence[dict[str, float | None]]
+    controller: str, quantities: Iterable[str], rows: Sequence[dict[str, float | None]]
 ) -> Iterator[TimelineSeries]:
     """Yield a series for each quantity that is known in any interval."""
-    for quantity, unit in units.items():
+    for quantity in quantities:
         values = tuple(round_value(row.get(quantity)) for row in rows)
         if any(value is not None for value in values):
-            yield TimelineSeries(controller=controller, quantity=quantity, unit=unit.value, values=values)
+            yield TimelineSeries(controller=controller, quantity=quantity, unit=unit_of(quantity).value, values=values)
