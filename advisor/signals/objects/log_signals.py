@@ -8,7 +8,8 @@ import math
 import re
 from array import array
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import NamedTuple
 
@@ -266,11 +267,14 @@ class LogDigest:
 
     def commonest_error(self, window: Window) -> str:
         """Return the most frequent error text without names in it; "" without errors."""
-        counts: dict[str, int] = {}
-        for failure in self.failures_in(window):
-            shape = " ".join(_REFUSED_DETAIL.sub("…", failure.text).split())[:200]
-            counts[shape] = counts.get(shape, 0) + 1
-        return max(counts, key=lambda shape: (counts[shape], shape)) if counts else ""
+        texts = (_REFUSED_DETAIL.sub("…", failure.text) for failure in self.failures_in(window))
+        return _find_most_common(" ".join(text.split())[:200] for text in texts)
+
+
+def _find_most_common(texts: Iterable[str]) -> str:
+    """Return the most frequent text, the last in sort order among equals; "" without any."""
+    counts = Counter(texts)
+    return max(counts, key=lambda text: (counts[text], text), default="")
 
 
 def _find_writing_reconcile(begins: Sequence[float], seen: float) -> float | None:
@@ -353,7 +357,7 @@ def log_signals(digest: LogDigest, window: Window) -> LogSignals:
             quality=Quality.LOWER_BOUND,
             reason="no throttling line; waits under 1 s are not logged" if known else unknown,
         ),
-        throttled_kind=_throttled_kind([detail for _, detail in throttles]),
+        throttled_kind=_find_most_common(match[1] for _, url in throttles if (match := _URL_KIND.search(url))),
         blocked_groups=count(
             float(sum(1 for seconds in blocked.values() if seconds >= EXPECTATION_CREATE_TIMEOUT_SECONDS)),
             "worker groups whose scale expectation stayed unmet for longer than a create's time-out",
@@ -375,13 +379,3 @@ def log_signals(digest: LogDigest, window: Window) -> LogSignals:
             float(sum(1 for time in digest.leader_losses if time in window)), "lease lost or not renewed"
         ),
     )
-
-
-def _throttled_kind(details: list[str]) -> str:
-    """Return the kind of object whose requests were throttled most, from the URLs; "" if unknown."""
-    kinds: dict[str, int] = {}
-    for detail in details:
-        match = _URL_KIND.search(detail)
-        if match is not None:
-            kinds[match[1]] = kinds.get(match[1], 0) + 1
-    return max(kinds, key=lambda kind: (kinds[kind], kind)) if kinds else ""
