@@ -142,7 +142,7 @@ def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectCha
         subject = get_id(pods[0]) if len(pods) == 1 else None
         return Step(kind, LinkState.DONE, "; ".join((count or "ready", *exits)), subject)
     holds = snapshot.list_holds(*unready)
-    best = min(holds, key=lambda hold: rank_hold(hold, snapshot.now), default=None)
+    best = find_best_hold(holds, snapshot.now)
     pod = next(pod for pod in unready if best is None or pod.name == best.subject.name)
     return Step(
         kind,
@@ -157,9 +157,9 @@ def _make_pods_step(snapshot: Snapshot, kind: LinkKind, pods: Sequence[ObjectCha
     )
 
 
-def rank_hold(hold: Hold, now: float) -> tuple[bool, bool, int]:
-    """Return a sort key: unusually long holds first, then causes before symptoms."""
-    return not hold.is_unusual(now), hold.match.is_symptom, hold.match.rank
+def find_best_hold(holds: Sequence[Hold], now: float) -> Hold | None:
+    """Return the hold that explains most: unusually long ones come first, then causes before symptoms."""
+    return min(holds, key=lambda hold: (not hold.is_unusual(now), hold.match.is_symptom, hold.match.rank), default=None)
 
 
 def _describe_pod(pod: ObjectChange, now: float) -> str:

@@ -11,12 +11,12 @@ from advisor.model.chain import Cause, Chain, ChainState, Link, LinkKind, LinkSt
 from advisor.model.formatting import format_age, format_instant
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND
-from advisor.signals.chains.cluster_steps import rank_hold
+from advisor.signals.chains.cluster_steps import find_best_hold
 from advisor.signals.chains.owner_steps import list_steps
 from advisor.signals.chains.snapshot import Snapshot, get_id
 from advisor.signals.chains.start_times import split_start
 from advisor.signals.chains.step import ANALYZE_COMMAND, Step
-from advisor.signals.objects.holds import FINISHED_STATES, Hold, ObjectId
+from advisor.signals.objects.holds import FINISHED_STATES, ObjectId
 from advisor.signals.objects.reason_groups import Blocked, group_reasons
 from advisor.signals.objects.reasons import ReasonTracker
 
@@ -77,16 +77,12 @@ class ChainCollector:
         return list_unready_chains(snapshot, MAX_REPORT_CHAINS)
 
 
-def _get_hold(step: Step, now: float) -> Hold | None:
-    return min(step.holds, key=lambda hold: rank_hold(hold, now), default=None)
-
-
 def _judge(step: Step, now: float) -> Iterator[Step]:
     """Yield the step, as blocked if it has waited unusually long; first an operator step if that is the cause."""
     if step.state is not LinkState.WAITING:
         yield step
         return
-    hold = _get_hold(step, now)
+    hold = find_best_hold(step.holds, now)
     if hold is not None and hold.match.kind in OPERATOR_FAILURES and step.kind is not LinkKind.OPERATOR:
         state = LinkState.BLOCKED if hold.is_unusual(now) else LinkState.WAITING
         yield Step(LinkKind.OPERATOR, state, "its reconciles fail", holds=[hold], command=ANALYZE_COMMAND)
@@ -103,7 +99,7 @@ def _mark(steps: Sequence[Step], now: float) -> Step | None:
     """Return the first step with a stated cause; else one that failed; else the first one that is not done."""
 
     def rank(step: Step) -> tuple[bool, bool]:
-        hold = _get_hold(step, now)
+        hold = find_best_hold(step.holds, now)
         has_cause = hold is not None and hold.is_unusual(now) and not hold.match.is_symptom
         return not has_cause, step.state is not LinkState.FAILED
 
@@ -138,7 +134,7 @@ def _list_unreached(top: ObjectChange, steps: Sequence[Step]) -> Iterator[Link]:
 
 
 def _make_cause(step: Step, top: ObjectId, now: float) -> Cause:
-    hold = _get_hold(step, now)
+    hold = find_best_hold(step.holds, now)
     is_usual = step.state is LinkState.WAITING
     if hold is None or not (is_usual or hold.is_unusual(now)):
         return Cause(
