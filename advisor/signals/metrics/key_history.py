@@ -273,9 +273,7 @@ def _count(curves: list[list[Curve]], window: Window) -> _Counted:
 
 def _past(key: _Key, counted: _Counted, whole: float, spell: HotSpell, over_time: tuple[Values, Values]) -> KeyPast:
     return KeyPast(
-        controller=key.controller,
-        namespace=key.namespace,
-        name=key.name,
+        **key._asdict(),
         **counted.as_fields(whole),
         writers=spell.writers,
         hot_seconds=spell.seconds,

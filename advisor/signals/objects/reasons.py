@@ -5,6 +5,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final
 
+from msgspec import structs
+
 from advisor.knowledge.logs import LEADER_LOST_TEXT, LOGGERS, SAME_LEASE_LOSS_SECONDS
 from advisor.knowledge.reason_kinds import OPERATOR_FAILURES
 from advisor.knowledge.reason_patterns import match_statement
@@ -289,14 +291,8 @@ def _choose_for_pod(holds: tuple[Hold, ...], now: float, get_usual: _UsualSecond
 
 def _explain(crash: Hold, cause: Hold) -> Hold:
     """Return a crash of the operator with the kind and the message of its cause."""
-    statement = Statement(
-        source=StatementSource.CONTAINER,
-        about=crash.statement.about,
-        message=cause.statement.message,
-        at=crash.statement.at,
-        count=crash.statement.count,
-        exit_reason=crash.statement.exit_reason,
-        exit_code=crash.statement.exit_code,
+    statement = structs.replace(
+        crash.statement, source=StatementSource.CONTAINER, reason="", message=cause.statement.message, since=None
     )
     match = cause.match._replace(usual_seconds=0.0)
     return replace(crash, statement=statement, match=match, first=min(crash.first, cause.first))

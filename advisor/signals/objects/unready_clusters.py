@@ -1,6 +1,7 @@
 """Start phases of RayClusters, and groups of unready ones by what they wait for."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import NamedTuple
 
 from advisor.model.start import ClusterStart, PodStart, StartPhase, UnreadyGroup
@@ -69,10 +70,8 @@ def _make_times(
     cluster: ClusterHistory, span: ClusterTimes, pods: list[PodStart], log: LogDigest | None
 ) -> ClusterTimes:
     """Add what a RayCluster's history and the log show to the begin and end of a wait."""
-    times = ClusterTimes(
-        created=span.created,
-        end=span.end,
-        is_ready=span.is_ready,
+    times = replace(
+        span,
         admitted=cluster.find_admission(span.end),
         lacks_pods=not span.is_ready and cluster.has_all_pods and len(pods) <= cluster.get_desired_workers(span.end),
     )
@@ -82,10 +81,7 @@ def _make_times(
 def _make_group(wait: _Wait, members: list[_Member]) -> UnreadyGroup:
     members.sort(key=lambda member: (-member.seconds, member.name))
     return UnreadyGroup(
-        phase=wait.phase,
-        is_head=wait.is_head,
-        has_pods=wait.has_pods,
-        is_suspended=wait.is_suspended,
+        **wait._asdict(),
         count=len(members),
         names=tuple(member.name for member in members[:_MAX_NAMES]),
         seconds=members[0].seconds,
