@@ -8,6 +8,7 @@ keys that a worker has taken, not those that still wait.
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from operator import sub
 
 from advisor.knowledge.defaults import GAUGE_REFRESH_SECONDS
@@ -211,12 +212,11 @@ class ControllerSeries:
         times, depths = self.depth.slice(window)
         if len(times) < 2 or not len(self.active.times):  # a pair of scrapes
             return None
-        hits, before = 0, False
-        for time, depth in zip(times, depths, strict=True):
-            now = depth > 0 and (self.active.get(time) or 0.0) < (self.workers.get(time) or 0.0)
-            hits += now and before
-            before = now
-        return hits / (len(times) - 1)
+        blocked = (
+            depth > 0 and (self.active.get(time) or 0.0) < (self.workers.get(time) or 0.0)
+            for time, depth in zip(times, depths, strict=True)
+        )
+        return sum(map(all, pairwise(blocked))) / (len(times) - 1)
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ import math
 from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Iterator
+from itertools import accumulate
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -133,12 +134,8 @@ class ObjectTimeline:
 
     def kinds(self) -> tuple[str, ...]:
         """Return the observed kinds."""
-        found = set(self._others)
-        if self._clusters:
-            found.add("RayCluster")
-        if self._pods:
-            found.add("Pod")
-        return tuple(sorted(found))
+        seen = (kind for kind, objects in (("RayCluster", self._clusters), ("Pod", self._pods)) if objects)
+        return tuple(sorted({*self._others, *seen}))
 
     def count_created(self, window: Window) -> int:
         """Return the number of RayClusters created in the window."""
@@ -210,11 +207,7 @@ class ObjectTimeline:
     def unready_peak(self, window: Window) -> int:
         """Return the largest number of RayClusters that were not ready at the same time."""
         edges = sorted(edge for _, start, end in self.unready_spans(window) for edge in ((start, 1), (end, -1)))
-        now = peak = 0
-        for _, step in edges:
-            now += step
-            peak = max(peak, now)
-        return peak
+        return max(accumulate((step for _, step in edges), initial=0))
 
     def list_created_pods(self, window: Window) -> dict[tuple[str, str], list[float]]:
         """Return the creation times of Pods in the window, by namespace and RayCluster."""

@@ -107,8 +107,7 @@ class Gauge:
 
     def peak(self, window: Window) -> float | None:
         """Return the largest sample of the window."""
-        values = self.slice(window)[1]
-        return max(values) if len(values) else None
+        return max(self.slice(window)[1], default=None)
 
     def last(self, window: Window) -> float | None:
         """Return the last sample of the window."""
