@@ -9,7 +9,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable
 from itertools import pairwise
 
-from advisor.model.inputs.source_data import Series, SeriesStore
+from advisor.model.inputs.source_data import SeriesStore
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, ApiServerSignals, ClientSignals, VerbSignals
 from advisor.signals.metrics.congestion import measure_queueing_seconds
@@ -37,16 +37,11 @@ class ClientSeries:
         self._not_exposed = _NOT_EXPOSED if is_kuberay else _NOT_REGISTERED
         self._requests = [(series.labels, instances.curve(series)) for series in store.get(_REQUESTS)]
 
-        def by_verb(name: str) -> dict[str, list[Series]]:
-            found: dict[str, list[Series]] = {}
-            for series in store.get(name):
-                found.setdefault(series.labels.get("verb", ""), []).append(series)
-            return found
-
         def curves(name: str) -> dict[str, list[Curve]]:
-            return {
-                verb: [instances.curve(member) for member in series] for verb, series in sorted(by_verb(name).items())
-            }
+            by_verb: dict[str, list[Curve]] = {}
+            for series in store.get(name):
+                by_verb.setdefault(series.labels.get("verb", ""), []).append(instances.curve(series))
+            return dict(sorted(by_verb.items()))
 
         self._duration_sum = curves(f"{REQUEST_DURATION}_sum")
         self._duration_count = curves(f"{REQUEST_DURATION}_count")
