@@ -104,7 +104,7 @@ class ObjectTimeline:
             usual = starts[int(_USUAL_START_QUANTILE * len(starts))] if starts else 0.0
             self._index = _Index(
                 clusters=IntervalIndex(cluster.changing_times() for cluster in clusters),
-                pods=IntervalIndex(pod.starting_times() for pod in self._every_pod),
+                pods=IntervalIndex((pod.seen, pod.pending_until) for pod in self._every_pod),
                 counts={
                     "RayCluster": sum(cluster.deleted is None for cluster in self._clusters.values()),
                     "Pod": sum(pod.deleted is None for pod in self._pods.values()),

@@ -200,10 +200,6 @@ class PodHistory:
                 )
         return start
 
-    def starting_times(self) -> tuple[float, float]:
-        """Return from when until when it was seen starting."""
-        return self.seen, self.pending_until
-
     def list_waits(self) -> Iterator[tuple[float, float]]:
         """Yield the times at which its RayCluster may have waited for it, also before its state is known."""
         if self.there_since < self.known_since:
