@@ -119,6 +119,7 @@ def _operator_signals(origins: Origins, figures: Figures, facts: Facts, profile:
     # If external calls are stated, controllers that the profile does not know may make them.
     callers = profile.external_callers | (frozenset() if facts.external.call_seconds_mean is None else outside)
     inferred = inferred_write_seconds(controllers, client, process, HOUR, outside)
+    budget = time_budget(controllers, client, process, HOUR, callers)
     return OperatorSignals(
         window=HOUR,
         settings=figures.settings,
@@ -128,13 +129,7 @@ def _operator_signals(origins: Origins, figures: Figures, facts: Facts, profile:
         demand=figures.demand,
         log=_log(origins, facts.client),
         external=external,
-        budget=_with_external_calls(
-            origins,
-            time_budget(controllers, client, process, HOUR, callers),
-            external,
-            controllers,
-            callers,
-        ),
+        budget=_with_external_calls(origins, budget, external, controllers, callers),
         keys=_keys(controllers, figures.demand),
         namespaces=(),
         queue=facts.operator.queue,
@@ -167,6 +162,10 @@ def _signal(origins: Origins, value: float | None, name: str, key: str, *, quali
     return measured(float(value), unit, origin=f"{key} [{origins.name_sources(key)}]", window=HOUR, quality=quality)
 
 
+def _lower_bound(origins: Origins, value: float | None, name: str, key: str) -> Signal:
+    return _signal(origins, value, name, key, quality=Quality.LOWER_BOUND)
+
+
 def _controller(origins: Origins, name: str, facts: ControllerFacts) -> ControllerSignals:
     part = f"controllers.{name}"
     return _signals(
@@ -180,18 +179,12 @@ def _controller(origins: Origins, name: str, facts: ControllerFacts) -> Controll
             PriorityDepth(
                 priority,
                 _signal(origins, depth, "depth_mean", f"{part}.depth_by_priority.{priority}"),
-                _signal(
-                    origins, depth, "depth_peak", f"{part}.depth_by_priority.{priority}", quality=Quality.LOWER_BOUND
-                ),
+                _lower_bound(origins, depth, "depth_peak", f"{part}.depth_by_priority.{priority}"),
             )
             for priority, depth in facts.depth_by_priority.items()
         ),
-        oldest_wait_seconds_peak=_signal(
-            origins,
-            _certain_wait(facts),
-            "oldest_wait_seconds_peak",
-            f"{part}.queue_wait_seconds_p99",
-            quality=Quality.LOWER_BOUND,
+        oldest_wait_seconds_peak=_lower_bound(
+            origins, _certain_wait(facts), "oldest_wait_seconds_peak", f"{part}.queue_wait_seconds_p99"
         ),
         scaling=facts.scaling,
         concurrency_change=facts.concurrency_change,
@@ -235,7 +228,6 @@ def _client(origins: Origins, facts: ClientFacts) -> ClientSignals:
 
 def _log(origins: Origins, facts: ClientFacts) -> LogSignals:
     """Return the signals of the operator's log; facts contain only its throttling lines."""
-    longest = facts.limiter_wait_seconds_max
     return _signals(
         origins,
         LogSignals,
@@ -246,12 +238,8 @@ def _log(origins: Origins, facts: ClientFacts) -> LogSignals:
         throttle_lines=_signal(
             origins, facts.throttle_lines_per_hour, "throttle_lines", "client.throttle_lines_per_hour"
         ),
-        throttle_wait_seconds_peak=_signal(
-            origins,
-            longest,
-            "throttle_wait_seconds_peak",
-            "client.limiter_wait_seconds_max",
-            quality=Quality.LOWER_BOUND,
+        throttle_wait_seconds_peak=_lower_bound(
+            origins, facts.limiter_wait_seconds_max, "throttle_wait_seconds_peak", "client.limiter_wait_seconds_max"
         ),
     )
 
