@@ -35,8 +35,8 @@ from advisor.service.webhook import Webhook, WebhookSettings, make_webhooks
 from advisor.sources.metrics.scraping import Clock
 
 _LOG: Final = logging.getLogger("advisor.web.assembly")
-_MAX_BYTES: Final = 65_536
-"""Maximum size of a request body; forms are small."""
+_MAX_BODY_BYTES: Final = 65_536
+"""Requests carry only small forms and JSON."""
 _THREADS: Final = 8
 _MAX_CONNECTIONS: Final = 500
 """A slow client occupies a connection but no thread."""
@@ -47,7 +47,7 @@ _STALE_INTERVALS: Final = 3.0
 """A report older than this many analysis intervals is stale."""
 _STOP_SECONDS: Final = 2.0
 _ALL_ADDRESSES: Final = ("0.0.0.0", "::", "*")  # noqa: S104 - only compared
-_IMPOSSIBLE: Final = "\0"
+_NEVER_MATCHES: Final = "\0"
 """No HTTP header can contain this character."""
 
 
@@ -112,7 +112,7 @@ class Advisor:
         Operators that stay keep their state, and waiting notices go to the new webhook of the same kind. If a
         configured file cannot be read, nothing changes.
         """
-        found = make_watch_plan(
+        plan = make_watch_plan(
             config.operators,
             config.schedule,
             Options(),
@@ -132,11 +132,11 @@ class Advisor:
             settle_seconds=min(ChangeRules().settle_seconds, config.schedule.interval_seconds)
         )
         self._kinds = {operator.name: operator.kind for operator in config.operators}
-        self._scheduler.replace(found.targets, config.schedule)
+        self._scheduler.replace(plan.targets, config.schedule)
         self._scraping.set()
-        self._watched = found
+        self._watched = plan
         self._scraping = until = threading.Event()
-        for scrape in found.scrapes:
+        for scrape in plan.scrapes:
             threading.Thread(target=scrape.run, args=(until,), name=f"scrape {scrape.name}", daemon=True).start()
 
     def stop(self) -> None:
@@ -187,21 +187,21 @@ class Advisor:
     def _replace_webhooks(self, wanted: Sequence[WebhookSettings]) -> None:
         """Replace changed webhooks, and pass their waiting notices on."""
         before, after = dict(self._webhooks), {}
-        for target in wanted:
-            known = before.pop(target, None)
-            after[target] = known or Webhook(target, random.random, self._clock)
+        for wanted_settings in wanted:
+            known = before.pop(wanted_settings, None)
+            after[wanted_settings] = known or Webhook(wanted_settings, random.random, self._clock)
             if known is None:
-                after[target].start()
+                after[wanted_settings].start()
         self._webhooks = after
         for settings, webhook in before.items():
             webhook.stop(_STOP_SECONDS)
-            left = webhook.rest()
-            for following in after.values():
-                if following.name == settings.name:
-                    following.send(left)
+            unsent = webhook.rest()
+            for successor in after.values():
+                if successor.name == settings.name:
+                    successor.send(unsent)
 
     def _explain_not_stored(self, operator: str) -> str:
-        """Return why no samples are stored, unless one replica's are."""
+        """Return why no samples are stored; "" if those of any replica are."""
         problems = [scrape.health() for scrape in self._watched.scrapes if scrape.operator == operator]
         return problems[0] if problems and all(problems) else ""
 
@@ -240,7 +240,7 @@ class Advisor:
 
 
 def _get_link_host(host: str) -> str:
-    """Return the host for links; one that listens everywhere is reached through a port-forward."""
+    """Return the host for links; a service that listens on all addresses is reached through a port-forward."""
     return "localhost" if host in _ALL_ADDRESSES else f"[{host}]" if ":" in host else host
 
 
@@ -248,9 +248,9 @@ def _whatifs(settings: WhatIfSettings) -> WhatIfRunner | None:
     """Create the runner of what-if runs; None if they are disabled."""
     if not settings.at_a_time:
         return None
-    effort = RunLimits(seconds=settings.timeout_seconds)
-    rules = JobQueueRules(at_a_time=settings.at_a_time, limit_seconds=WhatIfRunner.limit_seconds(effort), most_kept=128)
-    return WhatIfRunner(rules, effort, per_minute=settings.per_minute)
+    limits = RunLimits(seconds=settings.timeout_seconds)
+    rules = JobQueueRules(at_a_time=settings.at_a_time, limit_seconds=WhatIfRunner.limit_seconds(limits), most_kept=128)
+    return WhatIfRunner(rules, limits, per_minute=settings.per_minute)
 
 
 def _make_access(config: Config, host: str) -> Access:
@@ -259,18 +259,18 @@ def _make_access(config: Config, host: str) -> Access:
     file = login.token_file
     return Access(
         hosts=(*config.listen.allowed_hosts, host),
-        token=(lambda: None) if file is None else (lambda: _token(file)),
+        token=(lambda: None) if file is None else (lambda: _read_token(file)),
         user_header=login.proxy_header or "",
         proxies=login.proxy_trusted,
     )
 
 
-def _token(file: Path) -> str:
-    """Return the token in a file, or an impossible one if it is missing or empty."""
+def _read_token(file: Path) -> str:
+    """Return the token in a file, or one that never matches if the file is missing or empty."""
     try:
-        return file.read_text(encoding="utf-8").strip() or _IMPOSSIBLE
+        return file.read_text(encoding="utf-8").strip() or _NEVER_MATCHES
     except OSError:
-        return _IMPOSSIBLE
+        return _NEVER_MATCHES
 
 
 def _create_server(app: Any, host: str, port: int) -> Any:
@@ -286,16 +286,16 @@ def _create_server(app: Any, host: str, port: int) -> Any:
         )
     except (OSError, ValueError) as error:
         # waitress raises ValueError only for an unknown host name.
-        what = error.strerror or error if isinstance(error, OSError) else "the host name is unknown"
+        reason = error.strerror or error if isinstance(error, OSError) else "the host name is unknown"
         hint = "choose another --listen-port" if getattr(error, "errno", 0) == EADDRINUSE else "choose another address"
-        raise OutputError(f"cannot listen on this address: {what}", where=f"{host}:{port}", hint=hint) from error
+        raise OutputError(f"cannot listen on this address: {reason}", where=f"{host}:{port}", hint=hint) from error
 
 
 def create_app(service: Service, access: Access | Callable[[], Access]) -> Flask:
     """Create the application; `access`, if a function, is called for each request."""
     app = Flask("advisor.service.web", static_folder=None, template_folder=None)
     app.extensions[HEALTH_ISSUES] = service.health_issues
-    app.config["MAX_CONTENT_LENGTH"] = _MAX_BYTES
+    app.config["MAX_CONTENT_LENGTH"] = _MAX_BODY_BYTES
     get_access = (lambda: access) if isinstance(access, Access) else access
     protect(app, get_access)
     application: Any = serve_below_prefix(app.wsgi_app, get_access)

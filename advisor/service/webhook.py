@@ -1,4 +1,4 @@
-"""Sends notices to a webhook, as JSON or as Slack and its like take them, in a thread of its own.
+"""Sends notices to a webhook, as JSON or in Slack's format, from a separate thread.
 
 The URL is a secret: it is read from its file for each notice, and no error or log shows anything of it.
 """
@@ -27,14 +27,14 @@ SCHEMA: Final = "kuberay-advisor/notices/v1"
 _LOG: Final = logging.getLogger("advisor.web.webhook")
 _MAX_WAITING: Final = 200
 _MAX_SLACK_NOTICES: Final = 20
-_LONGEST_SLACK_TEXT: Final = 600
-_LARGEST_URL_BYTES: Final = 8192
+_MAX_SLACK_TEXT_LENGTH: Final = 600
+_MAX_URL_BYTES: Final = 8192
 _SUCCESS: Final = range(200, 300)
-_AGAIN: Final = frozenset({408, 425, 429, *range(500, 600)})
+_RETRY_STATUSES: Final = frozenset({408, 425, 429, *range(500, 600)})
 _JITTER: Final = (0.5, 1.5)
 
 Body = Callable[[Sequence[Notice]], bytes]
-"""Makes the body of one request of some notices."""
+"""Encodes notices as the body of one request."""
 
 
 def make_json_body(notices: Sequence[Notice]) -> bytes:
@@ -68,8 +68,8 @@ def _slack_text(notice: Notice) -> str:
 def _escape(text: str) -> str:
     """Shorten and escape text for Slack's API."""
     plain = " ".join(printable(text).split())
-    if len(plain) > _LONGEST_SLACK_TEXT:
-        plain = f"{plain[: _LONGEST_SLACK_TEXT - 3]}..."
+    if len(plain) > _MAX_SLACK_TEXT_LENGTH:
+        plain = f"{plain[: _MAX_SLACK_TEXT_LENGTH - 3]}..."
     return plain.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
@@ -77,7 +77,7 @@ def _escape(text: str) -> str:
 class WebhookSettings:
     """One webhook; its URL is on the only line of a file.
 
-    Each pause after a failed request is twice the one before, up to the longest, also where the receiver wants more.
+    Each pause after a failed request is twice the one before, up to the longest, even if Retry-After is longer.
     """
 
     name: str
@@ -135,7 +135,7 @@ class Webhook:
 
     @property
     def figures(self) -> WebhookFigures:
-        """Return all figures as of one time."""
+        """Return a consistent copy of the figures."""
         with self._lock:
             return replace(self._figures, waiting=len(self._waiting))
 
@@ -144,7 +144,7 @@ class Webhook:
         self._thread.start()
 
     def stop(self, seconds: float = 2.0) -> bool:
-        """Stop within some seconds; return whether the thread has ended."""
+        """Stop, waiting at most `seconds`; return whether the thread has ended."""
         self._stop.set()
         self._wake.set()
         if self._thread.is_alive():
@@ -154,9 +154,9 @@ class Webhook:
     def rest(self) -> tuple[Notice, ...]:
         """Remove and return the notices that were not sent when it stopped."""
         with self._lock:
-            left = tuple(self._waiting)
+            unsent = tuple(self._waiting)
             self._waiting.clear()
-        return left
+        return unsent
 
     def send(self, notices: Iterable[Notice]) -> None:
         """Queue notices without waiting; if too many wait, the oldest are lost."""
@@ -180,7 +180,7 @@ class Webhook:
                 self._deliver(batch)
 
     def _deliver(self, batch: Sequence[Notice]) -> None:
-        """Send one batch, several times if that may help, and count the result."""
+        """Send one batch, with retries after temporary errors, and count the result."""
         longest = self._settings.longest_pause_seconds
         backoff = Backoff(self._settings.first_pause_seconds, longest, _JITTER, self._random)
         for attempt in range(1, self._settings.attempts + 1):
@@ -210,31 +210,32 @@ class Webhook:
     def _post(self, batch: Sequence[Notice]) -> None:
         """Send one request, or raise a _RequestFailedError."""
         settings = self._settings
-        target = _target(settings.url_file)
+        url = _read_url(settings.url_file)
         try:
-            status, wanted = _post_body(target, settings.body(batch), settings.timeout_seconds, self._clock)
+            status, retry_seconds = _post_body(url, settings.body(batch), settings.timeout_seconds, self._clock)
         except TimeoutError:
             raise _RequestFailedError(f"no answer within {settings.timeout_seconds:g} s") from None
         except OSError as error:
-            # Its number's text alone: a certificate's error holds the host.
+            # Only the text of the error number: the message of a certificate error contains the host.
             raise _RequestFailedError(f"no connection: {error.strerror or type(error).__name__}") from None
         except HTTPException as error:
             raise _RequestFailedError(f"no HTTP answer that can be read: {type(error).__name__}") from None
-        except Exception as error:  # noqa: BLE001 - whatever it is, the scheduler goes on
+        except Exception as error:  # noqa: BLE001 - no error may end the sending thread
             raise _RequestFailedError(f"a fault of this program: {type(error).__name__}", is_final=True) from None
         if status not in _SUCCESS:
             note = "; redirects are not followed" if status in range(300, 400) else ""
-            raise _RequestFailedError(f"status {status}{note}", is_final=status not in _AGAIN, pause_seconds=wanted)
+            raise _RequestFailedError(
+                f"status {status}{note}", is_final=status not in _RETRY_STATUSES, pause_seconds=retry_seconds
+            )
 
 
-def _target(url_file: Path) -> HttpUrl:
-    """Read the URL from its file."""
+def _read_url(url_file: Path) -> HttpUrl:
     try:
         with url_file.open("rb") as file:
-            text = file.read(_LARGEST_URL_BYTES + 1).strip().decode("ascii", "replace")
+            text = file.read(_MAX_URL_BYTES + 1).strip().decode("ascii", "replace")
     except OSError as error:
         raise _RequestFailedError(f"the file {url_file} cannot be read: {error.strerror}") from None
-    if len(text) <= _LARGEST_URL_BYTES:
+    if len(text) <= _MAX_URL_BYTES:
         with suppress(ValueError):
             return HttpUrl.parse(text)
     raise _RequestFailedError(f"the file {url_file} holds no http or https URL on one line")

@@ -16,25 +16,25 @@ Parser = Callable[[object], object]
 """Parses a value from TOML, the environment or a flag; its ValueError states what is allowed."""
 
 _HOST: Final = r"[0-9A-Za-z.:_-]+"
-_LONGEST_TEXT: Final = 4096
+_MAX_TEXT_LENGTH: Final = 4096
 
 
 def text_parser(allowed: str, pattern: str = "(.+)") -> Callable[[object], str]:
-    """Return a parser of one line without outer spaces; the first group of the pattern counts."""
+    """Return a parser of one line without outer spaces; it returns the pattern's first group."""
 
     def read(given: object) -> str:
-        if not isinstance(given, str) or not given.isprintable() or len(given) > _LONGEST_TEXT:
+        if not isinstance(given, str) or not given.isprintable() or len(given) > _MAX_TEXT_LENGTH:
             raise ValueError(allowed)
-        found = re.fullmatch(pattern, given.strip())
-        if found is None:
+        match = re.fullmatch(pattern, given.strip())
+        if match is None:
             raise ValueError(allowed)
-        return found[1]
+        return match[1]
 
     return read
 
 
 def list_parser(allowed: str, read_one: Callable[[object], str]) -> Parser:
-    """Return a parser of lists, or of texts with commas."""
+    """Return a parser of lists, or of comma-separated text."""
 
     def read(given: object) -> tuple[str, ...]:
         if isinstance(given, str):
@@ -130,7 +130,7 @@ class SettingKey:
     read: Parser
     about: str
     unit: str = ""
-    """Ends the name of its field in the section's class."""
+    """Suffix of its field name in the section's class, such as ``_seconds``."""
     needs_restart: bool = False
     """Whether a change needs a restart instead of a reload."""
 
@@ -163,7 +163,7 @@ def _file(name: str, about: str) -> SettingKey:
     return SettingKey(name, None, parse_path, f"{about}; changes take effect immediately")
 
 
-_USUAL: Final = Retention()
+_DEFAULT_RETENTION: Final = Retention()
 _SEVERITIES: Final = tuple(severity.value for severity in Severity)
 
 KEYS: Final = (
@@ -194,7 +194,7 @@ KEYS: Final = (
         "login.proxy_trusted",
         (),
         list_parser(
-            "a list of addresses or networks, such as 10.0.0.0/8", lambda one: str(ip_network(_parse_text(one)))
+            "a list of addresses or networks, such as 10.0.0.0/8", lambda text: str(ip_network(_parse_text(text)))
         ),
         "addresses of that proxy; its header, and the path prefix in X-Forwarded-Prefix, are ignored from others",
     ),
@@ -203,17 +203,31 @@ KEYS: Final = (
     ),
     _duration(
         "store.keep_each_report",
-        _USUAL.each_report_seconds,
+        _DEFAULT_RETENTION.each_report_seconds,
         _HOUR,
         180 * _DAY,
         "how long all reports are kept; later only the last of each hour, and those with a new verdict",
     ),
-    _duration("store.keep_reports", _USUAL.reports_seconds, _HOUR, 180 * _DAY, "how long reports are kept at all"),
-    _duration("store.keep_failures", _USUAL.failures_seconds, _HOUR, 180 * _DAY, "how long failed analyses are kept"),
     _duration(
-        "store.keep_changes", _USUAL.changes_seconds, _HOUR, 3650 * _DAY, "how long changes of settings are kept"
+        "store.keep_reports", _DEFAULT_RETENTION.reports_seconds, _HOUR, 180 * _DAY, "how long reports are kept at all"
     ),
-    _duration("store.keep_samples", _USUAL.samples_seconds, _HOUR, 180 * _DAY, "how long scraped samples are kept"),
+    _duration(
+        "store.keep_failures",
+        _DEFAULT_RETENTION.failures_seconds,
+        _HOUR,
+        180 * _DAY,
+        "how long failed analyses are kept",
+    ),
+    _duration(
+        "store.keep_changes",
+        _DEFAULT_RETENTION.changes_seconds,
+        _HOUR,
+        3650 * _DAY,
+        "how long changes of settings are kept",
+    ),
+    _duration(
+        "store.keep_samples", _DEFAULT_RETENTION.samples_seconds, _HOUR, 180 * _DAY, "how long scraped samples are kept"
+    ),
     _duration("schedule.interval", 300.0, 1.0, 7 * _DAY, "time between two analyses of an operator"),
     SettingKey(
         "schedule.jitter",

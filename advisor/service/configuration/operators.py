@@ -19,8 +19,8 @@ from advisor.sources.text.strict_yaml import add_place, explain_message, reject_
 DEFAULTS: Final = "defaults"
 _MASK: Final = "***"
 _MAX_OPERATORS: Final = 10_000
-_STAND_IN: Final = "http://localhost:1"
-_SHORTEST_SECONDS, _LONGEST_SECONDS = 1.0, 600.0
+_PLACEHOLDER_URL: Final = "http://localhost:1"
+_MIN_INTERVAL_SECONDS, _MAX_INTERVAL_SECONDS = 1.0, 600.0
 """Bounds of a sidecar's scrape interval."""
 
 
@@ -54,14 +54,14 @@ class OperatorSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
         return next(kind for kind in KINDS if getattr(self, kind) is not None)
 
     def to_source(self) -> SourceSpec:
-        """Return what to read, of a parsed operator."""
+        """Return the source to read; the operator must be parsed."""
         assert isinstance(self.args, tuple)
         return SourceSpec(
             getattr(self, self.kind), (), Setup(version=self.version, args=self.args, profile=self.profile)
         )
 
     def entry(self) -> FleetEntry:
-        """Return the operator, if it is no sidecar, as an entry of a fleet file."""
+        """Return the operator as an entry of a fleet file; not for sidecars."""
         return FleetEntry(
             name=self.name,
             prometheus=self.prometheus or self.fleet,
@@ -77,7 +77,7 @@ class _Defaults(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 
     prometheus: PrometheusSpec = PrometheusSpec()
     scrape: ScrapeSpec = ScrapeSpec()
-    sidecar: SidecarSpec = SidecarSpec(url=_STAND_IN)
+    sidecar: SidecarSpec = SidecarSpec(url=_PLACEHOLDER_URL)
     profile: Text | None = None
 
 
@@ -92,15 +92,15 @@ def read_operators(
     place = DEFAULTS
     try:
         shared = _checked_defaults(defaults)
-        place, found = "operators", []
+        place, operators = "operators", []
         for index, entry in enumerate(_check_list(given)):
             place = f"operators[{index}]"
-            found.append(_operator(entry, shared, folder, last_seconds))
-        _reject_duplicates(found)
+            operators.append(_parse_operator(entry, shared, folder, last_seconds))
+        _reject_duplicates(operators)
     except msgspec.ValidationError as error:
         message = add_place(str(error), "$").replace("`$`", f"`{place}`").replace("`$.", f"`{place}.")
         raise SettingsError(explain_message(message), where=where, hint=_hint(error, place)) from None
-    return tuple(found)
+    return tuple(operators)
 
 
 def _check_list(given: object) -> Sequence[object]:
@@ -116,13 +116,14 @@ def _checked_defaults(given: object) -> dict[str, dict[str, Any]]:
         raise msgspec.ValidationError("must be a table")
     reject_invalid_values(given)
     sidecar = given.get("sidecar")
-    stand_in = {"sidecar": {"url": _STAND_IN, **sidecar}} if isinstance(sidecar, dict) else {}
+    stand_in = {"sidecar": {"url": _PLACEHOLDER_URL, **sidecar}} if isinstance(sidecar, dict) else {}
     msgspec.convert({**given, **stand_in}, _Defaults)
     return given
 
 
-def _operator(given: object, defaults: dict[str, dict[str, Any]], folder: Path, last_seconds: float) -> OperatorSpec:
-    """Parse and check one operator."""
+def _parse_operator(
+    given: object, defaults: dict[str, dict[str, Any]], folder: Path, last_seconds: float
+) -> OperatorSpec:
     if isinstance(given, OperatorSpec):
         return given
     if not isinstance(given, dict):
@@ -147,7 +148,7 @@ def _operator(given: object, defaults: dict[str, dict[str, Any]], folder: Path, 
 def _check(spec: OperatorSpec) -> OperatorSpec:
     if spec.sidecar is not None:
         _check_sidecar(spec.sidecar)
-        # Fleet files have no sidecars, so a placeholder source lets their check see name and arguments.
+        # Fleet files have no sidecars, so name and arguments are checked with a placeholder source.
         stand_in = FleetEntry(
             name=spec.name, recording="none", version=spec.version, args=spec.args, profile=spec.profile
         )
@@ -166,8 +167,8 @@ def _check(spec: OperatorSpec) -> OperatorSpec:
 
 def _check_sidecar(spec: SidecarSpec) -> None:
     def check_interval() -> None:
-        if not _SHORTEST_SECONDS <= parse_duration(spec.interval) <= _LONGEST_SECONDS:
-            raise ValueError(f"must be {_SHORTEST_SECONDS:g}s to {_LONGEST_SECONDS:g}s, not {spec.interval!r}")
+        if not _MIN_INTERVAL_SECONDS <= parse_duration(spec.interval) <= _MAX_INTERVAL_SECONDS:
+            raise ValueError(f"must be {_MIN_INTERVAL_SECONDS:g}s to {_MAX_INTERVAL_SECONDS:g}s, not {spec.interval!r}")
 
     checks: dict[str, Callable[[], object]] = {
         "url": lambda: parse_sidecar_url(spec.url),
@@ -182,7 +183,6 @@ def _check_sidecar(spec: SidecarSpec) -> None:
 
 
 def _resolve_paths(spec: OperatorSpec, folder: Path) -> OperatorSpec:
-    """Return the operator with absolute paths."""
     changed: dict[str, Any] = {kind: resolve_files(live, folder) for kind in KINDS if (live := getattr(spec, kind))}
     if spec.profile is not None:
         changed["profile"] = make_profile_absolute(spec.profile, folder)
@@ -203,12 +203,12 @@ def _reject_duplicates(operators: list[OperatorSpec]) -> None:
 
 def _hint(error: msgspec.ValidationError, place: str) -> str:
     """Suggest the nearest known key for an unknown one."""
-    _, found, rest = str(error).partition("unknown field `")
-    if not found:
+    _, marker, rest = str(error).partition("unknown field `")
+    if not marker:
         return "`kuberay-advisor docs service operators` lists the keys"
     unknown, _, after = rest.partition("`")
-    whole: type[msgspec.Struct] = _Defaults if place == DEFAULTS else OperatorSpec
-    table = next((kind for name, kind in _TABLES.items() if f"`$.{name}`" in after), whole)
+    top_level: type[msgspec.Struct] = _Defaults if place == DEFAULTS else OperatorSpec
+    table = next((kind for name, kind in _TABLES.items() if f"`$.{name}`" in after), top_level)
     return nearest(unknown, tuple(field.encode_name for field in msgspec.structs.fields(table)))
 
 
@@ -243,9 +243,9 @@ def _mask(name: str, value: object) -> str:
 
 
 def _without_user(url: str) -> str:
-    scheme, found, rest = url.partition("://")
+    scheme, separator, rest = url.partition("://")
     authority, slash, path = rest.partition("/")
-    if not found:
+    if not separator:
         return url
     # A query string may hold a secret, as user information does.
     path = path.partition("?")[0] + (f"?{_MASK}" if "?" in path else "")

@@ -30,7 +30,7 @@ _FOREIGN: Final = re.compile(
     r"CONFIG|SIDECAR_.*|(?:\w+_)?(?:SERVICE_(?:HOST|PORT(?:_\w+)?)|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?)"
 )
 _SERVICE_PORT: Final = re.compile(r"(?:tcp|udp|sctp)://\S+")
-_LARGEST_BYTES: Final = 4 << 20
+_MAX_FILE_BYTES: Final = 4 << 20
 _HINT: Final = "`kuberay-advisor docs service configuration` lists the keys"
 _TABLE: Final = re.compile(r"\s*\[\s*([A-Za-z0-9_.-]+)\s*\]")
 _LIST: Final = re.compile(r"\s*\[\[\s*([A-Za-z0-9_.-]+)\s*\]\]")
@@ -151,12 +151,12 @@ class ConfigFile:
 def read_file(path: Path) -> ConfigFile:
     """Read a config file and check its keys, but not yet their values."""
     path = path.absolute()
-    text = _text(path)
+    text = _read_text(path)
     try:
         document = tomllib.loads(text)
     except (tomllib.TOMLDecodeError, RecursionError) as error:
         raise SettingsError(f"is not valid TOML: {error}", where=str(path), hint=_HINT) from None
-    file = ConfigFile(path, {}, document.pop(OPERATORS, None), document.pop(DEFAULTS, None), _lines(text))
+    file = ConfigFile(path, {}, document.pop(OPERATORS, None), document.pop(DEFAULTS, None), _find_line_numbers(text))
     for section, table in document.items():
         if section not in SECTIONS:
             hint = nearest(section, (*SECTIONS, OPERATORS, DEFAULTS))
@@ -174,38 +174,38 @@ def read_file(path: Path) -> ConfigFile:
     return file
 
 
-def _text(path: Path) -> str:
+def _read_text(path: Path) -> str:
     try:
         with path.open("rb") as file:
-            data = file.read(_LARGEST_BYTES + 1)
+            data = file.read(_MAX_FILE_BYTES + 1)
     except OSError as error:
         raise SettingsError(
             f"cannot be read: {error.strerror}", where=str(path), hint="check the path and its permissions"
         ) from error
-    if len(data) > _LARGEST_BYTES:
-        raise SettingsError(f"is longer than {_LARGEST_BYTES >> 20} MiB", where=str(path), hint=_HINT)
+    if len(data) > _MAX_FILE_BYTES:
+        raise SettingsError(f"is longer than {_MAX_FILE_BYTES >> 20} MiB", where=str(path), hint=_HINT)
     return clean_text(data)
 
 
-def _lines(text: str) -> dict[str, int]:
+def _find_line_numbers(text: str) -> dict[str, int]:
     """Return the line of the first occurrence of each table and key.
 
     ``tomllib`` gives no line numbers. Keys in inline tables and multi-line strings may be wrong, so use them for
     messages only.
     """
-    found: dict[str, int] = {}
+    lines: dict[str, int] = {}
     table, tables = "", 0
     for number, line in enumerate(text.splitlines(), start=1):
         if match := _LIST.match(line):
             table, tables = f"{match[1]}[{tables}]", tables + 1
-            found.setdefault(match[1], number)
-            found.setdefault(table, number)
+            lines.setdefault(match[1], number)
+            lines.setdefault(table, number)
         elif match := _TABLE.match(line):
             table = match[1]
-            found.setdefault(table, number)
+            lines.setdefault(table, number)
         elif match := _KEY.match(line):
-            found.setdefault(f"{table}.{match[1]}" if table else match[1], number)
-    return found
+            lines.setdefault(f"{table}.{match[1]}" if table else match[1], number)
+    return lines
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,15 +223,15 @@ def load_config(file: Path | None, environ: Mapping[str, str], flags: Mapping[st
     Flags are values by name of the setting, such as ``listen.port``; None counts as not given. A setting that is
     unknown, invalid or contradicts another raises a SettingsError, which names it and its origin.
     """
-    read = ConfigFile(Path(), {}) if file is None else read_file(file)
+    config_file = ConfigFile(Path(), {}) if file is None else read_file(file)
     given = {key.name: (key.default, _DEFAULT) for key in KEYS}
-    given.update(_from_file(read))
+    given.update(_from_file(config_file))
     given.update(_from_environment(environ))
     given.update(_from_flags(flags))
     values: dict[str, Any] = {name: value for name, (value, _) in given.items()}
     origins = {name: origin for name, (_, origin) in given.items()}
-    _check_together(values, origins)
-    operators, origins[OPERATORS] = _operators(read, flags, values["schedule.last"], has_file=file is not None)
+    _reject_contradictions(values, origins)
+    operators, origins[OPERATORS] = _operators(config_file, flags, values["schedule.last"], has_file=file is not None)
     config = Config(
         listen=ListenSettings(**_section(values, "listen")),
         login=LoginSettings(**_section(values, "login")),
@@ -257,61 +257,60 @@ def _read(key: SettingKey, given: object, origin: str) -> tuple[Any, str]:
         raise SettingsError(f"{key.name} cannot be {given!r:.80}", where=origin, hint=f"allowed: {error}") from None
 
 
-def _from_file(read: ConfigFile) -> dict[str, tuple[Any, str]]:
-    found = {}
-    for name, given in read.values.items():
+def _from_file(file: ConfigFile) -> dict[str, tuple[Any, str]]:
+    settings = {}
+    for name, given in file.values.items():
         key = _BY_NAME[name]
-        value, origin = _read(key, given, f"file {read.where(name)}")
-        found[name] = (read.path.parent / value if key.read is parse_path else value, origin)
-    return found
+        value, origin = _read(key, given, f"file {file.where(name)}")
+        settings[name] = (file.path.parent / value if key.read is parse_path else value, origin)
+    return settings
 
 
 def _from_environment(environ: Mapping[str, str]) -> dict[str, tuple[Any, str]]:
     known = {key.variable: key for key in KEYS}
-    found = {}
+    settings = {}
     for name, given in sorted(environ.items()):
         if not name.startswith(PREFIX):
             continue
         if name in known:
-            found[known[name].name] = _read(known[name], given, f"environment {name}")
+            settings[known[name].name] = _read(known[name], given, f"environment {name}")
         elif not _FOREIGN.fullmatch(name.removeprefix(PREFIX)) and not _SERVICE_PORT.fullmatch(given):
             raise SettingsError(
                 f"unknown variable {name}", where=f"environment {name}", hint=nearest(name, tuple(known))
             )
-    return found
+    return settings
 
 
 def _from_flags(flags: Mapping[str, object]) -> dict[str, tuple[Any, str]]:
-    found = {}
+    settings = {}
     for name, given in flags.items():
         if given is None or name == OPERATORS:
             continue
         key = _BY_NAME.get(name)
         if key is None:
             raise SettingsError(f"unknown setting {name!r}", where="flags", hint=nearest(name, tuple(_BY_NAME)))
-        found[name] = _read(key, given, f"flag {key.flag}")
-    return found
+        settings[name] = _read(key, given, f"flag {key.flag}")
+    return settings
 
 
 def _operators(
-    read: ConfigFile, flags: Mapping[str, object], last_seconds: float, *, has_file: bool
+    file: ConfigFile, flags: Mapping[str, object], last_seconds: float, *, has_file: bool
 ) -> tuple[tuple[OperatorSpec, ...], str]:
     given, origin, where, folder = flags.get(OPERATORS), "flags", "flags", Path.cwd()
     if given is None:
-        if not has_file or (read.operators is None and read.defaults is None):
+        if not has_file or (file.operators is None and file.defaults is None):
             return (), _DEFAULT
         given, origin, where, folder = (
-            read.operators or [],
-            f"file {read.where(OPERATORS)}",
-            str(read.path),
-            read.path.parent,
+            file.operators or [],
+            f"file {file.where(OPERATORS)}",
+            str(file.path),
+            file.path.parent,
         )
-    found = read_operators(given, read.defaults, where=where, folder=folder, last_seconds=last_seconds)
-    return found, origin
+    operators = read_operators(given, file.defaults, where=where, folder=folder, last_seconds=last_seconds)
+    return operators, origin
 
 
-def _check_together(values: Mapping[str, Any], origins: Mapping[str, str]) -> None:
-    """Reject settings that contradict each other."""
+def _reject_contradictions(values: Mapping[str, Any], origins: Mapping[str, str]) -> None:
     if values["login.proxy_header"] is not None and not values["login.proxy_trusted"]:
         raise SettingsError(
             "login.proxy_header needs login.proxy_trusted: otherwise any client could send the header",
@@ -353,8 +352,8 @@ def reload_config(
     """Load the configuration again and compare it with the current one."""
     config = load_config(file, environ, flags)
     changed = tuple(name for name in (*_BY_NAME, OPERATORS) if config.value(name) != before.value(name))
-    late = tuple(name for name in changed if name in _BY_NAME and _BY_NAME[name].needs_restart)
-    return ReloadResult(config, changed, late)
+    after_restart = tuple(name for name in changed if name in _BY_NAME and _BY_NAME[name].needs_restart)
+    return ReloadResult(config, changed, after_restart)
 
 
 def print_config(config: Config) -> str:

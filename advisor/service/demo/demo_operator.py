@@ -27,7 +27,7 @@ from advisor.sources.metrics.exposition_parser import Exposition
 from advisor.sources.metrics.operator_server import Feed, OperatorServer
 
 _HOST = "127.0.0.1"
-_UNSEEN = ("--qps=", "--burst=")
+_FLAGS_WITHOUT_METRIC = ("--qps=", "--burst=")
 EXISTING_CLUSTERS: Final = 100
 """Number of permanent RayClusters."""
 _WORKERS: Final = 4
@@ -44,10 +44,10 @@ _WORLD: Final = WorldParameters(
     event_cpu_seconds=0.0001,
     faults=Faults(pod_refused_ratio=1.0, pod_refused_namespace=FULL_NAMESPACE),
 )
-_QUIET_STANDING: Final = 20
+_QUIET_CLUSTERS: Final = 20
 _LIFE_SECONDS: Final = 30.0
 """Lifetime of the other RayClusters."""
-_WRITTEN: Final = "team-a/standing-0"
+_HOT_KEY: Final = "team-a/standing-0"
 """The RayCluster that another client writes to."""
 _DOWN_SECONDS: Final = 2.0
 _SEED: Final = 10
@@ -70,11 +70,11 @@ class Sidecar(Protocol):
         ...
 
     def scrape(self) -> Exposition:
-        """Return what a service stores of a scrape of the sidecar."""
+        """Return the sidecar's metrics as the service would store them."""
         ...
 
     def source(self, operator: str, span: Window) -> Source:
-        """Return what it has read in the last minutes."""
+        """Return the data of a recent time range as a source."""
         ...
 
     def end(self) -> None:
@@ -85,7 +85,7 @@ class Sidecar(Protocol):
 class DemoOperator:
     """A simulated operator with a metrics endpoint, which is empty until it is live.
 
-    With a sidecar, the service watches it through that.
+    If it has a sidecar, the service reads the sidecar instead.
     """
 
     def __init__(self, name: str, operator: SimulatedOperator) -> None:
@@ -111,10 +111,10 @@ class DemoOperator:
 
     @property
     def args(self) -> tuple[str, ...]:
-        """Arguments that no metric has: QPS and burst. While it is down, those of its last process."""
+        """Arguments that no metric shows (QPS and burst); the last known ones while it is down."""
         if self._operator.is_up:
             given = make_arguments(self._operator.simulation.settings)
-            self._args = tuple(argument for argument in given if argument.startswith(_UNSEEN))
+            self._args = tuple(argument for argument in given if argument.startswith(_FLAGS_WITHOUT_METRIC))
         return self._args
 
     @property
@@ -178,7 +178,7 @@ class DemoOperator:
 
 @dataclass(frozen=True, slots=True)
 class WatchIntervals:
-    """Intervals of scrapes and analyses; the window of an analysis is the service's usual one."""
+    """Intervals of scrapes and analyses; an analysis covers the service's default time range."""
 
     scrape_seconds: float = 3.0
     analysis_seconds: float = 15.0
@@ -204,18 +204,18 @@ def replay_history(
     until: Callable[[], float],
     stop: threading.Event,
 ) -> None:
-    """Replay an operator's history up to a time that can grow meanwhile, or until stopped."""
-    each = round(intervals.analysis_seconds / intervals.scrape_seconds)
+    """Replay an operator's history until it reaches `until()`, which may advance, or is stopped."""
+    scrapes_per_analysis = round(intervals.analysis_seconds / intervals.scrape_seconds)
     for step in count():
         time = start + step * intervals.scrape_seconds
         if stop.is_set() or time > until():
             return
         operator.play(time - start)
-        answer = operator.answer(SELECTION)
-        if answer is not None:
-            observer.keep(operator, time, answer)
+        exposition = operator.answer(SELECTION)
+        if exposition is not None:
+            observer.keep(operator, time, exposition)
         # Halfway between two times at which chapters can begin.
-        if step > each and step % each == each // 2:
+        if step > scrapes_per_analysis and step % scrapes_per_analysis == scrapes_per_analysis // 2:
             observer.analyse(operator, time)
 
 
@@ -228,7 +228,7 @@ def make_story_operator(story: Story, start: float, advised: AdvisedSettings) ->
 
 def make_quiet_operator(start: float) -> SimulatedOperator:
     """Make an operator with little load, apart from one short burst."""
-    operator = _operator(_QUIET_STANDING, START, start)
+    operator = _operator(_QUIET_CLUSTERS, START, start)
     _StoryWorkload(Story(PAST_BURST), operator.simulation, lambda: None)
     return operator
 
@@ -263,7 +263,7 @@ class _StoryWorkload:
             Deletion(end if chapter.is_over_quota else arrival.at_seconds + _LIFE_SECONDS, arrival.key)
             for arrival in arrivals
         ]
-        writer = Writer((_WRITTEN,), chapter.writes_per_second, fault, end)
+        writer = Writer((_HOT_KEY,), chapter.writes_per_second, fault, end)
         settings = self._settings(chapter)
         slowdown = Slowdown(chapter.slow_factor, fault, end)
         self._simulation.plan(
@@ -292,9 +292,9 @@ class _StoryWorkload:
         first, self._created = self._created, self._created + number
         return [
             Arrival(
-                begin + place / clusters_per_second,
-                f"{teams[(first + place) % len(teams)]}/class-{first + place}",
+                begin + index / clusters_per_second,
+                f"{teams[(first + index) % len(teams)]}/class-{first + index}",
                 _WORKERS,
             )
-            for place in range(number)
+            for index in range(number)
         ]

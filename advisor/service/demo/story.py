@@ -163,7 +163,7 @@ class Story:
         return next(number for number, chapter in enumerate(self.chapters) if chapter.name == name)
 
     def at(self, seconds: float) -> tuple[int, Chapter]:
-        """Return the chapter at a time, with the number of earlier ones over all rounds."""
+        """Return the number, counted over all rounds, and the chapter at a time."""
         rounds, within = divmod(max(0.0, seconds), self.seconds)
         index = bisect_right(self._ends, within)
         return int(rounds) * len(self.chapters) + index, self.chapters[index]
@@ -178,14 +178,14 @@ class Story:
 
 
 class SeenFinding(NamedTuple):
-    """What an analysis found to be ongoing, and its time in the story."""
+    """The ongoing finding of an analysis, and its time in the story."""
 
     seconds: float
     finding: FindingCode
 
     @classmethod
     def from_report(cls, seconds: float, report: Report) -> "SeenFinding":
-        """Return the first finding; an operator is healthy once that is over."""
+        """Take the first finding of a report, or HEALTHY if it is over."""
         first = report.findings[0]
         return cls(seconds, first.code if first.until is None else FindingCode.HEALTHY)
 
@@ -194,7 +194,7 @@ class SeenFinding(NamedTuple):
 class Judgement:
     """Whether the findings of one chapter were right.
 
-    A fault has to be found by one of the first `PERIODS` analyses; without one the last analysis decides. `found` is
+    A fault has to be found by one of the first `PERIODS` analyses; without a fault the last one decides. `found` is
     the expected finding if it occurred, else the last one; `after_seconds` count from the start of the fault.
     """
 
@@ -218,10 +218,10 @@ def _judge_chapter(story: Story, number: int, seen: Iterable[SeenFinding]) -> Ju
         is_right = right is not None and right in within[:PERIODS]
     else:
         is_right = right is not None and within[-1].finding is chapter.expected
-    found = right or (within[-1] if within else None)
+    decisive = right or (within[-1] if within else None)
     return Judgement(
         chapter,
-        None if found is None else found.finding,
+        None if decisive is None else decisive.finding,
         None if right is None else right.seconds - fault,
         is_right,
     )

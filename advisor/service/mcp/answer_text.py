@@ -23,16 +23,16 @@ _NO_MARKS: Final = str.maketrans("«»`<>", '""\'()')
 _HARMLESS: Final = re.compile(r"[a-z]{0,20}|v?[0-9.]{1,12}\+?")
 """One word or a version number."""
 _PLAIN_COMMAND: Final = re.compile(r"kubectl( ([\w./:=,@-]{1,300}|'[\w./:=,@?-]{1,300}')){1,16}", re.ASCII)
-"""A command in which no name needs quoting for a shell, as none does that Kubernetes accepts."""
+"""A command whose names need no shell quoting, which holds for all names that Kubernetes accepts."""
 
 
 def quote(text: str, most_bytes: int = NAME_BYTES) -> str:
-    """Mark text as data: one bounded line that cannot end its own marks."""
+    """Mark text as data: one line of limited length that cannot close its quotation marks."""
     return f"«{_make_line(text.translate(_NO_MARKS), most_bytes)}»"
 
 
 def format_command(command: str) -> str:
-    """Return a command that can be run as it is; one with an impossible name only as data."""
+    """Format a command to run; one with an invalid name is quoted as data instead."""
     if _PLAIN_COMMAND.fullmatch(command) and len(command) <= _COMMAND_BYTES:
         return f"`{command}`"
     return f"do not run this, Kubernetes accepts no such name: {quote(command, MESSAGE_BYTES)}"
@@ -50,23 +50,23 @@ class Marker:
     """Quotes the names and messages that reports have within their sentences."""
 
     def __init__(self, *reports: Report) -> None:
-        self._quoted: Mapping[str, str] = dict(pair for report in reports for pair in _list_foreign_text(report))
+        self._quoted: Mapping[str, str] = dict(pair for report in reports for pair in _list_untrusted_text(report))
         longest_first = sorted(self._quoted, key=len, reverse=True)
         self._pattern = re.compile("|".join(map(re.escape, longest_first)))
 
     def __call__(self, text: str) -> str:
-        """Return a sentence with its foreign parts quoted."""
-        return self._pattern.sub(lambda found: self._quoted[found[0]], text) if self._quoted else text
+        """Return a sentence with its untrusted parts quoted."""
+        return self._pattern.sub(lambda match: self._quoted[match[0]], text) if self._quoted else text
 
 
 def list_controllers(report: Report) -> list[str]:
-    """Return the controllers of which a report has figures."""
+    """Return the controllers that have figures in a report."""
     names = (name.removeprefix("controllers.") for name in report.figures if name.startswith("controllers."))
     return list(dict.fromkeys(re.sub(r"\.depth_by_priority\..*|\.\w+$", "", name) for name in names))
 
 
-def _list_foreign_text(report: Report) -> Iterator[tuple[str, str]]:
-    """Yield each text from outside as sentences have it, with its quoted form."""
+def _list_untrusted_text(report: Report) -> Iterator[tuple[str, str]]:
+    """Yield each untrusted text as it appears in sentences, with its quoted form."""
     findings = [*report.findings, *(finding for episode in report.episodes for finding in episode.findings)]
     keys = [(key.namespace, key.name) for key in report.keys]
     keys += [finding.subject.partition("/")[::2] for finding in findings if finding.code is FindingCode.HOT_KEY]
@@ -96,7 +96,7 @@ def _list_foreign_text(report: Report) -> Iterator[tuple[str, str]]:
 
 
 Paragraph = Iterable[str]
-"""Lines that an answer has whole or not at all."""
+"""Lines that an answer includes completely or not at all."""
 
 
 def make_list(title: str, items: Iterable[str]) -> Paragraph:

@@ -104,7 +104,7 @@ def describe_diagnosis(latest: LatestReport, patch_kind: str) -> Iterator[Paragr
     )
     yield make_list("Settings", settings)
     yield from _describe_open_questions(report, mark)
-    # A refusal repeats its candidates as evidence, and its questions as actions.
+    # An inconclusive finding repeats its candidates as evidence, and its questions as actions.
     reasons = {f"{candidate.code}: {candidate.reason}" for candidate in report.candidates}
     evidence = (evidence for evidence in report_wording.select_evidence(first) if evidence.text not in reasons)
     yield make_list("Evidence", (mark(f"{item.text}{item.origin and '; from '}{item.origin}") for item in evidence))
@@ -168,7 +168,7 @@ def _describe_patch(patches: Sequence[Patch], kind: str, mark: Marker) -> Paragr
         return
     patch = next((offered for offered in patches if offered.kind == kind), patches[0])
     yield f"Patch {patch.kind}, for the user to apply ({mark(patch.title)}):"
-    # Marks would break a patch. Only one in words names a controller; the others have the operator's own settings.
+    # Quotation marks would break a patch. Only the kind "words" names a controller; the others hold only settings.
     yield from ("```", *(mark(patch.text) if patch.kind == "words" else patch.text).splitlines(), "```")
     if others := [offered.kind for offered in patches if offered is not patch]:
         yield f"Other values of the argument patch: {', '.join(others)}."
@@ -218,15 +218,17 @@ def _describe_controllers(report: Report) -> Iterator[str]:
 def describe_starts(latest: LatestReport) -> Iterator[Paragraph]:
     """Say what new RayClusters wait for, and how much of it is the operator's."""
     report, mark = latest.report, Marker(latest.report)
-    phases = {phase: found for phase in StartPhase if (found := report.figures.get(f"demand.start_seconds.{phase}"))}
-    whole = sum(seconds.value for seconds in phases.values())
+    phases = {phase: figure for phase in StartPhase if (figure := report.figures.get(f"demand.start_seconds.{phase}"))}
+    total_seconds = sum(seconds.value for seconds in phases.values())
     if unready := report_wording.unready_cells(report):
         yield [report_wording.describe_unready(report)]
         yield make_list("Not ready", (f"{mark(names)}: {wait}; longest {time}" for names, wait, time in unready))
-    if whole:
-        own = sum(seconds.value for phase, seconds in phases.items() if phase in OPERATOR_PHASES)
-        mean = format_value(whole, Unit.SECONDS)
-        yield [f"A new RayCluster waits {mean} on average, {own / whole:.0%} of it for the operator."]
+    if total_seconds:
+        operator_seconds = sum(seconds.value for phase, seconds in phases.items() if phase in OPERATOR_PHASES)
+        mean = format_value(total_seconds, Unit.SECONDS)
+        yield [
+            f"A new RayCluster waits {mean} on average, {operator_seconds / total_seconds:.0%} of it for the operator."
+        ]
         if not all(start.is_ready for start in report.starts):
             yield ["Those that were not ready when the observation ended are not in this average."]
         yield [f"The diagnosis is {_name_finding(report.findings[0])}."]

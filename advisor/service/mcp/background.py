@@ -9,7 +9,7 @@ _Result = TypeVar("_Result")
 
 
 def run_in_background(work: Callable[[], _Result]) -> Future[_Result]:
-    """Run in a daemon thread; Python would wait for those of an executor at exit."""
+    """Run in a daemon thread; at exit, Python would wait for an executor's threads."""
     future: Future[_Result] = Future()
 
     def run() -> None:

@@ -39,7 +39,7 @@ from advisor.sources.fleet_file import FleetEntry
 Source = FleetEntry | Callable[[], LoadedInput]
 
 KEEP_SECONDS: Final = 600.0
-"""Follow-up questions are answered from the same analysis for so long."""
+"""How long follow-up calls are answered from the same analysis."""
 _MAX_AT_A_TIME: Final = 4
 _SEED: Final = 1
 _PENDING: Final = "the operator is still being observed or analysed, which can take some minutes"
@@ -87,13 +87,13 @@ class LocalOperators:
         self._before: dict[str, Report] = {}
 
     def list_names(self) -> Sequence[str]:
-        """Find the operators again."""
-        found = self._find_sources()
-        self._sources.update(found)
-        return sorted(found)
+        """Discover the operators again, and return their names."""
+        sources = self._find_sources()
+        self._sources.update(sources)
+        return sorted(sources)
 
     def list_states(self, names: Sequence[str]) -> Sequence[OperatorState]:
-        """Analyse the first operators."""
+        """Analyse the first `MAX_LISTED` operators."""
         futures = {name: self._start(name) for name in names[:MAX_LISTED]}
         wait(futures.values(), self._wait_seconds)
         return [self._get_state(name, future) for name, future in futures.items()]

@@ -1,4 +1,4 @@
-"""What the tools need of the configured operators, wherever their data is."""
+"""The interface through which tools read operators, locally or in a service."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,7 +22,7 @@ MAX_LISTED: Final = 20
 
 
 class ToolCallError(AdvisorError):
-    """A call without an answer. Foreign text in its message is quoted already."""
+    """A tool call failed. Untrusted text in its message is already quoted."""
 
     exit_code: ClassVar[int] = 3
 
@@ -47,7 +47,7 @@ class LatestReport:
 
 @dataclass(frozen=True, slots=True)
 class LastChange:
-    """What is compared, or why nothing is; `reports` have the names that the comparison uses."""
+    """A comparison with its description, or why there is none; `reports` supply the names to quote."""
 
     description: str
     comparison: Comparison | None = None

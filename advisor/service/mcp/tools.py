@@ -37,13 +37,13 @@ class _OperatorTool(Tool, frozen=True, kw_only=True):
     operator: Annotated[_Text, Meta(description="A name from list_operators; not needed if there is only one.")] = ""
 
     def select(self, operators: Operators) -> str:
-        """Return the configured name that the argument means, also as answers show it."""
+        """Return the name of the selected operator; the argument may be quoted as in answers."""
         names = operators.list_names()
         if self.operator in names:
             return self.operator
-        found = [name for name in names if not self.operator or quote(name)[1:-1] == self.operator.strip("«»")]
-        if len(found) == 1:
-            return found[0]
+        matches = [name for name in names if not self.operator or quote(name)[1:-1] == self.operator.strip("«»")]
+        if len(matches) == 1:
+            return matches[0]
         if not names:
             raise ToolCallError("no operator has been analysed yet", hint="call again in a minute")
         raise ToolCallError(
@@ -182,7 +182,7 @@ def call_tool(operators: Operators, name: str, arguments: Mapping[str, object]) 
     except InvalidCandidateError as error:
         raise ToolCallError(f"a setting is out of range; allowed for {error}") from error
     except AdvisorError as error:
-        # Errors repeat what stores and files contain.
+        # Error messages may contain untrusted text from stores and files.
         raise ToolCallError(
             f"no answer: {quote(str(error), 2 * MESSAGE_BYTES)}", hint="report this to the user"
         ) from error

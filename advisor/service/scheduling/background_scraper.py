@@ -14,7 +14,7 @@ from advisor.sources.metrics.scraping import Clock
 from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
 
 _LOG: Final = logging.getLogger("advisor.web.scrapes")
-_SCRAPE_SECONDS: Final = 10.0
+_MAX_SCRAPE_SECONDS: Final = 10.0
 _MIN_SCRAPE_SECONDS: Final = 1.0
 """The time limit of a scrape is its interval, within these bounds."""
 _COUNTS: Final = ("scrapes_ok", "scrapes_failed", "not_kept", "malformed_lines", "samples_left_out")
@@ -27,7 +27,7 @@ class ScrapeSelection(NamedTuple):
     most_samples: int = 100_000
 
 
-_USUAL: Final = ScrapeSelection()
+_DEFAULT_SELECTION: Final = ScrapeSelection()
 
 
 class BackgroundScraper:
@@ -42,7 +42,7 @@ class BackgroundScraper:
         *,
         history: SampleHistory,
         clock: Clock | None = None,
-        wanted: ScrapeSelection = _USUAL,
+        wanted: ScrapeSelection = _DEFAULT_SELECTION,
     ) -> None:
         self.operator = operator
         self.name = f"scrape {operator} {endpoint.instance}"
@@ -76,11 +76,11 @@ class BackgroundScraper:
         """Scrape once."""
         time = round(self._clock.wall(), 3)
         parser = ExpositionParser(self._wanted.selection, self._endpoint.instance)
-        seconds = min(_SCRAPE_SECONDS, max(_MIN_SCRAPE_SECONDS, self._interval))
+        seconds = min(_MAX_SCRAPE_SECONDS, max(_MIN_SCRAPE_SECONDS, self._interval))
         try:
-            kind = fetch(self._endpoint, self._access, seconds, parser.feed)
+            content_type = fetch(self._endpoint, self._access, seconds, parser.feed)
             exposition = parser.finish()
-            if kind == OPENMETRICS and not exposition.ended:
+            if content_type == OPENMETRICS and not exposition.ended:
                 raise UnusableExpositionError("the response is incomplete: it does not end with # EOF")
         except (ScrapeFailedError, UnusableExpositionError) as error:
             self._counts["scrapes_failed"] += 1
@@ -89,9 +89,9 @@ class BackgroundScraper:
         self._record_success(time)
         self._counts["scrapes_ok"] += 1
         self._counts["malformed_lines"] += exposition.malformed
-        most = self._wanted.most_samples
-        self._counts["samples_left_out"] += max(0, len(exposition.samples) - most)
-        exposition = exposition._replace(samples=exposition.samples[:most])
+        max_samples = self._wanted.most_samples
+        self._counts["samples_left_out"] += max(0, len(exposition.samples) - max_samples)
+        exposition = exposition._replace(samples=exposition.samples[:max_samples])
         try:
             self._history.keep(self.operator, time, exposition)
         except Exception as error:  # noqa: BLE001 - a full disk must not end the scraping

@@ -12,15 +12,15 @@ from advisor.sources.net.backoff import double_pause
 
 _FIRST_SPREAD_SECONDS: Final = 60.0
 _FIRST_SPREAD_RATIO: Final = 0.1
-"""Of many operators, the first analyses are spread over this part of the interval, or up to the seconds above."""
+"""First analyses are spread over this part of the interval, but at most `_FIRST_SPREAD_SECONDS`."""
 
 
 @dataclass(slots=True)
 class TargetState:
     """Schedule state of one operator; times are of the schedule's clock.
 
-    It `is_held` until its last analysis has no thread any more. `failures` are consecutive. `retry_seconds` limits the
-    pause after them.
+    `is_held` is true until all threads of its last analysis have ended. `failures` are consecutive; `retry_seconds`
+    limits the pause after them.
     """
 
     due: float
@@ -105,7 +105,7 @@ class Schedule:
     def next_deadline(self) -> float | None:
         """Return when to call again at the latest; None if only an event matters."""
         running = [target for target in self._targets.values() if target.running_since is not None]
-        deadlines = [(entry.running_since or 0.0) + entry.limit_seconds for entry in running]
+        deadlines = [(target.running_since or 0.0) + target.limit_seconds for target in running]
         if len(running) < self.rules.at_a_time:
             deadlines += [target.due for target in self._targets.values() if _is_ready(target)]
         return min(deadlines, default=None)

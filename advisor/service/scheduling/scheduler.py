@@ -29,7 +29,7 @@ class Target(Protocol):
 
     @property
     def name(self) -> str:
-        """Return the name, which is that of an operator or begins those of the found ones."""
+        """Return the operator's name, or the prefix of the names that a search finds."""
         ...
 
     @property
@@ -63,7 +63,7 @@ class _Tally:
 class _Job:
     """One running analysis; `holds` counts the threads that use it."""
 
-    of: Target
+    target: Target
     began_wall: float
     stop: threading.Event = field(default_factory=threading.Event)
     holds: int = 1
@@ -114,7 +114,7 @@ class Scheduler:
     def replace(self, targets: Iterable[Target], rules: ScheduleSettings | None = None) -> None:
         """Replace the targets; those that stay keep their state.
 
-        Found targets stay until the next search, unless what found them is removed.
+        Found targets stay until the next search, unless the target that found them is removed.
         """
         fixed = {target.name: target for target in targets}
         with self._lock:
@@ -132,19 +132,19 @@ class Scheduler:
     def states(self) -> tuple[RunState, ...]:
         """Return the state of all targets, by name."""
         with self._lock:
-            ahead = self._clock.wall() - self._clock.monotonic()
-            found = []
+            wall_offset = self._clock.wall() - self._clock.monotonic()
+            states = []
             for name in sorted(self._known):
                 state = self._schedule.state(name)
                 if state is None:
                     continue
                 tally = self._tallies[name]
                 since, job = state.running_since, self._jobs.get(name)
-                found.append(
+                states.append(
                     RunState(
                         name=name,
-                        next_due=state.due + ahead,
-                        running_since=None if since is None else since + ahead,
+                        next_due=state.due + wall_offset,
+                        running_since=None if since is None else since + wall_offset,
                         hangs=since is None and state.is_held and job is not None and job.stop.is_set(),
                         last_duration_seconds=state.last_duration_seconds,
                         failures=state.failures,
@@ -153,7 +153,7 @@ class Scheduler:
                         last_success=tally.last_success,
                     )
                 )
-            return tuple(found)
+            return tuple(states)
 
     def _add(self, target: Target) -> None:
         self._known[target.name] = target
@@ -175,7 +175,7 @@ class Scheduler:
             with self._lock:
                 now = self._clock.monotonic()
                 for name in self._schedule.overrun(now):
-                    self._give_up(name)
+                    self._fail_overdue(name)
                 for name in () if self._stopping.is_set() else self._schedule.take(now):
                     self._begin(name)
                 deadline = self._schedule.next_deadline()
@@ -189,7 +189,7 @@ class Scheduler:
         except RuntimeError as error:  # the system has no threads left; other analyses continue
             self._schedule.ended(name, self._clock.monotonic(), is_ok=False)
             self._count_failure(name, describe_failure(error))
-            self._let_go(job)
+            self._release(job)
 
     def _spawn(self, body: Callable[[], None], name: str) -> None:
         """Start a thread that `stop` waits for."""
@@ -197,11 +197,11 @@ class Scheduler:
         thread.start()
         self._threads = {thread for thread in self._threads if thread.is_alive()} | {thread}
 
-    def _give_up(self, name: str) -> None:
+    def _fail_overdue(self, name: str) -> None:
         """Fail an overdue analysis; a thread informs the sink, which may be slow."""
         job = self._jobs[name]
         job.stop.set()
-        failure = describe_failure(TaskTimeoutError.after(job.of.limit_seconds))
+        failure = describe_failure(TaskTimeoutError.after(job.target.limit_seconds))
         if not self._count_failure(name, failure):
             return
         job.holds += 1
@@ -212,26 +212,26 @@ class Scheduler:
             self.sink_errors += 1
 
     def _report_overrun(self, job: _Job, failure: FleetFailure) -> None:
-        self._notify_sink(lambda: self._sink.failure(job.of.name, job.began_wall, failure))
+        self._notify_sink(lambda: self._sink.failure(job.target.name, job.began_wall, failure))
         self._finish(job)
 
     def _work(self, job: _Job) -> None:
         """Run one analysis; body of its thread."""
         try:
-            found = _outcome(job)
+            outcome = _run_job(job)
             if job.stop.is_set():
                 # A stopped analysis has no valid result.
                 with self._lock:
-                    self._schedule.ended(job.of.name, self._clock.monotonic(), is_ok=True)
+                    self._schedule.ended(job.target.name, self._clock.monotonic(), is_ok=True)
             else:
-                self._take(job, found)
+                self._record(job, outcome)
         finally:
             self._finish(job)
 
-    def _take(self, job: _Job, found: "_Outcome") -> None:
+    def _record(self, job: _Job, outcome: "_Outcome") -> None:
         """Record the result of an analysis and pass it on, unless it is late."""
-        name = job.of.name
-        failure = found if isinstance(found, FleetFailure) else None
+        name = job.target.name
+        failure = outcome if isinstance(outcome, FleetFailure) else None
         with self._lock:
             if not self._schedule.ended(name, self._clock.monotonic(), is_ok=failure is None):
                 return
@@ -240,20 +240,20 @@ class Scheduler:
             else:
                 tally = self._tallies[name]
                 tally.last_failure, tally.last_success = None, self._clock.wall()
-            if isinstance(found, tuple):
-                self._adopt(name, found)
-        if isinstance(found, FleetFailure):
-            self._notify_sink(lambda: self._sink.failure(name, job.began_wall, found))
-        elif isinstance(found, Report):
-            self._notify_sink(lambda: self._sink.report(name, job.began_wall, found))
+            if isinstance(outcome, tuple):
+                self._adopt(name, outcome)
+        if isinstance(outcome, FleetFailure):
+            self._notify_sink(lambda: self._sink.failure(name, job.began_wall, outcome))
+        elif isinstance(outcome, Report):
+            self._notify_sink(lambda: self._sink.report(name, job.began_wall, outcome))
 
     def _adopt(self, owner: str, targets: "tuple[Target, ...]") -> None:
         """Replace the targets that a search found."""
-        mine = {target.name: target for target in targets if self._owners.get(target.name, owner) == owner}
-        mine = {name: target for name, target in mine.items() if name in self._owners or name not in self._known}
-        for name in [name for name, whose in self._owners.items() if whose == owner and name not in mine]:
+        owned = {target.name: target for target in targets if self._owners.get(target.name, owner) == owner}
+        owned = {name: target for name, target in owned.items() if name in self._owners or name not in self._known}
+        for name in [name for name, finder in self._owners.items() if finder == owner and name not in owned]:
             self._remove(name)
-        for name, target in mine.items():
+        for name, target in owned.items():
             self._owners[name] = owner
             self._add(target)
 
@@ -277,25 +277,25 @@ class Scheduler:
 
     def _finish(self, job: _Job) -> None:
         with self._lock:
-            self._let_go(job)
+            self._release(job)
         self._wake.set()
 
-    def _let_go(self, job: _Job) -> None:
+    def _release(self, job: _Job) -> None:
         job.holds -= 1
         if job.holds == 0:
-            del self._jobs[job.of.name]
-            self._schedule.released(job.of.name)
+            del self._jobs[job.target.name]
+            self._schedule.released(job.target.name)
 
 
 _Outcome = Report | FleetFailure | tuple[Target, ...]
 
 
-def _outcome(job: _Job) -> _Outcome:
+def _run_job(job: _Job) -> _Outcome:
     """Run an analysis or search; any exception becomes a failure."""
-    target = job.of
+    target = job.target
     try:
         return target.analyse(job.stop)
-    except Exception as error:  # noqa: BLE001 - one target's fault is no other's
+    except Exception as error:  # noqa: BLE001 - one target's error must not affect the others
         failure = describe_failure(error)
         if failure.exit_code == AdvisorError.exit_code and not job.stop.is_set():
             _LOG.error("analysis of %s: %s", target.name, failure.error, exc_info=error)

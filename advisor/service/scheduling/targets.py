@@ -40,7 +40,7 @@ from advisor.sources.specs import ScrapeSpec, SidecarSpec
 from advisor.sources.text.log_time import parse_duration
 
 _LOG: Final = logging.getLogger("advisor.web.targets")
-_LOOK_SECONDS: Final = 0.2
+_POLL_SECONDS: Final = 0.2
 _GRACE_SECONDS: Final = 5.0
 """Allowance for the start and end of a worker process."""
 _RETRY_SECONDS: Final = 30.0
@@ -98,8 +98,8 @@ def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) ->
 
     def attempt() -> None:
         try:
-            with closing(LocalEngine(1).attempt(analyse_task, [task], [seconds])) as found:
-                for _, outcome in found:
+            with closing(LocalEngine(1).attempt(analyse_task, [task], [seconds])) as attempts:
+                for _, outcome in attempts:
                     outcomes.put(outcome)
         except Exception as error:  # noqa: BLE001 - raised in the waiting thread
             outcomes.put(TaskOutcome(error=error))
@@ -109,7 +109,7 @@ def run_in_process(task: AnalysisTask, seconds: float, stop: threading.Event) ->
     threading.Thread(target=attempt, name=f"engine {task.spec.name}", daemon=True).start()
     while not stop.is_set():
         try:
-            return outcomes.get(timeout=_LOOK_SECONDS).get()
+            return outcomes.get(timeout=_POLL_SECONDS).get()
         except Empty:
             continue
     raise AdvisorError("stopped", where=task.spec.name)
@@ -133,10 +133,10 @@ class AnalysisContext:
 
 
 class SourceHistory(Protocol):
-    """Has what was read of operators in the past."""
+    """Provides past data of operators."""
 
     def source(self, operator: str, span: Window) -> Source:
-        """Return what was read of an operator in a time range."""
+        """Return an operator's data in a time range."""
         ...
 
 
@@ -144,14 +144,14 @@ class SourceHistory(Protocol):
 class OperatorTarget:
     """Target that is analysed from its own source, or from samples in `history`.
 
-    Samples of an operator that does not answer any more are not analysed again: that is a failure.
+    If the operator no longer answers, the analysis fails instead of using old samples.
     """
 
     spec: OperatorSpec
     context: AnalysisContext
     history: SourceHistory | None = None
     scrapes: tuple[BackgroundScraper, ...] = ()
-    """What fills `history`."""
+    """The scrapers that fill `history`."""
 
     @property
     def name(self) -> str:
@@ -181,17 +181,17 @@ class OperatorTarget:
             raise InputNotFoundError(f"no data{since}: {outage.error}", where=outage.url, hint=outage.hint)
         task = AnalysisTask(self.spec, now, context.options, context.get_settings(self.name))
         if self.history is None:
-            found = context.run(task, self._seconds, stop)
+            result = context.run(task, self._seconds, stop)
         else:
             source = self.history.source(self.name, Window(now - context.last_seconds, now))
             loaded = load_source(source, overrides=self.spec.to_source().overrides)
-            found = _analyse(loaded, task, with_snapshot=context.snapshots is not None)
+            result = _analyse(loaded, task, with_snapshot=context.snapshots is not None)
         if context.snapshots is not None:
             try:
-                context.snapshots.set_whatif_snapshot(self.name, now, found.snapshot, found.missing)
+                context.snapshots.set_whatif_snapshot(self.name, now, result.snapshot, result.missing)
             except StoreWriteError as error:
                 _LOG.debug("%s: the what-if snapshot was not stored: %s", self.name, error)
-        return found.report
+        return result.report
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,7 +213,7 @@ class StoreDiscovery:
 
     @property
     def retry_seconds(self) -> None:
-        """Return no pause of its own after failures."""
+        """Return None: pauses after failures grow as usual."""
         return
 
     def analyse(self, stop: threading.Event) -> tuple[Target, ...]:
@@ -268,17 +268,19 @@ def make_watch_plan(
         if spec.fleet is not None:
             targets.append(StoreDiscovery(spec, context))
         elif spec.scrape is not None and history is not None:
-            own = _scrapes(spec.name, spec.scrape, history, clock)
-            targets.append(OperatorTarget(spec, context, history, own))
-            scrapes.extend(own)
+            scrapers = _make_scrapers(spec.name, spec.scrape, history, clock)
+            targets.append(OperatorTarget(spec, context, history, scrapers))
+            scrapes.extend(scrapers)
         else:
             targets.append(OperatorTarget(spec, context))
             if spec.sidecar is not None and history is not None:
-                scrapes.append(_sidecar_scrape(spec.name, spec.sidecar, history, clock))
+                scrapes.append(_make_sidecar_scraper(spec.name, spec.sidecar, history, clock))
     return WatchPlan(tuple(targets), tuple(scrapes))
 
 
-def _scrapes(operator: str, spec: ScrapeSpec, history: SampleHistory, clock: Clock) -> tuple[BackgroundScraper, ...]:
+def _make_scrapers(
+    operator: str, spec: ScrapeSpec, history: SampleHistory, clock: Clock
+) -> tuple[BackgroundScraper, ...]:
     endpoints, plan = scrape_plan(spec)
     access = make_scrape_access(spec)
     return tuple(
@@ -287,7 +289,7 @@ def _scrapes(operator: str, spec: ScrapeSpec, history: SampleHistory, clock: Clo
     )
 
 
-def _sidecar_scrape(operator: str, spec: SidecarSpec, history: SampleHistory, clock: Clock) -> BackgroundScraper:
+def _make_sidecar_scraper(operator: str, spec: SidecarSpec, history: SampleHistory, clock: Clock) -> BackgroundScraper:
     return BackgroundScraper(
         operator,
         get_metrics_url(parse_sidecar_url(spec.url)),

@@ -29,8 +29,8 @@ from advisor.service.store.store import Store
 
 _LOG: Final = logging.getLogger("advisor.web.changes")
 _MAX_SETTINGS: Final = 5
-"""Number of settings, and so of rows that one change may have."""
-_Read = TypeVar("_Read")
+"""Maximum number of rows of one change: one for each setting."""
+_Decoded = TypeVar("_Decoded")
 _PREDICTION: Final = msgspec.json.Decoder(ChangePrediction)
 _BASIS: Final = msgspec.json.Decoder(ChangeBasis)
 _MEASUREMENT: Final = msgspec.json.Decoder(ChangeMeasurement)
@@ -64,7 +64,7 @@ class ChangeLog:
     ) -> None:
         """Record a change that a new report shows, or measure the last one.
 
-        `before` is the previous report with the verdict of this one. A change that cannot be stored raises
+        `before` is the previous report's row and the new report's verdict. A change that cannot be stored raises
         StoreWriteError.
         """
         last, verdict = before
@@ -89,20 +89,20 @@ class ChangeLog:
     def _measure(self, operator: str, time: float, number: int, report: Report) -> None:
         """Compare a report with the one before the last change, until settled."""
         since = time - self.rules.watch_seconds
-        rows = next(_together(self._store.changes(operator, since=since, limit=_MAX_SETTINGS)), [])
+        rows = next(_group_by_time(self._store.changes(operator, since=since, limit=_MAX_SETTINGS)), [])
         if not rows:
             return
         change = rows[0]
-        kept, baseline = _read(_MEASUREMENT, change.measured), _read(_BASIS, change.predicted)
-        if baseline is None or (kept is not None and is_settled(kept.comparison)):
+        stored, baseline = _decode(_MEASUREMENT, change.measured), _decode(_BASIS, change.predicted)
+        if baseline is None or (stored is not None and is_settled(stored.comparison)):
             return
-        found = measure_change(baseline.before, report, change.time, self.rules)
-        if found is not None and (kept is None or is_settled(found)):
-            measured = ChangeMeasurement(report=number, time=time, comparison=found)
+        comparison = measure_change(baseline.before, report, change.time, self.rules)
+        if comparison is not None and (stored is None or is_settled(comparison)):
+            measured = ChangeMeasurement(report=number, time=time, comparison=comparison)
             self._store.set_outcome(change.id, None, msgspec.json.encode(measured))
 
 
-def _read(decoder: "msgspec.json.Decoder[_Read]", document: bytes | None) -> _Read | None:
+def _decode(decoder: "msgspec.json.Decoder[_Decoded]", document: bytes | None) -> _Decoded | None:
     """Decode a document; None if it is missing or of another version."""
     try:
         return None if document is None else decoder.decode(document)
@@ -110,7 +110,7 @@ def _read(decoder: "msgspec.json.Decoder[_Read]", document: bytes | None) -> _Re
         return None
 
 
-def _together(rows: Sequence[ChangeRow]) -> Iterator[list[ChangeRow]]:
+def _group_by_time(rows: Sequence[ChangeRow]) -> Iterator[list[ChangeRow]]:
     """Group the rows of one change, which have the same time."""
     for _, group in groupby(rows, key=lambda row: row.time):
         yield list(group)[::-1]
@@ -121,23 +121,23 @@ def list_changes(
 ) -> list[Change]:
     """Return an operator's changes, newest first; `before_id` selects the next page."""
     rows = store.changes(operator, before_id=before_id, limit=_MAX_SETTINGS * limit)
-    groups = list(_together(rows))[:limit]
+    groups = list(_group_by_time(rows))[:limit]
     following = None
     if before_id is not None:
         later = store.changes(operator, limit=1, before_id=before_id + 1)
         following = later[0].time if later and later[0].id == before_id else None
     times = [following, *(rows[0].time for rows in groups)]
-    return [_change(rows, later, now, rules) for rows, (later, _) in zip(groups, pairwise(times), strict=True)]
+    return [_make_change(rows, later, now, rules) for rows, (later, _) in zip(groups, pairwise(times), strict=True)]
 
 
-def _change(rows: Sequence[ChangeRow], following: float | None, now: float, rules: ChangeRules) -> Change:
+def _make_change(rows: Sequence[ChangeRow], following: float | None, now: float, rules: ChangeRules) -> Change:
     first = rows[0]
-    measured = _read(_MEASUREMENT, first.measured)
+    measured = _decode(_MEASUREMENT, first.measured)
     return Change(
         id=first.id,
         time=first.time,
         settings=tuple(rows),
-        predicted=_read(_PREDICTION, first.predicted),
+        predicted=_decode(_PREDICTION, first.predicted),
         measured=measured,
         state=get_change_state(None if measured is None else measured.comparison, first.time, following, now, rules),
         following=following,

@@ -24,7 +24,7 @@ class Health(enum.StrEnum):
 
     @property
     def label(self) -> str:
-        """Its name for people."""
+        """Its display name."""
         return "OK" if self is Health.OK else self.value
 
 
@@ -68,7 +68,7 @@ def explain_outdated(service: Service, statuses: Iterable[OperatorStatus]) -> Ma
 
 
 def get_health(status: OperatorStatus, *, is_outdated: bool) -> Health:
-    """Return an operator's present state: what is over does not count."""
+    """Return an operator's present state; findings that are over do not count."""
     row = None if is_outdated else status.report
     return Health.from_severity(None if row is None else row.verdict.severity_now)
 

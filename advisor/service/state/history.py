@@ -49,8 +49,10 @@ class StoredSource:
     def series(self, selection: Selection) -> SeriesStore:
         """Return the selected samples."""
         wanted = selection.names | selection.aggregated.keys() | {PROGRAM_SERIES}
-        found = self._store.series(self._operator, self._span)
-        return SeriesStore((series for series in found if series.name in wanted), origin=f"history of {self._operator}")
+        stored = self._store.series(self._operator, self._span)
+        return SeriesStore(
+            (series for series in stored if series.name in wanted), origin=f"history of {self._operator}"
+        )
 
     def log(self) -> Iterable[LogRecord]:
         """Return no log records."""
@@ -118,7 +120,7 @@ class StoreSink:
         self._notify(operator, lambda: self._notifier.report(operator, time, report))
 
     def contact(self, operator: str, time: float, outdated: Outdated | None) -> None:
-        """Send a notice if an operator is lost, or with None, if it is back."""
+        """Send a notice that an operator is lost, or that it is back if `outdated` is None."""
         self._notify(operator, lambda: self._notifier.follow_contact(operator, time, outdated))
 
     def _notify(self, operator: str, decide: Callable[[], Sequence[Notice]]) -> None:
@@ -137,7 +139,7 @@ class StoreSink:
             before = self._store.latest(operator)
             number = self._store.add_report(operator, time, verdict, render_json(report).encode())
         except (StoreReadError, StoreWriteError) as error:
-            self._count(operator, error)
+            self._record_error(operator, error)
             return
         self.not_kept.pop(operator, None)
         if before is None:
@@ -145,7 +147,7 @@ class StoreSink:
         try:
             self.changes.follow(operator, time, number, report, (before, verdict))
         except StoreWriteError as error:
-            self._count(operator, error)
+            self._record_error(operator, error)
         except StoreReadError as error:
             _LOG.warning("%s: its changes of settings cannot be tracked: %s", operator, error)
 
@@ -154,7 +156,7 @@ class StoreSink:
         try:
             self._store.add_failure(operator, time, failure)
         except StoreWriteError as error:
-            self._count(operator, error)
+            self._record_error(operator, error)
 
     def forget(self) -> None:
         """Forget the notices of operators that the store no longer has."""
@@ -171,14 +173,14 @@ class StoreSink:
         try:
             self._store.set_sent_notices(operator, sent)
         except StoreWriteError as error:
-            self._count(operator, error)
+            self._record_error(operator, error)
             return
         if sent is None:
             self._notices.pop(operator, None)
         else:
             self._notices[operator] = sent
 
-    def _count(self, operator: str, error: StoreReadError | StoreWriteError) -> None:
+    def _record_error(self, operator: str, error: StoreReadError | StoreWriteError) -> None:
         self.write_failures += 1
         self.not_kept[operator] = str(error)
         # Logs only at powers of two, so that a full disk does not fill the log.

@@ -19,7 +19,7 @@ from advisor.signals.samples.series_names import KEY_NAMES, PRIORITY_NAMES, SELE
 
 Key = TypeVar("Key", bound=Hashable)
 Value = TypeVar("Value")
-_MOST: Final = 32
+_MAX_ENTRIES: Final = 32
 SPANS: Final = {"1h": 3600.0, "6h": 6 * 3600.0, "24h": 86_400.0, "7d": 7 * 86_400.0}
 """Time ranges in seconds, by name in the URL."""
 DEFAULT_SPAN: Final = "1h"
@@ -35,7 +35,7 @@ _OWN_NAMES: Final = frozenset(
 
 
 @dataclass(slots=True)
-class _Place:
+class _Entry:
     """One value with its expiry; locked while it is computed."""
 
     lock: threading.Lock = field(default_factory=threading.Lock)
@@ -47,10 +47,10 @@ class _Place:
 class TtlCache(Generic[Key, Value]):
     """Caches the most recently used values; all expire if the clock goes back."""
 
-    def __init__(self, clock: Callable[[], float], most: int = _MOST) -> None:
+    def __init__(self, clock: Callable[[], float], most: int = _MAX_ENTRIES) -> None:
         self._clock = clock
-        self._most = most
-        self._places: OrderedDict[Key, _Place] = OrderedDict()
+        self._max_entries = most
+        self._entries: OrderedDict[Key, _Entry] = OrderedDict()
         self._lock = threading.Lock()
 
     def get(self, key: Key, make: Callable[[], tuple[Value, float]]) -> Value:
@@ -59,15 +59,15 @@ class TtlCache(Generic[Key, Value]):
         Other threads that request the same key wait. Exceptions of ``make`` are not cached.
         """
         with self._lock:
-            place = self._places.setdefault(key, _Place())
-            self._places.move_to_end(key)
-            while len(self._places) > self._most:
-                self._places.popitem(last=False)
-        with place.lock:
-            if not 0.0 <= self._clock() - place.made < place.seconds:
-                place.value, place.seconds = make()
-                place.made = self._clock()
-            value: Value = place.value
+            entry = self._entries.setdefault(key, _Entry())
+            self._entries.move_to_end(key)
+            while len(self._entries) > self._max_entries:
+                self._entries.popitem(last=False)
+        with entry.lock:
+            if not 0.0 <= self._clock() - entry.made < entry.seconds:
+                entry.value, entry.seconds = make()
+                entry.made = self._clock()
+            value: Value = entry.value
             return value
 
 
@@ -85,7 +85,7 @@ class LoadHistory:
 
         def make() -> tuple[KeyHistory | None, float]:
             history = make_key_history(SeriesStore(self._store.series(operator, self._window(seconds), KEY_NAMES)))
-            return history, _good_for(history)
+            return history, _get_cache_seconds(history)
 
         return self._keys.get((operator, seconds), make)
 
@@ -94,9 +94,9 @@ class LoadHistory:
 
         def make() -> tuple[PriorityHistory | None, float]:
             window, names = self._window(seconds), PRIORITY_NAMES | _OWN_NAMES
-            found, largest = (read(operator, window, names) for read in (self._store.series, self._store.peaks))
-            history = make_priority_history(SeriesStore(found), SeriesStore(largest))
-            return history, _good_for(history)
+            series, peaks = (read(operator, window, names) for read in (self._store.series, self._store.peaks))
+            history = make_priority_history(SeriesStore(series), SeriesStore(peaks))
+            return history, _get_cache_seconds(history)
 
         return self._priorities.get((operator, seconds), make)
 
@@ -105,7 +105,7 @@ class LoadHistory:
         return Window(now - seconds, now)
 
 
-def _good_for(history: KeyHistory | PriorityHistory | None) -> float:
+def _get_cache_seconds(history: KeyHistory | PriorityHistory | None) -> float:
     """Return how long to cache a history: one interval of its chart."""
     seconds = 0.0 if history is None else history.window.seconds
     return min(_MAX_SECONDS, max(_MIN_SECONDS, seconds / _INTERVALS))

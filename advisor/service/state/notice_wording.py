@@ -20,7 +20,7 @@ class NoticeText(NamedTuple):
 
 
 def describe_finding(report: Report, finding: Finding) -> NoticeText:
-    """Describe a finding: the first as the report's summary does, and a stated one with its message."""
+    """Describe a finding, with the message of its stated reason; the first finding uses the report's summary."""
     reason = _get_reason(report, finding)
     message = "" if reason is None else reason.message
     if finding is not report.findings[0]:
@@ -32,13 +32,13 @@ def describe_finding(report: Report, finding: Finding) -> NoticeText:
 
 
 def describe_end(report: Report) -> NoticeText:
-    """Say what holds instead of a finding that the report does not have any more."""
+    """Describe the present state after a finding has ended."""
     summary = make_summary(report)
     return NoticeText(f"Now {'OK' if summary.state == 'over' else summary.label}: {summary.headline}")
 
 
 def count_affected(report: Report, finding: Finding) -> int:
-    """Return how many objects a finding holds up: those of its reason, else the most that waited in a queue."""
+    """Return how many objects a finding holds up: those of its stated reason, or else the peak backlog."""
     if (reason := _get_reason(report, finding)) is not None:
         return reason.object_count
     depths = (figure.value for name, figure in report.figures.items() if name.endswith(".backlog_peak"))

@@ -20,7 +20,7 @@ from advisor.service.state.freshness import Outdated
 from advisor.service.state.notice_wording import NoticeText, count_affected, describe_end, describe_finding
 
 _LOST: Final = FindingCode.INSUFFICIENT_DATA
-"""The code of notices about a lost operator; the finding of that code gets none."""
+"""The code of notices about a lost operator; the finding with this code never gets a notice."""
 _LOST_TITLE: Final = "The operator's state is unknown"
 _WORSE_FACTOR: Final = 2
 _MIN_MORE_OBJECTS: Final = 10
@@ -70,7 +70,7 @@ class SentNotice(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class NotifyRules:
-    """Severities that need a notice, and the least time between new ones."""
+    """Severities that need a notice, and the minimum time between new notices."""
 
     severities: Collection[str] = (Severity.CRITICAL,)
     cooldown_seconds: float = 6 * 3600.0
@@ -81,7 +81,7 @@ class NotifyRules:
 
 
 _Step = tuple[SentNotice | None, NoticeKind | None]
-"""What is known of a finding afterwards, and the notice to send."""
+"""The new state of a finding, and the kind of notice to send."""
 
 
 def decide_notices(
@@ -89,7 +89,7 @@ def decide_notices(
 ) -> tuple[dict[FindingCode, SentNotice], tuple[Notice, ...]]:
     """Return the state of notices after a report, and what to send. Too little data resolves nothing."""
     findings = _by_code(report.findings)
-    is_blind = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in report.findings)
+    lacks_data = any(finding.refuses or finding.code is FindingCode.INSUFFICIENT_DATA for finding in report.findings)
     after: dict[FindingCode, SentNotice] = {}
     notices: list[Notice] = []
     for code in {**findings, **known}:
@@ -97,7 +97,7 @@ def decide_notices(
         kind = None
         if finding is not None and finding.until is None:
             sent, kind = _follow_ongoing(sent, finding, count_affected(report, finding), time, rules)
-        elif code is not _LOST and not is_blind:
+        elif code is not _LOST and not lacks_data:
             sent, kind = _follow_ended(sent, finding, time, rules)
         if sent is None:
             continue
@@ -132,7 +132,7 @@ def _follow_ongoing(sent: SentNotice | None, finding: Finding, count: int, time:
 
 
 def _follow_ended(sent: SentNotice | None, finding: Finding | None, time: float, rules: NotifyRules) -> _Step:
-    """Follow a finding that is over; it is None once the report does not have it."""
+    """Follow a finding that is over; `finding` is None if the report no longer has it."""
     if sent is not None and sent.is_open:
         return replace(sent, is_open=False, ended_at=time), NoticeKind.RESOLVED
     if finding is None or finding.until is None:
@@ -141,7 +141,7 @@ def _follow_ended(sent: SentNotice | None, finding: Finding | None, time: float,
     last = None if sent is None else sent.sent_at if sent.ended_at is None else sent.ended_at
     if finding.severity not in rules.severities or rules.is_cooling(last, time) or finding.until <= (last or 0.0):
         return sent, None
-    # Without `sent_at`: news of the past must not delay a notice of the next time that it happens.
+    # No `sent_at`: a notice of a past finding must not delay the notice of its next occurrence.
     past = SentNotice(sent_at=None, is_open=False, severity=finding.severity, title=finding.title, ended_at=time)
     return past, NoticeKind.PAST
 
@@ -165,12 +165,12 @@ def _make_notice(
 
 def _by_code(findings: Iterable[Finding]) -> dict[FindingCode, Finding]:
     """Return the findings that need attention by code, the most severe for each."""
-    found: dict[FindingCode, Finding] = {}
+    by_code: dict[FindingCode, Finding] = {}
     for finding in findings:
-        known = found.get(finding.code)
+        known = by_code.get(finding.code)
         if rule_for(finding.code).needs_attention and (known is None or finding.severity.rank < known.severity.rank):
-            found[finding.code] = finding
-    return found
+            by_code[finding.code] = finding
+    return by_code
 
 
 @dataclass(slots=True)
@@ -188,7 +188,7 @@ class Notifier:
         return tuple(map(self._add_link, notices))
 
     def follow_contact(self, operator: str, time: float, outdated: Outdated | None) -> tuple[Notice, ...]:
-        """Return the notices to send when an operator has no current data, or with None, when it has."""
+        """Return the notices about a lost operator; `outdated` is None if it has current data."""
         known = dict(self.known.get(operator, {}))
         sent = _limit_times(known.pop(_LOST, None), time)
         if outdated is None:

@@ -67,19 +67,19 @@ class ScrapeState:
 
     @property
     def is_down(self) -> bool:
-        """Whether more than a short restart of the operator is missed."""
+        """Whether scrapes have failed for longer than a short restart takes, or never succeeded."""
         return self.failures >= _DOWN_FAILURES or (self.failures > 0 and self.last_success is None)
 
 
 def find_outages(states: Iterable[ScrapeState]) -> dict[str, ScrapeState]:
-    """Return the operators of which no address answers, each with the one that answered last."""
+    """Return the operators whose addresses are all down, each with the address that answered last."""
     by_operator: dict[str, list[ScrapeState]] = {}
     for state in states:
         by_operator.setdefault(state.operator, []).append(state)
     return {
-        name: max(found, key=lambda status: status.last_success or 0.0)
-        for name, found in by_operator.items()
-        if all(status.is_down for status in found)
+        name: max(addresses, key=lambda address: address.last_success or 0.0)
+        for name, addresses in by_operator.items()
+        if all(address.is_down for address in addresses)
     }
 
 

@@ -9,7 +9,7 @@ from advisor.service.store.records import RecentVerdict
 
 
 class Segment(NamedTuple):
-    """A time of one state in Unix seconds; a problem has its finding, and the last report that shows it."""
+    """A period of one state, in Unix seconds; a problem has its finding and the last report that shows it."""
 
     start: float
     end: float
@@ -47,7 +47,7 @@ def make_segments(reports: Sequence[RecentVerdict], now: float, stale_seconds: f
 
 
 def mark_unknown(segments: Sequence[Segment], since: float) -> list[Segment]:
-    """Return the states with an unknown one from a time on."""
+    """Return the segments with the state unknown from `since` on."""
     marked = list(segments)
     if marked:
         _append(marked, Segment(min(since, marked[-1].end), marked[-1].end, Health.UNKNOWN))
@@ -55,7 +55,7 @@ def mark_unknown(segments: Sequence[Segment], since: float) -> list[Segment]:
 
 
 def _append(segments: list[Segment], new: Segment) -> None:
-    """Add a segment in place of everything from its start on; a gap before it is unknown."""
+    """Append a segment, replacing everything after its start; a gap before it is unknown."""
     while segments and segments[-1].start >= new.start:
         segments.pop()
     if segments and segments[-1].end < new.start:

@@ -14,9 +14,9 @@ from math import copysign
 
 _LEVEL = 6
 _HEAD = struct.Struct("<BIII")
-_ALONE, _COLUMNS = 1, 2
+_SINGLE_SCRAPE, _COLUMNS = 1, 2
 """Format of a block: one scrape as plain numbers, or columns."""
-_LARGEST = 2.0**53
+_MAX_EXACT_INTEGER = 2.0**53
 _MASK = (1 << 64) - 1
 _WHOLE, _BITS = 1, 0
 
@@ -39,8 +39,8 @@ def encode(block: Block) -> bytes:
     if rows == 1 and not block.peaks:
         values = (block.times[0], *(column[0] for column in block.columns))
         plain = struct.pack(f"<{len(values)}d", *values)
-        return _HEAD.pack(_ALONE, 1, len(block.columns), 0) + zlib.compress(plain, _LEVEL)
-    coded = [_column(values) for values in (block.times, *block.columns, *block.peaks.values())]
+        return _HEAD.pack(_SINGLE_SCRAPE, 1, len(block.columns), 0) + zlib.compress(plain, _LEVEL)
+    coded = [_encode_column(values) for values in (block.times, *block.columns, *block.peaks.values())]
     flags = bytes(flag for flag, _ in coded)
     words = struct.pack(f"<{len(coded) * rows}Q", *chain.from_iterable(column for _, column in coded))
     places = struct.pack(f"<{len(block.peaks)}I", *block.peaks)
@@ -54,9 +54,9 @@ def decode(data: bytes, places: Container[int] | None = None) -> Block:
     try:
         form, rows, columns, peaks = _HEAD.unpack_from(data)
         body = zlib.decompress(data[_HEAD.size :])
-        if form == _ALONE:
+        if form == _SINGLE_SCRAPE:
             time, *values = struct.unpack(f"<{1 + columns}d", body)
-            wanted = [(value,) if places is None or at in places else () for at, value in enumerate(values)]
+            wanted = [(value,) if places is None or index in places else () for index, value in enumerate(values)]
             return Block((time,), wanted, {})
         if form == _COLUMNS:
             return _decode_columns(body, (rows, columns, peaks), places)
@@ -79,18 +79,24 @@ def _decode_columns(body: bytes, sizes: tuple[int, int, int], wanted: Container[
     whole = struct.unpack(f"<{size}q", words)
     ids = (-1, *range(columns), *places)
     values = [
-        _values(flag, whole[at * rows : (at + 1) * rows]) if wanted is None or not at or ids[at] in wanted else ()
-        for at, flag in enumerate(body[:coded])
+        _decode_column(flag, whole[index * rows : (index + 1) * rows])
+        if wanted is None or not index or ids[index] in wanted
+        else ()
+        for index, flag in enumerate(body[:coded])
     ]
     return Block(values[0], values[1 : columns + 1], dict(zip(places, values[columns + 1 :], strict=True)))
 
 
 def _is_whole(value: float) -> bool:
     """Return whether an integer represents the value exactly; minus zero has none."""
-    return -_LARGEST < value < _LARGEST and value.is_integer() and (value != 0.0 or copysign(1.0, value) > 0.0)
+    return (
+        -_MAX_EXACT_INTEGER < value < _MAX_EXACT_INTEGER
+        and value.is_integer()
+        and (value != 0.0 or copysign(1.0, value) > 0.0)
+    )
 
 
-def _column(values: Sequence[float]) -> tuple[int, list[int]]:
+def _encode_column(values: Sequence[float]) -> tuple[int, list[int]]:
     """Return the encoding of a column and its words."""
     if all(map(_is_whole, values)):
         whole, flag = [int(value) for value in values], _WHOLE
@@ -99,7 +105,7 @@ def _column(values: Sequence[float]) -> tuple[int, list[int]]:
     return flag, [word & _MASK for word in (*whole[:1], *(after - before for before, after in pairwise(whole)))]
 
 
-def _values(flag: int, differences: Sequence[int]) -> Sequence[float]:
+def _decode_column(flag: int, differences: Sequence[int]) -> Sequence[float]:
     words = list(accumulate(differences))
     if flag == _WHOLE:
         return [float(word) for word in words]
@@ -137,15 +143,15 @@ def pack_against(base: bytes, document: bytes) -> bytes:
 def unpack_against(base: bytes, data: bytes) -> bytes:
     """Decompress the result of :func:`pack_against` with the same base."""
     pieces: list[bytes] = []
-    at = 0
-    while at < len(data):
-        if len(data) - at < _LENGTH.size:
+    offset = 0
+    while offset < len(data):
+        if len(data) - offset < _LENGTH.size:
             raise zlib.error("a piece has no length")
-        (length,) = _LENGTH.unpack_from(data, at)
-        at += _LENGTH.size
+        (length,) = _LENGTH.unpack_from(data, offset)
+        offset += _LENGTH.size
         unpacker = zlib.decompressobj(zdict=_get_context(base, len(pieces) * _PIECE_BYTES))
-        pieces.append(unpacker.decompress(data[at : at + length]) + unpacker.flush())
-        at += length
+        pieces.append(unpacker.decompress(data[offset : offset + length]) + unpacker.flush())
+        offset += length
     return b"".join(pieces)
 
 

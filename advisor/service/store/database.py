@@ -40,7 +40,7 @@ class Connections:
         self._idle: list[sqlite3.Connection] = []
         self._closed = False
         self.revision = 0
-        """Number of durable transactions, which shows readers whether anything but samples was added."""
+        """Number of durable transactions; shows readers whether anything but samples was added."""
         if uri is None and writer is not None:
             # A database in memory has nothing to write out, so its owner need not close it.
             weakref.finalize(self, writer.close)
@@ -58,7 +58,7 @@ class Connections:
                 connection.execute("BEGIN")
                 yield connection
             finally:
-                _undo(connection)
+                _roll_back(connection)
                 self._give_back(connection)
         except sqlite3.Error as error:
             raise StoreReadError(f"the history cannot be read: {error}", where=self._where) from error
@@ -77,14 +77,14 @@ class Connections:
                 writer.execute("COMMIT")
                 self.revision += durable
             except sqlite3.Error as error:
-                _undo(writer)
+                _roll_back(writer)
                 raise self._make_write_error(error) from error
             except BaseException:
-                _undo(writer)
+                _roll_back(writer)
                 raise
 
     def vacuum(self) -> None:
-        """Return some megabytes of free pages to the file system."""
+        """Return up to `_VACUUM_PAGES` free pages to the file system."""
         if self.writer is None:
             return
         with self._lock:
@@ -129,7 +129,7 @@ class Connections:
         return StoreWriteError(f"the history cannot be written: {error}", where=self._where, hint=hint)
 
 
-def _undo(connection: sqlite3.Connection) -> None:
+def _roll_back(connection: sqlite3.Connection) -> None:
     """Roll back, unless SQLite has already ended the transaction."""
     with suppress(sqlite3.Error):
         if connection.in_transaction:
@@ -191,7 +191,7 @@ def check_version(connection: sqlite3.Connection, *, where: str, known: int = le
 def migrate(
     connection: sqlite3.Connection, *, where: str = "", migrations: Sequence[Sequence[str]] = MIGRATIONS
 ) -> None:
-    """Migrate a file to the current version, one transaction a step."""
+    """Migrate a file to the current version, with one transaction per step."""
     connection.execute("BEGIN IMMEDIATE")
     try:
         # Under the lock, so that two processes that open the same file do not run a step twice.
@@ -223,7 +223,7 @@ class OpenedDatabase:
 
 
 class _DamagedError(Exception):
-    """The file is damaged or no database."""
+    """The file is damaged or is not a database."""
 
 
 def open_database(path: Path | None, *, now: float) -> OpenedDatabase:
@@ -256,7 +256,7 @@ def _open(path: Path) -> Connections:
     uri = path.absolute().as_uri()
     connection = connect(f"{uri}?mode=rwc")
     try:
-        _check(connection)
+        _check_integrity(connection)
         _prepare(connection, where=str(path))
     except BaseException:
         connection.close()
@@ -270,7 +270,7 @@ def _read_only(path: Path) -> OpenedDatabase:
     uri = f"{path.absolute().as_uri()}?{'mode=ro' if has_log else 'immutable=1'}"
     connection = connect(uri)
     try:
-        _check(connection)
+        _check_integrity(connection)
         version = check_version(connection, where=str(path))
     finally:
         connection.close()
@@ -284,16 +284,15 @@ def _read_only(path: Path) -> OpenedDatabase:
     return OpenedDatabase(Connections(uri, None, where=str(path)), problem)
 
 
-def _check(connection: sqlite3.Connection) -> None:
-    """Check the integrity of the file."""
+def _check_integrity(connection: sqlite3.Connection) -> None:
     try:
-        (found,) = connection.execute("PRAGMA quick_check(1)").fetchone()
+        (result,) = connection.execute("PRAGMA quick_check(1)").fetchone()
     except sqlite3.DatabaseError as error:
         if error.sqlite_errorcode & 0xFF in _CORRUPT:
             raise _DamagedError(str(error)) from error
         raise
-    if found != "ok":
-        raise _DamagedError(" ".join(str(found).split()))
+    if result != "ok":
+        raise _DamagedError(" ".join(str(result).split()))
 
 
 def _prepare(connection: sqlite3.Connection, *, where: str) -> None:
@@ -311,14 +310,14 @@ def _may_write(path: Path) -> bool:
 
 
 def _set_aside(path: Path, now: float) -> Path:
-    """Rename a database with SQLite's further files; return the new path."""
+    """Rename a database with its -wal and -shm files; return the new path."""
     stamp = datetime.fromtimestamp(now, UTC).strftime("%Y%m%dT%H%M%SZ")
     name = f"{path.name}.corrupt-{stamp}"
     number = 1
     while path.with_name(name).exists():
         number += 1
         name = f"{path.name}.corrupt-{stamp}-{number}"
-    # The file last: a new one must not find the write-ahead log of the old one.
+    # The main file goes last: a new one must not find the write-ahead log of the old one.
     for suffix in ("-wal", "-shm", ""):
         part = path.with_name(path.name + suffix)
         if part.exists():

@@ -19,11 +19,11 @@ from advisor.service.store.records import ChangeRow, FailureRow, OperatorStatus,
 from advisor.service.store.retention import HOUR, REPORTS_AN_HOUR, Retention
 
 _BASE_SECONDS: Final = 86_400.0
-"""A base serves one day of documents, so that it does not outlive its own report by much."""
-_LARGEST_DELTA: Final = 0.7
+"""Deltas use one base for at most a day, so that it is not kept much longer than its own report."""
+_MAX_DELTA_RATIO: Final = 0.7
 """Largest delta in relation to the document compressed alone; above it, the document becomes the next base."""
 
-_Any = TypeVar("_Any")
+_Decoded = TypeVar("_Decoded")
 
 _VERDICT: Final = msgspec.json.Decoder(FleetVerdict)
 _FAILURE: Final = msgspec.json.Decoder(FleetFailure)
@@ -96,18 +96,18 @@ def add_report(
 
 def document(connection: sqlite3.Connection, report_id: int) -> bytes | None:
     """Return the document of a report, None without such a report."""
-    found = connection.execute(
+    stored = connection.execute(
         "SELECT base, data FROM documents WHERE report_id = ? AND EXISTS (SELECT 1 FROM reports WHERE id = report_id)",
         (report_id,),
     ).fetchone()
-    if found is None:
+    if stored is None:
         return None
-    base, data = found
+    base, data = stored
     try:
         if base is None:
             return compression.unpack(data)
-        (below,) = connection.execute("SELECT data FROM documents WHERE report_id = ?", (base,)).fetchone()
-        return compression.unpack_against(compression.unpack(below), data)
+        (base_data,) = connection.execute("SELECT data FROM documents WHERE report_id = ?", (base,)).fetchone()
+        return compression.unpack_against(compression.unpack(base_data), data)
     except (TypeError, ValueError, zlib.error) as error:
         raise StoreReadError(f"the document of report {report_id} is damaged") from error
 
@@ -120,39 +120,39 @@ def reports(
     while (wanted := between.limit - len(readable)) > 0:
         conditions, parameters = msgspec.structs.replace(between, limit=wanted).sql()
         operator_id = "(SELECT id FROM operators WHERE name = ?)"
-        found = connection.execute(
+        rows = connection.execute(
             f"SELECT id, time, verdict FROM reports WHERE operator_id = {operator_id}{conditions}",  # noqa: S608 - constants
             (operator, *parameters),
         ).fetchall()
-        for report_id, time, verdict in found:
+        for report_id, time, verdict in rows:
             try:
                 readable.append(ReportRow(report_id, operator, time, _verdict(verdict)))
             except StoreReadError as error:
                 unreadable.add("reports", report_id, error, operator=operator)
-        if len(found) < wanted:
+        if len(rows) < wanted:
             break
-        between = msgspec.structs.replace(between, before_id=found[-1][0])
+        between = msgspec.structs.replace(between, before_id=rows[-1][0])
     return readable
 
 
 def report_times(connection: sqlite3.Connection, operator: str) -> list[tuple[int, float]]:
     """Return id and time of each report of an operator, newest first."""
-    whose = "(SELECT id FROM operators WHERE name = ?)"
+    operator_id = "(SELECT id FROM operators WHERE name = ?)"
     return connection.execute(
-        f"SELECT id, time FROM reports WHERE operator_id = {whose} ORDER BY id DESC",  # noqa: S608 - constants
+        f"SELECT id, time FROM reports WHERE operator_id = {operator_id} ORDER BY id DESC",  # noqa: S608 - constants
         (operator,),
     ).fetchall()
 
 
 def row(connection: sqlite3.Connection, report_id: int) -> ReportRow | None:
     """Return the report with an id, None where there is none."""
-    found = connection.execute(
+    stored = connection.execute(
         "SELECT name, time, verdict FROM reports JOIN operators ON operators.id = operator_id WHERE reports.id = ?",
         (report_id,),
     ).fetchone()
-    if found is None:
+    if stored is None:
         return None
-    operator, time, verdict = found
+    operator, time, verdict = stored
     return ReportRow(report_id, operator, time, _verdict(verdict))
 
 
@@ -160,13 +160,13 @@ def statuses(
     connection: sqlite3.Connection, unreadable: UnreadableRows, operator: str | None = None
 ) -> list[OperatorStatus]:
     """Return the status of each operator by name, or of one, with the newest readable report."""
-    found = (
+    rows = (
         connection.execute(f"{_STATUS} ORDER BY operators.name")
         if operator is None
         else connection.execute(f"{_STATUS} WHERE operators.name = ?", (operator,))
     ).fetchall()
     listed = []
-    for name, report_id, time, verdict, failure_id, failed, failure in found:
+    for name, report_id, time, verdict, failure_id, failed, failure in rows:
         report = None
         if report_id is not None:
             try:
@@ -182,23 +182,23 @@ def recent_verdicts(
     connection: sqlite3.Connection, operators: Sequence[str], limit: int
 ) -> dict[str, list[RecentVerdict]]:
     """Return parts of the verdicts of operators' last reports, oldest first."""
-    found = connection.execute(
-        "SELECT operators.name, reports.id, reports.time, reports.verdict FROM operators "  # noqa: S608 - only marks
+    rows = connection.execute(
+        "SELECT operators.name, reports.id, reports.time, reports.verdict FROM operators "  # noqa: S608 - placeholders
         "JOIN reports ON reports.id IN "
         "(SELECT id FROM reports WHERE operator_id = operators.id ORDER BY id DESC LIMIT ?) "
         f"WHERE operators.name IN ({', '.join('?' * len(operators))}) ORDER BY reports.id",
         (limit, *operators),
     )
     recent: dict[str, list[RecentVerdict]] = {name: [] for name in operators}
-    for name, report_id, time, verdict in found:
+    for name, report_id, time, verdict in rows:
         try:
-            known = _decode(_RECENT, verdict)
+            parts = _decode(_RECENT, verdict)
         except StoreReadError:
-            known = _Recent()
-        wait = known.queue_wait_seconds if known.state is None else known.recent_queue_wait_seconds
-        severity = known.ongoing_severity or known.severity
+            parts = _Recent()
+        wait = parts.queue_wait_seconds if parts.state is None else parts.recent_queue_wait_seconds
+        severity = parts.ongoing_severity or parts.severity
         recent[name].append(
-            RecentVerdict(time, known.finding, wait, severity, known.periods, known.data_until, report_id)
+            RecentVerdict(time, parts.finding, wait, severity, parts.periods, parts.data_until, report_id)
         )
     return recent
 
@@ -223,15 +223,15 @@ def add_changes(
 
 def get_last_measured(connection: sqlite3.Connection) -> list[tuple[str, bytes]]:
     """Return each operator's name and last measured effect, without damaged ones."""
-    found = connection.execute(
+    rows = connection.execute(
         "SELECT name, measured FROM changes JOIN operators ON operators.id = operator_id WHERE changes.id IN "
         "(SELECT max(id) FROM changes WHERE measured IS NOT NULL GROUP BY operator_id) ORDER BY name"
     ).fetchall()
-    whole = []
-    for name, measured in found:
+    readable = []
+    for name, measured in rows:
         with suppress(zlib.error):
-            whole.append((name, compression.unpack(measured)))
-    return whole
+            readable.append((name, compression.unpack(measured)))
+    return readable
 
 
 def changes(
@@ -240,10 +240,10 @@ def changes(
     """Return changes of an operator, or of all, newest first."""
     conditions, parameters = between.sql()
     names = "(SELECT name FROM operators WHERE id = operator_id)"
-    whose = "(?1 IS NULL OR operator_id = (SELECT id FROM operators WHERE name = ?1))"
-    found = connection.execute(
+    operator_filter = "(?1 IS NULL OR operator_id = (SELECT id FROM operators WHERE name = ?1))"
+    rows = connection.execute(
         f"SELECT id, {names}, time, setting, before, after, predicted, measured FROM changes "  # noqa: S608 - constants
-        f"WHERE {whose}{conditions}",
+        f"WHERE {operator_filter}{conditions}",
         (operator, *parameters),
     ).fetchall()
 
@@ -256,36 +256,36 @@ def changes(
 
     return [
         ChangeRow(
-            record,
+            row_id,
             name,
             time,
             setting,
             before,
             after,
-            unpacked(record, name, predicted),
-            unpacked(record, name, measured),
+            unpacked(row_id, name, predicted),
+            unpacked(row_id, name, measured),
         )
-        for record, name, time, setting, before, after, predicted, measured in found
+        for row_id, name, time, setting, before, after, predicted, measured in rows
     ]
 
 
 def _pack(connection: sqlite3.Connection, last: int | None, time: float, text: bytes) -> tuple[int | None, bytes]:
     """Compress a document; return its base's id, if any, and the data."""
     alone = compression.pack(text)
-    found = connection.execute(
+    base = connection.execute(
         "SELECT base.report_id, base.data, reports.time FROM documents AS last "
         "JOIN documents AS base ON base.report_id = coalesce(last.base, last.report_id) "
         "JOIN reports ON reports.id = base.report_id WHERE last.report_id = ?",
         (last,),
     ).fetchone()
-    if found is None or abs(time - found[2]) >= _BASE_SECONDS:
+    if base is None or abs(time - base[2]) >= _BASE_SECONDS:
         return None, alone
     try:
-        against = compression.pack_against(compression.unpack(found[1]), text)
+        delta = compression.pack_against(compression.unpack(base[1]), text)
     except zlib.error:
         # A damaged base must not make new reports unreadable.
         return None, alone
-    return (found[0], against) if len(against) < _LARGEST_DELTA * len(alone) else (None, alone)
+    return (base[0], delta) if len(delta) < _MAX_DELTA_RATIO * len(alone) else (None, alone)
 
 
 def _verdict(data: bytes) -> FleetVerdict:
@@ -301,7 +301,7 @@ def _failure(failure_id: int, operator: str, data: bytes, unreadable: Unreadable
         return FleetFailure(error="the stored reason cannot be read", where="", hint="", exit_code=3)
 
 
-def _decode(decoder: "msgspec.json.Decoder[_Any]", data: bytes) -> _Any:
+def _decode(decoder: "msgspec.json.Decoder[_Decoded]", data: bytes) -> _Decoded:
     try:
         return decoder.decode(data)
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
@@ -309,7 +309,7 @@ def _decode(decoder: "msgspec.json.Decoder[_Any]", data: bytes) -> _Any:
 
 
 def _advice(verdict: FleetVerdict) -> tuple[str, Severity, tuple[tuple[Direction, float | None], ...]]:
-    """Return the part of a verdict whose changes are kept."""
+    """Return the parts of a verdict whose change keeps a report from being thinned."""
     knobs = (verdict.concurrency, verdict.qps, verdict.burst)
     return verdict.finding, verdict.severity_now, tuple((knob.direction, knob.value) for knob in knobs)
 
@@ -360,7 +360,7 @@ def _drop_documents(connection: sqlite3.Connection) -> None:
     )
 
 
-def _drop(connection: sqlite3.Connection, ids: str, parameters: Sequence[float]) -> None:
-    found = connection.execute(ids, parameters).fetchall()
-    connection.executemany("DELETE FROM reports WHERE id = ?", found)
-    connection.executemany("INSERT OR IGNORE INTO dropped (report_id) VALUES (?)", found)
+def _drop(connection: sqlite3.Connection, query: str, parameters: Sequence[float]) -> None:
+    rows = connection.execute(query, parameters).fetchall()
+    connection.executemany("DELETE FROM reports WHERE id = ?", rows)
+    connection.executemany("INSERT OR IGNORE INTO dropped (report_id) VALUES (?)", rows)

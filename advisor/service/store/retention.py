@@ -9,14 +9,14 @@ HOUR: Final = 3600.0
 DAY: Final = 86_400.0
 
 REPORTS_AN_HOUR: Final = 12
-"""Most reports that remain of a thinned hour, as a flapping verdict would otherwise keep all of them."""
+"""Maximum number of reports in a thinned hour; otherwise a flapping verdict would keep all of them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Retention:
-    """Greatest age of stored data.
+    """Maximum age of stored data.
 
-    Of reports older than `each_report_seconds` remain the last of each hour and those with new advice.
+    Reports older than `each_report_seconds` are thinned to the last of each hour and those with new advice.
     """
 
     each_report_seconds: float = 2 * DAY
@@ -30,7 +30,7 @@ class Retention:
 class Tier:
     """Samples of one resolution.
 
-    One scrape remains of each bucket; with a length of 0 all do. Samples move to the next tier in steps of
+    Each bucket keeps one scrape, or all if its length is 0. Samples move to the next tier in steps of
     `block_seconds`, when they are older than `keep_seconds`; in the last tier `Retention` decides.
     """
 
@@ -46,7 +46,7 @@ TIERS: Final = (
 )
 
 _LEAP_SECONDS: Final = DAY
-_BELIEVED_AFTER_SECONDS: Final = HOUR
+_TRUSTED_AFTER_SECONDS: Final = HOUR
 
 
 def get_trusted_time(connection: sqlite3.Connection, now: float) -> float:
@@ -61,7 +61,7 @@ def get_trusted_time(connection: sqlite3.Connection, now: float) -> float:
         believed, leapt = now, None
     elif leapt is None or not 0.0 <= now - leapt <= _LEAP_SECONDS:
         leapt = now
-    elif now - leapt >= _BELIEVED_AFTER_SECONDS:
+    elif now - leapt >= _TRUSTED_AFTER_SECONDS:
         believed, leapt = now, None
     connection.execute(
         "INSERT INTO clock (id, believed, leapt) VALUES (1, ?1, ?2) "

@@ -41,13 +41,13 @@ class Shape:
 
     def __post_init__(self) -> None:
         names = [name for name, _ in self.identities]
-        gauges = frozenset(at for at, name in enumerate(names) if _is_gauge(name))
+        gauges = frozenset(index for index, name in enumerate(names) if _is_gauge(name))
         object.__setattr__(self, "gauges", gauges)
-        object.__setattr__(self, "starts", frozenset(at for at in gauges if names[at] == _PROCESS_START))
+        object.__setattr__(self, "starts", frozenset(index for index in gauges if names[index] == _PROCESS_START))
 
     def places(self, names: Container[str] | None) -> list[int]:
-        """Return the indices of the series with some names, or of all."""
-        return [at for at, (name, _) in enumerate(self.identities) if names is None or name in names]
+        """Return the indices of the series with these names; all for None."""
+        return [index for index, (name, _) in enumerate(self.identities) if names is None or name in names]
 
 
 @dataclass(frozen=True, slots=True)
@@ -207,8 +207,10 @@ class Samples:
 
     def _thin(self, operator_id: int, tier: int, end: float) -> None:
         """Thin a tier's blocks up to ``end`` into the next tier."""
-        found, shapes = self._select("operator_id = ? AND tier = ? AND ends <= ?", operator_id, tier, end)
-        blocks = [(columns_id, self._decoded(row, data)) for row, columns_id, data in found if columns_id in shapes]
+        stored_blocks, shapes = self._select("operator_id = ? AND tier = ? AND ends <= ?", operator_id, tier, end)
+        blocks = [
+            (columns_id, self._decoded(row, data)) for row, columns_id, data in stored_blocks if columns_id in shapes
+        ]
         rows = [row for columns_id, block in blocks if block is not None for row in split_block(columns_id, block)]
         rows.sort(key=lambda row: row.time)
         before = self._before(operator_id, tier + 1, rows[0].time) if rows else {}
@@ -221,14 +223,14 @@ class Samples:
                 stored = (operator_id, tier + 1, columns_id, block.times[0], block.times[-1], data)
                 connection.execute(_INSERT, stored)
             # By id: samples added meanwhile for the same time remain until the next pruning.
-            connection.executemany("DELETE FROM samples WHERE id = ?", [(row,) for row, _, _ in found])
+            connection.executemany("DELETE FROM samples WHERE id = ?", [(row,) for row, _, _ in stored_blocks])
 
     def _before(self, operator_id: int, tier: int, time: float) -> dict[Identity, float]:
         """Return the last values before ``time`` in a tier."""
         newest = "operator_id = ? AND tier = ? AND ends < ? ORDER BY ends DESC LIMIT ?"
-        found, shapes = self._select(newest, operator_id, tier, time, _BLOCKS_BEFORE)
+        stored_blocks, shapes = self._select(newest, operator_id, tier, time, _BLOCKS_BEFORE)
         values: dict[Identity, float] = {}
-        for row, columns_id, data in found:
+        for row, columns_id, data in stored_blocks:
             block = self._decoded(row, data) if columns_id in shapes else None
             if block is not None:
                 for identity, column in zip(shapes[columns_id].identities, block.columns, strict=True):
@@ -243,11 +245,11 @@ class Samples:
         Only the wanted columns are decoded. Single scrapes of one shape come last, as one block.
         """
         within = "operator_id = ? AND tier BETWEEN 0 AND ? AND ends >= ? AND begins <= ? ORDER BY begins, id"
-        found, shapes = self._select(within, operator_id, len(TIERS) - 1, window.start, window.end)
+        stored_blocks, shapes = self._select(within, operator_id, len(TIERS) - 1, window.start, window.end)
         places = {columns_id: wanted(shape) for columns_id, shape in shapes.items()}
-        requested = {columns_id: frozenset(each) for columns_id, each in places.items()}
+        requested = {columns_id: frozenset(indices) for columns_id, indices in places.items()}
         single: dict[int, list[Block]] = {}
-        for row, columns_id, data in found:
+        for row, columns_id, data in stored_blocks:
             block = self._decoded(row, data, requested[columns_id]) if columns_id in shapes else None
             if block is None:
                 continue
@@ -264,15 +266,15 @@ class Samples:
             return known
         text = json.dumps(identities, separators=(",", ":")).encode()
         digest = hashlib.sha256(text).digest()
-        found = connection.execute("SELECT id FROM columns WHERE digest = ?", (digest,)).fetchone()
-        if found is None:
+        row = connection.execute("SELECT id FROM columns WHERE digest = ?", (digest,)).fetchone()
+        if row is None:
             # Not cached: the transaction may still be rolled back.
             data = zlib.compress(text, 9)
             cursor = connection.execute("INSERT INTO columns (digest, data) VALUES (?, ?)", (digest, data))
             return int(cursor.lastrowid or 0)
         if len(self._ids) >= _MAX_CACHED:
             self._ids.clear()
-        self._ids[identities] = int(found[0])
+        self._ids[identities] = int(row[0])
         return self._ids[identities]
 
     def _select(self, condition: str, *parameters: float) -> tuple[list[tuple[int, int, bytes]], dict[int, Shape]]:
@@ -280,13 +282,13 @@ class Samples:
         shapes = {}
         with self._connections.read() as connection:
             query = f"SELECT id, columns_id, data FROM samples WHERE {condition}"  # noqa: S608 - no input in it
-            found = connection.execute(query, parameters).fetchall()
-            for columns_id in {columns_id for _, columns_id, _ in found}:
+            rows = connection.execute(query, parameters).fetchall()
+            for columns_id in {columns_id for _, columns_id, _ in rows}:
                 try:
                     shapes[columns_id] = self._shape(connection, columns_id)
                 except StoreReadError as error:
                     self._unreadable.add("columns", columns_id, error)
-        return found, shapes
+        return rows, shapes
 
     def _decoded(self, sample_id: int, data: bytes, places: Container[int] | None = None) -> Block | None:
         """Decode the block of a row; None where it is damaged."""
@@ -300,8 +302,8 @@ class Samples:
         """Return the shape with an id; cached, since ids are never reused."""
         shape = self._shapes.get(columns_id)
         if shape is None:
-            found = connection.execute("SELECT data FROM columns WHERE id = ?", (columns_id,)).fetchone()
-            shape = _read_shape(None if found is None else found[0])
+            row = connection.execute("SELECT data FROM columns WHERE id = ?", (columns_id,)).fetchone()
+            shape = _read_shape(None if row is None else row[0])
             if len(self._shapes) >= _MAX_CACHED:
                 self._shapes.clear()
             self._shapes[columns_id] = shape
@@ -353,6 +355,6 @@ class _Assembly:
             if order is None:
                 last = {time: place for place, time in enumerate(series.times)}
                 order = orders[key] = [last[time] for time in sorted(last)]
-            times, values = (array("d", map(each.__getitem__, order)) for each in (series.times, series.values))
+            times, values = (array("d", map(column.__getitem__, order)) for column in (series.times, series.values))
             self._series[identity] = Series(series.name, series.labels, times, values)
         return [self._series[identity] for identity in sorted(self._series)]

@@ -30,8 +30,8 @@ class Store:
     """One open history, as :meth:`open` returns it; a context manager.
 
     Methods that add data raise a StoreWriteError if nothing was stored; those that return it, a StoreReadError if it
-    cannot be read. Times are Unix seconds, and limits of time are included. `problem` says what was wrong with the file
-    on opening.
+    cannot be read. Times are Unix seconds, and time ranges include both ends. `problem` says what was wrong with the
+    file on opening.
     """
 
     def __init__(
@@ -90,7 +90,7 @@ class Store:
         before_id: int | None = None,
         limit: int = 100,
     ) -> list[ReportRow]:
-        """Return reports of an operator, the last added first; `before_id` pages."""
+        """Return reports of an operator, the last added first; `before_id` selects the next page."""
         between = RowFilter(since=since, until=until, before_id=before_id, limit=limit)
         with self._connections.read() as connection:
             return tables.reports(connection, operator, between, self.unreadable)
@@ -114,14 +114,14 @@ class Store:
         """Return the status of each operator by name."""
         # Read first, so that data added meanwhile invalidates the cache.
         revision = self.revision
-        known = self._statuses
-        if revision is not None and known[0] == revision:
-            return list(known[1])
+        cached = self._statuses
+        if revision is not None and cached[0] == revision:
+            return list(cached[1])
         with self._connections.read() as connection:
-            found = tuple(tables.statuses(connection, self.unreadable))
+            statuses = tuple(tables.statuses(connection, self.unreadable))
         if revision is not None:
-            self._statuses = (revision, found)
-        return list(found)
+            self._statuses = (revision, statuses)
+        return list(statuses)
 
     def status(self, operator: str) -> OperatorStatus | None:
         """Return the status of one operator, None for an unknown one."""
@@ -213,7 +213,7 @@ class Store:
             return tables.get_last_measured(connection)
 
     def set_outcome(self, change_id: int, predicted: bytes | None, measured: bytes | None) -> bool:
-        """Store the effects of a change; None leaves one. Return whether it exists."""
+        """Store the effects of a change, and return whether it exists; None keeps the stored value."""
         packed = [None if part is None else compression.pack(part) for part in (predicted, measured)]
         with self._connections.write() as connection:
             cursor = connection.execute(
@@ -237,13 +237,13 @@ class Store:
     def get_whatif_snapshot(self, operator: str) -> WhatIfSnapshotRow | None:
         """Return an operator's snapshot for what-if runs, None before the first analysis."""
         with self._connections.read() as connection:
-            found = connection.execute(
+            row = connection.execute(
                 "SELECT time, data, missing FROM bases JOIN operators ON operators.id = operator_id WHERE name = ?",
                 (operator,),
             ).fetchone()
-        if found is None:
+        if row is None:
             return None
-        time, data, missing = found
+        time, data, missing = row
         try:
             return WhatIfSnapshotRow(time, None if data is None else compression.unpack(data), missing)
         except zlib.error as error:
@@ -274,8 +274,8 @@ class Store:
 
     def _find_operator_id(self, operator: str) -> int | None:
         with self._connections.read() as connection:
-            found = connection.execute("SELECT id FROM operators WHERE name = ?", (operator,)).fetchone()
-        return None if found is None else int(found[0])
+            row = connection.execute("SELECT id FROM operators WHERE name = ?", (operator,)).fetchone()
+        return None if row is None else int(row[0])
 
 
 def _operator_id(connection: sqlite3.Connection, name: str) -> int:

@@ -35,8 +35,8 @@ from advisor.service.web.request_args import (
 from advisor.service.web.whatif_requests import make_refusal, make_run_values, start_whatif
 
 _JSON: Final = "application/json"
-_MOST: Final = 500
-_USUAL: Final = 100
+_MAX_LIMIT: Final = 500
+_DEFAULT_LIMIT: Final = 100
 
 
 def read_openapi() -> bytes:
@@ -69,27 +69,27 @@ def create_api(service: Service) -> Blueprint:
 
 
 def _operators(service: Service) -> Response:
-    limit, after = _limit(), request.args.get("after", "")
-    found = sorted(
-        (status for status in service.store.statuses() if status.operator > after), key=lambda result: result.operator
+    limit, after = _get_limit(), request.args.get("after", "")
+    statuses = sorted(
+        (status for status in service.store.statuses() if status.operator > after), key=lambda status: status.operator
     )
-    page = found[:limit]
-    following = url_for("api.operators", limit=limit, after=page[-1].operator) if len(found) > limit else None
-    return _encode({"operators": make_status_list(service, page), "next": following})
+    page = statuses[:limit]
+    next_url = url_for("api.operators", limit=limit, after=page[-1].operator) if len(statuses) > limit else None
+    return _encode({"operators": make_status_list(service, page), "next": next_url})
 
 
 def _reports(service: Service, name: str) -> Response:
     get_status_or_404(service, name)
-    limit = _limit()
-    rows = service.store.reports(name, before_id=_number("before"), limit=limit + 1)
+    limit = _get_limit()
+    rows = service.store.reports(name, before_id=_get_number("before"), limit=limit + 1)
     page = rows[:limit]
-    following = url_for("api.reports", name=name, limit=limit, before=page[-1].id) if len(rows) > limit else None
-    return _encode({"reports": [make_report_values(report) for report in page], "next": following})
+    next_url = url_for("api.reports", name=name, limit=limit, before=page[-1].id) if len(rows) > limit else None
+    return _encode({"reports": [make_report_values(row) for row in page], "next": next_url})
 
 
 def _keys(service: Service, name: str) -> Response:
     get_status_or_404(service, name)
-    return _encode(make_key_values(service, name, get_time_range(), _limit()))
+    return _encode(make_key_values(service, name, get_time_range(), _get_limit()))
 
 
 def _priorities(service: Service, name: str) -> Response:
@@ -99,11 +99,13 @@ def _priorities(service: Service, name: str) -> Response:
 
 def _changes(service: Service, name: str) -> Response:
     get_status_or_404(service, name)
-    limit, rules = _limit(), service.change_rules()
-    found = list_changes(service.store, name, service.clock(), rules, before_id=_number("before"), limit=limit + 1)
-    page = found[:limit]
-    following = url_for("api.changes", name=name, limit=limit, before=page[-1].id) if len(found) > limit else None
-    return _encode({"changes": [make_change_values(report) for report in page], "next": following})
+    limit, rules = _get_limit(), service.change_rules()
+    changes = list_changes(
+        service.store, name, service.clock(), rules, before_id=_get_number("before"), limit=limit + 1
+    )
+    page = changes[:limit]
+    next_url = url_for("api.changes", name=name, limit=limit, before=page[-1].id) if len(changes) > limit else None
+    return _encode({"changes": [make_change_values(change) for change in page], "next": next_url})
 
 
 def _compare(service: Service) -> Response:
@@ -154,31 +156,31 @@ def _start_whatif(service: Service, name: str) -> Response:
     return response
 
 
-def _whatif(service: Service, run: str) -> Response:
-    found = None if service.whatif_runner is None else service.whatif_runner.get_run(run)
-    if service.whatif_runner is None or found is None:
+def _whatif(service: Service, run_id: str) -> Response:
+    run = None if service.whatif_runner is None else service.whatif_runner.get_run(run_id)
+    if service.whatif_runner is None or run is None:
         abort(HTTPStatus.NOT_FOUND, "this what-if run is not stored any more; start it again")
     if request.method == "DELETE":
-        service.whatif_runner.cancel(run)
+        service.whatif_runner.cancel(run_id)
         return Response(status=HTTPStatus.NO_CONTENT)
-    return _encode(make_run_values(found))
+    return _encode(make_run_values(run))
 
 
 def _findings() -> Response:
-    note = [{"code": rule.code.value, "title": rule.title, "meaning": rule.page.meaning} for rule in RULES]
-    return _encode({"findings": note})
+    findings = [{"code": rule.code.value, "title": rule.title, "meaning": rule.page.meaning} for rule in RULES]
+    return _encode({"findings": findings})
 
 
-def _limit() -> int:
-    limit = _number("limit")
+def _get_limit() -> int:
+    limit = _get_number("limit")
     if limit is None:
-        return _USUAL
-    if not 1 <= limit <= _MOST:
-        abort(HTTPStatus.BAD_REQUEST, f"limit must be 1 to {_MOST}, not {limit}")
+        return _DEFAULT_LIMIT
+    if not 1 <= limit <= _MAX_LIMIT:
+        abort(HTTPStatus.BAD_REQUEST, f"limit must be 1 to {_MAX_LIMIT}, not {limit}")
     return limit
 
 
-def _number(name: str) -> int | None:
+def _get_number(name: str) -> int | None:
     text = request.args.get(name)
     if text is None:
         return None

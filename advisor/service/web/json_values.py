@@ -17,13 +17,13 @@ MAX_KEYS: Final = 20
 
 
 def make_status_list(service: Service, statuses: Sequence[OperatorStatus]) -> list[Mapping[str, Any]]:
-    """Return name, last report and last failure and state of each operator, and why its report is out of date."""
+    """Return each operator's name, state, last report and last failure, and why its report is out of date."""
     outdated = explain_outdated(service, statuses)
     return [_make_status_values(status, outdated.get(status.operator)) for status in statuses]
 
 
 def make_status_values(service: Service, status: OperatorStatus) -> Mapping[str, Any]:
-    """Return the same of one operator."""
+    """Return the values of `make_status_list` for one operator."""
     return make_status_list(service, (status,))[0]
 
 

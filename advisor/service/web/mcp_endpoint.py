@@ -39,15 +39,15 @@ def create_mcp(service: Service) -> Blueprint:
 
     @routes.post("/mcp")
     def answer() -> Response:
-        # The SDK is optional, and costs a second and memory that a service without agents saves.
+        # Imported on first use: the SDK is optional, and loading it takes a second and memory.
         try:
             from advisor.service.mcp.server import answer_post
         except ImportError:
             abort(HTTPStatus.NOT_IMPLEMENTED, f"the MCP server needs its SDK: {make_install_hint('mcp')}")
         from advisor.service.mcp.tools import call_tool
 
-        found = answer_post(partial(call_tool, operators), request.headers.items(), request.get_data())
-        return Response(found.content, found.status_code, found.headers.multi_items())
+        response = answer_post(partial(call_tool, operators), request.headers.items(), request.get_data())
+        return Response(response.content, response.status_code, response.headers.multi_items())
 
     return routes
 

@@ -50,7 +50,7 @@ def _families(service: Service, health: Mapping[str, Health]) -> Iterator[Metric
     yield states
     *advice, until, success = _collect_advice(())
     yield from advice
-    yield _errors(service.store.get_last_measured())
+    yield _collect_prediction_errors(service.store.get_last_measured())
     yield from (until, success)
     took = _gauge("kuberay_advisor_analysis_duration_seconds", "Duration of the last analysis.", "source")
     failing = _gauge(
@@ -89,7 +89,7 @@ def _collect_scrapes(service: Service) -> Iterator[Metric]:
 
 
 def _collect_advice(rows: Sequence[ReportRow], *, is_outdated: bool = False) -> Iterator[Metric]:
-    """Yield the metrics that follow from reports; whether the findings of outdated ones hold is unknown."""
+    """Yield the metrics that follow from reports; findings of outdated reports are left out."""
     verdicts = [(row.operator, row.verdict) for row in rows]
     yield from _advice(verdicts)
     yield from _findings([] if is_outdated else verdicts)
@@ -122,7 +122,7 @@ def _advice(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
 
 def _findings(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
     labels = ("code", "severity")
-    found = _gauge("kuberay_advisor_finding", "Findings of the last report: 1 if ongoing, 0 if over.", *labels)
+    ongoing = _gauge("kuberay_advisor_finding", "Findings of the last report: 1 if ongoing, 0 if over.", *labels)
     lost = _gauge(
         "kuberay_advisor_finding_lost_time_ratio",
         "Share of lost time that the finding explains, in the episode of the verdict.",
@@ -131,14 +131,14 @@ def _findings(verdicts: list[tuple[str, FleetVerdict]]) -> Iterator[Metric]:
     ended = _gauge("kuberay_advisor_finding_end_timestamp_seconds", "Time by which the finding was over.", *labels)
     for operator, verdict in verdicts:
         if not verdict.findings:  # older versions stored only the first
-            found.add_metric((operator, verdict.finding.value, verdict.severity.value), 1)
+            ongoing.add_metric((operator, verdict.finding.value, verdict.severity.value), 1)
         for finding in verdict.findings:
             values = (operator, finding.code.value, finding.severity.value)
-            found.add_metric(values, int(finding.until is None))
+            ongoing.add_metric(values, int(finding.until is None))
             lost.add_metric(values, finding.lost_ratio)
             if finding.until is not None:
                 ended.add_metric(values, finding.until)
-    return iter((found, lost, ended))
+    return iter((ongoing, lost, ended))
 
 
 def _forecasts(verdicts: list[tuple[str, FleetVerdict]]) -> Metric:
@@ -176,7 +176,7 @@ class _MeasurementPart(msgspec.Struct, frozen=True):
 _MEASURED: Final = msgspec.json.Decoder(_MeasurementPart)
 
 
-def _errors(measured: Sequence[tuple[str, bytes]]) -> Metric:
+def _collect_prediction_errors(measured: Sequence[tuple[str, bytes]]) -> Metric:
     family = _gauge(
         "kuberay_advisor_prediction_error_ratio",
         "Error of the prediction for the last measured change of settings: measured / predicted - 1.",
@@ -202,7 +202,7 @@ class _EncodedFamilies:
     """Metrics in one format; each report's lines are encoded only once."""
 
     def __init__(self) -> None:
-        self._of: dict[str, tuple[tuple[int, bool], dict[bytes, bytes]]] = {}
+        self._by_operator: dict[str, tuple[tuple[int, bool], dict[bytes, bytes]]] = {}
 
     def answer(self, service: Service, health: Mapping[str, Health], encode: _Encode) -> bytes:
         """Return all families with all samples."""
@@ -211,14 +211,14 @@ class _EncodedFamilies:
             row = status.report
             if row is None:
                 continue
-            known = self._of.get(row.operator)
+            known = self._by_operator.get(row.operator)
             is_outdated = health.get(row.operator) is Health.UNKNOWN
             if known is None or known[0] != (row.id, is_outdated):
                 families = _FAMILY.finditer(encode(_Families(_collect_advice((row,), is_outdated=is_outdated))))
                 known = (row.id, is_outdated), {family["name"]: family["lines"] for family in families}
             pieces[row.operator] = known
         # Drops removed operators.
-        self._of = pieces
+        self._by_operator = pieces
 
         def filled(frame: re.Match[bytes]) -> bytes:
             lines = (known.get(frame["name"], b"") for _, known in pieces.values())
@@ -253,12 +253,12 @@ class _AnswerCache:
 def create_metrics(service: Service) -> Blueprint:
     """Create the routes for metrics and health."""
     routes = Blueprint("metrics", __name__)
-    known = _AnswerCache()
+    cache = _AnswerCache()
 
     @routes.get("/metrics")
     def metrics() -> Response:
         encode, kind = choose_encoder(request.headers.get("Accept", ""))
-        return Response(known.get(service, kind, encode), content_type=kind)
+        return Response(cache.get(service, kind, encode), content_type=kind)
 
     @routes.get("/healthz")
     def alive() -> Response:
@@ -266,7 +266,7 @@ def create_metrics(service: Service) -> Blueprint:
 
     @routes.get("/readyz")
     def ready() -> Response:
-        # Pages answer without a report too, and a first one needs other services.
+        # Always ready: pages work without a report, and the first report depends on other services.
         return Response("ok\n", content_type=_PLAIN)
 
     return routes

@@ -133,9 +133,9 @@ def render_view(view: View) -> Response:
 
 def asset_address(name: str) -> str:
     """Return the URL of a static file, which changes with its content."""
-    found = find_asset(name)
-    assert found is not None, name
-    return url_for("pages.asset", digest=found.digest, name=name)
+    asset = find_asset(name)
+    assert asset is not None, name
+    return url_for("pages.asset", digest=asset.digest, name=name)
 
 
 def _render_page(view: View) -> str:
@@ -143,8 +143,8 @@ def _render_page(view: View) -> str:
     head.append(element("link", rel="icon", type="image/svg+xml", href=asset_address("favicon.svg")))
     head += [element("script", src=asset_address(name), defer="") for name in _SCRIPTS]
     if view.refresh_seconds:
-        again = element("meta", http_equiv="refresh", content=f"{view.refresh_seconds}")
-        head.append(element("noscript", again))
+        refresh = element("meta", http_equiv="refresh", content=f"{view.refresh_seconds}")
+        head.append(element("noscript", refresh))
     if view.status is HTTPStatus.OK and request.method == "GET":
         # The script updates the page in place, and keeps opened details open.
         content = f"{view.refresh_seconds or _REFRESH_SECONDS}"
@@ -157,7 +157,7 @@ def _render_page(view: View) -> str:
         skip=view.skip,
         head=head,
         navigation=_navigation(view),
-        below=_below(view),
+        below=_render_footer(view),
     )
 
 
@@ -184,7 +184,7 @@ def _place(endpoint: str, title: str, address: str) -> Markup:
     return element("a", title, href=address, aria_current="page" if request.endpoint == endpoint else None)
 
 
-def _below(view: View) -> Markup:
+def _render_footer(view: View) -> Markup:
     zone = element("span", "Times are UTC.", class_="zone")
     note = element("p", zone, " Made by kuberay-advisor, which changed nothing.")
     if view.data is None:
@@ -212,13 +212,12 @@ def _export(view: View, name: str) -> Response:
     return response
 
 
-def _permanent() -> str:
-    """Return the page's absolute URL."""
+def _get_absolute_url() -> str:
     return f"{request.host_url.rstrip('/')}{_address()}"
 
 
 def _html(view: View) -> str:
-    origin = element("p", "From ", element("a", _permanent(), href=_permanent()), class_="source")
+    origin = element("p", "From ", element("a", _get_absolute_url(), href=_get_absolute_url()), class_="source")
     text = page(
         _title(view), blocks([origin, *_alerts(), view.header]), view.sections, skip=view.skip, style=read_style_sheet()
     )
@@ -229,13 +228,15 @@ def _html(view: View) -> str:
 def _markdown(view: View) -> str:
     sections = [blocks([element("h2", section.title), section.content]) for section in view.sections]
     return markup_to_markdown(
-        blocks([*_alerts(), view.header, *sections]), root=request.host_url.rstrip("/"), origin=_permanent()
+        blocks([*_alerts(), view.header, *sections]), root=request.host_url.rstrip("/"), origin=_get_absolute_url()
     )
 
 
 def _json(view: View) -> bytes:
     data = view.data() if callable(view.data) else view.data
-    return msgspec.json.encode({"page": _permanent(), "title": view.title, "warnings": _list_warnings(), "data": data})
+    return msgspec.json.encode(
+        {"page": _get_absolute_url(), "title": view.title, "warnings": _list_warnings(), "data": data}
+    )
 
 
 def _title(view: View) -> str:

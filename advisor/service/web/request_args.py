@@ -37,12 +37,12 @@ def abort_unknown_report(number: int | str) -> NoReturn:
 
 _LATE_RATIO: Final = 0.5
 """Tolerance: the report "an hour ago" may be up to 1.5 hours old."""
-_LONGEST_NUMBER: Final = 18
+_MAX_DIGITS: Final = 18
 
 
 def get_report_or_abort(store: Store, parameter: str, text: str) -> ReportRow:
     """Return the report whose ID a parameter holds."""
-    if not text.isascii() or not text.isdigit() or len(text) > _LONGEST_NUMBER:
+    if not text.isascii() or not text.isdigit() or len(text) > _MAX_DIGITS:
         abort(HTTPStatus.BAD_REQUEST, f"{parameter} must be the number of a report, not {text!r:.40}")
     row = store.row(int(text))
     if row is None:
@@ -52,10 +52,10 @@ def get_report_or_abort(store: Store, parameter: str, text: str) -> ReportRow:
 
 def load_reports(service: Service, first: ReportRow, second: ReportRow) -> tuple[Report, Report]:
     """Load two whole reports."""
-    return _whole(service, first), _whole(service, second)
+    return _load_report(service, first), _load_report(service, second)
 
 
-def _whole(service: Service, row: ReportRow) -> Report:
+def _load_report(service: Service, row: ReportRow) -> Report:
     report = service.report(row)
     if report is None:
         abort_unknown_report(row.id)
@@ -66,5 +66,5 @@ def find_report_before(store: Store, newest: ReportRow, seconds: float) -> Repor
     """Return the report from about `seconds` before another one."""
     until = newest.time - seconds
     since = until - _LATE_RATIO * seconds
-    found = store.reports(newest.operator, since=since, until=until, before_id=newest.id, limit=1)
-    return found[0] if found else None
+    rows = store.reports(newest.operator, since=since, until=until, before_id=newest.id, limit=1)
+    return rows[0] if rows else None

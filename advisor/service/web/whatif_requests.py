@@ -1,4 +1,4 @@
-"""What-if requests, as pages and API share them."""
+"""Handling of what-if requests, shared by pages and API."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -51,8 +51,8 @@ def start_whatif(service: Service, status: OperatorStatus, given: Mapping[str, s
     candidate = parse_candidate(given, stored.snapshot.settings)
     verdict = None if status.report is None else status.report.verdict
     advised = (None, None) if verdict is None else (verdict.concurrency.value, verdict.qps.value)
-    name = service.whatif_runner.submit(g.reader, stored.snapshot, stored.time, candidate, advised)
-    run = service.whatif_runner.get_run(name)
+    run_id = service.whatif_runner.submit(g.reader, stored.snapshot, stored.time, candidate, advised)
+    run = service.whatif_runner.get_run(run_id)
     assert run is not None
     return run
 

@@ -36,10 +36,10 @@ def create_pages(service: Service) -> Blueprint:
 
 
 def _asset(digest: str, name: str) -> Response:
-    found = find_asset(name)
-    if found is None:
+    asset = find_asset(name)
+    if asset is None:
         abort(404, f"unknown file {name!r}")
-    response = Response(found.text, content_type=found.content_type)
-    if digest == found.digest:
+    response = Response(asset.text, content_type=asset.content_type)
+    if digest == asset.digest:
         response.headers["Cache-Control"] = "private, max-age=31536000, immutable"
     return response

@@ -27,8 +27,8 @@ from advisor.service.web.json_values import make_change_values
 from advisor.service.web.page_layout import View, make_time_element, render_view
 from advisor.service.web.request_args import get_status_or_404
 
-_MOST: Final = 50
-_DETAILED: Final = 10
+_MAX_CHANGES: Final = 50
+_MAX_DETAILED: Final = 10
 """Number of latest changes with a section of their own."""
 _WAIT: Final = "queue_wait_seconds_mean"
 _NOTHING: Final = (
@@ -52,17 +52,17 @@ def describe_change(change: Change) -> str:
 def _changes(service: Service, name: str) -> View:
     get_status_or_404(service, name)
     now, rules = service.clock(), service.change_rules()
-    found = list_changes(service.store, name, now, rules, limit=_MOST)
+    changes = list_changes(service.store, name, now, rules, limit=_MAX_CHANGES)
     about = element("p", "Changes of the operator's settings, with predicted and measured effect.")
     header = element("header", element("p", name, class_="source"), element("h1", "Changes of settings"), about)
-    if found:
+    if changes:
         heads = ("time", "change", "predicted queue wait", "measured queue wait", "result")
-        rows = (_row(change, linked=place < _DETAILED) for place, change in enumerate(found))
+        rows = (_row(change, linked=index < _MAX_DETAILED) for index, change in enumerate(changes))
         sections = [Section("changes", "All changes", wide_table("All changes", heads, rows, numbers=(2, 3)))]
-        sections += [_section(change, now) for change in found[:_DETAILED]]
+        sections += [_section(change, now) for change in changes[:_MAX_DETAILED]]
     else:
         sections = [Section("changes", "All changes", element("p", _NOTHING, class_="empty"))]
-    data = {"operator": name, "changes": [make_change_values(change) for change in found]}
+    data = {"operator": name, "changes": [make_change_values(change) for change in changes]}
     return View(title=f"Changes of {name}", header=header, sections=sections, data=data, operator=name)
 
 
@@ -221,9 +221,9 @@ def _before_and_after(comparison: Comparison) -> Iterator[Markup]:
 def _reports(change: Change) -> Iterator[Markup]:
     if change.predicted is None or change.measured is None:
         return
-    link = url_for("pages.compare", a=change.predicted.report, b=change.measured.report)
+    address = url_for("pages.compare", a=change.predicted.report, b=change.measured.report)
     before, after = make_time_element(change.predicted.time), make_time_element(change.measured.time)
-    note = element("a", "Full comparison", href=link)
+    link = element("a", "Full comparison", href=address)
     yield element(
-        "p", note, " of the reports at ", before, " and ", after, " (available while both are stored).", class_="about"
+        "p", link, " of the reports at ", before, " and ", after, " (available while both are stored).", class_="about"
     )

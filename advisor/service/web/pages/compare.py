@@ -24,8 +24,8 @@ from advisor.service.web.request_args import find_report_before, get_report_or_a
 _HOUR: Final = 3600.0
 _DAY: Final = 86_400.0
 _SPANS: Final = ((_HOUR, "an hour ago"), (_DAY, "a day ago"), (7 * _DAY, "a week ago"))
-_EACH: Final = 12
-"""Number of newest reports in the list; of older ones it has one per hour or day."""
+_NEWEST_REPORTS: Final = 12
+"""The list has all of the newest reports, and one per hour or day of the older ones."""
 _ABOUT: Final = "Better means that the report after does better than the one before, in proportion to its load."
 
 
@@ -36,10 +36,10 @@ def register(routes: Blueprint, service: Service) -> None:
 
 def earlier_links(service: Service, newest: ReportRow) -> list[Markup]:
     """Link comparisons with the reports an hour, a day and a week ago."""
-    found = [(find_report_before(service.store, newest, span), text) for span, text in _SPANS]
+    earlier = [(find_report_before(service.store, newest, span), text) for span, text in _SPANS]
     return [
         element("a", text, href=url_for("pages.compare", a=row.id, b=newest.id))
-        for row, text in found
+        for row, text in earlier
         if row is not None
     ]
 
@@ -108,7 +108,7 @@ def _sides(service: Service, names: Sequence[str]) -> tuple[_Side, _Side]:
     second = _choose(service, operators[1], given[1])
     first = _choose(service, operators[0], given[0])
     if first.row is not None and second.row is not None and first.row.id == second.row.id:
-        first = _Side(first.operator, _one_before(service, first.row))
+        first = _Side(first.operator, _find_earlier_report(service, first.row))
     return first, second
 
 
@@ -128,11 +128,11 @@ def _choose(service: Service, operator: str, row: ReportRow | None) -> _Side:
     return _Side(operator, service.store.latest(operator))
 
 
-def _one_before(service: Service, row: ReportRow) -> ReportRow | None:
+def _find_earlier_report(service: Service, row: ReportRow) -> ReportRow | None:
     """Return the report from an hour before, otherwise the previous one."""
-    found = find_report_before(service.store, row, _HOUR)
-    if found is not None:
-        return found
+    hour_before = find_report_before(service.store, row, _HOUR)
+    if hour_before is not None:
+        return hour_before
     earlier = [number for number, _ in service.store.report_times(row.operator) if number < row.id]
     with suppress(StoreReadError):
         return service.store.row(earlier[-1]) if earlier else None
@@ -172,9 +172,9 @@ def _option(value: str, text: str, *, is_chosen: bool) -> Markup:
 def _select_times(times: Sequence[tuple[int, float]], chosen: int | None) -> Iterator[tuple[int, float]]:
     """Yield the newest reports, fewer of the older ones, and the chosen one."""
     taken: set[tuple[float, int]] = set()
-    for place, (number, time) in enumerate(times):
+    for index, (number, time) in enumerate(times):
         step = _HOUR if times[0][1] - time < _DAY else _DAY
         slot = (step, int(time // step))
-        if place < _EACH or slot not in taken or number == chosen:
+        if index < _NEWEST_REPORTS or slot not in taken or number == chosen:
             taken.add(slot)
             yield number, time

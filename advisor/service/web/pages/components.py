@@ -130,7 +130,7 @@ def _describe_freshness(
 
 
 def explain_silent_sidecar(service: Service, operator: str, span: Span, missing: str, idle: str) -> str:
-    """Explain why a sidecar gave no history: what is missing, and what may not have happened."""
+    """Explain why a sidecar gave no history; `missing` names the data, `idle` a harmless cause."""
     if service.store.sampled_until(operator) is None:
         return "No data from the sidecar yet: the first two scrapes take about 30 s."
     return (

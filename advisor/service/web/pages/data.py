@@ -30,8 +30,8 @@ def _data(service: Service) -> View:
     header = element("header", element("h1", "Data"), element("p", "Data sources and the state of their analyses."))
     problem = service.store.problem
     issues = service.health_issues()
-    wrong = [f"{issue.operator}: {issue.text}" if issue.operator else issue.text for issue in issues]
-    notes = [bullets(wrong, "stale")] if wrong else []
+    problems = [f"{issue.operator}: {issue.text}" if issue.operator else issue.text for issue in issues]
+    notes = [bullets(problems, "stale")] if problems else []
     targets = service.targets()
     rows = [_source_row(service, target, now) for target in targets]
     table = (
@@ -49,17 +49,17 @@ def _data(service: Service) -> View:
 def _source_row(service: Service, state: RunState, now: float) -> list[Child]:
     """Return the state of one operator's analyses as a table row."""
     if state.hangs:
-        following = "over the time limit"
+        next_analysis = "over the time limit"
     elif state.running_since is not None:
-        following = f"running for {max(0.0, now - state.running_since):.0f} s"
+        next_analysis = f"running for {max(0.0, now - state.running_since):.0f} s"
     else:
-        following = f"in {max(0.0, state.next_due - now):.0f} s"
+        next_analysis = f"in {max(0.0, state.next_due - now):.0f} s"
     failure = state.last_failure
     error = None if failure is None else element("span", failure.error, class_="stale")
     return [
         element("a", wrap_name(state.name), href=url_for("pages.operator_data", name=state.name), class_="long"),
         service.kind(state.name) or UNKNOWN,
-        following,
+        next_analysis,
         format_seconds(state.last_duration_seconds),
         f"{state.failures}",
         error,
@@ -137,10 +137,10 @@ def _read(report: Report) -> Markup:
 
 def _group_by_origin(report: Report) -> dict[str, list[str]]:
     """Group the figures by query, file or line."""
-    found: dict[str, list[str]] = defaultdict(list)
+    groups: dict[str, list[str]] = defaultdict(list)
     for name, figure in report.figures.items():
-        found[figure.origin].append(name)
-    return dict(found)
+        groups[figure.origin].append(name)
+    return dict(groups)
 
 
 def _queries(report: Report) -> Markup:

@@ -42,11 +42,11 @@ def _show_finding(code: str) -> View:
     limits = [
         element("code", f"thresholds.{threshold} = {getattr(defaults, threshold):g}") for threshold in page.thresholds
     ]
-    found = blocks([element("p", page.condition), bullets(limits) if limits else None])
+    condition = blocks([element("p", page.condition), bullets(limits) if limits else None])
     sections = [
         Section("do", "What to do", element("p", page.what_to_do)),
         Section("avoid", "What not to do", element("p", page.what_not_to_do)),
-        Section("when", "Condition", found),
+        Section("when", "Condition", condition),
         Section("refuted", "What would disprove it", element("p", page.refuted_by)),
         Section("rests", "Evidence", element("p", page.rests_on)),
     ]

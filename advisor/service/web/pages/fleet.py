@@ -24,7 +24,7 @@ _MIN_WAITS: Final = 2
 
 
 class Column(NamedTuple):
-    """A column that rows can be sorted by: its name in the URL, heading and usual order."""
+    """A column that rows can be sorted by: its name in the URL, heading and default order."""
 
     name: str
     head: str
@@ -126,7 +126,7 @@ def sort_statuses(
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """One page of a list: its number, and its first and last row from 1."""
+    """One page of a list: its number, and its first and last row, counted from 1."""
 
     number: int
     count: int
@@ -170,8 +170,8 @@ class _FleetQuery:
     def address(self, **changed: str) -> str:
         """Return the URL with some parameters changed."""
         state = {"q": self.text, "severity": self.severity, "sort": self.sort, **changed}
-        note = urlencode([(name, value) for name, value in state.items() if value])
-        return url_for("pages.fleet") + (f"?{note}" if note else "")
+        query = urlencode([(name, value) for name, value in state.items() if value])
+        return url_for("pages.fleet") + (f"?{query}" if query else "")
 
     def matches(self, status: OperatorStatus, health: Health) -> bool:
         """Whether an operator matches the filter for name, finding and state."""
@@ -193,24 +193,24 @@ def _fleet(service: Service, rows: FleetRows) -> View:
     statuses = service.store.statuses()
     outdated = explain_outdated(service, statuses)
     health = {status.operator: get_health(status, is_outdated=status.operator in outdated) for status in statuses}
-    fitting = [status for status in statuses if query.matches(status, health[status.operator])]
-    page = get_page(len(fitting), query.page, _ROWS)
-    compared = rows.get_trends(fitting) if query.order.column.name in (TREND, "since") else {}
-    shown = sort_statuses(fitting, query.order, now, compared, outdated)[page.first - 1 : page.last]
+    matching = [status for status in statuses if query.matches(status, health[status.operator])]
+    page = get_page(len(matching), query.page, _ROWS)
+    compared = rows.get_trends(matching) if query.order.column.name in (TREND, "since") else {}
+    shown = sort_statuses(matching, query.order, now, compared, outdated)[page.first - 1 : page.last]
     counts = Counter(health.values())
-    note = ", ".join(f"{counts[state]} {state.label}" for state in Health if counts[state])
+    by_state = ", ".join(f"{counts[state]} {state.label}" for state in Health if counts[state])
     summary = element(
         "p",
-        f"{len(statuses)} in total: {note or 'none has been analysed yet'}",
+        f"{len(statuses)} in total: {by_state or 'none has been analysed yet'}",
     )
     header = element("header", element("h1", "Operators"), summary)
-    is_part = shown and (page.count > 1 or len(fitting) < len(statuses))
-    counted = element("p", _count(page, len(fitting), len(statuses)), class_="about") if is_part else None
+    is_part = shown and (page.count > 1 or len(matching) < len(statuses))
+    counted = element("p", _count(page, len(matching), len(statuses)), class_="about") if is_part else None
     content = _content(query, rows.render(shown, outdated))
     parts = [_search(query), counted, content, _pages(query, page) if shown else None]
     title = "Worst first" if query.order == Order() else f"By {query.order.column.head}"
     sections = [Section("operators", title, blocks(parts))]
-    data = partial(_data, service, page, (len(fitting), len(statuses)), shown)
+    data = partial(_data, service, page, (len(matching), len(statuses)), shown)
     return View(title="Operators", header=header, sections=sections, data=data)
 
 
@@ -218,8 +218,8 @@ def _data(
     service: Service, page: Page, counts: tuple[int, int], shown: Sequence[OperatorStatus]
 ) -> Mapping[str, object]:
     operators = make_status_list(service, shown)
-    fitting, every = counts
-    return {"count": every, "fitting": fitting, "page": page.number, "pages": page.count, "operators": operators}
+    matching, total = counts
+    return {"count": total, "fitting": matching, "page": page.number, "pages": page.count, "operators": operators}
 
 
 def _content(query: _FleetQuery, rows: Sequence[Sequence[Child]]) -> Markup:
@@ -235,10 +235,10 @@ def _content(query: _FleetQuery, rows: Sequence[Sequence[Child]]) -> Markup:
     return element("p", text, class_="empty")
 
 
-def _count(page: Page, fitting: int, every: int) -> str:
+def _count(page: Page, matching: int, total: int) -> str:
     """Describe which rows are shown."""
-    which = f"{page.first} to {page.last} of {fitting}" if page.count > 1 else f"{fitting}"
-    return f"{which}{f' matching, {every} in total' if fitting < every else ''}"
+    which = f"{page.first} to {page.last} of {matching}" if page.count > 1 else f"{matching}"
+    return f"{which}{f' matching, {total} in total' if matching < total else ''}"
 
 
 def _pages(query: _FleetQuery, page: Page) -> Markup | None:

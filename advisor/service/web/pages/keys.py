@@ -67,11 +67,11 @@ def _report_keys(service: Service, name: str, span: Span) -> Iterator[Section]:
         about = element("p", "Time range of the report from ", make_time_element(last[0].time), ".", class_="about")
         table = wide_table("Keys of the last report", KEY_HEADS, cells, numbers=range(1, len(KEY_HEADS)))
         yield Section("report", "In the last report", blocks([about, table]))
-    rows, found = finding_rows(service, name, span, FindingCode.HOT_KEY)
+    rows, hot_rows = finding_rows(service, name, span, FindingCode.HOT_KEY)
     if rows:
         link = element("strong", link_finding(FindingCode.HOT_KEY))
-        note = f" was the main finding in {len(found)} of {len(rows)} reports of the {span.words}."
-        reports = [bullets(map(link_report, found[:_MAX_SHOWN]))] if found else []
+        note = f" was the main finding in {len(hot_rows)} of {len(rows)} reports of the {span.words}."
+        reports = [bullets(map(link_report, hot_rows[:_MAX_SHOWN]))] if hot_rows else []
         yield Section("reports", "In reports over time", blocks([element("p", link, note), *reports]))
 
 
@@ -117,14 +117,14 @@ def _keys(service: Service, name: str) -> View:
     if wanted:
         title, heading = f"Key {wanted} of {name}", f"Key {wanted}"
         selected = {"key": wanted, "controller": controller or None}
-        found = [] if history is None else _find_key(history.keys, wanted, controller)
+        key_loads = [] if history is None else _find_key(history.keys, wanted, controller)
         chains = render_chains(service, name, wanted)
         sections = [
             *chains,
             *_render_start(service, name, wanted),
-            *_render_one_key(history, found, name, span, wanted),
+            *_render_one_key(history, key_loads, name, span, wanted),
         ]
-        data |= {"key": wanted, "keys": found}
+        data |= {"key": wanted, "keys": key_loads}
     else:
         title, heading, selected = f"Keys of {name}", "Keys", {}
         first = [_explain_missing_keys(service, name, span)] if history is None else _render_keys(history, name, span)
@@ -135,7 +135,7 @@ def _keys(service: Service, name: str) -> View:
             *_report_keys(service, name, span),
         ]
     header = make_history_header(
-        element("h1", wrap_name(heading)), service, name, span, history, _doubts(history), **selected
+        element("h1", wrap_name(heading)), service, name, span, history, _render_warnings(history), **selected
     )
     return View(title=title, header=header, sections=sections, data=data, operator=name)
 
@@ -150,7 +150,7 @@ def _find_key(keys: Sequence[KeyPast], wanted: str, controller: str) -> list[Key
     ]
 
 
-def _doubts(history: KeyHistory | None) -> Iterator[Markup]:
+def _render_warnings(history: KeyHistory | None) -> Iterator[Markup]:
     """Yield warnings about incomplete data."""
     if history is None:
         return
@@ -203,8 +203,8 @@ def _row(past: KeyPast, name: str, span: Span) -> list[Child]:
 
 def _figures(past: KeyPast | OtherPast | NamespacePast) -> tuple[str, ...]:
     """Format busy share, busy time, reconciles, errors and conflicts."""
-    note = (past.reconciles, past.errors, past.conflicts)
-    return format_share(past.busy_share), format_seconds(past.busy_seconds), *map(format_count, note)
+    counts = (past.reconciles, past.errors, past.conflicts)
+    return format_share(past.busy_share), format_seconds(past.busy_seconds), *map(format_count, counts)
 
 
 def _describe_hot_keys(keys: Sequence[KeyPast]) -> Iterator[Markup]:
@@ -265,26 +265,26 @@ def _namespaces(history: KeyHistory) -> Markup:
 
 
 def _render_one_key(
-    history: KeyHistory | None, found: Sequence[KeyPast], name: str, span: Span, wanted: str
+    history: KeyHistory | None, key_loads: Sequence[KeyPast], name: str, span: Span, wanted: str
 ) -> Iterator[Section]:
     """Yield the sections of one key, with a row for each controller."""
     back = element("p", element("a", "All keys", href=url_for("pages.keys", name=name, window=span.name)))
-    if history is None or not found:
+    if history is None or not key_loads:
         text = f"No load of {wanted} is known in the {span.words}: it was not one of the top keys."
         yield Section("key", "This key", blocks([element("p", text, class_="empty"), back]))
         return
-    rows = [_row(history, name, span) for history in found]
+    rows = [_row(key_load, name, span) for key_load in key_loads]
     table = wide_table("This key", _HEADS, rows, numbers=(2, 3, 4, 5, 6))
-    yield Section("key", "This key", blocks([*_describe_hot_keys(found), table, back]))
-    rendered = []
-    for title, unit, pick in (
+    yield Section("key", "This key", blocks([*_describe_hot_keys(key_loads), table, back]))
+    charts = []
+    for title, unit, attribute in (
         ("Share of busy worker time", Unit.RATIO, "shares"),
         ("Reconciles per second", Unit.PER_SECOND, "rates"),
     ):
-        if lines := select_lines((history.controller, getattr(history, pick)) for history in found):
-            rendered.append(Chart(title, unit, history.bounds, lines, ()))
-    if rendered:
-        yield Section("over-time", "Over time", layout_charts(rendered, "key"))
+        if lines := select_lines((key_load.controller, getattr(key_load, attribute)) for key_load in key_loads):
+            charts.append(Chart(title, unit, history.bounds, lines, ()))
+    if charts:
+        yield Section("over-time", "Over time", layout_charts(charts, "key"))
 
 
 def _render_start(service: Service, name: str, wanted: str) -> Iterator[Section]:

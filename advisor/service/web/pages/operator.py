@@ -55,7 +55,7 @@ def make_report_cache(service: Service) -> "Draw":
         if report is None:
             abort_unknown_report(row.id)
         document = make_report_document(report)
-        # Only what holds now has a colour.
+        # Only ongoing findings have a colour.
         headline = replace(document.headline, tone="") if row.verdict.is_over else document.headline
         outdated = replace(headline, tone="", badge=f"last known: {headline.badge}")
         header, outdated_header = (render_header(replace(document, headline=head)) for head in (headline, outdated))

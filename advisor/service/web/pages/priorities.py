@@ -44,11 +44,10 @@ _CLASSIC: Final = "none"
 
 def starvation_finding(row: ReportRow, report: Report) -> Iterator[Markup]:
     """Yield the report's finding about starvation, if any."""
-    found = next((finding for finding in report.findings if finding.code is FindingCode.PRIORITY_STARVATION), None)
-    if found is not None:
-        yield element(
-            "p", "The report from ", link_report(row), " finds ", link_finding(found.code), f": {found.summary}"
-        )
+    starvation = next((finding for finding in report.findings if finding.code is FindingCode.PRIORITY_STARVATION), None)
+    if starvation is not None:
+        link = link_finding(starvation.code)
+        yield element("p", "The report from ", link_report(row), " finds ", link, f": {starvation.summary}")
 
 
 def report_priorities(service: Service, name: str, span: Span) -> Iterator[Section]:
@@ -63,7 +62,7 @@ def report_priorities(service: Service, name: str, span: Span) -> Iterator[Secti
         finding = list(starvation_finding(row, report))
         if table or finding:
             yield Section("report", "In the last report", blocks([about, table, *finding]))
-    rows, found = finding_rows(service, name, span, FindingCode.PRIORITY_STARVATION)
+    rows, starved_rows = finding_rows(service, name, span, FindingCode.PRIORITY_STARVATION)
     waits = [(row.time, row.verdict.queue_wait_seconds) for row in reversed(rows)]
     # A clock that was set back makes times that do not ascend.
     waits = [waits[0], *(after for before, after in pairwise(waits) if after[0] > before[0])] if waits else []
@@ -71,14 +70,14 @@ def report_priorities(service: Service, name: str, span: Span) -> Iterator[Secti
         line = Line("mean queue wait", "first", [value for _, value in waits[1:]])
         chart = Chart("Mean queue wait by report", Unit.SECONDS, [time for time, _ in waits], [line], ())
         note = element(
-            "p", f"Starvation was the main finding in {len(found)} of {len(rows)} reports of the {span.words}."
+            "p", f"Starvation was the main finding in {len(starved_rows)} of {len(rows)} reports of the {span.words}."
         )
         yield Section("reports", "In reports over time", blocks([note, layout_charts([chart], "reports")]))
 
 
 def _cells(report: Report) -> list[tuple[str, ...]]:
     """Return controller, priority, mean and maximum depth, and mean wait."""
-    found: dict[tuple[str, str], dict[str, float]] = {}
+    by_priority: dict[tuple[str, str], dict[str, float]] = {}
     waits: dict[str, float] = {}
     for name, figure in report.figures.items():
         if name.endswith(_WAIT):
@@ -86,7 +85,7 @@ def _cells(report: Report) -> list[tuple[str, ...]]:
         left, is_depth, right = name.partition(_FIGURE)
         priority, _, kind = right.rpartition(".")
         if is_depth:
-            found.setdefault((left.removeprefix("controllers."), priority), {})[kind] = figure.value
+            by_priority.setdefault((left.removeprefix("controllers."), priority), {})[kind] = figure.value
     return [
         (
             controller,
@@ -95,7 +94,7 @@ def _cells(report: Report) -> list[tuple[str, ...]]:
             format_count(depths.get("peak")),
             format_seconds(waits.get(controller)),
         )
-        for (controller, priority), depths in found.items()
+        for (controller, priority), depths in by_priority.items()
     ]
 
 
@@ -124,7 +123,7 @@ _QUALITIES: Final = {
     Quality.LOWER_BOUND: "lower bound: events that the log does not show are missing.",
 }
 
-_MEANT: Final = (
+_EXPLANATIONS: Final = (
     (
         "Depth is the maximum of each interval. Wait is the mean of the keys processed in it. Keys that still wait are "
         "not part of it, so look at the oldest ready key to see starvation."
@@ -225,13 +224,13 @@ def _controller(history: PriorityHistory, past: ControllerPriorities, number: in
     is_known = _is_queue_known(past)
     rows = [_row(priority, is_known=is_known) for priority in past.priorities]
     table = wide_table(f"Priorities of {past.controller}", _HEADS, rows, numbers=range(1, len(_HEADS)))
-    mean = (
+    mean_text = (
         f"Mean wait of all priorities: {format_seconds(past.wait_seconds_mean)} ({format_count(past.served)} keys "
         "processed)."
     )
     parts = [
         table,
-        element("p", mean, class_="about"),
+        element("p", mean_text, class_="about"),
         *_notes(past),
         layout_charts(_render_charts(history, past), f"queue-{number}"),
     ]
@@ -247,7 +246,7 @@ def _notes(past: ControllerPriorities) -> Iterator[Markup]:
     elif past.origin == "operator" and len(past.priorities) > 1:
         text = "The operator's metrics have depths by priority, but waits only for all priorities. A sidecar has both."
         yield element("p", text, class_="about")
-    errors = [abs(each.depth_error) for each in past.priorities if each.depth_error is not None]
+    errors = [abs(priority.depth_error) for priority in past.priorities if priority.depth_error is not None]
     if errors:
         off = (
             f"differed from the operator's by {format_count(max(errors))}" if max(errors) else "matched the operator's"
@@ -283,9 +282,9 @@ def _render_charts(history: PriorityHistory, past: ControllerPriorities) -> Iter
     if not any(has_values(values) for _, values in waits):
         waits = [("all priorities", past.waits)]
     for title, unit, rows in (
-        ("Keys waiting", Unit.COUNT, [(_name(each), each.depths) for each in past.priorities]),
+        ("Keys waiting", Unit.COUNT, [(_name(priority), priority.depths) for priority in past.priorities]),
         ("Mean queue wait", Unit.SECONDS, waits),
-        ("Oldest ready key", Unit.SECONDS, [(_name(each), each.oldest) for each in past.priorities]),
+        ("Oldest ready key", Unit.SECONDS, [(_name(priority), priority.oldest) for priority in past.priorities]),
     ):
         if lines := select_lines(rows):
             yield Chart(f"{title}: {past.controller}", unit, history.bounds, lines, ())
@@ -294,5 +293,5 @@ def _render_charts(history: PriorityHistory, past: ControllerPriorities) -> Iter
 def _quality(history: PriorityHistory) -> Markup:
     shown = {priority.quality for controller in history.controllers for priority in controller.priorities}
     texts = [_QUALITIES[quality] for quality in Quality if quality in shown]
-    texts += _MEANT
+    texts += _EXPLANATIONS
     return blocks([bullets(texts), element("p", "The finding: ", link_finding(FindingCode.PRIORITY_STARVATION))])

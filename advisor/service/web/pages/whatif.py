@@ -64,20 +64,20 @@ def register(routes: Blueprint, service: Service) -> None:
 def _handle_post(service: Service, name: str) -> Response:
     """Start or cancel a run, and redirect to its page."""
     status, given = get_status_or_404(service, name), request.form.to_dict()
-    run = given.get("run", "")
+    run_id = given.get("run", "")
     if given.get("do") == "cancel" and service.whatif_runner is not None:
-        known = service.whatif_runner.get_run(run)
+        known = service.whatif_runner.get_run(run_id)
         if known is None or known.operator != name:
             abort(HTTPStatus.NOT_FOUND, "this what-if run is not stored any more; start it again")
-        service.whatif_runner.cancel(run)
-        return _redirect(get_page_address(name, known.candidate, run))
+        service.whatif_runner.cancel(run_id)
+        return _redirect(get_page_address(name, known.candidate, run_id))
     try:
-        found = start_whatif(service, status, given)
+        run = start_whatif(service, status, given)
     except InvalidCandidateError as error:
         return render_view(_view(service, status, given, error.problems))
     except (BusyError, NothingToAnalyseError) as error:
         return make_refusal(error)
-    return _redirect(get_page_address(name, found.candidate, found.id))
+    return _redirect(get_page_address(name, run.candidate, run.id))
 
 
 def _redirect(address: str) -> Response:
@@ -91,7 +91,7 @@ def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], pr
     name = status.operator
     stored = get_whatif_input(service, name)
     if service.whatif_runner is None or stored.snapshot is None:
-        return _impossible(name, stored, is_off=service.whatif_runner is None)
+        return _explain_unavailable(name, stored, is_off=service.whatif_runner is None)
     now = CandidateSettings.from_settings(stored.snapshot.settings)
     run = None if problems else _run(service, stored, name, given)
     report = service.readable_report(status.report)
@@ -108,7 +108,7 @@ def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], pr
         ]
     )
     sections = [Section("settings", "Settings to try", form), *_result(run, report, given.get("cell", ""))]
-    header = _header(name, run, [*_doubts(status, stored, now, run)], stored.time, service.clock())
+    header = _header(name, run, [*_render_warnings(status, stored, now, run)], stored.time, service.clock())
     return View(
         title=f"What-if of {name}",
         header=header,
@@ -127,7 +127,7 @@ def _view(service: Service, status: OperatorStatus, given: Mapping[str, str], pr
     )
 
 
-def _impossible(name: str, stored: WhatIfInput, *, is_off: bool) -> View:
+def _explain_unavailable(name: str, stored: WhatIfInput, *, is_off: bool) -> View:
     header = element("header", element("h1", f"What if {name} had other settings?"))
     if is_off:
         parts = [element("p", "What-if runs are disabled: ", element("code", "whatif.at_a_time"), " is 0.")]
@@ -160,9 +160,9 @@ def _run(service: Service, stored: WhatIfInput, name: str, given: Mapping[str, s
     """Return the run from the URL, or one with the same settings."""
     assert service.whatif_runner is not None
     assert stored.snapshot is not None
-    found = service.whatif_runner.get_run(given.get("run", ""))
-    if found is not None:
-        return found if found.operator == name else None
+    run = service.whatif_runner.get_run(given.get("run", ""))
+    if run is not None:
+        return run if run.operator == name else None
     if not given.keys() & set(FIELDS):
         return None
     try:
@@ -178,11 +178,11 @@ def _get_advised(report: Report | None, now: CandidateSettings) -> dict[str, str
         return {}
     advice, current = report.advice, now.texts()
     knobs = {"concurrency": advice.concurrency, "qps": advice.qps, "burst": advice.burst, "cpu": advice.cpu_cores}
-    found = {field: f"{knob.value:.12g}" for field, knob in knobs.items() if knob.moves and knob.value is not None}
-    return {field: text for field, text in found.items() if text != current[field]}
+    advised = {field: f"{knob.value:.12g}" for field, knob in knobs.items() if knob.moves and knob.value is not None}
+    return {field: text for field, text in advised.items() if text != current[field]}
 
 
-def _doubts(
+def _render_warnings(
     status: OperatorStatus, stored: WhatIfInput, now: CandidateSettings, run: WhatIfRun | None
 ) -> Iterator[Markup]:
     """Yield warnings about changes since the load was observed."""
@@ -213,7 +213,7 @@ def _header(name: str, run: WhatIfRun | None, warnings: Sequence[Markup], time: 
 
 
 def _form(name: str, texts: Mapping[str, str], problems: Mapping[str, str], *, is_new: bool) -> Markup:
-    """Render the form; scripts send a new one without a click."""
+    """Render the form; the script submits it without a click if `is_new`."""
     fields = [_field(field, texts[field], problems.get(field)) for field in FIELDS]
     return element(
         "form",
@@ -228,7 +228,7 @@ def _form(name: str, texts: Mapping[str, str], problems: Mapping[str, str], *, i
 
 def _field(field: str, text: str, problem: str | None) -> Markup:
     title, about, mode = _LABELS[field]
-    note = f"{field}-about {field}-wrong" if problem else f"{field}-about"
+    described_by = f"{field}-about {field}-wrong" if problem else f"{field}-about"
     return element(
         "div",
         element(
@@ -241,7 +241,7 @@ def _field(field: str, text: str, problem: str | None) -> Markup:
                 inputmode=mode,
                 autocomplete="off",
                 maxlength=20,
-                aria_describedby=note,
+                aria_describedby=described_by,
                 aria_invalid="true" if problem else None,
             ),
         ),

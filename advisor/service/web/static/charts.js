@@ -1,5 +1,5 @@
-// Draws the figures that a page's charts carry anew, so that they can be read with the pointer and from the keyboard.
-// The picture that the server drew stays: for paper, for its words, and as the one place that says how things look.
+// Redraws a page's charts from their embedded data, so that values can be read with the pointer and the keyboard.
+// The server's SVG stays in the page: for printing, for its description, and as the only source of styles.
 "use strict";
 
 window.advisorCharts = (() => {
@@ -38,7 +38,7 @@ window.advisorCharts = (() => {
     return String(Number(size < 10 ? value.toPrecision(3) : value.toFixed(1)));
   };
 
-  const worded = (value, unit) => {
+  const formatValue = (value, unit) => {
     if (value === null || value === undefined) {
       return "not known";
     }
@@ -61,7 +61,7 @@ window.advisorCharts = (() => {
     return size >= 0.001 ? `${digits(value * 1000)} ms` : `${digits(value * 1e6)} us`;
   };
 
-  const made = (name, properties = {}, ...children) => {
+  const makeElement = (name, properties = {}, ...children) => {
     const element = document.createElement(name);
     Object.assign(element, properties);
     element.append(...children);
@@ -70,7 +70,7 @@ window.advisorCharts = (() => {
 
   const faded = (colour, opacity) => colour.replace(/^rgb\((.*)\)$/, (_, parts) => `rgba(${parts}, ${opacity})`);
 
-  // How the picture looks in the theme of now.
+  // The SVG's styles in the current theme.
   const looks = (picture) => {
     const of = (selector) => {
       const found = picture.querySelector(selector);
@@ -100,7 +100,7 @@ window.advisorCharts = (() => {
     return times.map((step) => (at += step));
   };
 
-  // The last of `bounds` that is not after `time`, of those that begin an interval.
+  // Index of the interval that contains `time`, or of the nearest one.
   const indexAt = (bounds, time) => {
     let low = 0;
     let high = bounds.length - 2;
@@ -115,7 +115,7 @@ window.advisorCharts = (() => {
     return low;
   };
 
-  // The episodes as stripes, and their names above as far as there is room.
+  // Draws episodes as bands, with their names above where they fit.
   const drawEpisodes = (plot, carried, look) => {
     const { ctx, bbox } = plot;
     const pixel = uPlot.pxRatio;
@@ -125,8 +125,8 @@ window.advisorCharts = (() => {
     ctx.save();
     ctx.textAlign = "center";
     ctx.textBaseline = "alphabetic";
-    carried.episodes.forEach((one, index) => {
-      const [from, to] = [one.from, one.to].map((time) => inside(plot.valToPos(time, "x", true)));
+    carried.episodes.forEach((episode, index) => {
+      const [from, to] = [episode.from, episode.to].map((time) => inside(plot.valToPos(time, "x", true)));
       if (to <= from) {
         return;
       }
@@ -134,25 +134,25 @@ window.advisorCharts = (() => {
         ctx.fillStyle = look.bands[index];
         ctx.fillRect(from, bbox.top, to - from, bbox.height);
       }
-      if (one.verdict) {
+      if (episode.verdict) {
         ctx.fillStyle = look.mark;
         ctx.fillRect(from, bbox.top - 3 * pixel, to - from, 3 * pixel);
       }
-      const label = one.verdict ? "finding" : one.kind;
+      const label = episode.verdict ? "finding" : episode.kind;
       const need = (label.length * LETTER + 8) * pixel;
       const middle = Math.min(Math.max((from + to) / 2, bbox.left + need / 2), right - need / 2);
       const span = [middle - need / 2, middle + need / 2];
-      if ((one.verdict || to - from >= need) && taken.every(([start, end]) => span[1] <= start || end <= span[0])) {
+      if ((episode.verdict || to - from >= need) && taken.every(([start, end]) => span[1] <= start || end <= span[0])) {
         taken.push(span);
-        ctx.font = `${one.verdict ? "600 " : ""}${12 * pixel}px ${look.family}`;
-        ctx.fillStyle = one.verdict ? look.strong : look.text;
+        ctx.font = `${episode.verdict ? "600 " : ""}${12 * pixel}px ${look.family}`;
+        ctx.fillStyle = episode.verdict ? look.strong : look.text;
         ctx.fillText(label, middle, bbox.top - 8 * pixel);
       }
     });
     ctx.restore();
   };
 
-  // The curve as stairs: each value holds for its whole interval, and where none is known there is none.
+  // A step curve: each value holds for its whole interval, and unknown values leave gaps.
   const stairs = (bounds, values, isFilled) => (plot) => {
     const stroke = new Path2D();
     const fill = isFilled ? new Path2D() : null;
@@ -248,14 +248,14 @@ window.advisorCharts = (() => {
   const point = (chart, index) => {
     const last = chart.bounds.length - 2;
     const at = Math.min(Math.max(index, 0), last);
-    // Just after its begin, where its value is drawn.
+    // Just after the start of the interval, where its value is drawn.
     const time = chart.bounds[at] + (chart.bounds[at + 1] - chart.bounds[at]) / 10;
     const { min, max } = chart.plot.scales.x;
     if (time < min || time > max) {
       const start = Math.min(Math.max(time - (max - min) / 2, chart.bounds[0]), chart.bounds[last + 1] - (max - min));
       zoomTo(chart, start, start + max - min);
     }
-    // The new scale is drawn in a task of its own; the place of the cursor follows from it.
+    // The new scale is applied in a separate task, and the cursor's position depends on it.
     queueMicrotask(() => chart.plot.setCursor({ left: chart.plot.valToPos(time, "x"), top: 10 }));
   };
 
@@ -299,7 +299,7 @@ window.advisorCharts = (() => {
       return;
     }
     const { lines, unit } = chart.carried;
-    const values = lines.map((line) => `${line.name} ${worded(line.values[chart.at], unit)}`);
+    const values = lines.map((line) => `${line.name} ${formatValue(line.values[chart.at], unit)}`);
     chart.words.textContent = `${day(chart.bounds[chart.at])}: ${values.join(", ")}`;
   };
 
@@ -346,10 +346,10 @@ window.advisorCharts = (() => {
     if (bounds.length < 3 || carried.lines.length === 0) {
       return;
     }
-    const words = made("span", { className: "hint", textContent: HINT });
+    const words = makeElement("span", { className: "hint", textContent: HINT });
     words.setAttribute("aria-live", "polite");
-    const reset = made("button", { type: "button", textContent: "Whole time", hidden: true });
-    const holder = made("div", { className: "live-plot", tabIndex: 0 });
+    const reset = makeElement("button", { type: "button", textContent: "Whole time", hidden: true });
+    const holder = makeElement("div", { className: "live-plot", tabIndex: 0 });
     holder.setAttribute("role", "application");
     holder.setAttribute("aria-roledescription", "chart");
     holder.setAttribute("aria-label", carried.title);
@@ -357,7 +357,7 @@ window.advisorCharts = (() => {
     if (description) {
       holder.setAttribute("aria-describedby", description);
     }
-    const box = made("div", { className: "live-chart" }, holder, made("p", { className: "readout" }, words, reset));
+    const box = makeElement("div", { className: "live-chart" }, holder, makeElement("p", { className: "readout" }, words, reset));
     picture.after(box);
     picture.classList.add("replaced");
     const chart = { picture, carried, bounds, box, holder, words, reset, key: groupOf(bounds), at: null, plot: null };
@@ -381,7 +381,7 @@ window.advisorCharts = (() => {
     }
   };
 
-  // Makes the charts below `root` live; one that cannot be stays a picture.
+  // Makes the charts below `root` interactive; a chart with too little data stays an SVG.
   const enliven = (root) => {
     if (typeof uPlot === "undefined") {
       return;
@@ -393,7 +393,7 @@ window.advisorCharts = (() => {
     }
   };
 
-  // Forgets the charts below `root`, which is about to go; what a reader looked at more closely is remembered.
+  // Destroys the charts below `root` before it is replaced, and remembers their zoom.
   const dispose = (root) => {
     for (const [picture, chart] of shown) {
       if (root.contains(picture)) {

@@ -9,7 +9,7 @@
   const FIELDS = "input, select, textarea";
   const changed = new WeakSet();
 
-  const made = (name, properties = {}, ...children) => {
+  const makeElement = (name, properties = {}, ...children) => {
     const element = document.createElement(name);
     Object.assign(element, properties);
     element.append(...children);
@@ -36,8 +36,8 @@
       }
     }
     const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-    for (const told of zone === "UTC" ? [] : root.querySelectorAll(".zone")) {
-      told.textContent = `Times are in your zone, ${zone}, where they do not say UTC.`;
+    for (const zoneNote of zone === "UTC" ? [] : root.querySelectorAll(".zone")) {
+      zoneNote.textContent = `Times are in your zone, ${zone}, where they do not say UTC.`;
     }
   };
 
@@ -60,7 +60,7 @@
       if (source.parentElement.matches(".copyable")) {
         continue;
       }
-      const button = made("button", { type: "button", className: "copy", textContent: "Copy" });
+      const button = makeElement("button", { type: "button", className: "copy", textContent: "Copy" });
       button.setAttribute("aria-live", "polite");
       button.addEventListener("click", async () => {
         try {
@@ -71,7 +71,7 @@
         }
         setTimeout(() => (button.textContent = "Copy"), 3000);
       });
-      const holder = made("div", { className: "copyable" });
+      const holder = makeElement("div", { className: "copyable" });
       source.before(holder);
       holder.append(source, button);
     }
@@ -90,9 +90,9 @@
       .filter((part) => !part.matches(".live-bar"))
       .flatMap((part) => (part.matches("main") ? [...part.children] : [part]));
 
-  const shape = (found) => found.map((part) => `${part.tagName}#${part.id}`).join(" ");
+  const shape = (pageParts) => pageParts.map((part) => `${part.tagName}#${part.id}`).join(" ");
 
-  const texts = (found) => found.map((part) => part.outerHTML);
+  const texts = (pageParts) => pageParts.map((part) => part.outerHTML);
 
   // Without digits, since a count in the title changes with the content.
   const nameOf = (details) => details.querySelector("summary")?.textContent.replace(/\d/g, "");
@@ -116,9 +116,9 @@
   };
 
   const keep = (old, fresh) => {
-    const opened = new Map([...old.querySelectorAll("details")].map((one) => [nameOf(one), one.open]));
-    for (const one of fresh.querySelectorAll("details")) {
-      one.open = opened.get(nameOf(one)) ?? one.open;
+    const opened = new Map([...old.querySelectorAll("details")].map((details) => [nameOf(details), details.open]));
+    for (const details of fresh.querySelectorAll("details")) {
+      details.open = opened.get(nameOf(details)) ?? details.open;
     }
     const fields = [...old.querySelectorAll(FIELDS)];
     fresh.querySelectorAll(FIELDS).forEach((field, index) => {
@@ -133,12 +133,12 @@
 
   const exchange = (old, fresh) => {
     const refocus = focusIn(old);
-    const rolled = [...old.querySelectorAll(".wide")].map((one) => one.scrollLeft);
+    const scrollOffsets = [...old.querySelectorAll(".wide")].map((table) => table.scrollLeft);
     window.advisorCharts?.dispose(old);
     old.replaceWith(fresh);
     enhance(fresh);
     keep(old, fresh);
-    fresh.querySelectorAll(".wide").forEach((one, index) => (one.scrollLeft = rolled[index] ?? 0));
+    fresh.querySelectorAll(".wide").forEach((table, index) => (table.scrollLeft = scrollOffsets[index] ?? 0));
     refocus(fresh);
   };
 
@@ -146,10 +146,10 @@
 
   const addresses = (page) =>
     [...page.querySelectorAll("link[rel=stylesheet], script[src]")]
-      .map((one) => one.getAttribute("href") ?? one.getAttribute("src"))
+      .map((asset) => asset.getAttribute("href") ?? asset.getAttribute("src"))
       .join(" ");
 
-  // For a page whose parts have changed.
+  // Replaces the whole page, when parts were added or removed.
   const exchangeAll = (page) => {
     const main = page.querySelector("main");
     const around = (root) => [...root.body.children].filter((part) => !part.matches(".live-bar, main"));
@@ -192,15 +192,15 @@
 
   const WANTED = "meta[name=advisor-refresh]";
   const wanted = document.querySelector(WANTED);
-  const state = made("span", { className: "live-state" });
-  const toggle = made("button", { type: "button" });
-  const notice = made("p", { className: "notice", hidden: true });
-  const bar = made("aside", { className: "live-bar" }, state, toggle, notice);
+  const state = makeElement("span", { className: "live-state" });
+  const toggle = makeElement("button", { type: "button" });
+  const notice = makeElement("p", { className: "notice", hidden: true });
+  const bar = makeElement("aside", { className: "live-bar" }, state, toggle, notice);
 
   let isLive = true;
   let failures = 0;
   let timer = 0;
-  let asked = null;
+  let pendingRequest = null;
   let refreshed = new Date();
 
   const placeBar = () => (document.querySelector(".skip") ?? document.body.firstElementChild).after(bar);
@@ -220,9 +220,9 @@
   // Keep updating pages that show progress: the service stops a what-if run whose page is closed.
   const goesOn = () => wanted.dataset.goesOn !== undefined;
 
-  const asks = () => goesOn() || (isLive && !document.hidden);
+  const shouldRefresh = () => goesOn() || (isLive && !document.hidden);
 
-  const tell = () => {
+  const showState = () => {
     const kind = !isLive ? "Paused" : failures ? "Waiting" : "Live";
     bar.dataset.state = kind.toLowerCase();
     state.textContent = `${kind}, as of ${clock(refreshed)}`;
@@ -244,7 +244,7 @@
 
   const plan = () => {
     clearTimeout(timer);
-    if (asks()) {
+    if (shouldRefresh()) {
       timer = setTimeout(refresh, periodSeconds() * 1000);
     }
   };
@@ -258,13 +258,13 @@
 
   const refresh = async () => {
     clearTimeout(timer);
-    asked?.abort();
-    const mine = (asked = new AbortController());
-    const patience = setTimeout(() => mine.abort(new Error("too late")), PATIENCE_MS);
+    pendingRequest?.abort();
+    const request = (pendingRequest = new AbortController());
+    const patience = setTimeout(() => request.abort(new Error("too late")), PATIENCE_MS);
     try {
-      const answer = await fetch(location.href, { cache: "no-cache", signal: mine.signal, headers: { Accept: "text/html" } });
+      const answer = await fetch(location.href, { cache: "no-cache", signal: request.signal, headers: { Accept: "text/html" } });
       const text = await answer.text();
-      if (asked !== mine || !asks()) {
+      if (pendingRequest !== request || !shouldRefresh()) {
         return;
       }
       if (answer.ok) {
@@ -280,16 +280,16 @@
         warn(`${why}; what is shown is as of ${clock(refreshed)}.`);
       }
     } catch {
-      if (asked !== mine || !asks()) {
+      if (pendingRequest !== request || !shouldRefresh()) {
         return;
       }
       failures += 1;
       warn(`The service does not answer; what is shown is as of ${clock(refreshed)} and may be old.`);
     } finally {
       clearTimeout(patience);
-      if (asked === mine) {
-        asked = null;
-        tell();
+      if (pendingRequest === request) {
+        pendingRequest = null;
+        showState();
         plan();
       }
     }
@@ -297,7 +297,7 @@
 
   const resume = () => {
     const age = (Date.now() - refreshed.valueOf()) / 1000;
-    if (asks() && age >= periodSeconds()) {
+    if (shouldRefresh() && age >= periodSeconds()) {
       refresh();
     } else {
       plan();
@@ -309,16 +309,16 @@
     notice.setAttribute("role", "status");
     isLive = !remembered();
     placeBar();
-    tell();
+    showState();
     toggle.addEventListener("click", () => {
       isLive = !isLive;
       remembered(!isLive);
-      tell();
+      showState();
       if (isLive) {
         refresh();
       } else {
         if (!goesOn()) {
-          asked?.abort();
+          pendingRequest?.abort();
         }
         warn("");
         plan();
@@ -331,15 +331,15 @@
     plan();
   };
 
-  // Sends a form that already holds its answer's settings. The page that it leads to replaces this one, so that "back"
-  // does not lead here again.
+  // Submits a prefilled form. The result replaces this page in the browser's history, so that "back" does not
+  // submit it again.
   const sendPrepared = async () => {
     const form = document.querySelector("form[data-send]");
     if (form === null || document.prerendering) {
       return;
     }
     const answer = await fetch(form.action, { method: "POST", body: new URLSearchParams([...new FormData(form), ["do", "run"]]) });
-    if (answer.ok && answer.redirected && !changed.has(form) && ![...form.elements].some((one) => changed.has(one))) {
+    if (answer.ok && answer.redirected && !changed.has(form) && ![...form.elements].some((field) => changed.has(field))) {
       location.replace(answer.url);
     }
   };

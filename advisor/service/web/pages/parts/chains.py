@@ -1,4 +1,4 @@
-"""Sections of the keys' pages about Ray objects that are not ready."""
+"""Sections of the page Keys about Ray objects that are not ready."""
 
 from collections.abc import Iterator
 
@@ -15,7 +15,7 @@ from advisor.service.web.pages.components import Span
 
 
 def render_chains(service: Service, name: str, key: str) -> Iterator[Section]:
-    """Yield the chain of each object that has this key, or whose RayCluster has, from the last report."""
+    """Yield the last report's chains whose object or RayCluster has this key."""
     last = service.latest_report(name)
     if last is None:
         return

@@ -32,17 +32,17 @@ def draw_sparkline(values: Sequence[float | None]) -> Markup:
         return Markup("")
     largest = max(known) or 1.0
     step = _WIDTH / (len(values) - 1)
-    way, is_open = [], False
+    commands, is_open = [], False
     for index, value in enumerate(values):
         if value is None:
             is_open = False
             continue
-        down = _HEIGHT - (_HEIGHT - 1.0) * value / largest - 0.5
-        way.append(f"{'L' if is_open else 'M'}{index * step:.1f} {down:.1f}")
+        y = _HEIGHT - (_HEIGHT - 1.0) * value / largest - 0.5
+        commands.append(f"{'L' if is_open else 'M'}{index * step:.1f} {y:.1f}")
         is_open = True
     return element(
         "svg",
-        element("path", d="".join(way)),
+        element("path", d="".join(commands)),
         viewBox=f"0 0 {_WIDTH:.0f} {_HEIGHT:.0f}",
         class_="spark",
         preserveAspectRatio="none",
@@ -52,7 +52,7 @@ def draw_sparkline(values: Sequence[float | None]) -> Markup:
 
 
 class Trend(NamedTuple):
-    """An operator's last reports with the sparkline of their queue waits, and since when its state is the same."""
+    """An operator's last reports with the sparkline of their queue waits, and the start of its present state."""
 
     report_id: int
     reports: Sequence[RecentVerdict]
@@ -79,8 +79,8 @@ class FleetRows:
         newest = {status.operator: status.report.id for status in statuses if status.report is not None}
         missing = [name for name, report in newest.items() if name not in known or known[name].report_id != report]
         if missing:
-            found = self._service.store.recent_verdicts(missing, limit=_TREND_REPORTS)
-            drawn = {name: self._make_trend(newest[name], reports) for name, reports in found.items()}
+            verdicts = self._service.store.recent_verdicts(missing, limit=_TREND_REPORTS)
+            drawn = {name: self._make_trend(newest[name], reports) for name, reports in verdicts.items()}
             # A concurrent call may overwrite this; then some trends are only drawn again.
             known = {**known, **drawn}
             self._trends = known if len(known) <= _MAX_TRENDS else drawn
@@ -148,7 +148,7 @@ def _note(*parts: Child) -> Markup:
 
 @lru_cache(_CACHE_SIZE)
 def _link_operator(_root: str, name: str) -> Markup:
-    """Link an operator; cached because `url_for` is slow."""
+    """Link an operator; cached per path prefix, because `url_for` is slow."""
     return element("a", wrap_name(name), href=url_for("pages.operator", name=name), class_="long")
 
 

@@ -43,8 +43,10 @@ _CURVES: Final = (
     ("requests_per_second", Unit.PER_SECOND),
     ("cpu_cores", Unit.CORES),
 )
-_FEWEST: Final = 2
-_SAME: Final = 0.05
+_MIN_CURVE_POINTS: Final = 2
+_MIN_FACTOR: Final = 2
+"""From this ratio on, a change is shown as a factor instead of a percentage."""
+_SAME_RATIO: Final = 0.05
 """Smaller relative differences count as no change."""
 _SETTINGS: Final = {"concurrency": "concurrency", "qps": "QPS", "burst": "burst", "cpu_limit_cores": "the CPU limit"}
 
@@ -59,12 +61,12 @@ def summarise_result(answer: WhatIf) -> str:
     then, now = get_candidate_cell(answer), answer.now
     if then is None or now is None:
         return "There is no prediction."
-    note = [
+    effects = [
         (f"{describe_quantity(quantity)} {format_interval(after)}, now {before}")
         for quantity in _QUANTITIES[:2]
         if (after := then.estimate(quantity)) is not None and (before := describe_now(answer, quantity))
     ]
-    return f"With {describe_settings(then)}: {'; '.join(note) or 'no queue wait'}."
+    return f"With {describe_settings(then)}: {'; '.join(effects) or 'no queue wait'}."
 
 
 def result_sections(
@@ -75,8 +77,8 @@ def result_sections(
     `link` returns the URL that selects a cell of the map, `selected` is the name of the selected one.
     """
     yield Section("prediction", "Current and new settings", blocks(_prediction(answer)))
-    if note := list(_guards(answer, around, report)):
-        yield Section("guards", "Limitations", bullets(note))
+    if limitations := list(_list_limitations(answer, around, report)):
+        yield Section("guards", "Limitations", bullets(limitations))
     if around is not None:
         yield from _render_alternatives(answer, around, link, selected)
     yield Section("basis", "Basis of the model", blocks(_basis(answer)))
@@ -117,15 +119,15 @@ def _text(interval: Interval | None) -> str:
 def _change(before: Interval | None, after: Interval | None) -> str:
     if before is None or after is None:
         return UNKNOWN
-    if abs(after.value - before.value) <= _SAME * max(abs(before.value), abs(after.value)):
+    if abs(after.value - before.value) <= _SAME_RATIO * max(abs(before.value), abs(after.value)):
         return "same"
     if before.value <= 0.0 or after.value <= 0.0:
         return "more" if after.value > before.value else "less"
     ratio = after.value / before.value
-    return f"{ratio:.1f} times" if ratio >= _FEWEST else f"{ratio - 1.0:+.0%}"
+    return f"{ratio:.1f} times" if ratio >= _MIN_FACTOR else f"{ratio - 1.0:+.0%}"
 
 
-def _guards(answer: WhatIf, around: WhatIf | None, report: Report | None) -> Iterator[str]:
+def _list_limitations(answer: WhatIf, around: WhatIf | None, report: Report | None) -> Iterator[str]:
     """Yield sentences about limitations and objections."""
     then, now = get_candidate_cell(answer), answer.now
     if then is None or now is None:
@@ -214,7 +216,7 @@ def _curves(around: WhatIf, answer: WhatIf) -> Iterator[Markup]:
     """Yield a chart per quantity, with the candidate's and the current QPS."""
     then, now = get_candidate_cell(answer), answer.now
     workers = sorted({cell.concurrency for cell in around.cells})
-    if then is None or now is None or len(workers) < _FEWEST:
+    if then is None or now is None or len(workers) < _MIN_CURVE_POINTS:
         return
     rates = list(dict.fromkeys((then.qps, now.qps)))
     places = [_place(count, then, now) for count in workers]
