@@ -310,12 +310,12 @@ class TestKept:
             ).scrapes
             for _ in range(3):
                 scrape.once()
-        assert (scrape.health(), scrape.counters()["scrapes_ok"]) == ("", 3)
+        assert scrape.health() == ""
         world.now = time.time()
         history = json.loads(exported(world, "/keys/one", "json"))["data"]["history"]
         assert (history["scrapes"], history["keys"][0]["busy_seconds"]) == (3, 2.0)
 
-    def test_samples_beyond_the_limit_are_dropped_and_counted(self) -> None:
+    def test_samples_beyond_the_limit_are_dropped(self) -> None:
         world, body = World(kind=SIDECAR), text_of(keys_view(*(key(f"n/{number}", 1.0) for number in range(100))))
         lines = [f'kuberay_advisor_key_busy_seconds_total{{object_name="x{number}"}} 1\n' for number in range(600)]
         with serving(answer((body + "".join(lines)).encode())) as server:
@@ -324,7 +324,6 @@ class TestKept:
                 config.operators, config.schedule, Options(), history=SampleHistory(world.store)
             ).scrapes
             scrape.once()
-        assert scrape.counters()["samples_left_out"] > 0
         assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 500
 
     def test_running_service_shows_the_key_of_its_sidecar(self, tmp_path: Path) -> None:

@@ -224,7 +224,7 @@ def test_analysis_reads_scrapes_from_the_history() -> None:
     times = [moment for _, moment, _ in history.scrapes]
     assert times == sorted(times)
     assert scrape.health() == ""
-    assert scrape.counters()["scrapes_ok"] == len(history.scrapes)
+    assert scrape.state.failures_total == 0
 
 
 def scraped(server: Server, keeper: Kept) -> BackgroundScraper:
@@ -250,9 +250,7 @@ def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
         keeper.error = OSError("no space")
         scrape.once()
         assert scrape.health() == "not stored: no space"
-    assert scrape.counters()["scrapes_failed"] == 3
-    assert scrape.counters()["scrapes_ok"] == 2
-    assert scrape.counters()["not_kept"] == 1
+    assert scrape.state.failures_total == 3
 
 
 def test_separate_process_gives_same_report_and_errors() -> None:

@@ -17,11 +17,10 @@ _LOG: Final = logging.getLogger("advisor.web.scrapes")
 _MAX_SCRAPE_SECONDS: Final = 10.0
 _MIN_SCRAPE_SECONDS: Final = 1.0
 """The time limit of a scrape is its interval, within these bounds."""
-_COUNTS: Final = ("scrapes_ok", "scrapes_failed", "not_kept", "malformed_lines", "samples_left_out")
 
 
 class ScrapeSelection(NamedTuple):
-    """Which samples to store; those over `most_samples` per scrape are dropped and counted."""
+    """Which samples to store; those over `most_samples` per scrape are dropped."""
 
     selection: Selection = SELECTION
     most_samples: int = 100_000
@@ -53,16 +52,11 @@ class BackgroundScraper:
         self._clock = clock or Clock()
         self._wanted = wanted
         self._not_stored = ""
-        self._counts = dict.fromkeys(_COUNTS, 0)
         self.state = ScrapeState(operator=operator, url=endpoint.url)
 
     def health(self) -> str:
         """Return why the last scrape failed or was not stored; "" if it succeeded."""
         return self.state.error or self._not_stored
-
-    def counters(self) -> dict[str, int]:
-        """Return the counts of scrapes by outcome and of dropped data."""
-        return dict(self._counts)
 
     def run(self, stop: threading.Event) -> None:
         """Scrape at each interval until stopped; failures are recorded, not raised."""
@@ -83,20 +77,14 @@ class BackgroundScraper:
             if content_type == OPENMETRICS and not exposition.ended:
                 raise UnusableExpositionError("the response is incomplete: it does not end with # EOF")
         except (ScrapeFailedError, UnusableExpositionError) as error:
-            self._counts["scrapes_failed"] += 1
             self._record_failure(str(error), getattr(error, "hint", ""))
             return
         self._record_success(time)
-        self._counts["scrapes_ok"] += 1
-        self._counts["malformed_lines"] += exposition.malformed
-        max_samples = self._wanted.most_samples
-        self._counts["samples_left_out"] += max(0, len(exposition.samples) - max_samples)
-        exposition = exposition._replace(samples=exposition.samples[:max_samples])
+        exposition = exposition._replace(samples=exposition.samples[: self._wanted.most_samples])
         try:
             self._history.keep(self.operator, time, exposition)
         except Exception as error:  # noqa: BLE001 - a full disk must not end the scraping
             self._not_stored = f"not stored: {error}"
-            self._counts["not_kept"] += 1
         else:
             self._not_stored = ""
 
