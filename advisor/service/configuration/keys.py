@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from advisor.model.finding import Severity
-from advisor.service.store.retention import Retention
+from advisor.service.store.retention import DAY, HOUR, Retention
 from advisor.sources.text.log_time import parse_duration
 
 Parser = Callable[[object], object]
@@ -108,7 +108,7 @@ def duration_parser(least_seconds: float, most_seconds: float) -> Parser:
 
 def format_duration(seconds: float) -> str:
     """Format a duration, such as 5m."""
-    for unit, size in (("d", _DAY), ("h", _HOUR), ("m", 60.0)):
+    for unit, size in (("d", DAY), ("h", HOUR), ("m", 60.0)):
         if seconds >= size and seconds % size == 0.0:
             return f"{seconds / size:g}{unit}"
     return f"{seconds:g}s"
@@ -117,8 +117,6 @@ def format_duration(seconds: float) -> str:
 PREFIX: Final = "KUBERAY_ADVISOR_"
 """Prefix of the service's environment variables."""
 OPERATORS: Final = "operators"
-_HOUR: Final = 3600.0
-_DAY: Final = 86400.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,31 +202,31 @@ KEYS: Final = (
     _duration(
         "store.keep_each_report",
         _DEFAULT_RETENTION.each_report_seconds,
-        _HOUR,
-        180 * _DAY,
+        HOUR,
+        180 * DAY,
         "how long all reports are kept; later only the last of each hour, and those with a new verdict",
     ),
     _duration(
-        "store.keep_reports", _DEFAULT_RETENTION.reports_seconds, _HOUR, 180 * _DAY, "how long reports are kept at all"
+        "store.keep_reports", _DEFAULT_RETENTION.reports_seconds, HOUR, 180 * DAY, "how long reports are kept at all"
     ),
     _duration(
         "store.keep_failures",
         _DEFAULT_RETENTION.failures_seconds,
-        _HOUR,
-        180 * _DAY,
+        HOUR,
+        180 * DAY,
         "how long failed analyses are kept",
     ),
     _duration(
         "store.keep_changes",
         _DEFAULT_RETENTION.changes_seconds,
-        _HOUR,
-        3650 * _DAY,
+        HOUR,
+        3650 * DAY,
         "how long changes of settings are kept",
     ),
     _duration(
-        "store.keep_samples", _DEFAULT_RETENTION.samples_seconds, _HOUR, 180 * _DAY, "how long scraped samples are kept"
+        "store.keep_samples", _DEFAULT_RETENTION.samples_seconds, HOUR, 180 * DAY, "how long scraped samples are kept"
     ),
-    _duration("schedule.interval", 300.0, 1.0, 7 * _DAY, "time between two analyses of an operator"),
+    _duration("schedule.interval", 300.0, 1.0, 7 * DAY, "time between two analyses of an operator"),
     SettingKey(
         "schedule.jitter",
         0.1,
@@ -236,13 +234,13 @@ KEYS: Final = (
         "random part of the interval, so that analyses do not all start at the same time",
         "_ratio",
     ),
-    _duration("schedule.timeout", 120.0, 1.0, _DAY, "time limit of one analysis, without scraping"),
-    _duration("schedule.last", _HOUR, 60.0, 90 * _DAY, "time range of an analysis, unless the operator has its own"),
+    _duration("schedule.timeout", 120.0, 1.0, DAY, "time limit of one analysis, without scraping"),
+    _duration("schedule.last", HOUR, 60.0, 90 * DAY, "time range of an analysis, unless the operator has its own"),
     _duration(
         "schedule.longest_pause",
-        _HOUR,
+        HOUR,
         1.0,
-        7 * _DAY,
+        7 * DAY,
         "longest pause after failures; each pause is twice the one before",
     ),
     SettingKey("schedule.at_a_time", 4, count_parser(1, 256), "maximum number of analyses at the same time"),
@@ -282,7 +280,7 @@ KEYS: Final = (
         list_parser(f"a list of {', '.join(_SEVERITIES)}", text_parser("", f"({'|'.join(_SEVERITIES)})")),
         "severities of findings that need a notice",
     ),
-    _duration("notify.cooldown", 6 * _HOUR, 1.0, 30 * _DAY, "minimum time between two notices of the same new finding"),
+    _duration("notify.cooldown", 6 * HOUR, 1.0, 30 * DAY, "minimum time between two notices of the same new finding"),
 )
 """All settings, in the order of the documentation."""
 SECTIONS: Final = tuple(dict.fromkeys(key.section for key in KEYS))

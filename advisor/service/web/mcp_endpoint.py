@@ -11,7 +11,6 @@ from flask import Blueprint, Response, abort, request
 
 from advisor.analysis.whatif.runner import BusyError, WhatIfRun
 from advisor.errors import InputError, NothingToAnalyseError, make_install_hint
-from advisor.model.formatting import format_setting_change
 from advisor.model.results.whatif import WhatIf
 from advisor.report.report_wording import format_utc
 from advisor.service.mcp.operators import (
@@ -26,6 +25,7 @@ from advisor.service.state.change_log import list_changes
 from advisor.service.state.freshness import Outdated, explain_outdated
 from advisor.service.state.service_state import Service
 from advisor.service.store.records import OperatorStatus
+from advisor.service.web.pages.changes import describe_change
 from advisor.service.web.whatif_requests import start_whatif
 
 _POLL_SECONDS: Final = 0.1
@@ -104,10 +104,7 @@ class StoredOperators:
         if not changes:
             return LastChange("The service has seen no change of this operator's settings.")
         change = changes[0] if changed_at is None else min(changes, key=lambda change: abs(change.time - changed_at))
-        settings = ", ".join(
-            format_setting_change(setting.setting, setting.before, setting.after) for setting in change.settings
-        )
-        text = f"Change seen at {format_utc(change.time)} UTC: {settings}."
+        text = f"Change seen at {format_utc(change.time)} UTC: {describe_change(change)}."
         if change.measured is None:
             return LastChange(
                 f"{text} Its effect is unknown ({change.state}): no report covers only the time after it."

@@ -16,14 +16,13 @@ from advisor.report.report_wording import format_utc
 from advisor.service.state.service_state import Service
 from advisor.service.store.errors import StoreReadError
 from advisor.service.store.records import ReportRow
+from advisor.service.store.retention import DAY, HOUR
 from advisor.service.web.json_values import make_report_values
 from advisor.service.web.page_layout import View, render_view
 from advisor.service.web.pages.components import link_report
 from advisor.service.web.request_args import find_report_before, get_report_or_abort, load_reports
 
-_HOUR: Final = 3600.0
-_DAY: Final = 86_400.0
-_SPANS: Final = ((_HOUR, "an hour ago"), (_DAY, "a day ago"), (7 * _DAY, "a week ago"))
+_SPANS: Final = ((HOUR, "an hour ago"), (DAY, "a day ago"), (7 * DAY, "a week ago"))
 _NEWEST_REPORTS: Final = 12
 """The list has all of the newest reports, and one per hour or day of the older ones."""
 _ABOUT: Final = "Better means that the report after does better than the one before, in proportion to its load."
@@ -130,7 +129,7 @@ def _choose(service: Service, operator: str, row: ReportRow | None) -> _Side:
 
 def _find_earlier_report(service: Service, row: ReportRow) -> ReportRow | None:
     """Return the report from an hour before, otherwise the previous one."""
-    hour_before = find_report_before(service.store, row, _HOUR)
+    hour_before = find_report_before(service.store, row, HOUR)
     if hour_before is not None:
         return hour_before
     earlier = [number for number, _ in service.store.report_times(row.operator) if number < row.id]
@@ -173,7 +172,7 @@ def _select_times(times: Sequence[tuple[int, float]], chosen: int | None) -> Ite
     """Yield the newest reports, fewer of the older ones, and the chosen one."""
     taken: set[tuple[float, int]] = set()
     for index, (number, time) in enumerate(times):
-        step = _HOUR if times[0][1] - time < _DAY else _DAY
+        step = HOUR if times[0][1] - time < DAY else DAY
         slot = (step, int(time // step))
         if index < _NEWEST_REPORTS or slot not in taken or number == chosen:
             taken.add(slot)
