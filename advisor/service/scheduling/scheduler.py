@@ -292,11 +292,10 @@ _Outcome = Report | FleetFailure | tuple[Target, ...]
 
 def _run_job(job: _Job) -> _Outcome:
     """Run an analysis or search; any exception becomes a failure."""
-    target = job.target
     try:
-        return target.analyse(job.stop)
+        return job.target.analyse(job.stop)
     except Exception as error:  # noqa: BLE001 - one target's error must not affect the others
         failure = describe_failure(error)
         if failure.exit_code == AdvisorError.exit_code and not job.stop.is_set():
-            _LOG.error("analysis of %s: %s", target.name, failure.error, exc_info=error)
+            _LOG.error("analysis of %s: %s", job.target.name, failure.error, exc_info=error)
         return failure

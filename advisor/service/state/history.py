@@ -2,7 +2,7 @@
 
 import logging
 import threading
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 import msgspec
@@ -108,7 +108,7 @@ class StoreSink:
         self._notifier = notifier
         self._send = send
         self._lock = threading.Lock()
-        self._notices = {name: _encode(sent) for name, sent in notifier.known.items()}
+        self._notices = {name: msgspec.json.encode(sent) for name, sent in notifier.known.items()}
         self.changes = ChangeLog(store, ChangeRules())
         self.write_failures = 0
         self.not_kept: dict[str, str] = {}
@@ -130,7 +130,7 @@ class StoreSink:
             if notices:
                 self._send(notices)
             # Stored after sending: a crash in between repeats a notice instead of losing it.
-            self._store_notices(operator, None if sent is None else _encode(sent))
+            self._store_notices(operator, None if sent is None else msgspec.json.encode(sent))
 
     def _keep(self, operator: str, time: float, report: Report) -> None:
         """Store a report and track changes of settings."""
@@ -189,10 +189,6 @@ class StoreSink:
 
 
 _SENT: "msgspec.json.Decoder[dict[FindingCode, SentNotice]]" = msgspec.json.Decoder(dict[FindingCode, SentNotice])
-
-
-def _encode(sent: Mapping[FindingCode, SentNotice]) -> bytes:
-    return msgspec.json.encode(sent)
 
 
 def load_sent_notices(store: Store) -> dict[str, dict[FindingCode, SentNotice]]:

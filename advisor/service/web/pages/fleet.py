@@ -3,7 +3,6 @@
 from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from http import HTTPStatus
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
@@ -199,10 +198,7 @@ def _fleet(service: Service, rows: FleetRows) -> View:
     shown = sort_statuses(matching, query.order, now, compared, outdated)[page.first - 1 : page.last]
     counts = Counter(health.values())
     by_state = ", ".join(f"{counts[state]} {state.label}" for state in Health if counts[state])
-    summary = element(
-        "p",
-        f"{len(statuses)} in total: {by_state or 'none has been analysed yet'}",
-    )
+    summary = element("p", f"{len(statuses)} in total: {by_state or 'none has been analysed yet'}")
     header = element("header", element("h1", "Operators"), summary)
     is_part = shown and (page.count > 1 or len(matching) < len(statuses))
     counted = element("p", _count(page, len(matching), len(statuses)), class_="about") if is_part else None
@@ -210,16 +206,12 @@ def _fleet(service: Service, rows: FleetRows) -> View:
     parts = [_search(query), counted, content, _pages(query, page) if shown else None]
     title = "Worst first" if query.order == Order() else f"By {query.order.column.head}"
     sections = [Section("operators", title, blocks(parts))]
-    data = partial(_data, service, page, (len(matching), len(statuses)), shown)
+
+    def data() -> Mapping[str, object]:
+        totals = {"count": len(statuses), "fitting": len(matching), "page": page.number, "pages": page.count}
+        return {**totals, "operators": make_status_list(service, shown)}
+
     return View(title="Operators", header=header, sections=sections, data=data)
-
-
-def _data(
-    service: Service, page: Page, counts: tuple[int, int], shown: Sequence[OperatorStatus]
-) -> Mapping[str, object]:
-    operators = make_status_list(service, shown)
-    matching, total = counts
-    return {"count": total, "fitting": matching, "page": page.number, "pages": page.count, "operators": operators}
 
 
 def _content(query: _FleetQuery, rows: Sequence[Sequence[Child]]) -> Markup:
