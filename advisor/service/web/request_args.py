@@ -44,10 +44,7 @@ def get_report_or_abort(store: Store, parameter: str, text: str) -> ReportRow:
     """Return the report whose ID a parameter holds."""
     if not text.isascii() or not text.isdigit() or len(text) > _MAX_DIGITS:
         abort(HTTPStatus.BAD_REQUEST, f"{parameter} must be the number of a report, not {text!r:.40}")
-    row = store.row(int(text))
-    if row is None:
-        abort_unknown_report(text)
-    return row
+    return store.row(int(text)) or abort_unknown_report(text)
 
 
 def load_reports(service: Service, first: ReportRow, second: ReportRow) -> tuple[Report, Report]:
@@ -56,10 +53,7 @@ def load_reports(service: Service, first: ReportRow, second: ReportRow) -> tuple
 
 
 def _load_report(service: Service, row: ReportRow) -> Report:
-    report = service.report(row)
-    if report is None:
-        abort_unknown_report(row.id)
-    return report
+    return service.report(row) or abort_unknown_report(row.id)
 
 
 def find_report_before(store: Store, newest: ReportRow, seconds: float) -> ReportRow | None:

@@ -51,9 +51,7 @@ def make_report_cache(service: Service) -> "Draw":
 
     @lru_cache(_CACHED_REPORTS)
     def draw(row: ReportRow) -> RenderedReport:
-        report = service.report(row)
-        if report is None:
-            abort_unknown_report(row.id)
+        report = service.report(row) or abort_unknown_report(row.id)
         document = make_report_document(report)
         # Only ongoing findings have a colour.
         headline = replace(document.headline, tone="") if row.verdict.is_over else document.headline
@@ -173,9 +171,7 @@ def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Sectio
 
 
 def _report(service: Service, draw: Draw, number: int) -> View:
-    row = service.store.row(number)
-    if row is None:
-        abort_unknown_report(number)
+    row = service.store.row(number) or abort_unknown_report(number)
     rendered = draw(row)
     link = element("a", wrap_name(row.operator), href=url_for("pages.operator", name=row.operator))
     title = element("p", "A report of ", link, " as of ", make_time_element(row.time), ".", class_="source")
