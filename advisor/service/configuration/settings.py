@@ -300,12 +300,8 @@ def _operators(
     if given is None:
         if not has_file or (file.operators is None and file.defaults is None):
             return (), _DEFAULT
-        given, origin, where, folder = (
-            file.operators or [],
-            f"file {file.where(OPERATORS)}",
-            str(file.path),
-            file.path.parent,
-        )
+        given, origin = file.operators or [], f"file {file.where(OPERATORS)}"
+        where, folder = str(file.path), file.path.parent
     operators = read_operators(given, file.defaults, where=where, folder=folder, last_seconds=last_seconds)
     return operators, origin
 

@@ -6,7 +6,7 @@ All state is in the store, so a restart of the service loses nothing.
 import logging
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import groupby, pairwise
+from itertools import groupby
 from typing import Final, TypeVar
 
 import msgspec
@@ -127,7 +127,7 @@ def list_changes(
         later = store.changes(operator, limit=1, before_id=before_id + 1)
         following = later[0].time if later and later[0].id == before_id else None
     times = [following, *(rows[0].time for rows in groups)]
-    return [_make_change(rows, later, now, rules) for rows, (later, _) in zip(groups, pairwise(times), strict=True)]
+    return [_make_change(rows, later, now, rules) for rows, later in zip(groups, times, strict=False)]
 
 
 def _make_change(rows: Sequence[ChangeRow], following: float | None, now: float, rules: ChangeRules) -> Change:

@@ -5,7 +5,7 @@ import sqlite3
 import threading
 import weakref
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -268,12 +268,9 @@ def _read_only(path: Path) -> OpenedDatabase:
     # Without a write-ahead log no process writes the file, and SQLite cannot create its own files in the folder.
     has_log = path.with_name(f"{path.name}-wal").is_file()
     uri = f"{path.absolute().as_uri()}?{'mode=ro' if has_log else 'immutable=1'}"
-    connection = connect(uri)
-    try:
+    with closing(connect(uri)) as connection:
         _check_integrity(connection)
         version = check_version(connection, where=str(path))
-    finally:
-        connection.close()
     if version < len(MIGRATIONS):
         raise StoreOpenError(
             "has an older version and cannot be migrated without write permission",

@@ -59,9 +59,7 @@ def _families(service: Service, health: Mapping[str, Health]) -> Iterator[Metric
         "source",
     )
     errors = CounterMetricFamily(
-        "kuberay_advisor_analysis_errors",
-        "Failed analyses of the operator.",
-        labels=("operator", "source"),
+        "kuberay_advisor_analysis_errors", "Failed analyses of the operator.", labels=("operator", "source")
     )
     for target in service.targets():
         labels = (target.name, service.kind(target.name))

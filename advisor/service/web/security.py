@@ -91,8 +91,7 @@ def protect(app: Flask, access: Callable[[], Access]) -> None:
 
     @app.after_request
     def mark(response: Response) -> Response:
-        for name, value in _HEADERS.items():
-            response.headers[name] = value
+        response.headers.update(_HEADERS)
         response.headers.setdefault("Cache-Control", "private, no-cache")
         return response
 

@@ -186,10 +186,8 @@ def _render_alternatives(answer: WhatIf, around: WhatIf, link: CellLink, selecte
     then = get_candidate_cell(answer)
     limit = None if then is None else then.cpu_limit_cores
     shown = _with_limit(around, limit)
-    notes = [
-        element("p", describe_unfinished(around).replace("Interrupted", "Stopped at the time limit"), class_="short")
-    ]
-    notes = notes if not around.is_complete else []
+    unfinished = describe_unfinished(around).replace("Interrupted", "Stopped at the time limit")
+    notes = [] if around.is_complete else [element("p", unfinished, class_="short")]
     about = "Burst is twice the QPS" + ("." if limit is None else f", the CPU limit {limit:g} cores.")
     maps = blocks(draw_heat_maps(shown, None if then is None or then.is_now else (then.concurrency, then.qps), link))
     if maps:
