@@ -100,11 +100,9 @@ def _priorities(service: Service, name: str) -> Response:
 def _changes(service: Service, name: str) -> Response:
     get_status_or_404(service, name)
     limit, rules = _get_limit(), service.change_rules()
-    changes = list_changes(
-        service.store, name, service.clock(), rules, before_id=_get_number("before"), limit=limit + 1
-    )
-    page = changes[:limit]
-    next_url = url_for("api.changes", name=name, limit=limit, before=page[-1].id) if len(changes) > limit else None
+    rows = list_changes(service.store, name, service.clock(), rules, before_id=_get_number("before"), limit=limit + 1)
+    page = rows[:limit]
+    next_url = url_for("api.changes", name=name, limit=limit, before=page[-1].id) if len(rows) > limit else None
     return _encode({"changes": [make_change_values(change) for change in page], "next": next_url})
 
 

@@ -128,7 +128,7 @@ def _choose(service: Service, operator: str, row: ReportRow | None) -> _Side:
 
 
 def _find_earlier_report(service: Service, row: ReportRow) -> ReportRow | None:
-    """Return the report from an hour before, otherwise the previous one."""
+    """Return the report from an hour before, otherwise the oldest stored one before it."""
     hour_before = find_report_before(service.store, row, HOUR)
     if hour_before is not None:
         return hour_before
