@@ -3,6 +3,7 @@
 import logging
 import math
 import random
+import secrets
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from errno import EADDRINUSE
@@ -47,8 +48,8 @@ _STALE_INTERVALS: Final = 3.0
 """A report older than this many analysis intervals is stale."""
 _STOP_SECONDS: Final = 2.0
 _ALL_ADDRESSES: Final = ("0.0.0.0", "::", "*")  # noqa: S104 - only compared
-_NEVER_MATCHES: Final = "\0"
-"""No HTTP header can contain this character."""
+_NEVER_MATCHES: Final = secrets.token_hex()
+"""Random, since a Basic password is base64 and can encode any fixed text."""
 
 
 class Advisor:
