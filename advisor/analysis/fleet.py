@@ -40,12 +40,12 @@ from advisor.sources.fleet_file import FleetEntry, file_stem
 REPORT_FORMS: Final = {"markdown": ".md", "html": ".html", "text": ".txt"}
 """Forms of a report besides JSON, with the extension of their files."""
 _JSON: Final = ".json"
-_ENDINGS: Final = (_JSON, *REPORT_FORMS.values())
-_PARTIAL: Final = re.compile(rf"\.(?P<stem>.+)(?:{'|'.join(map(re.escape, _ENDINGS))})\.\d+\.partial")
+_EXTENSIONS: Final = (_JSON, *REPORT_FORMS.values())
+_PARTIAL: Final = re.compile(rf"\.(?P<stem>.+)(?:{'|'.join(map(re.escape, _EXTENSIONS))})\.\d+\.partial")
 _QUEUE_WAIT: Final = ".queue_wait_seconds_mean"
 _PREDICTED_WAIT: Final = "queue_wait_seconds_mean"
 _FAULT: Final = AdvisorError.exit_code
-_LONGEST_MESSAGE: Final = 500
+_MAX_MESSAGE_CHARACTERS: Final = 500
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,8 +85,8 @@ def make_report_name(name: str) -> str:
 
 def discard_reports(folder: Path, name: str) -> None:
     """Remove an operator's reports."""
-    for ending in _ENDINGS:
-        (folder / f"{file_stem(name)}{ending}").unlink(missing_ok=True)
+    for extension in _EXTENSIONS:
+        (folder / f"{file_stem(name)}{extension}").unlink(missing_ok=True)
 
 
 def discard_partials(folder: Path, names: Iterable[str]) -> None:
@@ -125,8 +125,10 @@ def summarise_report(report: Report) -> FleetVerdict:
         cpu_cores=_limit(advice.cpu_cores),
         memory_bytes=_limit(advice.memory_bytes),
         findings=tuple(
-            FleetFinding(code=found.code, severity=found.severity, lost_ratio=found.lost_ratio, until=found.until)
-            for found in report.findings
+            FleetFinding(
+                code=finding.code, severity=finding.severity, lost_ratio=finding.lost_ratio, until=finding.until
+            )
+            for finding in report.findings
         ),
         queue_wait_forecast=None
         if wait is None
@@ -150,13 +152,13 @@ def _limit(advice: KnobAdvice) -> FleetKnob | None:
 
 
 def describe_failure(error: BaseException) -> FleetFailure:
-    """Describe an error; a fault of this program with its place in the code."""
+    """Describe an error; for a bug, include its file and line."""
     if isinstance(error, AdvisorError):
         return FleetFailure(error=error.message, where=error.where, hint=error.hint, exit_code=error.exit_code)
     frames = traceback.extract_tb(error.__traceback__)
     where = f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else ""
     # Ray's message is a whole traceback; its last line is the error.
-    last = str(error).strip().rpartition("\n")[2].strip()[:_LONGEST_MESSAGE]
+    last = str(error).strip().rpartition("\n")[2].strip()[:_MAX_MESSAGE_CHARACTERS]
     message = f"a fault of this program: {type(error).__name__}: {last}"
     return FleetFailure(error=message, where=where, hint="please report it", exit_code=_FAULT)
 
@@ -183,14 +185,14 @@ def load_state(folder: Path) -> Fleet | None:
 
 
 def save_state(folder: Path, fleet: Fleet) -> None:
-    """Write the result, whole or not at all."""
+    """Write the result atomically."""
     write_whole(folder / STATE_NAME, render_fleet_json(fleet))
 
 
 def settings_digest(entry: FleetEntry, options: Options, form: str | None) -> str:
     """Return a digest of everything that determines an operator's result, except live answers.
 
-    Files count by size and time, so that a new recording is analysed again.
+    Files count by size and modification time, so that a new recording is analysed again.
     """
     profile = None if entry.profile is None else get_profile_file(entry.profile)
     files = [_stamps(Path(path)) for path in (entry.recording, entry.facts, profile) if path is not None]
@@ -200,14 +202,14 @@ def settings_digest(entry: FleetEntry, options: Options, form: str | None) -> st
 
 def _stamps(path: Path) -> list[tuple[str, int, int]]:
     try:
-        found = sorted(path.iterdir()) if path.is_dir() else [path]
-        return [(path.name, (status := path.stat()).st_size, status.st_mtime_ns) for path in found]
+        files = sorted(path.iterdir()) if path.is_dir() else [path]
+        return [(file.name, (status := file.stat()).st_size, status.st_mtime_ns) for file in files]
     except OSError:
         return []
 
 
 _SAVE_SECONDS: Final = 1.0
-"""Time between two writes of the state: what a kill costs."""
+"""Minimum time between two writes of the state; a killed run loses the results since the last one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -257,34 +259,33 @@ def analyse_fleet(
         raise OutputError(message, where=str(folder), hint="--out names a folder for the reports") from error
     discard_partials(folder, (entry.name for entry in plan.entries))
     digests = {entry.name: settings_digest(entry, plan.options, plan.form) for entry in plan.entries}
-    book = _FleetProgress.open(folder, digests, clock, fresh=plan.fresh)
-    kept = len(book.finished)
-    book.save()
-    left = [entry for entry in plan.entries if entry.name not in book.finished]
-    tasks = [FleetTask(entry, book.began, plan.options, folder, plan.form) for entry in left]
-    seconds = [plan.limit_seconds + get_observation_seconds(entry) for entry in left]
+    results = _FleetProgress.open(folder, digests, clock, fresh=plan.fresh)
+    reused = len(results.finished)
+    results.save()
+    pending = [entry for entry in plan.entries if entry.name not in results.finished]
+    tasks = [FleetTask(entry, results.began, plan.options, folder, plan.form) for entry in pending]
+    seconds = [plan.limit_seconds + get_observation_seconds(entry) for entry in pending]
     try:
-        progress(book.describe())
+        progress(results.describe())
         with closing(engine.attempt(analyse_task, tasks, seconds)) as outcomes:
             for place, outcome in outcomes:
-                book.enter(left[place].name, _result(outcome, folder, left[place].name))
-                progress(book.describe())
+                results.enter(pending[place].name, _result(outcome, folder, pending[place].name))
+                progress(results.describe())
     except KeyboardInterrupt:
-        raise FleetInterruptedError(FleetRun(book.save(), kept)) from None
+        raise FleetInterruptedError(FleetRun(results.save(), reused)) from None
     except Exception:
-        book.save()
+        results.save()
         raise
-    return FleetRun(book.save(), kept)
+    return FleetRun(results.save(), reused)
 
 
 def _result(outcome: TaskOutcome[FleetVerdict | FleetFailure], folder: Path, name: str) -> FleetVerdict | FleetFailure:
-    """Return a task's result, or its failure."""
     if outcome.error is None:
-        found = outcome.get()
-        if isinstance(found, FleetVerdict) and not (folder / make_report_name(name)).is_file():
+        result = outcome.get()
+        if isinstance(result, FleetVerdict) and not (folder / make_report_name(name)).is_file():
             message = f"its report is not in {folder}"
             return FleetFailure(error=message, where="", hint="all nodes have to share this folder", exit_code=3)
-        return found
+        return result
     discard_reports(folder, name)
     discard_partials(folder, (name,))
     failure = describe_failure(outcome.error)
@@ -300,7 +301,7 @@ class _FleetProgress:
     folder: Path
     digests: Mapping[str, str]  # of each operator's settings, by name
     clock: Callable[[], float]
-    began: float  # of the interrupted run, if this one continues it
+    began: float  # Unix time; that of the interrupted run, if this one continues it
     finished: dict[str, FleetOperator]
     saved: float = float("-inf")
 
@@ -308,9 +309,9 @@ class _FleetProgress:
     def open(
         cls, folder: Path, digests: Mapping[str, str], clock: Callable[[], float], *, fresh: bool
     ) -> "_FleetProgress":
-        """Continue the results of an earlier run as far as they are valid, or begin anew.
+        """Continue the results of an earlier run that are still valid, or start without any.
 
-        All results of a fleet are as of one time, so a continued run keeps the time of the first one.
+        All results of a fleet refer to the same time, so a continued run keeps the time of the first one.
         """
         previous = None if fresh else load_state(folder)
         if previous is None:
@@ -339,7 +340,7 @@ class _FleetProgress:
 
     def describe(self) -> str:
         """Describe the progress in a few words."""
-        failed = sum(outcome.failure is not None for outcome in self.finished.values())
+        failed = sum(operator.failure is not None for operator in self.finished.values())
         left = len(self.digests) - len(self.finished)
         return f"operators: {len(self.finished) - failed} done, {failed} failed, {left} left"
 

@@ -44,8 +44,8 @@ def require_kuberay(name: str, loaded: LoadedInput) -> None:
 
 def get_point_in_window(name: str, loaded: LoadedInput, within: Window) -> OperatingPoint | None:
     """Return the operating point of a window; None if nothing was created or scaled in it."""
-    found = _point(name, loaded, within)
-    return None if found is None else found.point
+    measured = _point(name, loaded, within)
+    return None if measured is None else measured.point
 
 
 def get_operating_point(name: str, loaded: LoadedInput) -> MeasuredPoint:
@@ -56,14 +56,14 @@ def get_operating_point(name: str, loaded: LoadedInput) -> MeasuredPoint:
             load to simulate.
     """
     require_kuberay(name, loaded)
-    found = _point(name, loaded, loaded.info.window)
-    if found is None:
+    measured = _point(name, loaded, loaded.info.window)
+    if measured is None:
         raise NothingToAnalyseError(
             "nothing was created or scaled while the operator was observed, so there is no load to run again",
             where=name,
             hint="record with --objects while clusters are created, or describe the load in a workload file",
         )
-    return found
+    return measured
 
 
 def _point(name: str, loaded: LoadedInput, within: Window) -> MeasuredPoint | None:
@@ -95,7 +95,7 @@ def _estimate_tail(observed: Observation, whole: Window, trace: DemandTrace) -> 
 
 
 def list_further_measurements(signals: OperatorSignals) -> tuple[MeasuredValue, ...]:
-    """Return measured figures that are no part of an operating point."""
+    """Return measured figures that are not part of an operating point."""
     main = signals.controller(_MAIN)
     more: list[tuple[str, Unit, Signal | None]] = [
         ("utilisation", Unit.RATIO, None if main is None else main.utilisation),
@@ -110,7 +110,7 @@ def list_further_measurements(signals: OperatorSignals) -> tuple[MeasuredValue, 
 
 
 def list_measured_values(point: OperatingPoint) -> tuple[MeasuredValue, ...]:
-    """Return the same figures of an operating point."""
+    """Return the measured figures of an operating point."""
     values = (
         ("makespan_seconds", point.measured.makespan_seconds),
         ("ready_seconds_mean", point.measured.ready_seconds_mean),

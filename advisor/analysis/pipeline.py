@@ -26,7 +26,7 @@ from advisor.signals.operator_signals import OperatorSignals
 if TYPE_CHECKING:
     from advisor.simulator.fitting.operating_point import OperatingPoint
 
-_OF_CLUSTERS = frozenset(
+_CLUSTER_FIGURES = frozenset(
     f"demand.{name}"
     for name in (
         "clusters_created",
@@ -40,9 +40,9 @@ _OF_CLUSTERS = frozenset(
         "unready_clusters_peak",
     )
 )
-"""Figures of RayClusters, which are not missing in reports on other operators."""
+"""Reports on other operators do not list these as missing."""
 _TAIL_SECONDS = 1200.0
-"""A finding that the figures have not shown for that long is over: a failed reconcile is retried within 1000 s."""
+"""A finding that the figures have not shown for this long is over: a failed reconcile is retried within 1000 s."""
 _TAIL_SCRAPES = 10
 _MAX_POINTS = 3
 _MARGIN_SECONDS = 600.0
@@ -55,7 +55,7 @@ def collect_figures(signals: OperatorSignals, policy: Policy) -> tuple[dict[str,
     absent: list[MissingFigure] = []
     for name, signal in _walk(signals, ""):
         if signal.value is None:
-            if signal.missing != UNSTATED and (signals.profile.is_kuberay or name not in _OF_CLUSTERS):
+            if signal.missing != UNSTATED and (signals.profile.is_kuberay or name not in _CLUSTER_FIGURES):
                 absent.append(MissingFigure(name=name, reason=signal.missing or ""))
         elif signal.is_rough:
             absent.append(MissingFigure(name=name, reason=f"its bounds are too far apart: {format_signal(signal)}"))
@@ -129,7 +129,7 @@ def _derive_figures(signals: OperatorSignals, policy: Policy) -> Iterator[tuple[
 def _drain(
     signals: OperatorSignals, busiest: ControllerSignals, workers: float, work: float
 ) -> Iterator[tuple[str, Figure]]:
-    """Estimate the least time for a batch, by workers and by the client limiter."""
+    """Estimate the minimum time for a batch, as limited by workers and by the client limiter."""
     demand, qps, burst = signals.demand, signals.settings.qps.value, signals.settings.burst.value
     items, calls = demand.items_in_burst.value, demand.api_calls_per_item.value
     if items is None:
@@ -146,7 +146,7 @@ def _drain(
 
 
 def _needed_qps(signals: OperatorSignals) -> Iterator[tuple[str, Figure]]:
-    """Estimate the least QPS that the load needs, without headroom."""
+    """Estimate the minimum QPS that the load needs, without headroom."""
     demand = signals.demand
     needs = []
     for controller in signals.controllers:
@@ -205,7 +205,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
             for diagnosis in diagnoses
         ),
         settings=signals.settings,
-        keys=tuple(key for key in signals.keys if key.name),  # facts name no key, and count nothing of one
+        keys=tuple(key for key in signals.keys if key.name),  # keys from facts have neither a name nor counts
         namespaces=signals.namespaces,
         starts=loaded.starts,
         unready=verdict.case.whole.demand.unready,
@@ -221,7 +221,7 @@ def make_report(loaded: LoadedInput, options: Options) -> Report:
 
 
 def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple[list[Case], Case | None]:
-    """Compute the signals of each episode, and of the last one's end unless that is all of it."""
+    """Make a case of each episode, and one of the last episode's tail if that is shorter than the episode."""
     everything, scrapes = observed.signals(whole), observed.scrapes
 
     def make_case(episode: Episode) -> Case:
@@ -241,12 +241,12 @@ def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple
 def _make_points(loaded: LoadedInput, cases: Sequence[Case]) -> dict[Window, "OperatingPoint"]:
     """Return the operating points of the loads that lost most time, by the window of their episode.
 
-    Each has some of the quiet time around it, in which its last objects get ready.
+    Each includes some of the quiet time around its episode, in which the last objects become ready.
     """
     busy = [case for case in cases if case.backlogged or case.busy_workers >= case.thresholds.idle_workers]
     if not loaded.info.object_changes or not busy:
         return {}
-    # Imported here: facts and metrics alone have no load to run, and their reports are faster without.
+    # Imported here: facts and metrics alone have no load to run, and their reports are faster without the import.
     from advisor.analysis.operating_points import get_point_in_window
 
     quiet = [case.episode.window for case in cases if case.episode.kind is EpisodeKind.QUIET]

@@ -1,4 +1,4 @@
-"""What a report shows of the end of its data, and of the problems before it."""
+"""The state at the end of a report's data, and the problems before it."""
 
 from datetime import datetime
 from typing import Final
@@ -42,14 +42,14 @@ def get_recent_wait_seconds(report: Report) -> float | None:
 
 
 def list_periods(report: Report) -> tuple[FleetPeriod, ...]:
-    """Return the last episodes with a problem, and then the problem that lasts."""
+    """Return the last episodes with a problem, and then the ongoing problem."""
     if report.state is None:
         return ()
     periods = [
         FleetPeriod(code=first.code, severity=first.severity, since=window.start, until=window.end)
         for part in report.episodes[:-1]
         for first, window in [(part.findings[0], part.episode.window)]
-        # What a quiet episode finds can have begun at any time in it.
+        # A finding of a quiet episode may have begun at any time in it.
         if is_cause(first) and part.episode.kind is not EpisodeKind.QUIET
     ][-_MAX_PAST_PERIODS:]
     first = report.findings[0]

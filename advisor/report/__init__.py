@@ -1,1 +1,1 @@
-"""Renders reports as text, Markdown, HTML and JSON."""
+"""Renders results as text, Markdown, HTML and JSON."""

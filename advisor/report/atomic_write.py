@@ -1,4 +1,4 @@
-"""Writes a file whole or not at all."""
+"""Writes files atomically."""
 
 import os
 from pathlib import Path
@@ -9,7 +9,7 @@ from advisor.errors import OutputError
 def write_whole(path: Path, text: str) -> None:
     """Write a file so that readers see the old text or the new one, never a part.
 
-    A pipe or device is written directly. Of a link, the file that it points to is written.
+    A pipe or device is written directly. A symbolic link is followed.
     """
     try:
         if path.exists() and not path.is_file():

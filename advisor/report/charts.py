@@ -1,6 +1,6 @@
 """Charts as SVG: curves over time with episodes, and bars.
 
-Pictures carry classes and no colours: the page's style sheet has those, for light, dark and paper.
+The SVG has CSS classes instead of colours, so the page's style sheet can adapt it to dark mode and print.
 """
 
 import math
@@ -26,7 +26,7 @@ _TIME_STEPS = (
 _NUMBER_STEPS = (1.0, 2.0, 5.0, 10.0)
 _MAX_VALUE_STEPS = 4
 _MAX_TIME_STEPS = 5
-"""Most grid lines behind a curve."""
+"""Maximum number of steps on an axis."""
 _ROUNDING = 1e-6
 """Rounding error of a Unix time, in seconds."""
 _TINY = 1e-9
@@ -92,7 +92,7 @@ def _label_unit(step: float, last: float) -> tuple[float, str]:
         return (_HOUR, " h") if step >= _HOUR else (_MINUTE, " min")
     if last >= 1.0:
         return 1.0, " s"
-    return (1e-3, " ms") if last >= 1e-3 else (1e-6, " us")  # a millisecond
+    return (1e-3, " ms") if last >= 1e-3 else (1e-6, " us")
 
 
 def time_ticks(start: float, end: float) -> list[tuple[float, str]]:
@@ -100,7 +100,7 @@ def time_ticks(start: float, end: float) -> list[tuple[float, str]]:
     least = (end - start) / _MAX_TIME_STEPS
     step = next((step for step in _TIME_STEPS if step >= least), _days(least))
     form = "%H:%M:%S" if step < _MINUTE else "%H:%M" if step < _DAY else "%d %b"
-    # A microsecond whatever the step: with a step of months, even a small part of it would be visible past the end.
+    # The tolerance is absolute: with a step of months, even a small fraction of it would show past the end.
     first, last = math.ceil((start - _ROUNDING) / step), math.floor((end + _ROUNDING) / step)
     return [(index * step, format_utc(index * step, form)) for index in range(first, last + 1)]
 
@@ -109,7 +109,7 @@ _WIDTH, _HEIGHT = 460.0, 196.0
 _LEFT, _RIGHT, _TOP, _BOTTOM = 56.0, 450.0, 22.0, 172.0
 _HEADROOM = 8.0
 """Space above the highest value, so that a curve at its limit is visible."""
-_LETTER = 7.0
+_LETTER_WIDTH = 7.0
 """Width of a letter of an episode's label, rounded up."""
 _LABEL_ROOM = 8.0
 _HALF_TIME_LABEL = 30.0
@@ -173,7 +173,7 @@ def draw_chart(chart: Chart, name: str) -> Markup:
 def _make_chart_data(chart: Chart, ticks: Sequence[tuple[float, str]]) -> str:
     """Return the chart's data as JSON for the page's script; `html_document.page` leaves it out of files.
 
-    Times are the first in Unix seconds, then the seconds from each to the next; values have five digits.
+    The first time is in Unix seconds, the others are differences in seconds; values have five digits.
     """
     steps = [round(after - before, 3) for before, after in pairwise(chart.bounds)]
     lines = [
@@ -194,7 +194,7 @@ def _make_chart_data(chart: Chart, ticks: Sequence[tuple[float, str]]) -> str:
         }
         for episode in _sort_episodes(chart.episodes)
     ]
-    carried = {
+    data = {
         "title": printable(chart.title),
         "unit": chart.unit,
         "times": [chart.bounds[0], *steps],
@@ -202,7 +202,7 @@ def _make_chart_data(chart: Chart, ticks: Sequence[tuple[float, str]]) -> str:
         "lines": lines,
         "episodes": episodes,
     }
-    return msgspec.json.encode(carried).decode()
+    return msgspec.json.encode(data).decode()
 
 
 def _describe(chart: Chart) -> str:
@@ -231,7 +231,7 @@ def _bands(episodes: Sequence[EpisodeReport], across: Scale) -> Iterator[Markup]
         if episode.is_verdict:
             yield element("rect", class_="verdict-mark", x=left, y=_TOP - 3.0, width=right - left, height=3.0)
         text = "finding" if episode.is_verdict else episode.episode.kind.value
-        need = len(text) * _LETTER + _LABEL_ROOM
+        need = len(text) * _LETTER_WIDTH + _LABEL_ROOM
         middle = min(max((left + right) / 2.0, _LEFT + need / 2.0), _RIGHT - need / 2.0)
         span = (middle - need / 2.0, middle + need / 2.0)
         fits = episode.is_verdict or right - left >= need
@@ -267,19 +267,21 @@ def _curve(line: Line, bounds: Sequence[float], across: Scale, up: Scale) -> Ite
     parts = list(_stairs(line.values, bounds, across, up))
     if line.filled:
         floor = number(_BOTTOM)
-        area = "".join(f"M{points[0][0]} {floor}{_way(points, 'V')}V{floor}Z" for points in parts)
+        area = "".join(f"M{points[0][0]} {floor}{_format_path(points, 'V')}V{floor}Z" for points in parts)
         yield element("path", class_=f"area {line.style}", d=area)
-    yield element("path", class_=f"line {line.style}", d="".join(f"M{points[0][0]} {_way(points)}" for points in parts))
+    yield element(
+        "path", class_=f"line {line.style}", d="".join(f"M{points[0][0]} {_format_path(points)}" for points in parts)
+    )
 
 
-def _way(points: Sequence[tuple[str, str]], first: str = "") -> str:
+def _format_path(points: Sequence[tuple[str, str]], first: str = "") -> str:
     """Return an SVG path through the corners of steps, starting below the first."""
     (_, before), *rest = points
-    way = f"{first}{before}"
+    path = f"{first}{before}"
     for x, y in rest:
-        way += f"H{x}" if y == before else f"V{y}"
+        path += f"H{x}" if y == before else f"V{y}"
         before = y
-    return way
+    return path
 
 
 def _stairs(
@@ -353,7 +355,7 @@ def draw_bar(share: float, style: str) -> Markup:
     return element("svg", bar, class_="range", viewBox="0 0 100 10", preserveAspectRatio="none", aria_hidden="true")
 
 
-_LEAST = 1e-12
+_MIN_SCALE = 1e-12
 
 
 class Interval(NamedTuple):
@@ -368,7 +370,7 @@ def draw_before_after(before: float | None, after: float | None, predicted: Inte
     if before is None or after is None:
         return Markup("")
     ends = (before, after, *(predicted or ()))
-    scale = 100.0 / max(*ends, _LEAST)
+    scale = 100.0 / max(*ends, _MIN_SCALE)
     parts = [
         element("rect", class_="was", x=0, y=0, width=max(0.0, before) * scale, height=4.5),
         element("rect", class_="is", x=0, y=5.5, width=max(0.0, after) * scale, height=4.5),

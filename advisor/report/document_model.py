@@ -26,7 +26,7 @@ class View(Flag):
 
 
 class Span(Struct, frozen=True):
-    """Styled text within a line. A terminal does not wrap a line with a command, nor a page a word."""
+    """Styled text within a line. Terminals do not wrap a line with a ``command``; pages do not wrap a ``word``."""
 
     text: str
     style: Literal["", "strong", "code", "command", "badge", "word", "mark"] = ""
@@ -76,7 +76,7 @@ class Code(Block, frozen=True):
 
     @property
     def shown_text(self) -> str:
-        """The text without a last line break. A command has none at all: half of it could be copied and run."""
+        """The text without final line breaks. A command has none at all, or a part of it could be pasted and run."""
         text = self.text.rstrip("\n")
         return text.replace("\n", "\ufffd") if self.language == "sh" else text
 
@@ -117,7 +117,7 @@ class Card(Group, frozen=True):
 
 
 class Entry(Group, frozen=True):
-    """A few lines behind a short label. A brief text that is too long leaves out entries, the highest rank first."""
+    """A few lines after a short label. A brief text that is too long leaves out entries, the highest rank first."""
 
     rank: int = 0  # 0 is never left out
 
@@ -125,7 +125,7 @@ class Entry(Group, frozen=True):
 class Fold(Group, frozen=True):
     """Blocks that open on demand; a terminal shows them, and does not wrap the title."""
 
-    is_appendix: bool = False  # stays closed on paper
+    is_appendix: bool = False  # stays closed in print
 
 
 class Section(Group, frozen=True):

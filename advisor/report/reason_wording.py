@@ -28,6 +28,6 @@ def describe_time(reason: Reason, report: Report) -> str:
 
 
 def list_other_actions(report: Report, shown: Iterable[Reason]) -> list[str]:
-    """Return the actions that are not those of the reasons already shown."""
+    """Return the actions that the shown reasons do not already include."""
     steps = {step for reason in shown for step in (reason.fix, reason.next_step)}
     return [action for action in report.advice.actions if action not in steps]

@@ -38,18 +38,18 @@ _REMEDIES: Final = (
 _NO_SAMPLE: Final = "no sample in the window for"
 _SCRAPE: Final = "scrape all of the operator's port 8080, unless this controller has nothing to do"
 
-_OF_OTHERS: Final = {
+_OTHER_OPERATOR_HINTS: Final = {
     _TIMES: "scrape all of the operator's /metrics; times of requests are there only where it registers them",
     _SCRAPE: "scrape all of the operator's /metrics, unless this controller has nothing to do",
 }
-"""Hints that differ for other operators than KubeRay's."""
+"""Hints that differ for operators other than KubeRay."""
 
 
 def get_hint(reason: str, *, is_kuberay: bool = True) -> str:
     """Return how to get a missing figure; "" if there is nothing to get, since the event did not happen."""
-    found = next((remedy for part, remedy in _REMEDIES if part in reason), "")
-    found = found or (_SCRAPE if reason.startswith(_NO_SAMPLE) else "")
-    return found if is_kuberay else _OF_OTHERS.get(found, found)
+    hint = next((remedy for part, remedy in _REMEDIES if part in reason), "")
+    hint = hint or (_SCRAPE if reason.startswith(_NO_SAMPLE) else "")
+    return hint if is_kuberay else _OTHER_OPERATOR_HINTS.get(hint, hint)
 
 
 KEY_HEADS = ("object", "busy", "reconciles", "errors", "conflicts", "Pods created")
@@ -193,7 +193,7 @@ def check_line(check: Check) -> str:
 
 
 def check_cells(finding: Finding) -> Iterator[tuple[str, str, str, str]]:
-    """Return question, outcome, answer and finding of each check; refuted ones first."""
+    """Return question, outcome, answer and finding of each check; those ruled out come first."""
     checks = sorted(finding.checks, key=lambda check: check.refuted is not False)
     return ((check.question, _CHECK_MARKS[check.refuted], check.answer, finding.code.value) for check in checks)
 
@@ -214,10 +214,10 @@ def prediction_cells(prediction: Prediction) -> tuple[str, str, str, str, str]:
 
 def budget_shares(report: Report) -> list[BudgetShare]:
     """Return the known causes of busy workers' time; reports of earlier versions also have rough shares."""
-    found = ((part, name, report.figures.get(f"budget.{part}")) for part, name in _BUDGET)
+    figures = ((part, name, report.figures.get(f"budget.{part}")) for part, name in _BUDGET)
     return [
         BudgetShare(part, name, figure.value, figure.low, figure.high)
-        for part, name, figure in found
+        for part, name, figure in figures
         if figure is not None
         and (figure.high or figure.value) >= _MIN_SHOWN_SHARE
         and (figure.high or 0.0) - (figure.low or 0.0) <= MAX_SHOWN_SPREAD
@@ -247,7 +247,7 @@ def unready_cells(report: Report) -> list[tuple[str, str, str]]:
 
 
 def start_cells(report: Report) -> list[tuple[str, str, str]]:
-    """Return what new RayClusters waited for until they were ready, in the mean."""
+    """Return what new RayClusters waited for until they were ready, on average."""
     return phase_cells(_get_start_seconds(report))
 
 
@@ -256,7 +256,7 @@ def describe_start(report: Report) -> str:
     seconds = _get_start_seconds(report)
     whole = sum(seconds.values())
     longest = sorted(
-        (value for value in seconds if seconds[value] >= _LONG_PHASE_SHARE * whole), key=lambda one: -seconds[one]
+        (phase for phase in seconds if seconds[phase] >= _LONG_PHASE_SHARE * whole), key=lambda phase: -seconds[phase]
     )
     parts = ", ".join(
         f"{format_value(seconds[phase], Unit.SECONDS)} {START_PHASES[phase]}" for phase in longest[:_MAX_PHASES]
@@ -275,8 +275,8 @@ def describe_start(report: Report) -> str:
 
 
 def _get_start_seconds(report: Report) -> dict[StartPhase, float]:
-    found = {phase: report.figures.get(f"demand.start_seconds.{phase}") for phase in StartPhase}
-    return {phase: figure.value for phase, figure in found.items() if figure is not None}
+    figures = {phase: report.figures.get(f"demand.start_seconds.{phase}") for phase in StartPhase}
+    return {phase: figure.value for phase, figure in figures.items() if figure is not None}
 
 
 def phase_cells(seconds: Mapping[StartPhase, float]) -> list[tuple[str, str, str]]:
@@ -321,7 +321,7 @@ def key_cells(report: Report) -> list[tuple[str, ...]]:
 
 
 def episode_cells(episode: EpisodeReport, start: float) -> tuple[str, ...]:
-    """Return kind, begin, end, summed waits and findings; a time has its date if that is not the one of ``start``."""
+    """Return kind, start, end, summed waits and findings; times on another day than ``start`` include the date."""
     window = episode.episode.window
     return (
         episode.episode.kind.value,
@@ -339,7 +339,7 @@ def describe_quality(figure: Figure) -> str:
 
 def group_missing_figures(report: Report) -> dict[str, list[str]]:
     """Group the missing figures by reason."""
-    found: dict[str, list[str]] = {}
+    by_reason: dict[str, list[str]] = {}
     for figure in report.missing:
-        found.setdefault(figure.reason, []).append(figure.name)
-    return found
+        by_reason.setdefault(figure.reason, []).append(figure.name)
+    return by_reason

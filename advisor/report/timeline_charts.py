@@ -23,7 +23,7 @@ _TITLES = {
     "api_seconds_mean": "Time of a request at the API server",
     "limiter_wait_seconds_mean": "Wait of a request in the rate limiter",
 }
-"""The quantities that a rule can have charted."""
+"""Titles of the quantities that `Rule.charted` may name."""
 _MIN_USUAL_INTERVALS = 3
 _MAX_CONTROLLERS = 3
 _MIN_SHARE_OF_BUSIEST = 0.05
@@ -60,9 +60,9 @@ def make_charts(report: Report) -> list[Chart]:
     charts = []
     for controller, title, lines in (*wanted, ("", "Time of a request, mean", client)):
         drawn = [
-            (found.unit, Line(name, style, found.values, filled=filled))
+            (series.unit, Line(name, style, series.values, filled=filled))
             for quantity, name, style, filled in lines
-            if (found := timeline.find(quantity, controller)) is not None
+            if (series := timeline.find(quantity, controller)) is not None
         ]
         if drawn:
             charts.append(
@@ -89,8 +89,8 @@ def make_finding_charts(report: Report) -> list[Chart]:
         return []
     during, charts = _get_finding_window(report), []
     for quantity in rule_for(first.code).charted:
-        found = (series for series in timeline.series if series.quantity == quantity)
-        series = max(found, key=lambda series: sum(filter(None, series.values)), default=None)
+        matching = (series for series in timeline.series if series.quantity == quantity)
+        series = max(matching, key=lambda series: sum(filter(None, series.values)), default=None)
         if series is None:
             continue
         lines = [Line("observed", "first", series.values, filled=True)]
@@ -105,7 +105,7 @@ def make_finding_charts(report: Report) -> list[Chart]:
 
 
 def _is_within(part: Window, whole: Window) -> bool:
-    """Whether the middle of one time lies within another."""
+    """Whether the middle of one window lies within another."""
     return whole.start < (part.start + part.end) / 2.0 < whole.end
 
 
@@ -118,7 +118,7 @@ def _get_finding_window(report: Report) -> Window:
 
 
 def _mark_periods(report: Report) -> list[EpisodeReport]:
-    """Return the periods, with the time of a cause in place of the one that the figures are about."""
+    """Return the periods; if the first finding is a cause, its window is marked instead of the measured period."""
     periods = [replace(period, is_verdict=False) for period in report.episodes]
     if not is_cause(report.findings[0]):
         return periods

@@ -28,7 +28,7 @@ from advisor.model.results.comparison import (
 from advisor.model.signals import EpisodeKind
 from advisor.model.start import MIN_USUAL_START_SECONDS
 
-_ONE_LIMIT = {"qps", "burst"}
+_LIMITER_SETTINGS = {"qps", "burst"}
 """The two settings of a limiter, which usually change together."""
 
 
@@ -54,7 +54,7 @@ def describe_load(measure: LoadMeasure) -> str:
 
 
 def list_costs(quantities: Sequence[Quantity]) -> tuple[str, ...]:
-    """Yield what got worse, apart from the reasons of the verdict."""
+    """Describe the quantities that got worse but do not decide the outcome."""
     return tuple(
         describe_quantity(quantity) for quantity in quantities if quantity.trend is Trend.WORSE and not quantity.decides
     )
@@ -73,17 +73,17 @@ def list_notes(
     changed = [setting.name for setting in settings if setting.changed]
     if not changed:
         yield "no known setting changed between the two"
-    elif len(changed) > 1 and set(changed) != _ONE_LIMIT:
+    elif len(changed) > 1 and set(changed) != _LIMITER_SETTINGS:
         yield f"several settings changed at the same time ({', '.join(changed)}): the effect of each is unknown"
     if comparable:
-        yield from _limit(pair)
-        yield from _yield_of_workers(load, settings, {quantity.name: quantity for quantity in quantities}, rules)
+        yield from _note_new_limit(pair)
+        yield from _note_worker_gain(load, settings, {quantity.name: quantity for quantity in quantities}, rules)
     else:
         yield from _still_comparable(quantities)
     yield from _about_load(load)
 
 
-def _limit(pair: ReportPair) -> Iterator[str]:
+def _note_new_limit(pair: ReportPair) -> Iterator[str]:
     """Name the limit after the change, if it differs from the one before."""
     before, after = (view.report.findings[0] for view in (pair.before, pair.after))
     rule = rule_for(after.code)
@@ -94,10 +94,10 @@ def _limit(pair: ReportPair) -> Iterator[str]:
         yield f"{rule.as_new_limit} ({after.code.value}; before it was {before.code.value})"
 
 
-def _yield_of_workers(
+def _note_worker_gain(
     load: LoadComparison, settings: Sequence[SettingChange], quantities: Mapping[str, Quantity], rules: ComparisonRules
 ) -> Iterator[str]:
-    """Say whether more workers raised the throughput; paced work has its own rate."""
+    """Note if added workers raised the throughput little; with paced work the arrivals set it."""
     workers = next(setting for setting in settings if setting.name == "concurrency")
     throughput = quantities["pods_created_per_second"]
     if load.paced or throughput.ratio is None or isinstance(workers.before, str) or isinstance(workers.after, str):
@@ -197,13 +197,12 @@ def _settings(before: Report, after: Report) -> Iterator[SettingChange]:
 
 
 def _obstacles(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> Iterator[_Obstacle]:
-    """Yield each obstacle to the comparison."""
     sides = (("before", pair.before), ("after", pair.after))
     for name, view in sides:
         refusal = next((finding for finding in view.report.findings if finding.refuses), None)
         if refusal is not None:
             yield _Obstacle(f"the analysis {name} refuses a verdict ({refusal.code.value})", _EVERYTHING)
-    yield from _apart(pair)
+    yield from _find_unrelated_waits(pair)
     queues = (pair.before.queue, pair.after.queue)
     if all(queues) and queues[0] != queues[1]:
         text = f"the queues are of different generations ({queues[0]}, {queues[1]}): objects come in another order"
@@ -214,8 +213,8 @@ def _obstacles(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -
         yield _Obstacle(_load_differs(pair, load, rules), _BY_LOAD)
 
 
-def _apart(pair: ReportPair) -> Iterator[_Obstacle]:
-    """Yield sides whose waits do not depend on the settings."""
+def _find_unrelated_waits(pair: ReportPair) -> Iterator[_Obstacle]:
+    """Yield an obstacle if the waits of only one side are unrelated to the settings."""
     before, after = (view.report.findings[0] for view in (pair.before, pair.after))
     if before.code is after.code:
         return
@@ -263,7 +262,7 @@ def _find_objection(trend: Trend, quantities: Mapping[str, Quantity], pair: Repo
         return f"{after} RayClusters are not ready at the end, against {before} before"
     ready = [quantities[name] for name in _READY_TIMES if quantities[name].trend is not Trend.UNKNOWN]
     trends = {quantity.trend for quantity in ready}
-    # A difference in load may explain the times, but users waited as long as was measured.
+    # A difference in load may explain the times, but users notice the measured times, not the scaled ones.
     is_opposed = bool(trends - {trend, Trend.SAME}) or (
         bool(ready) and all((quantity.change or 0.0) * (1.0 if is_better else -1.0) > 0.0 for quantity in ready)
     )
@@ -277,7 +276,7 @@ def _find_objection(trend: Trend, quantities: Mapping[str, Quantity], pair: Repo
 
 
 def _count_unready(report: Report) -> int:
-    """Return the number of RayClusters at the end that have waited for long; suspended ones may be meant to."""
+    """Count the RayClusters that have long been unready at the end; suspended ones may wait on purpose."""
     groups = report.unready.groups
     return sum(group.count for group in groups if not group.is_suspended and group.seconds > MIN_USUAL_START_SECONDS)
 
@@ -321,7 +320,7 @@ _MOVES = (Direction.RAISE, Direction.LOWER)
 def check_predictions(pair: ReportPair, obstacle: str, *, is_paced: bool = False) -> tuple[PredictionCheck, ...]:
     """Compare each prediction with the measured value; ``obstacle`` says why that is not possible.
 
-    A calculated prediction also holds between the old and the advised settings, since its interval reaches to no gain.
+    A calculated prediction also holds between the old and the advised settings, since its interval includes no gain.
     """
     advice, settings = pair.before.report.advice, pair.after.report.settings
     predictions = pair.before.report.predictions
@@ -355,7 +354,10 @@ def _check(prediction: Prediction, pair: ReportPair, reason: str) -> PredictionC
 
 
 def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = False) -> Iterator[str]:
-    """Yield each setting that is not the advised one; unless it has to be exact, nor between that and the old one."""
+    """Describe each setting that differs from the advice.
+
+    Without ``is_exact``, a value between the old and the advised one counts as advised.
+    """
     advice = advice.after_upgrade()
     after = {
         "concurrency": settings.concurrency,
@@ -379,13 +381,15 @@ def _describe_deviation(knob: KnobAdvice, setting: Setting, *, is_exact: bool) -
     moved = knob.direction in _MOVES
     if setting.value is None:
         return f"was to become {knob.value:g} and is not known after" if moved else ""
-    bounds = sorted(_order(value) for value in (knob.value, None if is_exact else knob.current) if value is not None)
-    if bounds[0] <= _order(setting.value) <= bounds[-1]:
+    bounds = sorted(
+        _rank_limit(value) for value in (knob.value, None if is_exact else knob.current) if value is not None
+    )
+    if bounds[0] <= _rank_limit(setting.value) <= bounds[-1]:
         return ""
     wanted = f"was to become {knob.value:g}" if moved else f"was to stay {knob.value:g}"
     return f"{wanted} and is {setting.value:g}"
 
 
-def _order(value: float) -> float:
+def _rank_limit(value: float) -> float:
     """Return a sortable value: below zero the limiter is off, which is more than any limit."""
     return value if value >= 0 else math.inf

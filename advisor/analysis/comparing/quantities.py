@@ -30,7 +30,7 @@ class Scaling(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class _Measure:
-    """A quantity to judge: the figure in ``sources``, or a ``value`` that is computed of these."""
+    """A quantity to judge: the figure in ``sources``, or a ``value`` that is computed from them."""
 
     name: str
     title: str
@@ -64,12 +64,12 @@ def compare_quantities(
 
 def _waits(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> Iterator[_Measure]:
     prefix = f"controllers.{pair.controller}"
-    waiting, busy, least = f"{prefix}.waiting_key_seconds", f"{prefix}.busy_worker_seconds", rules.least_seconds
+    waiting, busy, floor = f"{prefix}.waiting_key_seconds", f"{prefix}.busy_worker_seconds", rules.least_seconds
     per, name, tolerance = "reconcile", "reconcile", rules.tolerance_per_pass
     if load.by_pods:
         per, name, tolerance = "created Pod", "pod", rules.tolerance
 
-    def spread(view: ReportFigures, *fields: str) -> float | None:
+    def per_work(view: ReportFigures, *fields: str) -> float | None:
         """Return the sum of the fields per unit of work."""
         totals = [total for field in fields if (total := view.total(field)) is not None]
         work = view.pods if load.by_pods else view.reconciles
@@ -80,8 +80,8 @@ def _waits(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> It
         f"wait in the queue per {per}",
         (waiting,),
         tolerance,
-        least,
-        lambda view: spread(view, "waiting_key_seconds"),
+        floor,
+        lambda view: per_work(view, "waiting_key_seconds"),
         scaling=Scaling.WAIT,
         decides=True,
     )
@@ -90,29 +90,29 @@ def _waits(pair: ReportPair, load: LoadComparison, rules: ComparisonRules) -> It
         f"time in queue and reconcile per {per}",
         (waiting, busy),
         tolerance,
-        least,
-        lambda view: spread(view, "waiting_key_seconds", "busy_worker_seconds"),
+        floor,
+        lambda view: per_work(view, "waiting_key_seconds", "busy_worker_seconds"),
         scaling=Scaling.WAIT,
     )
     for name, title, field in (
         ("queue_wait_seconds_mean", "queue wait, mean per reconcile", "queue_wait_seconds_mean"),
         ("oldest_wait_seconds", "longest wait in the queue", "oldest_wait_seconds_peak"),
     ):
-        yield _Measure(name, title, (f"{prefix}.{field}",), rules.tolerance_per_pass, least, scaling=Scaling.WAIT)
+        yield _Measure(name, title, (f"{prefix}.{field}",), rules.tolerance_per_pass, floor, scaling=Scaling.WAIT)
 
 
 def _ready(rules: ComparisonRules) -> Iterator[_Measure]:
-    tolerance, least = rules.tolerance, rules.least_seconds
+    tolerance, floor = rules.tolerance, rules.least_seconds
     mean, p95 = "demand.ready_seconds_mean", "demand.ready_seconds_p95"
     for name, which, source in (("mean", "mean", mean), ("p95", "0.95 quantile", p95)):
         title = f"cluster ready time, {which}"
-        yield _Measure(f"ready_seconds_{name}", title, (source,), tolerance, least, scaling=Scaling.READY, decides=True)
+        yield _Measure(f"ready_seconds_{name}", title, (source,), tolerance, floor, scaling=Scaling.READY, decides=True)
     yield _Measure(
         "ready_seconds_per_pod",
         "cluster ready time per Pod of a cluster",
         (mean, "demand.pods_created", "demand.clusters_created"),
         tolerance,
-        least,
+        floor,
         lambda view: divide(view.figure(mean), divide(view.pods, view.clusters)),
         scaling=Scaling.READY_PER_POD,
     )
@@ -121,32 +121,32 @@ def _ready(rules: ComparisonRules) -> Iterator[_Measure]:
 def _errors(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
     prefix = f"controllers.{pair.controller}"
     ratio = f"{prefix}.error_ratio_net" if pair.both(f"{prefix}.error_ratio_net") else f"{prefix}.error_ratio"
-    tolerance, least = rules.tolerance, rules.least_ratio
+    tolerance, floor = rules.tolerance, rules.least_ratio
 
     def without_conflicts(view: ReportFigures) -> float | None:
         """Return the ratio of failed reconciles without conflicts, as far as both are known."""
         failed, conflicts = view.figure(ratio), view.figure("log.conflicts")
         if conflicts is None:
             conflicts = (view.figure("client.conflicts_per_second") or 0.0) * view.seconds
-        refused = divide(conflicts, view.figure(f"{prefix}.reconciles")) or 0.0
-        return None if failed is None else max(0.0, failed - refused)
+        conflict_ratio = divide(conflicts, view.figure(f"{prefix}.reconciles")) or 0.0
+        return None if failed is None else max(0.0, failed - conflict_ratio)
 
     title = "failed reconciles (without conflicts)"
-    yield _Measure("error_ratio", title, (ratio,), tolerance, least, without_conflicts, unit=Unit.RATIO, decides=True)
+    yield _Measure("error_ratio", title, (ratio,), tolerance, floor, without_conflicts, unit=Unit.RATIO, decides=True)
     source, title = "client.conflict_ratio", "writes refused as conflicts"
-    yield _Measure("conflict_ratio", title, (source,), tolerance, least, unit=Unit.RATIO)
+    yield _Measure("conflict_ratio", title, (source,), tolerance, floor, unit=Unit.RATIO)
 
 
 def _costs(pair: ReportPair, rules: ComparisonRules) -> Iterator[_Measure]:
-    prefix, least = f"controllers.{pair.controller}", rules.least_request_seconds
+    prefix, floor = f"controllers.{pair.controller}", rules.least_request_seconds
     work, write, limiter = f"{prefix}.work_seconds_mean", "client.write_api_seconds_mean", "limiter_wait_seconds_mean"
-    yield _Measure("work_seconds_mean", "work time per reconcile", (work,), rules.tolerance_per_pass, least)
+    yield _Measure("work_seconds_mean", "work time per reconcile", (work,), rules.tolerance_per_pass, floor)
     name, title = "write_api_seconds_mean", "API server time per write"
     if not pair.both(write) and pair.both("client.inferred_write_seconds_mean"):
         write = "client.inferred_write_seconds_mean"
         name, title = "write_seconds_mean", "time per write, limiter included"
-    yield _Measure(name, title, (write,), rules.tolerance, least)
-    yield _Measure(limiter, "client limiter wait per request", (f"client.{limiter}",), rules.tolerance, least)
+    yield _Measure(name, title, (write,), rules.tolerance, floor)
+    yield _Measure(limiter, "client limiter wait per request", (f"client.{limiter}",), rules.tolerance, floor)
     yield _Measure(
         "cpu_seconds_per_reconcile",
         "CPU per reconcile",
@@ -241,17 +241,17 @@ def _growth(scaling: Scaling, load: LoadComparison) -> float:
 
 
 def _scale_to_equal_load(shift: float | None, growth: float, load: LoadComparison) -> float | None:
-    """Return the logarithm of a change without the part of the load.
+    """Return the logarithm of a change, without the part that the load explains.
 
-    Reconciles are partly load and partly a result. So where only they show the load, the smaller of the two changes
-    counts, and none if they contradict each other.
+    Reconciles are partly load and partly a result. If they are the only measure of the load, the smaller of the raw
+    and the scaled change counts, and neither if their signs differ.
     """
     if shift is None:
         return None
-    other = limit_logarithm(shift - growth)
+    scaled = limit_logarithm(shift - growth)
     if not load.reconciles_only:
-        return other
-    return 0.0 if shift * other <= 0.0 else min(shift, other, key=abs)
+        return scaled
+    return 0.0 if shift * scaled <= 0.0 else min(shift, scaled, key=abs)
 
 
 def _direction(measure: _Measure, before: float, after: float, shift: float | None, growth: float) -> int:
@@ -259,8 +259,8 @@ def _direction(measure: _Measure, before: float, after: float, shift: float | No
     if shift is None:  # one side or both are zero
         return 0 if abs(after - before) <= measure.floor else int(math.copysign(1, after - before))
     # Half of the load's part is removed on each side, so that swapping the sides only changes the sign.
-    apart = after * math.exp(-growth / 2.0) - before * math.exp(growth / 2.0)
-    if abs(shift) <= math.log1p(measure.tolerance) or abs(apart) <= measure.floor:
+    difference = after * math.exp(-growth / 2.0) - before * math.exp(growth / 2.0)
+    if abs(shift) <= math.log1p(measure.tolerance) or abs(difference) <= measure.floor:
         return 0
     return int(math.copysign(1, shift))
 

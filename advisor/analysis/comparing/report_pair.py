@@ -12,13 +12,13 @@ from advisor.model.results.comparison import LoadMeasure
 from advisor.model.signal import Unit
 from advisor.model.signals import EpisodeKind
 
-_NOT_THERE = "not among its figures"
-_LONGEST_SHIFT = 600.0
-"""Range of logarithms whose exponential is a number."""
+_DEFAULT_REASON = "not among its figures"
+_MAX_LOGARITHM = 600.0
+"""Keeps the exponential finite."""
 
 
 def divide(value: float | None, by: float | None) -> float | None:
-    """Return the quotient, or None if it is unknown or no number."""
+    """Return the quotient, or None if it is unknown or not finite."""
     if value is None or not by:
         return None
     quotient = value / by
@@ -26,15 +26,15 @@ def divide(value: float | None, by: float | None) -> float | None:
 
 
 def log_ratio(before: float | None, after: float | None) -> float | None:
-    """Return the logarithm of after by before; swapping the sides exactly changes its sign."""
+    """Return log(after / before); swapping the sides changes only its sign."""
     if not before or not after:
         return None
     return limit_logarithm(math.log(after) - math.log(before))
 
 
 def limit_logarithm(logarithm: float) -> float:
-    """Limit a logarithm to the range in which its exponential is a number."""
-    return max(-_LONGEST_SHIFT, min(_LONGEST_SHIFT, logarithm))
+    """Limit a logarithm to the range in which its exponential is finite."""
+    return max(-_MAX_LOGARITHM, min(_MAX_LOGARITHM, logarithm))
 
 
 @dataclass(frozen=True)
@@ -50,16 +50,16 @@ class ReportFigures:
 
     def get_missing_reason(self, name: str) -> str:
         """Return why a figure is missing."""
-        return next((figure.reason for figure in self.report.missing if figure.name == name), "") or _NOT_THERE
+        return next((figure.reason for figure in self.report.missing if figure.name == name), "") or _DEFAULT_REASON
 
     def controllers(self, field: str) -> dict[str, float]:
         """Return a figure of every controller that has it."""
-        found = {}
+        values = {}
         for name in self.report.figures:
             value = self.figure(name) if name.startswith("controllers.") and name.endswith(f".{field}") else None
             if value is not None:
-                found[name.removeprefix("controllers.").removesuffix(f".{field}")] = value
-        return found
+                values[name.removeprefix("controllers.").removesuffix(f".{field}")] = value
+        return values
 
     def total(self, field: str) -> float | None:
         """Return the sum of a figure over all controllers; None if none has it."""
@@ -103,8 +103,8 @@ class ReportFigures:
         priorities = {depth.partition(".")[0] for depth in depths if depth}
         if priorities:
             return "classic" if priorities == {"none"} else "priority"
-        known = lookup(self.report.settings.version)
-        return known.queue if known is not None else ""
+        release = lookup(self.report.settings.version)
+        return release.queue if release is not None else ""
 
 
 @dataclass(frozen=True)
@@ -134,8 +134,8 @@ class ReportPair:
 class LoadComparison:
     """The load of both sides.
 
-    ``amount``, ``clusters`` and ``pods_per_cluster`` are logarithms of after by before. ``by_pods`` says that both
-    sides created Pods, so that waits can be given per Pod. ``reconciles_only`` says that the amount is that of
+    ``amount``, ``clusters`` and ``pods_per_cluster`` are logarithms of after / before. ``by_pods`` says that both
+    sides created Pods, so that waits can be given per Pod. ``reconciles_only`` says that ``amount`` counts
     reconciles, which are partly a result. ``paced`` says that work arrived over time on both sides.
     """
 
@@ -158,12 +158,12 @@ def compare_load(pair: ReportPair, rules: ComparisonRules) -> LoadComparison:
     paced = all(share is not None and share <= rules.paced_depth_ratio for share in shares)
     measures = tuple(_measures(pair, rules, paced=paced))
     judged = [measure for measure in measures if measure.alike is not None]
-    logs = {term.name: log_ratio(term.before, term.after) for term in judged}
+    logs = {measure.name: log_ratio(measure.before, measure.after) for measure in judged}
     pods, clusters, reconciles = (logs.get(name) for name in ("pods_created", "clusters_created", "reconciles"))
     objects = clusters if pods is None else pods
     return LoadComparison(
         measures=measures,
-        alike=all(term.alike for term in judged),
+        alike=all(measure.alike for measure in judged),
         known=bool(judged),
         amount=(reconciles if objects is None else objects) or 0.0,
         clusters=clusters or 0.0,
@@ -197,7 +197,7 @@ def _measure(
     factor: float | None,
     seconds: tuple[float, float] | None,
 ) -> LoadMeasure:
-    """Compare a measure, per second if durations are given; a factor judges it."""
+    """Compare a measure, per second if durations are given; without a factor it is not judged."""
     before, after = values if seconds is None else (divide(values[0], seconds[0]), divide(values[1], seconds[1]))
     shift = log_ratio(before, after)
     return LoadMeasure(
@@ -207,12 +207,12 @@ def _measure(
         before=before,
         after=after,
         ratio=divide(after, before),
-        # With a little room, so that exactly the factor is alike however the logarithms are rounded.
+        # The margin keeps a ratio of exactly the factor alike despite rounding.
         alike=None if factor is None else shift is not None and abs(shift) < math.log(factor) + 1e-9,
     )
 
 
 def _has_enough(values: tuple[float | None, float | None], rules: ComparisonRules) -> bool:
-    """Return whether both sides know the amount, and it is more than chance."""
+    """Return whether both sides know the amount, and it is above noise on at least one."""
     before, after = values
     return before is not None and after is not None and max(before, after) >= rules.fewest_counted

@@ -39,7 +39,7 @@ def find_changes(before: FleetVerdict, after: FleetVerdict) -> Iterator[tuple[st
 
 
 def make_change_baseline(before: Report, report: int, time: float, settings: Settings) -> ChangeBasis:
-    """Return the state before a change, to compare later reports with; `report` is the id of the last one."""
+    """Return the state before a change, to compare later reports with; `report` is the ID of `before`."""
     is_exact = any(prediction.simulated for prediction in before.predictions)
     deviations = list_deviations(before.advice, settings, is_exact=is_exact)
     reason = "; ".join(deviations) if before.predictions else _NOTHING_PREDICTED
@@ -58,7 +58,7 @@ def measure_change(before: Report, after: Report, seen: float, rules: ChangeRule
 
 
 def _follows_rollout(report: Report, begin: float) -> bool:
-    """Whether the episode that begins at a time has only the new settings, and little of the initial list."""
+    """Whether the episode from `begin` on ran with the new settings only, and is not mostly the initial list."""
     rollouts = [part.episode.window for part in report.episodes if part.episode.is_rollout]
     if not rollouts:
         return False
@@ -68,13 +68,13 @@ def _follows_rollout(report: Report, begin: float) -> bool:
 
 
 def _measured_from(report: Report) -> tuple[float, EpisodeKind]:
-    """Return the begin and the kind of the episode that a report's figures are about."""
-    found = next((episode.episode for episode in report.episodes if episode.is_verdict), None)
-    return (report.source.window.start, EpisodeKind.QUIET) if found is None else (found.window.start, found.kind)
+    """Return the start time and the kind of the episode that a report's figures are about."""
+    episode = next((part.episode for part in report.episodes if part.is_verdict), None)
+    return (report.source.window.start, EpisodeKind.QUIET) if episode is None else (episode.window.start, episode.kind)
 
 
 def is_settled(comparison: Comparison | None) -> bool:
-    """Return whether a comparison is final; an inconclusive one gives way to a later one."""
+    """Return whether a comparison is final; a later one replaces one that is not comparable."""
     return comparison is not None and comparison.outcome is not Outcome.NOT_COMPARABLE
 
 
@@ -92,5 +92,5 @@ def get_change_state(
 
 
 def error_ratio(then: float, measured: float) -> float | None:
-    """Return the relative error of a prediction, positive if more was measured; None if it was zero."""
+    """Return the relative error of a prediction, positive if more was measured; None if it predicted zero."""
     return measured / then - 1.0 if then else None

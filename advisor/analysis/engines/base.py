@@ -26,7 +26,7 @@ Task = TypeVar("Task")
 Result = TypeVar("Result")
 OnFinished = Callable[[int, int], None]
 """Called with the number of finished tasks and of all tasks."""
-_AGAIN_SECONDS = 1.0
+_ALARM_INTERVAL_SECONDS = 1.0
 """Interval of further alarms, for a task that catches the first one."""
 
 
@@ -85,8 +85,8 @@ class Engine:
 
         `weigh` returns the relative duration of a task. Exceptions of the function are raised unchanged.
         """
-        with closing(self._run_all(function, tasks, weigh)) as found:
-            for finished, pair in enumerate(found, start=1):
+        with closing(self._run_all(function, tasks, weigh)) as results:
+            for finished, pair in enumerate(results, start=1):
                 on_finished(finished, len(tasks))
                 yield pair
 
@@ -98,12 +98,12 @@ class Engine:
     def attempt(
         self, function: Callable[[Task], Result], tasks: Sequence[Task], seconds: Sequence[float]
     ) -> Generator[tuple[int, TaskOutcome[Result]]]:
-        """Yield index and outcome of each task; errors, timeouts and dead workers are outcomes and end only one."""
+        """Yield index and outcome of each task; an error, timeout or dead worker ends only its own task."""
         raise NotImplementedError
 
 
 def get_engine(name: str, *, workers: int | None = None) -> Engine:
-    """Return one of the `ENGINES`, with all cores by default; an EngineUnavailableError without its package."""
+    """Return one of the `ENGINES`, on all cores by default; EngineUnavailableError without its package."""
     if name not in _MODULES:
         raise UnknownNameError(f"{name!r} is no engine", where="engine", hint=f"one of {', '.join(ENGINES)}")
     module, kind = _MODULES[name]
@@ -122,10 +122,10 @@ class BoundedEngine(Engine):
     def _run_all(
         self, function: Callable[[Task], Result], tasks: Sequence[Task], weigh: Callable[[Task], float]
     ) -> Generator[tuple[int, Result]]:
-        """Yield results until the time is over, including the one that is due then."""
-        found = self._engine.run(function, tasks, weigh=weigh)
+        """Yield results until the time is over, including that of the task that is running then."""
+        results = self._engine.run(function, tasks, weigh=weigh)
         while not self._is_over():
-            pair = next(found, None)
+            pair = next(results, None)
             if pair is None:
                 return
             yield pair
@@ -159,13 +159,13 @@ def _alarm(seconds: float) -> Iterator[None]:
     def ring(_number: int, _frame: FrameType | None) -> None:
         raise _TooLongError
 
-    before = signal.signal(signal.SIGALRM, ring)
-    signal.setitimer(signal.ITIMER_REAL, seconds, _AGAIN_SECONDS)
+    previous_handler = signal.signal(signal.SIGALRM, ring)
+    signal.setitimer(signal.ITIMER_REAL, seconds, _ALARM_INTERVAL_SECONDS)
     try:
         yield
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0.0)
-        signal.signal(signal.SIGALRM, before)
+        signal.signal(signal.SIGALRM, previous_handler)
 
 
 def pack_outcome(outcome: TaskOutcome[object]) -> bytes:

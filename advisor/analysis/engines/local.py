@@ -20,7 +20,7 @@ from advisor.analysis.engines.worker import READY, ChildProcess
 from advisor.errors import AdvisorError
 
 WORTH_SECONDS: Final = 0.6
-"""Least remaining work for which workers pay off; with less, this process is done before they have started."""
+"""Minimum remaining work for which workers pay off; with less, this process is done before they have started."""
 _WORKER: Final = "advisor.analysis.engines.worker"
 
 
@@ -45,11 +45,11 @@ class LocalEngine(Engine):
         started, weight_done = time.monotonic(), 0.0
         for place in places:
             rest = places[place:]
-            left = sum(weights[place:]) * (time.monotonic() - started) / weight_done if weight_done else 0.0
-            if left > WORTH_SECONDS and self._workers > 1 and len(rest) > 1 and sys.executable:
-                with closing(_run_in_workers(_Work.pack(function, tasks), rest, self._workers)) as found:
-                    for worker, outcome in found:
-                        yield worker, outcome.get()
+            seconds_left = sum(weights[place:]) * (time.monotonic() - started) / weight_done if weight_done else 0.0
+            if seconds_left > WORTH_SECONDS and self._workers > 1 and len(rest) > 1 and sys.executable:
+                with closing(_run_in_workers(_Work.pack(function, tasks), rest, self._workers)) as outcomes:
+                    for finished, outcome in outcomes:
+                        yield finished, outcome.get()
                 return
             yield place, function(tasks[place])
             weight_done += weights[place]
@@ -140,7 +140,7 @@ class _Worker:
         except (OSError, EOFError, ValueError, pickle.UnpicklingError):
             code = process.wait()
             self._renew()
-            return TaskOutcome(error=_death(code))
+            return TaskOutcome(error=_make_exit_error(code))
         return outcome
 
     def _renew(self) -> None:
@@ -153,7 +153,7 @@ class _Worker:
             self._is_ready = False
 
 
-def _death(code: int) -> AdvisorError:
+def _make_exit_error(code: int) -> AdvisorError:
     end = f"signal {-code}" if code < 0 else f"exit code {code}"
     return AdvisorError(
         f"a worker process ended with {end}",

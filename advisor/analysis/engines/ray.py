@@ -56,20 +56,20 @@ class RayEngine(Engine):
     def _outcomes(
         self, function: Callable[[Any], object], tasks: Sequence[object], seconds: Sequence[float]
     ) -> Generator[tuple[int, TaskOutcome[Any]]]:
-        """Yield index and outcome of each task. A Ray that is already running is used and stays."""
+        """Yield index and outcome of each task. A Ray that is already running is used and left running."""
         ray = self._ray
-        starts = not ray.is_initialized()
-        if starts:
+        starts_ray = not ray.is_initialized()
+        if starts_ray:
             ray.init(num_cpus=self._workers, include_dashboard=False, log_to_driver=False, logging_level="error")
         waiting: dict[Any, int] = {}
         try:
             # One object for all tasks, since they share much of their data.
             shared = ray.put((function, list(tasks)))
-            remote = ray.remote(num_cpus=1, max_retries=_RETRIES)(_one)
+            remote = ray.remote(num_cpus=1, max_retries=_RETRIES)(_run_remotely)
             places = iter(range(len(tasks)))
 
-            def submit(most: int | None) -> None:
-                for place in islice(places, most):
+            def submit(count: int | None) -> None:
+                for place in islice(places, count):
                     waiting[remote.remote(shared, place, seconds[place] if seconds else None)] = place
 
             submit(self._workers)
@@ -82,7 +82,7 @@ class RayEngine(Engine):
         finally:
             for reference in waiting:
                 ray.cancel(reference, force=True)
-            if starts:
+            if starts_ray:
                 ray.shutdown()
 
     def _outcome(self, done: object) -> TaskOutcome[Any]:
@@ -93,6 +93,6 @@ class RayEngine(Engine):
         return outcome
 
 
-def _one(work: tuple[Callable[[Any], object], list[Any]], place: int, seconds: float | None) -> bytes:
+def _run_remotely(work: tuple[Callable[[Any], object], list[Any]], place: int, seconds: float | None) -> bytes:
     function, tasks = work
     return pack_outcome(run_task_within(seconds, function, tasks[place]))

@@ -16,7 +16,7 @@ from advisor.analysis.engines.base import pack_outcome, run_task
 
 READY = b"\n"
 """Written when the worker has read and imported everything."""
-_LOOK_SECONDS = 0.5
+_POLL_SECONDS = 0.5
 
 
 def main() -> None:
@@ -36,7 +36,7 @@ def connect_to_parent() -> tuple[IO[bytes], IO[bytes]]:
 def exit_with_parent(parent: int) -> None:
     """Exit when the parent process is gone, even in the middle of a task."""
     while os.getppid() == parent:
-        time.sleep(_LOOK_SECONDS)
+        time.sleep(_POLL_SECONDS)
     os._exit(1)
 
 
@@ -69,13 +69,13 @@ def start_process(module: str) -> "subprocess.Popen[bytes]":
         [sys.executable, "-c", _PROGRAM, json.dumps(sys.path), module],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
-        # A Ctrl-C reaches the foreground's group only: this process gets it and ends the other.
+        # Ctrl-C reaches only the foreground process group, so the parent gets it and ends the worker.
         process_group=0,
     )
 
 
 class ChildProcess:
-    """The parent's side of a worker process; an OSError if it cannot be started."""
+    """The parent's side of a worker process; raises OSError if it cannot be started."""
 
     def __init__(self, module: str) -> None:
         self._process = start_process(module)

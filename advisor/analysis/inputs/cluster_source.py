@@ -29,7 +29,7 @@ _READS = "Deployments, Pods with their logs and metrics, Events, ConfigMaps, Ray
 
 
 def make_plan(spec: KubernetesSpec) -> ScrapePlan:
-    """Return duration and interval of the observation; a ValueError if they do not fit."""
+    """Return duration and interval of the observation; raise ValueError if they do not fit together."""
     return ScrapePlan(spec.seconds or _DEFAULT_SECONDS, spec.interval or _DEFAULT_INTERVAL)
 
 
@@ -83,7 +83,7 @@ def load_cluster(
 
 
 def _name_cluster(spec: KubernetesSpec, loaded: LoadedInput) -> LoadedInput:
-    """Let printed commands select the observed cluster; pasted, they would reach the current context."""
+    """Add the observed cluster to printed commands, which would otherwise use the current context."""
     options = {"--kubeconfig": spec.kubeconfig, "--context": spec.context}
     kubectl = shlex.join(("kubectl", *(f"{name}={value}" for name, value in options.items() if value)))
     reasons = tuple(

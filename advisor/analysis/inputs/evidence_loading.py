@@ -72,7 +72,7 @@ def combine(evidence: Sequence[Evidence]) -> Combined:
                 disagreements.setdefault((sources[name], source), []).append(
                     f"{name} {values[path]:.4g}, not {value:.4g}"
                 )
-    notes = tuple(disagreement(used, said, other) for (used, other), said in disagreements.items())
+    notes = tuple(disagreement(used, figures, other) for (used, other), figures in disagreements.items())
     tree = _tree(values)
     for _, facts, _ in evidence:
         for name in facts.controllers:
@@ -145,7 +145,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
         by_flags, assumed = _arguments(combined.facts, chosen, setup)
         combined = combine((by_flags, *precise, *stated, *rough, assumed))
     observed = FactsObservation(combined.facts, chosen, Origins(combined.sources, "not in the input"), setup)
-    # Of the facts files alone: a scrape's gauges and its averages since the start need not fit each other.
+    # Only facts files are checked: a scrape's gauges need not agree with its averages since the start.
     contradictions = [note for _, facts in contents.facts for note in note_contradictions(FactsObservation(facts))]
     info = SourceInfo(
         kind=contents.kind,
@@ -163,7 +163,7 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
 
 
 def _read_texts(contents: Contents, progress: Progress) -> "tuple[Contents, dict[Path, LogExcerpt], Pasted | None]":
-    """Return the contents without unusable logs and pastes, the figures of each other one, and what they state."""
+    """Read logs and pastes; return the contents without unusable ones, an excerpt per file, and the joint result."""
     if not contents.logs and not contents.pastes:
         return contents, {}, None
     from advisor.sources.pastes.reader import PasteReader  # a slow import
@@ -194,12 +194,12 @@ def _read_scrapes(
 
 
 def _arguments(facts: Facts, chosen: ProfileChoice | None, setup: Setup) -> tuple[Evidence, Evidence]:
-    """Return the settings that the arguments imply, and the workers if no figure has them."""
+    """Return the settings that the arguments state, and assumed ones that only fill gaps."""
     names = tuple(facts.controllers)
     profile = (chosen or recognise_profile(SeenOperator(operator=facts.operator.name, controllers=names))).profile
     settings = resolve_arguments(setup, facts.operator.version, profile)
     flags = {name: get_flag_concurrency(setup, profile, name) for name in names if name not in profile.fixed_workers}
-    # A default is no argument: facts may know better.
+    # A default is only assumed, so stated facts override it.
     qps, burst = (
         setting.value if setting.source is SettingSource.ARGUMENT else None
         for setting in (settings.qps, settings.burst)

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from advisor.knowledge.profile import Profile
     from advisor.sources.prometheus.operators import Operator
 
-_LONGEST_NAME: Final = 190
-_NOTHING_TOLD: Final = Setup()
+_MAX_NAME_LENGTH: Final = 190
+_NO_OVERRIDES: Final = Setup()
 
 
 def load_entry(entry: FleetEntry, now: float) -> LoadedInput:
@@ -47,10 +47,10 @@ def find_entries(
 
     where, span = make_filter(spec, overrides.profile), get_time_range(spec, now)
     with PrometheusClient(spec.url or "", make_access(spec)) as client:
-        found = find_operators(client, where, span)
-        if not found and names_excluded:
+        operators = find_operators(client, where, span)
+        if not operators and names_excluded:
             check_filter(client, where, span)
-    return make_entries(found, spec, narrowed=where.narrows, overrides=overrides, profile=where.profile)
+    return make_entries(operators, spec, narrowed=where.narrows, overrides=overrides, profile=where.profile)
 
 
 def make_entries(
@@ -58,7 +58,7 @@ def make_entries(
     spec: PrometheusSpec,
     *,
     narrowed: bool,
-    overrides: Setup = _NOTHING_TOLD,
+    overrides: Setup = _NO_OVERRIDES,
     profile: "Profile | None" = None,
 ) -> tuple[FleetEntry, ...]:
     """Make an entry for each operator of KubeRay in a store, or of another profile on request.
@@ -82,13 +82,13 @@ def make_entries(
     taken: set[str] = set()
     for operator in chosen:
         name = _distinct_name(operator.name, taken)
-        place = {
+        labels = {
             "cluster": operator.cluster,
             "cluster_label": operator.cluster_label,
             "namespace": operator.namespace,
             "job": operator.job,
         }
-        source = msgspec.structs.replace(spec, **{key: value for key, value in place.items() if value})
+        source = msgspec.structs.replace(spec, **{key: value for key, value in labels.items() if value})
         entries.append(
             FleetEntry(
                 name=name, prometheus=source, version=overrides.version, args=overrides.args, profile=overrides.profile
@@ -98,11 +98,11 @@ def make_entries(
 
 
 def _distinct_name(name: str, taken: set[str]) -> str:
-    """Return a printable name with a file name of its own; labels hold anything, and may differ in case only."""
-    base = printable(name).strip()[:_LONGEST_NAME]
-    count, found = 1, base
-    while file_stem(found).casefold() in taken:
+    """Return a printable name whose file name is unique; labels are untrusted, and may differ only in case."""
+    base = printable(name).strip()[:_MAX_NAME_LENGTH]
+    count, candidate = 1, base
+    while file_stem(candidate).casefold() in taken:
         count += 1
-        found = f"{base} ({count})"
-    taken.add(file_stem(found).casefold())
-    return found
+        candidate = f"{base} ({count})"
+    taken.add(file_stem(candidate).casefold())
+    return candidate

@@ -159,7 +159,7 @@ def load_source(source: Source, progress: Progress = ignore_progress, overrides:
 def _read_log(
     source: Source, setup: Setup, store: SeriesStore
 ) -> "tuple[LogDigest, ReasonTracker, tuple[ReadNote, ...]]":
-    """Read the log; one of another time than the samples is dropped with a note."""
+    """Read the log; drop it with a note if it does not overlap the samples in time."""
     from advisor.signals.objects.log_signals import LogDigest
     from advisor.signals.objects.reasons import ReasonTracker
 
@@ -199,19 +199,19 @@ def add_notes(loaded: LoadedInput, notes: Iterable[ReadNote]) -> LoadedInput:
 def note_contradictions(observed: FactsObservation) -> tuple[ReadNote, ...]:
     """Return a note on each stated figure that contradicts the others."""
     return tuple(
-        ReadNote(where=found.name, message=_describe_contradiction(found)) for found in observed.contradictions
+        ReadNote(where=contradiction.name, message=_describe_contradiction(contradiction))
+        for contradiction in observed.contradictions
     )
 
 
-def _describe_contradiction(found: Contradiction) -> str:
-    """Describe a figure that contradicts the others."""
-    low, high = found.derived
-    wanted = f"{low:.3g}" if low == high else f"at least {low:.3g}" if low > found.given.high else f"at most {high:.3g}"
-    return f"{found.given.low:.3g} cannot be true beside the other figures: {wanted}, since {found.text}"
+def _describe_contradiction(contradiction: Contradiction) -> str:
+    (low, high), given = contradiction.derived, contradiction.given
+    wanted = f"{low:.3g}" if low == high else f"at least {low:.3g}" if low > given.high else f"at most {high:.3g}"
+    return f"{given.low:.3g} cannot be true beside the other figures: {wanted}, since {contradiction.text}"
 
 
 def stated_profile(why: str, name: str | None) -> ProfileChoice | None:
-    """Return a built-in profile by the name in an input, which must not name a file to read."""
+    """Return the built-in profile that an input names; input is untrusted, so the name is never a path."""
     profile = None if name is None else get_profile(name)
     return None if profile is None else ProfileChoice(profile=profile, why=why)
 
@@ -222,7 +222,7 @@ def name_of(profile: Profile) -> str:
 
 
 def _list_other_time(store: SeriesStore, digest: "LogDigest") -> Iterator[ReadNote]:
-    """Yield a note if the whole log is of another time than the samples."""
+    """Yield a note if the log does not overlap the samples in time."""
     sampled = store.window()
     if sampled is None or not digest.records:
         return
@@ -241,7 +241,7 @@ def _format_window(window: Window) -> str:
 
 
 def _list_omissions(observed: "Observations", origin: str) -> Iterator[ReadNote]:
-    """Note controllers beyond the most that an operator has, and gaps of several times the usual pause."""
+    """Note controllers beyond the limit, and gaps of several scrape intervals."""
     if observed.controllers_left_out:
         message = f"controllers left out, those with the fewest samples: {observed.controllers_left_out}"
         yield ReadNote(where=origin, message=message)

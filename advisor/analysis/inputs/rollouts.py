@@ -28,7 +28,7 @@ NO_HISTORY: Final = SettingsHistory({})
 
 
 def start_at_last_rollout(loaded: LoadedInput, history: SettingsHistory, min_scrapes: int) -> LoadedInput:
-    """Return the input without the time before its last rollout, once that is `min_scrapes` ago."""
+    """Return the input without the time before its last rollout, once `min_scrapes` scrapes have followed it."""
     observed, whole = loaded.observed, loaded.info.window
     assert isinstance(observed, Observations)
     now = get_known_values(observed.settings(whole))

@@ -25,8 +25,8 @@ _WORK: Final = "controller_runtime_reconcile_total", "rest_client_requests_total
 """Counters that show which of two scrapes of a process is the later one."""
 _GC_PAUSE_SECONDS: Final = 130.0
 """Go collects garbage at least every two minutes; the rest is for the collection itself."""
-_TIMED: Final = 1.25
-"""Largest possible duration by the smallest, up to which it counts as known; rates are then right within an eighth."""
+_MAX_DURATION_RATIO: Final = 1.25
+"""A duration counts as known if its bounds differ by at most this factor; rates are then right within an eighth."""
 _NOMINAL_SECONDS: Final = 3600.0
 """Length of a window of unknown duration; no rates are computed in it."""
 
@@ -75,33 +75,33 @@ def derive_scrape_evidence(
         NothingToAnalyseError: they are of a program without controllers.
     """
     scrapes = [
-        _timed(scrape, file.written if scrape is file.scrapes[-1] else None)
+        _date_scrape(scrape, file.written if scrape is file.scrapes[-1] else None)
         for file in files
         for scrape in file.scrapes
     ]
     notes = [note for file in files for note in file.notes]
     where = ", ".join(file.name for file in files)
-    process = _one_process(scrapes)
+    process = _select_process(scrapes)
     if len(process) < len(scrapes):
         notes.append(
             ReadNote(where=where, message=f"scrapes left out of another process: {len(scrapes) - len(process)}")
         )
     first, last = process[0], process[-1]
     since_start = first.work == last.work
-    shortest, longest = _length(None if since_start else first, last)
-    is_timed = 0.0 < longest <= _TIMED * shortest
+    shortest, longest = _bound_duration(None if since_start else first, last)
+    is_timed = 0.0 < longest <= _MAX_DURATION_RATIO * shortest
     seconds = (shortest + longest) / 2.0 if is_timed else _NOMINAL_SECONDS
     store = _store([last] if since_start else process, seconds, where)
     observed = Observations(store, LogDigest(), ObjectTimeline(), setup, TraceBuilder(), chosen=chosen)
     reject_other_program(observed.seen, where)
     span = Span(since_start=since_start, is_timed=is_timed)
     facts = facts_of_signals(observed.signals(Window(0.0, seconds)), span)
-    notes.append(ReadNote(where=where, message=_about(span, seconds)))
+    notes.append(ReadNote(where=where, message=_describe_span(span, seconds)))
     exact, average = (_settings(facts), facts) if since_start else (facts, Facts())
     return ScrapeEvidence(where, exact, average, observed.choice, tuple(notes))
 
 
-def _timed(scrape: PastedScrape, written: float | None) -> _Scrape:
+def _date_scrape(scrape: PastedScrape, written: float | None) -> _Scrape:
     """Find the time of a scrape: by its HTTP header, or by the process's clock and the file's time."""
     if scrape.answered is not None:
         return _Scrape(scrape, scrape.answered, scrape.answered)
@@ -117,19 +117,19 @@ def _timed(scrape: PastedScrape, written: float | None) -> _Scrape:
     return _Scrape(scrape, earliest, latest)
 
 
-def _one_process(scrapes: list[_Scrape]) -> list[_Scrape]:
+def _select_process(scrapes: list[_Scrape]) -> list[_Scrape]:
     """Return the scrapes of the process with the most work, in order: its counters only grow."""
     by_start: dict[float | None, list[_Scrape]] = {}
     for scrape in scrapes:
         by_start.setdefault(scrape.started, []).append(scrape)
     return sorted(
-        max(by_start.values(), key=lambda group: max(reading.work for reading in group)),
-        key=lambda reading: reading.work,
+        max(by_start.values(), key=lambda group: max(scrape.work for scrape in group)),
+        key=lambda scrape: scrape.work,
     )
 
 
-def _length(first: _Scrape | None, last: _Scrape) -> tuple[float, float]:
-    """Return the least and the largest possible duration up to the last scrape, in seconds."""
+def _bound_duration(first: _Scrape | None, last: _Scrape) -> tuple[float, float]:
+    """Return the shortest and the longest possible duration up to the last scrape, in seconds."""
     if first is None:
         begin = last.started
         return (0.0, float("inf")) if begin is None else (max(0.0, last.earliest - begin), last.latest - begin)
@@ -139,19 +139,19 @@ def _length(first: _Scrape | None, last: _Scrape) -> tuple[float, float]:
 def _store(scrapes: Sequence[_Scrape], seconds: float, origin: str) -> SeriesStore:
     """Make series over one window; with a single scrape all counters begin at zero."""
     single = len(scrapes) == 1
-    times = [seconds] if single else [seconds * at / (len(scrapes) - 1) for at in range(len(scrapes))]
-    found: dict[tuple[str, tuple[tuple[str, str], ...]], Series] = {}
+    times = [seconds] if single else [seconds * index / (len(scrapes) - 1) for index in range(len(scrapes))]
+    by_key: dict[tuple[str, tuple[tuple[str, str], ...]], Series] = {}
     if single:
         # An artificial scrape at the start of the process.
-        begin = found[_START, (("instance", ""),)] = Series(_START, {"instance": ""})
+        begin = by_key[_START, (("instance", ""),)] = Series(_START, {"instance": ""})
         begin.times.append(0.0)
         begin.values.append(0.0)
     for time, scrape in zip(times, scrapes, strict=True):
         for name, labels, value in scrape.samples.samples:
-            series = found.setdefault((name, labels), Series(name, dict(labels)))
+            series = by_key.setdefault((name, labels), Series(name, dict(labels)))
             series.times.append(time)
             series.values.append(0.0 if name == _START else value)
-    return SeriesStore(found.values(), origin=origin)
+    return SeriesStore(by_key.values(), origin=origin)
 
 
 def _settings(facts: Facts) -> Facts:
@@ -170,7 +170,7 @@ def _settings(facts: Facts) -> Facts:
     )
 
 
-def _about(span: Span, seconds: float) -> str:
+def _describe_span(span: Span, seconds: float) -> str:
     """Say which time the figures are about, and how to get better ones."""
     if not span.since_start:
         return (
@@ -204,7 +204,7 @@ def facts_of_signals(signals: OperatorSignals, span: Span) -> Facts:
     omitted too if workers were hardly ever busy, since most of the totals is then not their work.
     """
     is_busier = span.since_start and any(map(_is_busier_now, signals.controllers))
-    factor = _busier(signals) if is_busier else 1.0
+    factor = _get_busy_ratio(signals) if is_busier else 1.0
     rates = factor if span.is_timed and factor <= _MAX_BUSIER else None
     qps, burst = signals.settings.qps.value, signals.settings.burst.value
     return Facts(
@@ -216,11 +216,11 @@ def facts_of_signals(signals: OperatorSignals, span: Span) -> Facts:
             controller.controller: _controller(controller, span, rates, is_busier=is_busier)
             for controller in signals.controllers
         },
-        client=_kept(ClientFacts, {**_client(signals.client), "qps": qps, "burst": burst}, rates),
-        process=_kept(ProcessFacts, _process(signals.process, span), rates),
+        client=_make_part(ClientFacts, {**_client(signals.client), "qps": qps, "burst": burst}, rates),
+        process=_make_part(ProcessFacts, _process(signals.process, span), rates),
         demand=DemandFacts(
             objects={
-                kind: round(sample.value) for kind, sample in signals.demand.objects.items() if sample.value is not None
+                kind: round(signal.value) for kind, signal in signals.demand.objects.items() if signal.value is not None
             }
         ),
     )
@@ -232,7 +232,7 @@ def _is_busier_now(controller: ControllerSignals) -> bool:
     return controller.backlog_mean.at_least(1.0) and controller.busy_workers_mean.known and now > _BUSIER * busy
 
 
-def _busier(signals: OperatorSignals) -> float:
+def _get_busy_ratio(signals: OperatorSignals) -> float:
     """Return the ratio of present to average busy workers."""
     before = sum(controller.busy_workers_mean.or_else(0.0) for controller in signals.controllers)
     return (
@@ -251,11 +251,11 @@ def _controller(controller: ControllerSignals, span: Span, rates: float | None, 
             controller.active_workers_peak if is_busier or controller.depth_mean.at_least(1.0) or count == 0.0 else None
         )
         if active is not None and not is_busier:
-            rates = None  # with workers of one moment, a mean rate would give a wrong time of a reconcile
+            rates = None  # momentary workers divided by a mean rate would give a wrong reconcile time
     wait = None if is_busier else controller.queue_wait_seconds_mean
     errors = controller.error_ratio_net if controller.error_ratio_net.known else controller.error_ratio
     work = controller.work_seconds_mean if controller.work_seconds_mean.known else controller.reconcile_seconds_mean
-    facts = _kept(
+    facts = _make_part(
         ControllerFacts,
         {
             "counted_reconciles": None if count is None else round(count),
@@ -289,7 +289,7 @@ def _client(client: ClientSignals) -> dict[str, Any]:
     codes = client.requests_per_second_by_code.items()
     return {
         "requests_per_second": client.requests_per_second,
-        "requests_per_second_by_code": {code: sample.value for code, sample in codes if sample.value is not None},
+        "requests_per_second_by_code": {code: signal.value for code, signal in codes if signal.value is not None},
         "write_requests_per_second": client.write_requests_per_second,
         "limiter_wait_seconds_mean": client.limiter_wait_seconds_mean,
         "limited_share": client.limited_share,
@@ -311,7 +311,7 @@ def _process(process: ProcessSignals, span: Span) -> dict[str, Any]:
     }
 
 
-def _kept(kind: type[_Part], values: dict[str, Any], rates: float | None) -> _Part:
+def _make_part(kind: type[_Part], values: dict[str, Any], rates: float | None) -> _Part:
     """Return a part of the facts from known values; rates are scaled by ``rates``, or omitted for None."""
     known: dict[str, Any] = {
         name: value.value if isinstance(value, Signal) else value for name, value in values.items()

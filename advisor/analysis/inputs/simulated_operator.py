@@ -57,9 +57,9 @@ class RecordingPlan:
 
 def make_operator(file: WorkloadFile, start: float, *, keeps_lines: bool = True) -> SimulatedOperator:
     """Make the operator of a workload file, ready to run from a Unix time on."""
-    source = random.Random(file.seed)
+    generator = random.Random(file.seed)
     watcher = RunRecorder(start_ms=round(start * 1000), keeps_lines=keeps_lines)
-    operator = SimulatedOperator(Simulation(file.workload, file.settings, file.world, source), watcher)
+    operator = SimulatedOperator(Simulation(file.workload, file.settings, file.world, generator), watcher)
     workers = dict.fromkeys((*CONTROLLERS, *sorted(file.settings.gates)), file.settings.concurrency)
     operator.watcher.leads(0, workers | {name: FIXED_WORKERS[name] for name in workers.keys() & FIXED_WORKERS.keys()})
     return operator
@@ -145,13 +145,13 @@ def _write_recording(file: WorkloadFile, folder: Path, plan: RecordingPlan, prog
 
 def make_exposition(operator: SimulatedOperator, selection: Selection | None) -> Exposition:
     """Scrape the operator and its container's metrics, with the labels that Prometheus adds."""
-    own, foreign = list(operator_families(operator)), list(container_families(operator))
+    own, container = list(operator_families(operator)), list(container_families(operator))
     samples = [
         *(Sample(name, _with_target(labels), value) for name, labels, value in _select(own, selection)),
         Sample("up", _TARGET, float(operator.is_up)),
-        *(Sample(*sample) for family in foreign for sample in family.samples),
+        *(Sample(*sample) for family in container for sample in family.samples),
     ]
-    types = {family.name: family.kind for family in (*own, *foreign)} | {"up": "gauge"}
+    types = {family.name: family.kind for family in (*own, *container)} | {"up": "gauge"}
     return Exposition(samples, types, 0, ended=True)
 
 
@@ -173,7 +173,7 @@ def _with_instance(labels: Labels, instance: str) -> Labels:
 @lru_cache(maxsize=4096)
 def _with_target(labels: Labels) -> Labels:
     own = {label for label, _ in labels}
-    return tuple(sorted((*labels, *(each for each in _TARGET if each[0] not in own))))
+    return tuple(sorted((*labels, *((label, value) for label, value in _TARGET if label not in own))))
 
 
 def _select(families: Iterable[Family], selection: Selection | None) -> Iterator[tuple[str, Labels, float]]:
@@ -193,7 +193,7 @@ def _select(families: Iterable[Family], selection: Selection | None) -> Iterator
 
 
 _SLICE_NS = 100_000_000
-_LONGEST_CATCH_UP_SECONDS = 0.2
+_MAX_CATCH_UP_SECONDS = 0.2
 
 
 class LiveOperator:
@@ -214,7 +214,7 @@ class LiveOperator:
 
     @property
     def seconds(self) -> float:
-        """Virtual seconds since the begin."""
+        """Virtual seconds since the start."""
         return self._operator.simulation.engine.now_ns / 1e9
 
     @property
@@ -253,7 +253,7 @@ class LiveOperator:
         # In steps, so that other threads do not wait long if it cannot keep up.
         while engine.now_ns < target_ns:
             self._operator.live(min(target_ns, engine.now_ns + _SLICE_NS))
-            if self._clock() - began > _LONGEST_CATCH_UP_SECONDS:
+            if self._clock() - began > _MAX_CATCH_UP_SECONDS:
                 break
         self._publish()
         return max(0.0, (target_ns - engine.now_ns) / 1e9)

@@ -1,4 +1,4 @@
-"""The one way from the specification of a source to its loaded input."""
+"""Opens and loads the source that a specification names."""
 
 import time
 from collections.abc import Callable
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from advisor.sources.metrics.scraping import Reporter
 
 FirstAnswer = Callable[[LoadedInput, bool], bool]
-"""Takes the first seconds of a cluster, and whether every part was read; returns whether that is enough."""
+"""Called with the first seconds of an observation and whether all parts were read; True ends the observation."""
 
 
 def open_source(

@@ -1,1 +1,1 @@
-"""What-if forecasts: scenario, forecast, job queue and rendering."""
+"""What-if forecasts: scenario, forecast, job queue, sizing and rendering."""

@@ -15,7 +15,7 @@ _WORD_OFF: Final = "off"
 _MAX_WORKERS: Final = 1000
 _MAX_BURST: Final = 1_000_000
 _QPS_RANGE: Final = (0.1, 100_000.0)
-_LIMITS: Final = (0.01, 1024.0)
+_CPU_RANGE: Final = (0.01, 1024.0)
 _USUAL_QPS: Final = (50.0, 100.0, 200.0)
 """QPS values to compare with when no client has a rate limiter."""
 _FACTORS: Final = (2.0, 0.5, 4.0, 0.25, 8.0, 16.0)
@@ -75,33 +75,33 @@ def parse_candidate(given: Mapping[str, str], now: OperatorSettings) -> Candidat
         name: given[name].strip() for name in FIELDS if given.get(name, "").strip()
     }
     problems: dict[str, str] = {}
-    workers = _whole(texts["concurrency"], _MAX_WORKERS)
+    workers = _parse_integer(texts["concurrency"], _MAX_WORKERS)
     if workers is None:
         problems["concurrency"] = f"a whole number from 1 to {_MAX_WORKERS}"
     # A negative number turns KubeRay's limiter off.
-    is_off = texts["qps"].lower() == _WORD_OFF or _number(texts["qps"], (-sys.float_info.max, 0.0))
-    qps = OFF if is_off else _number(texts["qps"], _QPS_RANGE)
+    is_off = texts["qps"].lower() == _WORD_OFF or _parse_number(texts["qps"], (-sys.float_info.max, 0.0))
+    qps = OFF if is_off else _parse_number(texts["qps"], _QPS_RANGE)
     if qps is None:
         problems["qps"] = f"a number from {_QPS_RANGE[0]:g} to {_QPS_RANGE[1]:.0f}, or off for no limiter"
     # Burst has no effect without a rate limiter, so it must not make a second run of the same settings.
-    burst = now.burst if qps == OFF or not texts["burst"] else _whole(texts["burst"], _MAX_BURST)
+    burst = now.burst if qps == OFF or not texts["burst"] else _parse_integer(texts["burst"], _MAX_BURST)
     if burst is None:
         problems["burst"] = f"a whole number from 1 to {_MAX_BURST}"
-    limit = None if texts["cpu"].lower() == _WORD_OFF else _number(texts["cpu"], _LIMITS)
+    limit = None if texts["cpu"].lower() == _WORD_OFF else _parse_number(texts["cpu"], _CPU_RANGE)
     if limit is None and texts["cpu"].lower() != _WORD_OFF:
-        problems["cpu"] = f"cores from {_LIMITS[0]:g} to {_LIMITS[1]:g}, or off for no limit"
+        problems["cpu"] = f"cores from {_CPU_RANGE[0]:g} to {_CPU_RANGE[1]:g}, or off for no limit"
     if problems or workers is None or qps is None or burst is None:
         raise InvalidCandidateError(problems)
     return CandidateSettings(concurrency=workers, qps=qps, burst=burst, cpu_limit_cores=limit)
 
 
-def _whole(text: str, most: int) -> int | None:
-    if not text.isascii() or not text.isdigit() or len(text) > len(str(most)):
+def _parse_integer(text: str, maximum: int) -> int | None:
+    if not text.isascii() or not text.isdigit() or len(text) > len(str(maximum)):
         return None
-    return int(text) if 1 <= int(text) <= most else None
+    return int(text) if 1 <= int(text) <= maximum else None
 
 
-def _number(text: str, bounds: tuple[float, float]) -> float | None:
+def _parse_number(text: str, bounds: tuple[float, float]) -> float | None:
     try:
         value = float(text)
     except ValueError:
@@ -130,15 +130,15 @@ def make_axes_around(
     return GridAxes(tuple(int(count) for count in counts), (*limited, *off), (), (candidate.cpu_limit_cores,))
 
 
-def _ladder(wanted: Iterable[float], most: int, *, is_whole: bool) -> list[float]:
+def _ladder(wanted: Iterable[float], max_count: int, *, is_whole: bool) -> list[float]:
     named = list(dict.fromkeys(max(1.0, value) for value in wanted))
-    found = list(named)
+    values = list(named)
     for factor in _FACTORS:
         for setting in named:
             value = max(1.0, float(round(setting * factor)) if is_whole else setting * factor)
-            if value not in found and len(found) < most:
-                found.append(value)
-    return sorted(found)
+            if value not in values and len(values) < max_count:
+                values.append(value)
+    return sorted(values)
 
 
 def make_run_id(operator: str, basis_time: float, candidate: CandidateSettings) -> str:

@@ -76,7 +76,7 @@ def _slices(result: WhatIf) -> dict[_Slice, list[SettingsCell]]:
     """Group cells by burst and CPU limit, unless burst depends on QPS alone."""
     pairs = {(cell.qps, cell.burst) for cell in result.cells if cell.qps >= 0 and not cell.is_now}
     follows = len(pairs) == len({qps for qps, _ in pairs})
-    found: dict[_Slice, list[SettingsCell]] = {}
+    slices: dict[_Slice, list[SettingsCell]] = {}
     bursts = [""] if follows else [f"burst {burst}" for burst in sorted({burst for _, burst in pairs})]
     for limit in dict.fromkeys(cell.cpu_limit_cores for cell in result.cells):
         for burst in bursts:
@@ -86,37 +86,39 @@ def _slices(result: WhatIf) -> dict[_Slice, list[SettingsCell]]:
                 if cell.cpu_limit_cores == limit and (follows or cell.qps < 0 or f"burst {cell.burst}" == burst)
             ]
             if cells:
-                found[burst, limit] = cells
-    return found
+                slices[burst, limit] = cells
+    return slices
 
 
-def _draw(shown: _HeatMap, cells: Sequence[SettingsCell], scale: tuple[float, float], name: str) -> Markup:
+def _draw(heat_map: _HeatMap, cells: Sequence[SettingsCell], scale: tuple[float, float], name: str) -> Markup:
     workers = sorted({cell.concurrency for cell in cells})
     qps_values = sorted({cell.qps for cell in cells}, key=lambda qps: math.inf if qps < 0 else qps)
-    at = {(cell.concurrency, cell.qps): cell for cell in cells}
+    by_settings = {(cell.concurrency, cell.qps): cell for cell in cells}
     width, height = _LEFT + len(qps_values) * _WIDTH + 2.0, _TOP + len(workers) * _HEIGHT + _FOOT
     drawn = (
         part
         for row, count in enumerate(workers)
         for column, qps in enumerate(qps_values)
-        if (cell := at.get((count, qps))) is not None
-        for part in _link_cell(shown, cell, _cell(shown, cell, scale, _LEFT + column * _WIDTH, _TOP + row * _HEIGHT))
+        if (cell := by_settings.get((count, qps))) is not None
+        for part in _link_cell(
+            heat_map, cell, _cell(heat_map, cell, scale, _LEFT + column * _WIDTH, _TOP + row * _HEIGHT)
+        )
     )
-    text = ("Mean queue wait by workers and QPS", _describe_heat_map(shown, cells))
+    text = ("Mean queue wait by workers and QPS", _describe_heat_map(heat_map, cells))
     style = f"chart heat columns-{min(len(qps_values), _MAX_COLUMNS)}"
-    role = "img" if shown.link is None else "group"
+    role = "img" if heat_map.link is None else "group"
     return _picture(name, text, [*_heads(workers, qps_values), *drawn], style, (width, height), role)
 
 
-def _link_cell(shown: _HeatMap, cell: SettingsCell, parts: Iterator[Markup]) -> Iterator[Markup]:
+def _link_cell(heat_map: _HeatMap, cell: SettingsCell, parts: Iterator[Markup]) -> Iterator[Markup]:
     """Yield the parts of a cell, within a link if cells have one."""
-    if shown.link is None:
+    if heat_map.link is None:
         yield from parts
         return
-    # The name has to begin with what is seen, so that people who speak to the browser can use it.
-    seen = f"{_format_wait(cell)} {_words(shown, cell)}".strip()
-    label = f"{seen}: {format_workers(cell.concurrency)}, {format_qps(cell.qps)}"
-    yield element("a", blocks(parts), href=shown.link(cell), aria_label=label)
+    # The accessible name begins with the visible text, so that voice control can select the link.
+    visible = f"{_format_wait(cell)} {_format_marks(heat_map, cell)}".strip()
+    label = f"{visible}: {format_workers(cell.concurrency)}, {format_qps(cell.qps)}"
+    yield element("a", blocks(parts), href=heat_map.link(cell), aria_label=label)
 
 
 def _picture(
@@ -143,16 +145,18 @@ def _heads(workers: Sequence[int], qps_values: Sequence[float]) -> Iterator[Mark
         )
 
 
-def _cell(shown: _HeatMap, cell: SettingsCell, scale: tuple[float, float], left: float, top: float) -> Iterator[Markup]:
+def _cell(
+    heat_map: _HeatMap, cell: SettingsCell, scale: tuple[float, float], left: float, top: float
+) -> Iterator[Markup]:
     wait = _wait(cell)
-    lines = textwrap.wrap(_words(shown, cell), _LINE_LENGTH)
+    lines = textwrap.wrap(_format_marks(heat_map, cell), _LINE_LENGTH)
     style = " ".join(
         [
             "heat-cell",
             *([] if wait is None else [f"level-{_level(wait, scale)}"]),
             *(["heat-now"] if cell.is_now else []),
-            *(["heat-asked"] if shown.is_candidate(cell) else []),
-            *(["heat-chosen"] if shown.is_chosen(cell) else []),
+            *(["heat-asked"] if heat_map.is_candidate(cell) else []),
+            *(["heat-chosen"] if heat_map.is_chosen(cell) else []),
             *(["heat-guess"] if cell.is_beyond else []),
         ]
     )
@@ -168,11 +172,11 @@ def _format_wait(cell: SettingsCell) -> str:
     return "-" if wait is None else format_value(wait, Unit.SECONDS)
 
 
-def _words(shown: _HeatMap, cell: SettingsCell) -> str:
+def _format_marks(heat_map: _HeatMap, cell: SettingsCell) -> str:
     parts = (
         ("now", cell.is_now),
-        ("new", shown.is_candidate(cell)),
-        ("enough", shown.is_chosen(cell)),
+        ("new", heat_map.is_candidate(cell)),
+        ("enough", heat_map.is_chosen(cell)),
         ("guess", cell.is_beyond),
         ("unfinished", not cell.is_complete),
     )
@@ -192,12 +196,12 @@ def _level(wait: float, scale: tuple[float, float]) -> int:
     return min(LEVELS - 1, int(share * LEVELS))
 
 
-def _describe_heat_map(shown: _HeatMap, cells: Sequence[SettingsCell]) -> str:
+def _describe_heat_map(heat_map: _HeatMap, cells: Sequence[SettingsCell]) -> str:
     """Describe the heat map in words for screen readers."""
     parts = []
     for cell in cells:
         wait = _wait(cell)
-        words = _words(shown, cell)
+        words = _format_marks(heat_map, cell)
         value = "not known" if wait is None else format_value(wait, Unit.SECONDS)
         parts.append(
             f"{format_workers(cell.concurrency)}, {format_qps(cell.qps)}: {value}{f' ({words})' if words else ''}."
@@ -208,7 +212,7 @@ def _describe_heat_map(shown: _HeatMap, cells: Sequence[SettingsCell]) -> str:
 _CURVE_WIDTH, _CURVE_HEIGHT = 460.0, 196.0
 _CURVE_LEFT, _RIGHT, _CURVE_TOP, _BOTTOM = 56.0, 446.0, 14.0, 164.0
 _HALF_BOUND = 3.0
-_APART = 5.0
+_CURVE_OFFSET = 5.0
 """Horizontal distance that keeps the intervals of two curves from overlapping."""
 _DOT = 3.0
 
@@ -242,7 +246,9 @@ def draw_curves(one: Curves, name: str) -> Markup:
     across = Scale(-0.5, len(one.places) - 0.5, _CURVE_LEFT, _RIGHT)
     middle = (len(one.curves) - 1) / 2.0
     drawn = [
-        part for index, curve in enumerate(one.curves) for part in _curve(curve, up, across, (index - middle) * _APART)
+        part
+        for index, curve in enumerate(one.curves)
+        for part in _curve(curve, up, across, (index - middle) * _CURVE_OFFSET)
     ]
     text = (f"{one.title} by {one.axis}", _describe_curves(one))
     return _picture(name, text, [*_axes(one, ticks, up, across), *drawn], "chart", (_CURVE_WIDTH, _CURVE_HEIGHT))
@@ -252,12 +258,12 @@ def _describe_curves(curves: Curves) -> str:
     """Describe the curves in words for screen readers."""
     parts = []
     for curve in curves.curves:
-        note = (
+        values = (
             f"{place}: {format_value(value.value, curves.unit)}"
             for place, value in zip(curves.places, curve.values, strict=True)
             if value is not None
         )
-        parts.append(f"{curve.name}, by {curves.axis}, {', '.join(note)}.")
+        parts.append(f"{curve.name}, by {curves.axis}, {', '.join(values)}.")
     return " ".join(parts)
 
 
@@ -270,14 +276,14 @@ def _axes(curves: Curves, ticks: Sequence[tuple[float, str]], up: Scale, across:
     yield element("text", curves.axis, class_="tick time", x=(_CURVE_LEFT + _RIGHT) / 2.0, y=_BOTTOM + 29.0)
 
 
-def _curve(curve: Curve, up: Scale, across: Scale, aside: float) -> Iterator[Markup]:
-    way, is_open = "", False
+def _curve(curve: Curve, up: Scale, across: Scale, offset: float) -> Iterator[Markup]:
+    path, is_open = "", False
     for place, value in enumerate(curve.values):
         if value is None:
             is_open = False
             continue
-        x, y = across(place) + aside, up(value.value)
-        way += f"{'L' if is_open else 'M'}{number(x)} {number(y)}"
+        x, y = across(place) + offset, up(value.value)
+        path += f"{'L' if is_open else 'M'}{number(x)} {number(y)}"
         is_open = True
         yield element("circle", class_=f"dot {curve.style}", cx=x, cy=y, r=_DOT)
         if value.low is None or value.high is None or value.low == value.high:
@@ -286,4 +292,4 @@ def _curve(curve: Curve, up: Scale, across: Scale, aside: float) -> Iterator[Mar
         yield element("line", class_=f"reach {curve.style}", x1=x, x2=x, y1=low, y2=high)
         for end in (low, high):
             yield element("line", class_=f"reach {curve.style}", x1=x - _HALF_BOUND, x2=x + _HALF_BOUND, y1=end, y2=end)
-    yield element("path", class_=f"line {curve.style}", d=way)
+    yield element("path", class_=f"line {curve.style}", d=path)

@@ -38,7 +38,7 @@ from advisor.simulator.workload import Workload
 
 
 class GridForecaster:
-    """Forecasts the tasks of one grid, with the results of single forecasts in fewer runs."""
+    """Forecasts the tasks of one grid; a shared cache saves runs without changing results."""
 
     def __init__(self) -> None:
         self._cache = RunCache()
@@ -54,14 +54,14 @@ def forecast_weight(task: ForecastTask) -> float:
 
 
 _MAIN = "raycluster"
-_TO_BE_SHORT = ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean")
+_MINIMISED = ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean")
 """Times to minimise; a short limiter wait alone may only mean another bottleneck."""
-_EXPLAINED = 0.7
+_MIN_EXPLAINED_SHARE = 0.7
 """Minimum share of measured CPU time that the model must explain without a warning."""
 
-_NEAR = 1.25
+_NOISE_FACTOR = 1.25
 """Margin around an interval for the noise of equal runs (docs/validation/fidelity.md#noise-of-equal-runs)."""
-_NO_TIME_SECONDS = 0.2
+_NOISE_SECONDS = 0.2
 """Differences between shorter times are noise."""
 
 
@@ -110,8 +110,8 @@ def forecast_settings(
         weigh=forecast_weight,
     )
     try:
-        for place, found in running:
-            finished[place] = found  # what is finished stays when the next one is interrupted
+        for place, result in running:
+            finished[place] = result  # one by one, so that an interrupt keeps the finished ones
     except KeyboardInterrupt:
         if not finished:
             raise
@@ -123,10 +123,10 @@ def _result(
     scenario: Scenario, request: ForecastRequest, tasks: list[ForecastTask], finished: Mapping[int, Forecast]
 ) -> WhatIf:
     cpu_scale = _cpu_scale(scenario, finished.get(0))
-    grid = Grid.from_forecasts(tasks, {place: _list_doubts(run, cpu_scale) for place, run in finished.items()})
+    grid = Grid.from_forecasts(tasks, {place: _mark_above_cpu_limit(run, cpu_scale) for place, run in finished.items()})
     places = {id(cell): index for index, cell in enumerate(grid.cells)}
     smallest = _find_smallest(scenario, grid, request.wait_target_seconds)
-    best = ((quantity, grid.best(quantity)) for quantity in _TO_BE_SHORT)
+    best = ((quantity, grid.best(quantity)) for quantity in _MINIMISED)
     calibration = scenario.calibration
     return WhatIf(
         load=_load(scenario.name, scenario.workload),
@@ -156,7 +156,7 @@ def _result(
 
 
 def _find_smallest(scenario: Scenario, grid: Grid, target_seconds: float) -> Cell | None:
-    """Return the smallest settings that meet the target; none up to those that were measured to miss it."""
+    """Return the smallest settings that meet the target; only larger ones if the current were measured to miss it."""
     waits = (measured.value for measured in scenario.measured if measured.quantity == "queue_wait_seconds_mean")
     if grid.now is not None and next(waits, 0.0) > target_seconds:
         now = get_size(grid.now.settings)
@@ -226,7 +226,7 @@ def _cpu_scale(scenario: Scenario, now: Forecast | None) -> float:
     return measured * now.result.run_seconds / now.result.cpu_seconds
 
 
-def _list_doubts(forecast: Forecast, cpu_scale: float) -> Forecast:
+def _mark_above_cpu_limit(forecast: Forecast, cpu_scale: float) -> Forecast:
     """Mark a forecast as extrapolated if it needs more CPU than its limit."""
     limit, result = forecast.settings.cpu_limit_cores, forecast.result
     if limit is None or result.cpu_seconds * cpu_scale <= limit * result.run_seconds:
@@ -235,12 +235,12 @@ def _list_doubts(forecast: Forecast, cpu_scale: float) -> Forecast:
 
 
 def _notes(scenario: Scenario, request: ForecastRequest, grid: Grid, cpu_scale: float) -> Iterator[str]:
-    if request.axes.cpu_limit_cores and cpu_scale * _EXPLAINED > 1.0:
+    if request.axes.cpu_limit_cores and cpu_scale * _MIN_EXPLAINED_SHARE > 1.0:
         yield (
             f"the model explains {1.0 / cpu_scale:.0%} of the measured CPU time, so a CPU limit slows the operator "
             "more than shown; a forecast that needs more CPU than its limit counts as a guess"
         )
-    yield from _count_missing(scenario, grid)
+    yield from _note_mismatches(scenario, grid)
     undone = sum(not cell.is_complete for cell in grid.cells)
     if undone:
         yield (
@@ -249,13 +249,13 @@ def _notes(scenario: Scenario, request: ForecastRequest, grid: Grid, cpu_scale: 
         )
 
 
-def _count_missing(scenario: Scenario, grid: Grid) -> Iterator[str]:
+def _note_mismatches(scenario: Scenario, grid: Grid) -> Iterator[str]:
     """Note each quantity whose modelled value differs from the measured one."""
     for figure in scenario.measured:
         estimate = None if grid.now is None else grid.now.forecast.estimate(figure.quantity)
-        if estimate is None or max(estimate.value, figure.value) < _NO_TIME_SECONDS:
+        if estimate is None or max(estimate.value, figure.value) < _NOISE_SECONDS:
             continue
-        if not estimate.low / _NEAR <= figure.value <= estimate.high * _NEAR:
+        if not estimate.low / _NOISE_FACTOR <= figure.value <= estimate.high * _NOISE_FACTOR:
             got, real = (format_value(value, figure.unit) for value in (estimate.value, figure.value))
             name = figure.quantity.removesuffix("_seconds_mean").removesuffix("_seconds").replace("_", " ")
             yield f"for the settings in force the model's {name} is {got}, but {real} was measured: use it with care"

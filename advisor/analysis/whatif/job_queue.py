@@ -80,11 +80,11 @@ class JobQueue:
             return True
         if self.is_full:
             return False
-        again = _Run(Phase.WAITING, now) if known is None else known
-        again.phase, again.renewed_at = Phase.WAITING, now
+        queued = _Run(Phase.WAITING, now) if known is None else known
+        queued.phase, queued.renewed_at = Phase.WAITING, now
         # Move it to the end of the queue.
         self._runs.pop(run, None)
-        self._runs[run] = again
+        self._runs[run] = queued
         return True
 
     @property
@@ -107,19 +107,19 @@ class JobQueue:
 
     def count_ahead(self, run: str) -> int:
         """Return the number of runs that wait before this one."""
-        waiting = [name for name, run in self._runs.items() if run.phase is Phase.WAITING]
+        waiting = [name for name, other in self._runs.items() if other.phase is Phase.WAITING]
         return waiting.index(run) if run in waiting else 0
 
     def start_waiting(self, now: float) -> list[str]:
         """Start as many waiting runs as there are free slots."""
-        taken = []
+        started = []
         for name, run in self._runs.items():
             if self._free() <= 0:
                 break
             if run.phase is Phase.WAITING and not run.has_process:
                 run.phase, run.started_at, run.has_process = Phase.RUNNING, now, True
-                taken.append(name)
-        return taken
+                started.append(name)
+        return started
 
     def end_overdue(self, now: float) -> list[str]:
         """End abandoned and overdue runs; return those whose process must be killed."""
@@ -127,12 +127,12 @@ class JobQueue:
         for name, run in self._runs.items():
             if not run.phase.is_active:
                 continue
-            is_left = now >= run.renewed_at + self.rules.lease_seconds
+            is_abandoned = now >= run.renewed_at + self.rules.lease_seconds
             is_late = run.phase is Phase.RUNNING and now >= run.started_at + self.rules.limit_seconds
-            if is_left or is_late:
+            if is_abandoned or is_late:
                 if run.phase is Phase.RUNNING:
                     ended.append(name)
-                run.phase = Phase.ABANDONED if is_left else Phase.TIMED_OUT
+                run.phase = Phase.ABANDONED if is_abandoned else Phase.TIMED_OUT
         return ended
 
     def cancel(self, run: str) -> bool:
@@ -153,12 +153,12 @@ class JobQueue:
 
     def forget(self) -> list[str]:
         """Drop the runs with the oldest leases beyond the limit, and return their IDs."""
-        many = len(self._runs) - self.rules.most_kept
+        excess = len(self._runs) - self.rules.most_kept
         old = sorted(
             (name for name, run in self._runs.items() if not run.phase.is_active and not run.has_process),
             key=lambda name: self._runs[name].renewed_at,
         )
-        dropped = old[: max(0, many)]
+        dropped = old[: max(0, excess)]
         for name in dropped:
             del self._runs[name]
         return dropped

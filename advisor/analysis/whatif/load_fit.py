@@ -134,15 +134,15 @@ def observe_rates(name: str, loaded: LoadedInput) -> ObservedRates:
     if start < episode.window.start:
         before = loaded.observed.signals(Window(start, episode.window.start))
         grown = max(0, count_objects(signals) - count_objects(before))
-    seen = ObservedRates(
+    rates = ObservedRates(
         signals=signals,
         window=episode.window,
         start_seconds=episode.window.start - start,
         grown=grown,
         is_from_facts=loaded.observed.scrapes is None,
     )
-    check_figures(name, signals, seen.words)
-    return seen
+    check_figures(name, signals, rates.words)
+    return rates
 
 
 def check_figures(name: str, signals: OperatorSignals, words: FigureLabels) -> tuple[ControllerSignals, float]:
@@ -164,8 +164,8 @@ def get_settings_in_force(signals: OperatorSignals) -> OperatorSettings:
     """Return the operator's current settings, preferring the controller's reported concurrency."""
     main = signals.controller(_MAIN)
     workers = None if main is None else main.max_concurrent_reconciles.value or main.configured_concurrency.value
-    found = get_settings(signals)
-    return found if workers is None else replace(found, concurrency=int(workers))
+    settings = get_settings(signals)
+    return settings if workers is None else replace(settings, concurrency=int(workers))
 
 
 def get_api_seconds(signals: OperatorSignals) -> float | None:
@@ -186,28 +186,28 @@ def _is_limiter_hidden(signals: OperatorSignals) -> bool:
 
 
 def _find_missing(
-    signals: OperatorSignals, main: ControllerSignals | None, api_seconds: float | None, words: FigureLabels
+    signals: OperatorSignals, main: ControllerSignals | None, api_seconds: float | None, labels: FigureLabels
 ) -> Iterator[str]:
     if main is None or not (main.max_concurrent_reconciles.known or main.configured_concurrency.known):
-        yield words.workers
+        yield labels.workers
     if not signals.settings.qps.known:
-        yield words.qps
+        yield labels.qps
     if api_seconds is None:
-        yield words.api_seconds
+        yield labels.api_seconds
     elif _is_limiter_hidden(signals):
         yield "the client limiter's wait, which may be most of the time of a request (KubeRay shows it from 1.7 on)"
     if signals.demand.items_in_burst.known:
         if not signals.demand.api_calls_per_item.known:
-            yield words.calls_of_item
+            yield labels.calls_of_item
         return
     needed = {
-        words.reconciles: main is not None and main.reconciles_per_second.value,
-        words.reconcile_seconds: main is not None and main.reconcile_seconds_mean.value,
-        words.calls: main is not None and get_calls_per_reconcile(signals, main),
+        labels.reconciles: main is not None and main.reconciles_per_second.value,
+        labels.reconcile_seconds: main is not None and main.reconcile_seconds_mean.value,
+        labels.calls: main is not None and get_calls_per_reconcile(signals, main),
     }
-    found = [name for name, value in needed.items() if not value]
-    if found:
-        yield from (*found[:-1], f"{found[-1]}{words.or_batch}")
+    missing = [name for name, value in needed.items() if not value]
+    if missing:
+        yield from (*missing[:-1], f"{missing[-1]}{labels.or_batch}")
 
 
 def get_calls_per_reconcile(signals: OperatorSignals, main: ControllerSignals) -> float | None:
@@ -220,12 +220,12 @@ def get_calls_per_reconcile(signals: OperatorSignals, main: ControllerSignals) -
         return main.api_calls_per_reconcile.value
     client, rate = signals.client, main.reconciles_per_second.value
     writes, request = client.write_requests_per_second.value, client.write_api_seconds_mean.value
-    found = []
+    estimates = []
     if writes is not None and rate:
-        found.append(writes / rate)
+        estimates.append(writes / rate)
     if request and main.reconcile_seconds_mean.value is not None:
-        found.append(main.reconcile_seconds_mean.value / (request + client.limiter_wait_seconds_mean.or_else(0.0)))
-    return min(found, default=None)
+        estimates.append(main.reconcile_seconds_mean.value / (request + client.limiter_wait_seconds_mean.or_else(0.0)))
+    return min(estimates, default=None)
 
 
 def _busiest(loaded: LoadedInput) -> Episode | None:
@@ -243,12 +243,12 @@ def _busiest(loaded: LoadedInput) -> Episode | None:
 
 def count_objects(signals: OperatorSignals) -> int:
     """Return the number of RayClusters."""
-    found = signals.demand.objects.get(_MAIN)
-    return 0 if found is None else int(found.or_else(0.0))
+    count = signals.demand.objects.get(_MAIN)
+    return 0 if count is None else int(count.or_else(0.0))
 
 
 _VERBS = ("POST", "PUT", "PATCH", "DELETE")
-_LONGEST_SECONDS = 3600.0
+_MAX_SECONDS = 3600.0
 _FACTS_RECONCILES = 600.0
 """Reconciles to simulate for a facts file, which states no duration."""
 _MAX_RECONCILES = 3000.0
@@ -313,14 +313,14 @@ def fit_point(
         measured = replace(_measure(signals, api_seconds), makespan_seconds=signals.demand.drain_seconds.value)
         return OperatingPoint(name, settings, workload, measured, workload.tail_seconds)
     rates = _rates(signals, main, seconds, api_seconds, grown)
-    workload = _Shape(rates, settings).workload()
-    busy = _times(main.busy_workers_mean.value, rates.seconds)
+    workload = _LoadFitter(rates, settings).workload()
+    busy = _total(main.busy_workers_mean.value, rates.seconds)
     measured = replace(
         _measure(signals, api_seconds),
         busy_worker_seconds=rates.reconciles * rates.reconcile_seconds if busy is None else busy,
         reconciles=rates.reconciles,
-        conflicts=_times(signals.client.conflicts_per_second.value, rates.seconds),
-        cpu_seconds=_times(signals.process.cpu_cores.value, rates.seconds),
+        conflicts=_total(signals.client.conflicts_per_second.value, rates.seconds),
+        cpu_seconds=_total(signals.process.cpu_cores.value, rates.seconds),
     )
     return OperatingPoint(name, settings, workload, measured, workload.tail_seconds)
 
@@ -329,18 +329,18 @@ def _rates(
     signals: OperatorSignals, main: ControllerSignals, seconds: float | None, api_seconds: float, grown: int
 ) -> _Rates:
     rate = main.reconciles_per_second.or_else(1.0)
-    most = (_FACTS_RECONCILES if seconds is None else _MAX_RECONCILES) / rate
-    taken = min(_LONGEST_SECONDS, most, most if seconds is None else seconds)
+    max_seconds = (_FACTS_RECONCILES if seconds is None else _MAX_RECONCILES) / rate
+    duration = min(_MAX_SECONDS, max_seconds, max_seconds if seconds is None else seconds)
     return _Rates(
-        seconds=taken,
-        reconciles=rate * taken,
-        requests=rate * taken * (get_calls_per_reconcile(signals, main) or 0.0),
+        seconds=duration,
+        reconciles=rate * duration,
+        requests=rate * duration * (get_calls_per_reconcile(signals, main) or 0.0),
         reconcile_seconds=main.reconcile_seconds_mean.or_else(0.0),
         api_seconds=api_seconds,
         wait_seconds=main.queue_wait_seconds_mean.value,
         objects=min(_MAX_OBJECTS, count_objects(signals)),
         objects_are_old=seconds is None,
-        grown=round(grown * taken / (seconds or taken)),
+        grown=round(grown * duration / (seconds or duration)),
         resync_seconds=signals.demand.resync_seconds.value or _RESYNC_SECONDS,
     )
 
@@ -360,7 +360,7 @@ def _measure(signals: OperatorSignals, api_seconds: float) -> MeasuredFigures:
     )
 
 
-def _times(per_second: float | None, seconds: float) -> float | None:
+def _total(per_second: float | None, seconds: float) -> float | None:
     return None if per_second is None else per_second * seconds
 
 
@@ -372,7 +372,7 @@ def _batch(signals: OperatorSignals) -> Workload:
     return Workload(arrivals=tuple(Arrival(0.0, f"batch/cluster-{index}", workers) for index in range(count)))
 
 
-class _Shape:
+class _LoadFitter:
     """Fits number, size and pace of the clusters by simulation."""
 
     def __init__(self, rates: _Rates, settings: OperatorSettings) -> None:
@@ -390,18 +390,18 @@ class _Shape:
         rates = self._rates
         standing = rates.objects / rates.resync_seconds * rates.seconds if rates.objects_are_old else 0.0
         if rates.reconciles <= standing:
-            return self._with(0, rates.seconds)
-        most = min(float(_MAX_OBJECTS), rates.requests / _FIXED_REQUESTS)
+            return self._make_workload(0, rates.seconds)
+        max_count = min(float(_MAX_OBJECTS), rates.requests / _FIXED_REQUESTS)
         count, seconds = 1, rates.seconds
         for _ in range(_ROUNDS):
-            count = self._count(seconds, most)
+            count = self._count(seconds, max_count)
             seconds = self._seconds(count)
-        return self._with(count, seconds)
+        return self._make_workload(count, seconds)
 
-    def _count(self, seconds: float, most: float) -> int:
+    def _count(self, seconds: float, max_count: float) -> int:
         """Return the number of created clusters, from their growth where plausible."""
         rates = self._rates
-        count = round(_solve(lambda some: self._reconciles(some, seconds), rates.reconciles, 1.0, most))
+        count = round(_solve(lambda clusters: self._reconciles(clusters, seconds), rates.reconciles, 1.0, max_count))
         return rates.grown if 0 < count <= _MAX_GROWN * rates.grown else count
 
     def _seconds(self, count: int) -> float:
@@ -422,9 +422,9 @@ class _Shape:
         return 0.0 if main is None else main.queue_wait_seconds_mean or 0.0
 
     def _run(self, count: int, seconds: float) -> RunResult:
-        return simulate(self._with(count, seconds), self._settings, self._world, Random(1))
+        return simulate(self._make_workload(count, seconds), self._settings, self._world, Random(1))
 
-    def _with(self, count: int, seconds: float) -> Workload:
+    def _make_workload(self, count: int, seconds: float) -> Workload:
         rates = self._rates
         size = _workers(rates.requests / count - _FIXED_REQUESTS) if count else 0
         old = rates.objects if rates.objects_are_old else max(0, rates.objects - count)

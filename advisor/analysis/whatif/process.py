@@ -1,4 +1,4 @@
-"""Worker process of one what-if run: reads a task from standard input, writes one JSON message a line.
+"""Worker process of one what-if run: reads a task from standard input, writes one JSON message per line.
 
 It runs at low priority, so that pages stay responsive, and exits with its parent process.
 """
@@ -84,17 +84,17 @@ def main() -> None:
 def run(task: WhatIfTask, report: Callable[[WorkerMessage], None], clock: Callable[[], float] = time.monotonic) -> None:
     """Run a task and report its progress and results."""
     end = clock() + task.seconds
-    here, target = LocalEngine(1), Thresholds().wait_target_seconds
+    engine, target = LocalEngine(1), Thresholds().wait_target_seconds
     try:
         scenario = scenario_from_snapshot(task.snapshot, lambda text: report(ProgressMessage(text=text)))
         request = ForecastRequest(task.candidate.axes(), task.draws, _SEED, target)
         report(
             ResultMessage(
-                result=forecast_settings(scenario, request, here, lambda text: report(ProgressMessage(text=text)))
+                result=forecast_settings(scenario, request, engine, lambda text: report(ProgressMessage(text=text)))
             )
         )
         request = ForecastRequest(task.around, task.draws_around, _SEED, target)
-        bounded = BoundedEngine(here, lambda: clock() >= end)
+        bounded = BoundedEngine(engine, lambda: clock() >= end)
         around = forecast_settings(
             scenario, request, bounded, lambda text: report(ProgressMessage(text=f"map: {text}"))
         )
@@ -104,7 +104,7 @@ def run(task: WhatIfTask, report: Callable[[WorkerMessage], None], clock: Callab
 
 
 class WorkerProcess(ChildProcess):
-    """The worker process of one task; an OSError if it cannot be started."""
+    """The worker process of one task; raises OSError if it cannot be started."""
 
     def __init__(self, task: WhatIfTask) -> None:
         super().__init__(__name__)

@@ -9,7 +9,7 @@ from advisor.report.document_model import Bullets, Chart, Document, Headline, Pa
 from advisor.report.rendering.markup import Markup, blocks, element
 
 _ROW_STYLES = {"*": "chosen", ">": "now", "?": "guess"}
-"""Styles by mark; the first that a row has counts."""
+"""Styles by mark; the first mark that a row has decides."""
 
 
 def make_whatif_document(result: WhatIf) -> Document:

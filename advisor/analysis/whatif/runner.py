@@ -15,7 +15,7 @@ from advisor.model.results.whatif import WhatIf
 from advisor.simulator.queueing.rate_limiters import TokenBucket
 from advisor.sources.metrics.scraping import Clock
 
-_MAX_READERS: Final = 1000
+_MAX_CLIENTS: Final = 1000
 
 
 class RateLimiter:
@@ -31,7 +31,7 @@ class RateLimiter:
         # Most recent client last: the first bucket is the oldest, so it is full and can be dropped.
         bucket = self._buckets.pop(reader, None) or TokenBucket(self._per_minute / 60.0, self._per_minute)
         self._buckets[reader] = bucket
-        if len(self._buckets) > _MAX_READERS:
+        if len(self._buckets) > _MAX_CLIENTS:
             del self._buckets[next(iter(self._buckets))]
         lacking = 1.0 - bucket.tokens(now_ns)
         if lacking > 0.0:
@@ -45,7 +45,7 @@ _IDLE_SECONDS: Final = 60.0
 _STOP_SECONDS: Final = 2.0
 _GRACE_SECONDS: Final = 5.0
 """Allowance for process start and for the last forecast."""
-_AGAIN_SECONDS: Final = 10.0
+_RETRY_SECONDS: Final = 10.0
 _PROCESS_DIED: Final = "its process ended early; check whether it was killed or ran out of memory"
 
 
@@ -120,7 +120,7 @@ class _Record:
 
 
 class WhatIfRunner:
-    """Runs what-if jobs until it is stopped; each client may start some per minute."""
+    """Runs what-if jobs until it is stopped; each client may start `per_minute` of them per minute."""
 
     def __init__(
         self,
@@ -131,13 +131,13 @@ class WhatIfRunner:
         clock: Clock | None = None,
         begin: Callable[[WhatIfTask], WorkerProcess] = WorkerProcess,
     ) -> None:
-        self._effort = effort
+        self._limits = effort
         self._clock = clock or Clock()
         self._begin = begin
-        # The lock guards the next four.
+        # The lock guards the next four attributes.
         self._lock = threading.Lock()
         self._queue = JobQueue(rules)
-        self._readers = RateLimiter(per_minute)
+        self._rate_limiter = RateLimiter(per_minute)
         self._records: dict[str, _Record] = {}
         self._threads: list[threading.Thread] = []
         self._wake = threading.Event()
@@ -182,15 +182,15 @@ class WhatIfRunner:
             BusyError: the client sent too many requests, or the queue is full.
         """
         name = make_run_id(snapshot.name, basis_time, candidate)
-        task = self._effort.make_task(snapshot, candidate, advised)
+        task = self._limits.make_task(snapshot, candidate, advised)
         now = self._clock.monotonic()
         with self._lock:
             phase = self._queue.renew(name, now)
             if phase is Phase.DONE or (phase is not None and phase.is_active):
                 return name
             if self._queue.is_full:
-                raise BusyError("too many what-if runs are waiting", _AGAIN_SECONDS, is_readers=False)
-            wait = self._readers.wait_seconds(reader, now)
+                raise BusyError("too many what-if runs are waiting", _RETRY_SECONDS, is_readers=False)
+            wait = self._rate_limiter.wait_seconds(reader, now)
             if wait > 0.0:
                 raise BusyError("you have started too many what-if runs in the last minute", wait, is_readers=True)
             self._queue.submit(name, now)
@@ -239,9 +239,9 @@ class WhatIfRunner:
         try:
             thread.start()
         except RuntimeError as error:  # the system has no threads left; other runs continue
-            self._over(name, record, f"its process cannot be started: {error}")
+            self._record_end(name, record, f"its process cannot be started: {error}")
             return
-        self._threads[:] = [thread for thread in self._threads if thread.is_alive()] + [thread]
+        self._threads[:] = [other for other in self._threads if other.is_alive()] + [thread]
 
     def _end(self, name: str) -> None:
         process = self._records[name].process
@@ -266,10 +266,10 @@ class WhatIfRunner:
             error = f"its process cannot be started: {failed}"
         finally:
             with self._lock:
-                self._over(name, record, error)
+                self._record_end(name, record, error)
             self._wake.set()
 
-    def _over(self, name: str, record: _Record, error: str) -> None:
+    def _record_end(self, name: str, record: _Record, error: str) -> None:
         """Record that a process has ended; `error` explains a missing result."""
         record.process = record.task = None
         run = record.run

@@ -51,27 +51,23 @@ class Scenario:
 def scenario_from_inputs(
     inputs: Sequence[tuple[str, LoadedInput]], load: tuple[str, WorkloadFile] | None, progress: Progress
 ) -> Scenario:
-    """Build a scenario from inputs, with the first one's load or another.
+    """Build a scenario from inputs, with the load of the first one or of a workload file.
 
     Without records of single objects the load is reconstructed from rates and means.
 
     Raises:
         NothingToAnalyseError: an input shows no load.
     """
-    found = [
+    fitted = [
         FittedPoint(get_operating_point(name, loaded))
         if loaded.info.object_changes
         else fit_point_to_input(name, loaded)
         for name, loaded in inputs
     ]
-    points = tuple(calibration_point.point for calibration_point, _ in found)
-    noted = tuple(
-        note if len(found) == 1 else f"{calibration_point.point.name}: {note}"
-        for calibration_point, note in found
-        if note
-    )
+    points = tuple(measured.point for measured, _ in fitted)
+    noted = tuple(note if len(fitted) == 1 else f"{measured.point.name}: {note}" for measured, note in fitted if note)
     if load is None:
-        source, window = inputs[0][1], found[0].loaded.window
+        source, window = inputs[0][1], fitted[0].loaded.window
         further = () if source.info.kind == "facts" else list_further_measurements(source.observed.signals(window))
         return scenario_from_points(points, (*list_measured_values(points[0]), *further), noted, progress)
     calibration = _calibrate(points, progress)
@@ -155,14 +151,18 @@ def take_snapshot(name: str, loaded: LoadedInput) -> WhatIfSnapshot:
         NothingToAnalyseError: the operator was idle, or required figures are missing.
     """
     if loaded.info.object_changes:
-        found = get_operating_point(name, loaded)
-        signals = loaded.observed.signals(found.window)
+        measured = get_operating_point(name, loaded)
+        signals = loaded.observed.signals(measured.window)
         return WhatIfSnapshot(
-            name=name, window=found.window, point=found.point, rates=None, beside=list_further_measurements(signals)
+            name=name,
+            window=measured.window,
+            point=measured.point,
+            rates=None,
+            beside=list_further_measurements(signals),
         )
-    seen = observe_rates(name, loaded)
-    beside = () if seen.is_from_facts else list_further_measurements(seen.signals)
-    return WhatIfSnapshot(name=name, window=seen.window, point=None, rates=seen, beside=beside)
+    rates = observe_rates(name, loaded)
+    beside = () if rates.is_from_facts else list_further_measurements(rates.signals)
+    return WhatIfSnapshot(name=name, window=rates.window, point=None, rates=rates, beside=beside)
 
 
 def scenario_from_snapshot(snapshot: WhatIfSnapshot, progress: Progress = ignore_progress) -> "Scenario":
@@ -192,9 +192,9 @@ def decode_snapshot(document: bytes) -> WhatIfSnapshot:
         InputError: the document is damaged, or of another program version.
     """
     try:
-        found = _SNAPSHOT.decode(document)
+        snapshot = _SNAPSHOT.decode(document)
     except msgspec.MsgspecError as error:
         raise InputError(f"the stored load cannot be read: {error}", where="history") from error
-    if found.form != _FORM:
+    if snapshot.form != _FORM:
         raise InputError("the stored load is of another version; the next analysis replaces it", where="history")
-    return found
+    return snapshot

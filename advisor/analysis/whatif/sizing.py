@@ -24,12 +24,12 @@ from advisor.simulator.workload import Arrival, Workload
 MAX_PODS: Final = 100_000
 # No recording of a real operator has more workers.
 _MAX_WORKERS = 16
-# Four times KubeRay's default: more is a matter of what the API server bears, which nothing here shows.
+# Four times KubeRay's default: whether the API server can take more is unknown here.
 _MAX_QPS = 400.0
-_BURST_OF_QPS = 2
+_BURST_PER_QPS = 2
 _REQUEST_SPREAD = (0.5, 0.8, 1.0, 1.2, 1.5)
 _POD_START_SPREAD = (0.8, 1.0, 1.2)
-_LONGEST_RUN_SECONDS = 7 * 86_400.0
+_MAX_RUN_SECONDS = 7 * 86_400.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +79,7 @@ class Sizing(msgspec.Struct, frozen=True, kw_only=True):
 def size_operator(load: PlannedLoad, progress: Progress = ignore_progress) -> Sizing:
     """Find the smallest settings with which the load is ready about as early as it can be.
 
-    Workers, QPS or both are doubled from KubeRay's defaults on, for as long as that gains something.
+    Workers, QPS or both are doubled, starting at KubeRay's defaults, until the makespan stops improving.
     """
     now = best = simulate_settings(load, OperatorSettings(), progress)
     larger: SizedSettings | None = now
@@ -129,7 +129,7 @@ def simulate_settings(
         arrivals=tuple(
             Arrival(index / load.per_second, f"default/planned-{index}", load.workers) for index in range(load.clusters)
         ),
-        limit_seconds=_LONGEST_RUN_SECONDS,
+        limit_seconds=_MAX_RUN_SECONDS,
     )
     work_seconds = 1.0 / load.server_writes_per_second
     world = WorldParameters(
@@ -156,7 +156,7 @@ def simulate_settings(
 def _raise_settings(now: SizedSettings) -> Iterator[OperatorSettings]:
     """Yield the next larger settings: more workers, a higher QPS, and both, since each can hide the other."""
     workers, qps = 2 * now.concurrency, 2.0 * now.qps
-    burst = round(_BURST_OF_QPS * qps)
+    burst = round(_BURST_PER_QPS * qps)
     if workers <= _MAX_WORKERS:
         yield OperatorSettings(concurrency=workers, qps=now.qps, burst=now.burst)
     if qps <= _MAX_QPS:

@@ -6,7 +6,7 @@ from advisor.report.document_model import Bullets, Document, Headline, Section, 
 
 
 def make_sizing_document(sizing: Sizing) -> Document:
-    """Build the settings for a planned load, and what the operator needs for it."""
+    """Build the document of settings and resources for a planned load."""
     blocks = [
         Table("Settings", ("", "workers", "QPS", "burst", "all ready after", "API requests"), _rows(sizing)),
         Table("Resources", ("the operator needs", "", "source"), _needs(sizing)),

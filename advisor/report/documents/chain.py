@@ -29,7 +29,7 @@ _LINK_NAMES: Final = {
 
 
 def describe_outcome(chain: Chain) -> str:
-    """Say how far an object is, to follow its name."""
+    """Describe an object's state, as the part of a sentence after its name."""
     cause = chain.cause
     if cause is None:
         return _VERBS[chain.state]
@@ -39,7 +39,7 @@ def describe_outcome(chain: Chain) -> str:
 
 
 def describe_chain(chain: Chain) -> str:
-    """Say in one sentence how far an object is."""
+    """Describe an object's state in one sentence."""
     return f"{chain.kind} {chain.namespace}/{chain.name} {describe_outcome(chain)}."
 
 
@@ -103,7 +103,7 @@ def list_chain_sections(chain: Chain, now: float) -> Iterator[Section]:
 
 
 def _sort_pending(chain: Chain) -> list[Link]:
-    """Return the links with those that block or have failed first: a kind can occur twice."""
+    """Return the blocked, failed and waiting links in that order, since a kind can occur twice."""
     order = (LinkState.BLOCKED, LinkState.FAILED, LinkState.WAITING)
     return [link for state in order for link in chain.links if link.state is state]
 

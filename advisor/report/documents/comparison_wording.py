@@ -108,7 +108,7 @@ def prediction_check_cells(check: PredictionCheck) -> tuple[str, ...]:
 
 
 def unchecked_lines(checks: Sequence[PredictionCheck]) -> list[str]:
-    """Yield each reason why predictions were not checked, once."""
+    """Return a line for each reason why predictions were not checked."""
     names: dict[str, list[str]] = {}
     for check in checks:
         if check.result is PredictionResult.NOT_CHECKED:
@@ -117,7 +117,7 @@ def unchecked_lines(checks: Sequence[PredictionCheck]) -> list[str]:
 
 
 def unknown_lines(quantities: Sequence[Quantity], *, verbose: bool) -> list[str]:
-    """Yield the quantities that one side lacks, or with ``verbose`` both, and why."""
+    """Describe why one side lacks a quantity; with ``verbose`` also why both do."""
     one_sided = {quantity.name for quantity in select_quantities(quantities)}
     return [
         f"{quantity.title}: {quantity.missing}"

@@ -1,7 +1,7 @@
 """The summary of a fleet as a document.
 
-Operators that could not be analysed are at the end: they cannot be ranked, and the end is what a terminal shows of a
-long table. The first line counts them.
+Operators that could not be analysed are at the end: they cannot be ranked, and after a long table a terminal shows
+only the end. The first line counts them.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Reference texts: the page of a finding, and a profile."""
+"""Reference texts: the page of a finding, a profile, and a metric."""
 
 import textwrap
 from collections.abc import Iterator
@@ -54,9 +54,9 @@ def _plain_defaults(name: str, knob: Knob) -> str:
 
 
 def _default(name: str, default: Default) -> str:
-    of = f" for {default.controller}" if default.controller else ""
+    scope = f" for {default.controller}" if default.controller else ""
     since = f" since {default.since}" if default.since else ""
-    return f"{format_setting(name, default.value)}{of}{since}"
+    return f"{format_setting(name, default.value)}{scope}{since}"
 
 
 def _describe_recognition(profile: Profile) -> Iterator[str]:

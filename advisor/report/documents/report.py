@@ -145,7 +145,7 @@ def _make_starts(report: Report) -> Iterator[Block]:
 
 
 def _make_episodes(report: Report) -> Iterator[Block]:
-    """Yield the episodes, if there are several; a Markdown comment has room only for those that lost most."""
+    """Yield the episodes, if there are several; a Markdown comment has room only for those that lost most time."""
     if len(report.episodes) <= 1:
         return
     ranked = sorted(report.episodes, key=lambda episode: (not episode.is_verdict, -episode.lost_seconds))
@@ -167,7 +167,7 @@ def _make_episodes(report: Report) -> Iterator[Block]:
 
 
 def _make_missing(report: Report) -> Iterator[Block]:
-    """Yield the figures that can be had, on a page by what to do for them; then those of what did not happen."""
+    """Yield the figures that users can add, grouped by hint on a page; then those of events that did not occur."""
     missing = wording.group_missing_figures(report)
     by_hint: dict[str, list[str]] = {}
     for reason in missing:
@@ -188,7 +188,7 @@ def _make_missing(report: Report) -> Iterator[Block]:
 
 
 def _make_figures(report: Report) -> Table:
-    """Build the table of all figures, which would make a Markdown comment too long."""
+    """Build the table of all figures; a Markdown comment has no room for it."""
     rows = [
         (
             Span(name, "code", anchor=f"figure-{row}"),

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from advisor.report.rendering.markup import Child, Markup, blocks, element
 
-_CARRIED: Final = re.compile(r' data-chart="[^"]*"')
+_CHART_DATA: Final = re.compile(r' data-chart="[^"]*"')
 """The attribute with a chart's data for scripts."""
 _TAG: Final = re.compile(r"<[^>]*>")
 _NARROW_COLUMNS: Final = 2
@@ -27,14 +27,14 @@ class Section(NamedTuple):
 
 
 def page(title: str, header: Markup, sections: Sequence[Section], *, skip: str, style: str) -> str:
-    """Render a file that needs nothing else and runs no script."""
+    """Render a self-contained file that runs no script."""
     parts = [_skip_link(skip, sections), header, _section_links(sections), *_body(sections)]
     digest = base64.b64encode(hashlib.sha256(style.encode()).digest()).decode()
     # Whatever a name or an error text holds, the browser runs and loads nothing.
     policy = f"default-src 'none'; style-src 'sha256-{digest}'; base-uri 'none'; form-action 'none'"
     head = _head(title, [element("style", Markup(style))], policy)
-    # No script runs in a file. Text has no quotation mark, so this matches our own attributes only.
-    return _CARRIED.sub("", _document(head, parts))
+    # No script runs in a file. Quotation marks in text are escaped, so this matches our own attributes only.
+    return _CHART_DATA.sub("", _document(head, parts))
 
 
 def served_page(
@@ -54,12 +54,10 @@ def served_page(
 
 
 def _skip_link(text: str, sections: Sequence[Section]) -> Markup:
-    """Render the link that skips the header."""
     return element("a", text, class_="skip", href=f"#{sections[0].name}")
 
 
 def _section_links(sections: Sequence[Section]) -> Markup:
-    """Render links to the sections."""
     links = [element("a", section.title, href=f"#{section.name}") for section in sections]
     return element("nav", blocks(links), aria_label="Sections")
 
@@ -122,8 +120,8 @@ def wide_table(
     """Render a table whose first column heads its rows.
 
     A table that is too wide scrolls by itself, also from the keyboard. On a narrow screen, one with many columns
-    turns each row into a card, whose cells name their columns. The columns `numbers` are aligned right; `sorts` says of
-    sorted ones whether they are ``ascending`` or ``descending``; `styles` has a class for each of the first rows.
+    turns each row into a card, whose cells name their columns. The columns `numbers` are aligned right; `sorts` maps
+    sorted columns to ``ascending`` or ``descending``; `styles` has a class for each of the first rows.
     """
     right = dict.fromkeys(numbers, "number")
     has_cards = len(heads) - len(right) / 2 > _NARROW_COLUMNS
@@ -131,8 +129,8 @@ def wide_table(
     head = element(
         "tr",
         *(
-            element("th", head, scope="col", class_=right.get(index), aria_sort=sorts.get(index))
-            for index, head in enumerate(heads)
+            element("th", title, scope="col", class_=right.get(index), aria_sort=sorts.get(index))
+            for index, title in enumerate(heads)
         ),
     )
     body = (

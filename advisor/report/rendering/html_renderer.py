@@ -12,7 +12,7 @@ _WORD_CLASSES = {"info": "word trend-better", "critical": "word trend-worse"}
 
 
 def render_page(document: Document) -> str:
-    """Render a document as a file that needs nothing else."""
+    """Render a document as a self-contained file."""
     style = style_text(("style.css", *document.style_sheets))
     return page(document.title, render_header(document), render_sections(document), skip=document.skip, style=style)
 
@@ -38,7 +38,7 @@ def render_sections(document: Document) -> list[Section]:
 
 
 def render_block(block: Block) -> Markup:
-    """Render a single block, for a page that is no document."""
+    """Render a single block, for a page that is not a document."""
     return blocks(_blocks(model.select_blocks([block], View.HTML)))
 
 

@@ -1,4 +1,4 @@
-"""Reports, comparisons and fleet summaries as JSON, with their schemas."""
+"""Results as JSON, with their schemas."""
 
 import msgspec
 

@@ -13,17 +13,17 @@ _LEADING = re.compile(r"^(?=[-+=>#])")
 _NUMBERED = re.compile(r"^(\d+)(?=[.)](?:\s|$))")
 # GitHub turns these into links, mentions or references even in plain text; a comment inside prevents it.
 _LINKED = re.compile(r"@(?=\w)|#(?=\d)|GH-(?=\d)|:(?=//)|(?i:www(?=\.))")
-_BROKEN = "<!-- -->"
+_EMPTY_COMMENT = "<!-- -->"
 
 
 def escape_markdown(text: str) -> str:
-    """Escape text for the begin or the inside of a line."""
+    """Escape text for any position in a line."""
     return escape_line_start(escape_inline(text))
 
 
 def escape_line_start(line: str) -> str:
     """Keep a line of Markdown from starting a list, a heading or a quotation."""
-    return _NUMBERED.sub(rf"\g<0>{_BROKEN}", _LEADING.sub(r"\\", line))
+    return _NUMBERED.sub(rf"\g<0>{_EMPTY_COMMENT}", _LEADING.sub(r"\\", line))
 
 
 def escape_inline(text: str) -> str:
@@ -33,7 +33,7 @@ def escape_inline(text: str) -> str:
 
 def escape_links(text: str) -> str:
     """Prevent automatic links, mentions and references."""
-    return _LINKED.sub(rf"\g<0>{_BROKEN}", text)
+    return _LINKED.sub(rf"\g<0>{_EMPTY_COMMENT}", text)
 
 
 def code(text: str) -> str:
@@ -184,8 +184,8 @@ def _cell(node: _Node, root: str) -> str:
 
 def _picture(node: _Node) -> Iterator[str]:
     """Yield the label or the description of a picture."""
-    note = [_text(element) for element in _elements(node, "title", "desc")]
-    text = node.attributes.get("aria-label") or " ".join(note)
+    texts = [_text(element) for element in _elements(node, "title", "desc")]
+    text = node.attributes.get("aria-label") or " ".join(texts)
     if text:
         yield f"*{escape_markdown(text)}*"
 
@@ -216,7 +216,7 @@ def _style_text(node: _Node, text: str, root: str) -> str:
 
 
 def keep_spaces(text: str, shown: str) -> str:
-    """Return the escaped text ``shown`` with the spaces that ``text`` has towards its neighbours."""
+    """Return the escaped text ``shown`` with a space at each end where ``text`` has one."""
     if not shown:
         return " " if text else ""
     return f"{' ' if text[:1].isspace() else ''}{shown}{' ' if text[-1:].isspace() else ''}"

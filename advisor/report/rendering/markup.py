@@ -34,7 +34,7 @@ Child = str | None
 
 
 def printable(text: str) -> str:
-    """Remove characters that hide, reorder or break text."""
+    """Replace characters that hide, reorder or break text."""
     return _UNPRINTABLE.sub("\ufffd", text)
 
 

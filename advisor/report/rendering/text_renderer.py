@@ -71,7 +71,7 @@ class _Layout:
         return lines if lines and lines[0] else lines[1:]
 
     def _fit(self, blocks: Sequence[Block], room: int) -> list[_Pieces]:
-        """Return the lines of blocks, without the entries for which there is no room, and a line that names those."""
+        """Return the lines of the blocks that fit, and a hint that names the omitted entries."""
         parts = [list(self._blocks([block], 0)) for block in blocks]
         optional = [
             (place, block) for place, block in enumerate(blocks) if isinstance(block, model.Entry) and block.rank

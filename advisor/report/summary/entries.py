@@ -19,12 +19,12 @@ from advisor.report.summary import next_step as steps
 
 _LANGUAGES: Final = {"helm-values": "yaml", "kustomize": "yaml", "configuration": "yaml", "deployment-args": "json"}
 _MAX_MESSAGE_CHARACTERS: Final = 1200
-"""A longer message would push the next step off the screen; it is whole with ``--verbose``."""
+"""A longer message would push the next step off the screen; ``--verbose`` shows all of it."""
 _FLAG: Final = re.compile(r"(--[a-z-]{1,30})")
 _MAX_EVIDENCE: Final = 3
 _MAX_LISTED: Final = 3
 _USER_QUANTITIES: Final = ("ready_seconds_mean", "queue_wait_seconds_mean", "limiter_wait_seconds_mean")
-"""Predictions, those first that users notice most."""
+"""Predicted quantities, the most noticeable first."""
 # Ranks of the entries that a terminal may leave out; it begins with the highest.
 _IMPORTANT, _USEFUL, _EXTRA = 1, 2, 3
 
@@ -87,7 +87,7 @@ def _list_lines(lines: list[Line], total: int, noun: str) -> list[Block]:
 
 
 def _quote_reason(reason: Reason, time: str | None = None) -> list[Block]:
-    """Build a reason's kind and message in running text; with a time, also what the headline says of the first."""
+    """Build a reason's kind and message; with a time, also its summary and objects."""
     message = " ".join(reason.message.split())
     if len(message) > _MAX_MESSAGE_CHARACTERS:
         message = f"{message[:_MAX_MESSAGE_CHARACTERS]} [...]"
@@ -101,7 +101,7 @@ def _make_cause(report: Report) -> Entry:
     """Build the first finding, or the causes that are possible."""
     first = report.findings[0]
     rule = rule_for(first.code)
-    # Summaries are in the present tense; that of unready clusters has its own, and says what "Affected" does.
+    # Summaries are in the present tense, except that of unready clusters, which may repeat "Affected".
     is_shown = not headline.get_stuck_clusters(report).groups if rule.lists_unready_clusters else first.until is None
     about = "" if first.refuses else f", {first.confidence.value} confidence"
     title = (Span(first.code.value, "code"), f"{about}. {first.summary if is_shown else ''}".rstrip())
@@ -115,8 +115,8 @@ def _describe_evidence(report: Report) -> str:
     """Join the first figures that are not zero and all quoted text, with their time if that is not the headline's."""
     finding = report.findings[0]
     if rule_for(finding.code).lists_unready_clusters and headline.get_stuck_clusters(report).groups:
-        return ""  # what is seen of them stands under "Affected"
-    # Time that is summed over objects exceeds the data's length, and puzzles more than it shows.
+        return ""  # their state is listed under "Affected"
+    # Time that is summed over objects exceeds the data's length, which confuses readers.
     known = [evidence for evidence in wording.select_evidence(finding) if ", summed" not in evidence.text]
     figures = [evidence for evidence in known if evidence.value][:_MAX_EVIDENCE]
     listed = {f"{cause.code.value}: {cause.reason}" for cause in report.candidates}

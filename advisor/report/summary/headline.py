@@ -15,7 +15,7 @@ from advisor.report.reason_wording import name_objects
 _NOTICEABLE_WAIT_SECONDS: Final = 0.5
 _NOTICEABLE_START_SECONDS: Final = 2.0
 _STANDOUT_SHARE: Final = 2.0 / 3.0
-"""Share of the load from which an object or namespace causes twice as much as all others."""
+"""With this share of the load, an object or namespace causes twice as much as all others together."""
 _MAX_GROUPS: Final = 4
 _WAIT: Final = ".queue_wait_seconds_mean"
 
@@ -24,7 +24,7 @@ def make_headline(report: Report) -> str:
     """Say since when or when it happened, who waited, and why; in the past tense if it is over."""
     first, state, end = report.findings[0], report.state, report.source.window.end
     if state is None and report.timeline is not None and report.verdict:
-        return report.verdict  # of an earlier version, which did not record what is over
+        return report.verdict  # a report of an earlier version, which did not record what is over
     reason = get_leading_reason(report)
     if reason is not None and reason.when:
         return capitalise(f"{reason.summary} ({reason.when}).")
@@ -53,7 +53,7 @@ def capitalise(text: str) -> str:
 
 
 def _continue(text: str) -> str:
-    """Let a sentence continue another; RayCluster, Pod and CPU keep their capitals."""
+    """Lower the first letter to continue a sentence; RayCluster, Pod and CPU keep their capitals."""
     word = text.partition(" ")[0]
     return text[0].lower() + text[1:] if word.istitle() and not word.startswith(("Pod", "Workload")) else text
 

@@ -32,7 +32,7 @@ class NextStep(NamedTuple):
 
 
 def make_next_step(report: Report) -> NextStep:
-    """Choose the next step. Settings that are advised for another load than the first finding's are not it."""
+    """Choose the next step; advised settings count only if they address the first finding."""
     first = report.findings[0]
     if (changes := describe_changes(report)) and _is_advice_for_first_finding(report):
         lead = "nothing is urgent; you may " if first.severity is Severity.INFO else ""
@@ -58,7 +58,7 @@ def make_next_step(report: Report) -> NextStep:
 
 
 def get_question(report: Report) -> Question | None:
-    """Return the figure to find out. One figure does not make up for data that shows no controller at all."""
+    """Return the figure to find out; None if the data shows no controller, since one figure would not be enough."""
     has_basis = report.candidates or any(name.startswith("controllers.") for name in report.figures)
     return report.ask[0] if report.ask and has_basis else None
 
