@@ -27,7 +27,6 @@ _REMEDIES: Final = (
     ("operator log", "give the operator's log: run the sidecar beside it, or put operator.log.gz into the recording"),
     ("object timeline", "let objects be watched: run the sidecar, or put objects.jsonl.gz into the recording"),
     ("kube_pod_container_resource_limits", "let the store scrape kube-state-metrics, or state the limits as facts"),
-    ("container_cpu_cfs", "let the store scrape the kubelet's cAdvisor"),
     ("container_", "let the store scrape the kubelet's cAdvisor"),
     ("arguments are not known", "state the operator's arguments with --args, or in the recording's setup.json"),
     ("no series ", "no series has it: state it in a facts file if you know it"),

@@ -31,7 +31,6 @@ from advisor.simulator.parameters import OperatorSettings, WorldParameters
 from advisor.simulator.workload import Workload
 from advisor.sources.files.workload_file import WorkloadFile
 
-_MAIN = "raycluster"
 _NOTHING_CALIBRATED = 10**9
 
 

@@ -95,10 +95,6 @@ class _Tree(HTMLParser):
         if tag not in _VOID:
             self._open.append(node)
 
-    def handle_startendtag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Add an element without content."""
-        self._open[-1].children.append(_Node(tag, {name: value or "" for name, value in attrs}))
-
     def handle_endtag(self, tag: str) -> None:
         """Close an element."""
         if len(self._open) > 1 and self._open[-1].name == tag:
