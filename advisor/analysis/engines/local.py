@@ -11,7 +11,6 @@ import threading
 import time
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass
 from queue import SimpleQueue
 from typing import Any, Final
 
@@ -47,7 +46,7 @@ class LocalEngine(Engine):
             rest = places[place:]
             seconds_left = sum(weights[place:]) * (time.monotonic() - started) / weight_done if weight_done else 0.0
             if seconds_left > WORTH_SECONDS and self._workers > 1 and len(rest) > 1 and sys.executable:
-                with closing(_run_in_workers(_Work.pack(function, tasks), rest, self._workers)) as outcomes:
+                with closing(_run_in_workers(_pack(function, tasks), rest, self._workers)) as outcomes:
                     for finished, outcome in outcomes:
                         yield finished, outcome.get()
                 return
@@ -58,31 +57,23 @@ class LocalEngine(Engine):
         self, function: Callable[[Task], Result], tasks: Sequence[Task], seconds: Sequence[float]
     ) -> Generator[tuple[int, TaskOutcome[Result]]]:
         """See `Engine.attempt`. All tasks run in workers, since only a process can be stopped within a task."""
-        return _run_in_workers(_Work.pack(function, tasks, tuple(seconds)), range(len(tasks)), self._workers)
+        return _run_in_workers(_pack(function, tasks), range(len(tasks)), self._workers, tuple(seconds))
 
 
-@dataclass(frozen=True, slots=True)
-class _Work:
-    """Input of workers: pickled function and tasks, and time limits; empty for none."""
-
-    material: bytes
-    seconds: tuple[float, ...] = ()
-
-    @classmethod
-    def pack(
-        cls, function: Callable[[Any], object], tasks: Sequence[object], seconds: tuple[float, ...] = ()
-    ) -> "_Work":
-        # One pickle for all tasks stores shared objects once; forecasts share load and calibration.
-        return cls(pickle.dumps((function, list(tasks)), pickle.HIGHEST_PROTOCOL), seconds)
+def _pack(function: Callable[[Any], object], tasks: Sequence[object]) -> bytes:
+    # One pickle for all tasks stores shared objects once; forecasts share load and calibration.
+    return pickle.dumps((function, list(tasks)), pickle.HIGHEST_PROTOCOL)
 
 
-def _run_in_workers(work: _Work, rest: Sequence[int], workers: int) -> Generator[tuple[int, TaskOutcome[Any]]]:
+def _run_in_workers(
+    work: bytes, rest: Sequence[int], workers: int, seconds: Sequence[float] = ()
+) -> Generator[tuple[int, TaskOutcome[Any]]]:
     answers: SimpleQueue[tuple[int, TaskOutcome[Any]]] = SimpleQueue()
     places = iter(rest)
     pool: list[_Worker] = []
     try:
         # One by one, so that after an interrupt the list has every started worker.
-        pool.extend(_Worker(work) for _ in range(min(workers, len(rest))))
+        pool.extend(_Worker(work, seconds) for _ in range(min(workers, len(rest))))
         for worker in pool:
             worker.begin(places, answers)
         for _ in rest:
@@ -95,8 +86,9 @@ def _run_in_workers(work: _Work, rest: Sequence[int], workers: int) -> Generator
 class _Worker:
     """A worker process, replaced when it dies or takes too long, and the thread that feeds it."""
 
-    def __init__(self, work: _Work) -> None:
+    def __init__(self, work: bytes, seconds: Sequence[float]) -> None:
         self._work = work
+        self._seconds = seconds  # the time limit of each task; empty for none
         self._lock = threading.Lock()
         self._is_ended = False
         self._is_ready = False
@@ -127,10 +119,10 @@ class _Worker:
     def _outcome(self, place: int) -> TaskOutcome[Any]:
         """Run a task in the process and return its outcome. Replace the process if it died."""
         process = self._process
-        seconds = self._work.seconds[place] if self._work.seconds else None
+        seconds = self._seconds[place] if self._seconds else None
         try:
             if not self._is_ready:
-                process.send(self._work.material)
+                process.send(self._work)
                 self._is_ready = process.answers.read(len(READY)) == READY
             process.send(pickle.dumps(place))
             if seconds is not None and not process.has_answer_within(seconds):
