@@ -1,11 +1,10 @@
 """What-if results as a document, and their JSON Schema."""
 
-import msgspec
-
 from advisor.analysis.whatif import wording
 from advisor.analysis.whatif.charts import draw_heat_maps
 from advisor.model.results.whatif import WhatIf
 from advisor.report.document_model import Bullets, Chart, Document, Headline, Paragraph, Section, Span, Table
+from advisor.report.rendering.json_report import make_schema
 from advisor.report.rendering.markup import Markup, blocks, element
 
 _ROW_STYLES = {"*": "chosen", ">": "now", "?": "guess"}
@@ -55,8 +54,4 @@ def _draw_waits(result: WhatIf) -> Markup:
 
 def whatif_schema() -> dict[str, object]:
     """Return the JSON Schema of results."""
-    return {
-        "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "title": "kuberay-advisor/whatif/v1",
-        **msgspec.json.schema(WhatIf),
-    }
+    return make_schema("kuberay-advisor/whatif/v1", WhatIf)

@@ -22,13 +22,14 @@ def render_json(report: Report) -> str:
     return text.decode() + "\n"
 
 
-def _schema(title: str, kind: type) -> dict[str, object]:
+def make_schema(title: str, kind: type) -> dict[str, object]:
+    """Return the JSON Schema of a type."""
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", "title": title, **msgspec.json.schema(kind)}
 
 
 def report_schema() -> dict[str, object]:
     """Return the JSON Schema of reports."""
-    return _schema("kuberay-advisor/report/v1", Report)
+    return make_schema("kuberay-advisor/report/v1", Report)
 
 
 def format_json(value: object) -> str:
@@ -38,12 +39,12 @@ def format_json(value: object) -> str:
 
 def why_schema() -> dict[str, object]:
     """Return the JSON Schema of the answers of ``why``."""
-    return _schema("kuberay-advisor/why/v1", ChainReport)
+    return make_schema("kuberay-advisor/why/v1", ChainReport)
 
 
 def comparison_schema() -> dict[str, object]:
     """Return the JSON Schema of comparisons."""
-    return _schema("kuberay-advisor/comparison/v1", Comparison)
+    return make_schema("kuberay-advisor/comparison/v1", Comparison)
 
 
 def render_fleet_json(fleet: Fleet) -> str:
@@ -58,4 +59,4 @@ def render_fleet_json(fleet: Fleet) -> str:
 
 def fleet_schema() -> dict[str, object]:
     """Return the JSON Schema of summaries."""
-    return _schema(SCHEMA, Fleet)
+    return make_schema(SCHEMA, Fleet)
