@@ -44,7 +44,6 @@ _EXTENSIONS: Final = (_JSON, *REPORT_FORMS.values())
 _PARTIAL: Final = re.compile(rf"\.(?P<stem>.+)(?:{'|'.join(map(re.escape, _EXTENSIONS))})\.\d+\.partial")
 _QUEUE_WAIT: Final = ".queue_wait_seconds_mean"
 _PREDICTED_WAIT: Final = "queue_wait_seconds_mean"
-_FAULT: Final = AdvisorError.exit_code
 _MAX_MESSAGE_CHARACTERS: Final = 500
 
 
@@ -70,8 +69,10 @@ def analyse_task(task: FleetTask) -> FleetVerdict | FleetFailure:
         loaded = replace(load_entry(task.entry, task.now), operator=task.entry.name)
         report = make_report(loaded, task.options)
         if task.form is not None:
+            from advisor.report.renderers import render
+
             stem = file_stem(task.entry.name)
-            write_whole(task.folder / f"{stem}{REPORT_FORMS[task.form]}", _render(report, task.form))
+            write_whole(task.folder / f"{stem}{REPORT_FORMS[task.form]}", render(report, task.form))
         write_whole(task.folder / make_report_name(task.entry.name), render_json(report))
         return summarise_report(report)
     except Exception as error:  # noqa: BLE001 - the others go on
@@ -96,12 +97,6 @@ def discard_partials(folder: Path, names: Iterable[str]) -> None:
         match = _PARTIAL.fullmatch(path.name)
         if match is not None and match["stem"] in stems:
             path.unlink(missing_ok=True)
-
-
-def _render(report: Report, form: str) -> str:
-    from advisor.report.renderers import render
-
-    return render(report, form)
 
 
 def summarise_report(report: Report) -> FleetVerdict:
@@ -160,7 +155,7 @@ def describe_failure(error: BaseException) -> FleetFailure:
     # Ray's message is a whole traceback; its last line is the error.
     last = str(error).strip().rpartition("\n")[2].strip()[:_MAX_MESSAGE_CHARACTERS]
     message = f"a fault of this program: {type(error).__name__}: {last}"
-    return FleetFailure(error=message, where=where, hint="please report it", exit_code=_FAULT)
+    return FleetFailure(error=message, where=where, hint="please report it", exit_code=AdvisorError.exit_code)
 
 
 STATE_NAME: Final = "fleet.json"

@@ -156,8 +156,6 @@ def _store(scrapes: Sequence[_Scrape], seconds: float, origin: str) -> SeriesSto
 
 def _settings(facts: Facts) -> Facts:
     """Return what a single scrape shows exactly: settings and current values."""
-    keep = msgspec.structs.replace
-    process = facts.process
     return Facts(
         operator=facts.operator,
         controllers={
@@ -165,7 +163,7 @@ def _settings(facts: Facts) -> Facts:
             for name, controller in facts.controllers.items()
         },
         client=ClientFacts(qps=facts.client.qps, burst=facts.client.burst),
-        process=keep(process, cpu_cores=None, cpu_throttled_ratio=None),
+        process=msgspec.structs.replace(facts.process, cpu_cores=None, cpu_throttled_ratio=None),
         demand=facts.demand,
     )
 

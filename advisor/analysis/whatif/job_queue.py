@@ -5,7 +5,6 @@ Times are seconds of a monotonic clock. Call ``start_waiting`` and ``end_overdue
 
 import enum
 from dataclasses import dataclass
-from typing import Final
 
 
 class Phase(enum.StrEnum):
@@ -23,10 +22,7 @@ class Phase(enum.StrEnum):
     @property
     def is_active(self) -> bool:
         """Whether the run waits or is running."""
-        return self in _GOES_ON
-
-
-_GOES_ON: Final = frozenset({Phase.WAITING, Phase.RUNNING})
+        return self in (Phase.WAITING, Phase.RUNNING)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

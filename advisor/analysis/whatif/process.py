@@ -85,19 +85,17 @@ def run(task: WhatIfTask, report: Callable[[WorkerMessage], None], clock: Callab
     """Run a task and report its progress and results."""
     end = clock() + task.seconds
     engine, target = LocalEngine(1), Thresholds().wait_target_seconds
+
+    def progress(text: str) -> None:
+        report(ProgressMessage(text=text))
+
     try:
-        scenario = scenario_from_snapshot(task.snapshot, lambda text: report(ProgressMessage(text=text)))
+        scenario = scenario_from_snapshot(task.snapshot, progress)
         request = ForecastRequest(task.candidate.axes(), task.draws, _SEED, target)
-        report(
-            ResultMessage(
-                result=forecast_settings(scenario, request, engine, lambda text: report(ProgressMessage(text=text)))
-            )
-        )
+        report(ResultMessage(result=forecast_settings(scenario, request, engine, progress)))
         request = ForecastRequest(task.around, task.draws_around, _SEED, target)
         bounded = BoundedEngine(engine, lambda: clock() >= end)
-        around = forecast_settings(
-            scenario, request, bounded, lambda text: report(ProgressMessage(text=f"map: {text}"))
-        )
+        around = forecast_settings(scenario, request, bounded, lambda text: progress(f"map: {text}"))
         report(ResultMessage(result=around, is_around=True))
     except (AdvisorError, ValueError) as error:
         report(FailureMessage(error=str(error)))

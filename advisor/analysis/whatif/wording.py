@@ -154,7 +154,7 @@ def make_rows(result: WhatIf) -> Iterator[Row]:
         limit = _NOTHING if cell.cpu_limit_cores is None else f"{cell.cpu_limit_cores:g}"
         settings = (
             str(cell.concurrency),
-            _qps(cell.qps),
+            "off" if cell.qps < 0 else f"{cell.qps:g}",
             _NOTHING if cell.qps < 0 else str(cell.burst),
             *((limit,) if limits else ()),
         )
@@ -216,7 +216,3 @@ def format_interval(one: Interval) -> str:
 def _short(value: float) -> str:
     """Round to two digits."""
     return f"{float(f'{value:.2g}'):g}"
-
-
-def _qps(value: float) -> str:
-    return "off" if value < 0 else f"{value:g}"
