@@ -106,12 +106,8 @@ def _derive_figures(signals: OperatorSignals, policy: Policy) -> Iterator[tuple[
         return
     offered = offered_workers(busiest, signals.profile)
     if offered is not None:
-        yield _estimate(
-            "needed_workers",
-            offered / policy.target_utilisation,
-            "count",
-            f"offered load of {busiest.controller} / target",
-        )
+        origin = f"offered load of {busiest.controller} / target"
+        yield _estimate("needed_workers", offered / policy.target_utilisation, "count", origin)
     if busiest.reconciles_per_second.value is not None:
         origin = busiest.reconciles_per_second.origin
         yield _estimate("throughput_per_second", busiest.reconciles_per_second.value, "per_second", origin)
@@ -230,10 +226,10 @@ def _make_cases(observed: Observation, whole: Window, options: Options) -> tuple
 
     cases = [make_case(episode) for episode in observed.episodes(options.cut_rules)]
     last = cases[-1].episode
-    if (
-        scrapes is None
-        or (start := min(last.window.end - _TAIL_SECONDS, scrapes[-_TAIL_SCRAPES:][0])) <= last.window.start
-    ):
+    if scrapes is None:
+        return cases, None
+    start = min(last.window.end - _TAIL_SECONDS, scrapes[-_TAIL_SCRAPES:][0])
+    if start <= last.window.start:
         return cases, None
     return cases, make_case(Episode(last.kind, Window(start, last.window.end), last.reason))
 

@@ -54,11 +54,8 @@ def value_ticks(highest: float, unit: str) -> list[tuple[float, str]]:
     seconds = unit == Unit.SECONDS
     reach = highest if highest > _TINY else 1.0
     # Counts have whole steps; a rate of one error in ten seconds must not look like none.
-    step = (
-        _value_step(reach * 1e3, seconds=False) / 1e3
-        if unit == Unit.PER_SECOND
-        else _value_step(reach, seconds=seconds)
-    )
+    factor = 1e3 if unit == Unit.PER_SECOND else 1.0
+    step = _value_step(reach * factor, seconds=seconds) / factor
     last = math.ceil(reach / step - _TINY)
     size, name = _label_unit(step, last * step) if seconds else (1.0, "")
     return [(index * step, f"{index * step / size:,g}{name if index else ''}") for index in range(last + 1)]

@@ -122,10 +122,8 @@ def _select_process(scrapes: list[_Scrape]) -> list[_Scrape]:
     by_start: dict[float | None, list[_Scrape]] = {}
     for scrape in scrapes:
         by_start.setdefault(scrape.started, []).append(scrape)
-    return sorted(
-        max(by_start.values(), key=lambda group: max(scrape.work for scrape in group)),
-        key=lambda scrape: scrape.work,
-    )
+    busiest = max(by_start.values(), key=lambda group: max(scrape.work for scrape in group))
+    return sorted(busiest, key=lambda scrape: scrape.work)
 
 
 def _bound_duration(first: _Scrape | None, last: _Scrape) -> tuple[float, float]:
@@ -233,11 +231,8 @@ def _is_busier_now(controller: ControllerSignals) -> bool:
 def _get_busy_ratio(signals: OperatorSignals) -> float:
     """Return the ratio of present to average busy workers."""
     before = sum(controller.busy_workers_mean.or_else(0.0) for controller in signals.controllers)
-    return (
-        sum(controller.active_workers_peak.or_else(0.0) for controller in signals.controllers) / before
-        if before
-        else math.inf
-    )
+    now = sum(controller.active_workers_peak.or_else(0.0) for controller in signals.controllers)
+    return now / before if before else math.inf
 
 
 def _controller(controller: ControllerSignals, span: Span, rates: float | None, *, is_busier: bool) -> ControllerFacts:

@@ -46,11 +46,8 @@ def summarise_result(result: WhatIf) -> str:
     today = f", now {now}" if now else ""
     if result.smallest is None:
         best = next((choice.cell for choice in result.best if choice.quantity == "queue_wait_seconds_mean"), None)
-        least = (
-            ""
-            if best is None
-            else f"; the least is {_wait(result.cells[best])} with {describe_settings(result.cells[best])}"
-        )
+        fastest = None if best is None else result.cells[best]
+        least = "" if fastest is None else f"; the least is {_wait(fastest)} with {describe_settings(fastest)}"
         # Settings meet the target only if the upper end of their interval does.
         return f"None of the settings is sure to keep the mean queue wait within {target}{today}{least}."
     cell = result.cells[result.smallest]
@@ -100,11 +97,8 @@ def describe_load(result: WhatIf) -> str:
     if load.existing:
         parts.append(f"{load.existing:,} existing")
     if load.created:
-        over = (
-            f" over {format_value(load.arrival_seconds, Unit.SECONDS)}"
-            if load.arrival_seconds > 0
-            else " at the same time"
-        )
+        seconds = load.arrival_seconds
+        over = f" over {format_value(seconds, Unit.SECONDS)}" if seconds > 0 else " at the same time"
         parts.append(f"{load.created:,} created{over} with {load.pods:,} Pods")
     restarts = "restart" if load.restarts == 1 else "restarts"
     for count, name in ((load.scalings, "scaled"), (load.deletions, "deleted"), (load.restarts, restarts)):

@@ -26,12 +26,8 @@ def _cells(figure: CheckedFigure) -> tuple[str, ...]:
     bounds += [f"at most {show(figure.most)}"] if figure.most is not None else []
     if figure.value is None:
         return figure.name, ", ".join(bounds), "-", "not known"
-    return (
-        figure.name,
-        ", ".join(bounds),
-        show(figure.value),
-        "allowed" if figure.is_allowed else _describe_excess(figure),
-    )
+    result = "allowed" if figure.is_allowed else _describe_excess(figure)
+    return figure.name, ", ".join(bounds), show(figure.value), result
 
 
 def _describe_excess(figure: CheckedFigure) -> str:

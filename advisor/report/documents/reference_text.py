@@ -46,11 +46,8 @@ def describe_defaults(name: str, knob: Knob) -> Iterator[str]:
 
 
 def _plain_defaults(name: str, knob: Knob) -> str:
-    return (
-        f"default {', '.join(_default(name, default) for default in knob.defaults)}"
-        if knob.defaults
-        else "default not known"
-    )
+    defaults = ", ".join(_default(name, default) for default in knob.defaults)
+    return f"default {defaults if knob.defaults else 'not known'}"
 
 
 def _default(name: str, default: Default) -> str:
@@ -81,11 +78,8 @@ def _rows(profile: Profile) -> Iterator[tuple[str, str]]:
             yield "", knob.words
         yield from (("", f"default {text}") for text in describe_defaults(name, knob))
     for controller in profile.controllers:
-        fixed = (
-            f"always {controller.workers} worker{'s' if controller.workers > 1 else ''}"
-            if controller.workers is not None
-            else ""
-        )
+        workers = controller.workers
+        fixed = "" if workers is None else f"always {workers} worker{'s' if workers > 1 else ''}"
         waits = {True: "waits for others than the API server", False: "calls the API server alone", None: ""}
         about = ", ".join(filter(None, (fixed, waits[controller.external_calls]))) or "nothing else is known"
         yield f"controller {controller.name}", f"{about} ({controller.source})"

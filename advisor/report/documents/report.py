@@ -155,13 +155,8 @@ def _make_episodes(report: Report) -> Iterator[Block]:
         for episode in episodes:
             kind, *cells = wording.episode_cells(episode, report.source.window.start)
             rows.append(((Span(kind, "strong"), " (measured)") if episode.is_verdict else kind, *cells))
-        yield Table(
-            "Periods",
-            ("period", "from", "to", "waits of all objects, summed", "findings"),
-            rows,
-            (1, 2, 3),
-            views=views,
-        )
+        heads = ("period", "from", "to", "waits of all objects, summed", "findings")
+        yield Table("Periods", heads, rows, (1, 2, 3), views=views)
     if omitted := len(ranked) - len(costliest):
         yield Paragraph(f"{omitted} more periods had less waiting.", views=View.MARKDOWN)
 

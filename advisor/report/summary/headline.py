@@ -150,11 +150,7 @@ def describe_affected(report: Report) -> list[str]:
         others = sum(group.count for group in groups[_MAX_GROUPS:])
         return [*lines, f"{others:,} more wait for something else"] if others else lines
     ready = report.figures.get("demand.ready_seconds_mean")
-    if (
-        ready is None
-        or ready.value < _NOTICEABLE_START_SECONDS
-        or not is_cause(report.findings[0])
-        or not has_own_figures(report)
-    ):
+    is_slowed = is_cause(report.findings[0]) and has_own_figures(report)
+    if ready is None or ready.value < _NOTICEABLE_START_SECONDS or not is_slowed:
         return []
     return [f"new RayClusters, which took {format_value(ready.value, Unit.SECONDS)} on average to get ready"]
