@@ -62,7 +62,7 @@ class FleetEntry(_Part, frozen=True, kw_only=True):
     profile: Text | None = None
 
     def to_source(self) -> SourceSpec:
-        """Return what to read, of a checked entry."""
+        """Return the source of an entry that `check_entry` has accepted."""
         assert isinstance(self.args, tuple)
         files = tuple(FileSpec(Path(path), form) for form in ("recording", "facts") if (path := getattr(self, form)))
         overrides = Setup(version=self.version, args=self.args, profile=self.profile)
@@ -94,7 +94,7 @@ def read_fleet(path: Path) -> tuple[FleetEntry, ...]:
 
 def _entries(document: dict[str, Any], folder: Path) -> tuple[FleetEntry, ...]:
     """Return the operators with defaults and absolute paths."""
-    # First the file without its operators, which are checked one by one for better errors.
+    # Check the file without its operators first; they are checked one by one, for better errors.
     operators = document.get("operators")
     stand_in = {"operators": [{"name": "any"}]} if isinstance(operators, list) and operators else {}
     msgspec.convert({**document, **stand_in}, FleetSpec)
@@ -144,7 +144,6 @@ def _entry(given: object, defaults: dict[str, Any]) -> FleetEntry:
 
 
 def _resolve_paths(entry: FleetEntry, folder: Path) -> FleetEntry:
-    """Make the paths of an entry absolute."""
     changed: dict[str, Any] = {
         kind: str(folder / path) for kind in ("recording", "facts") if (path := getattr(entry, kind)) is not None
     }

@@ -1,4 +1,4 @@
-"""What to read about one operator: the same for command line, fleet, service and MCP."""
+"""Sources of one operator, as the command line, fleet files, the service and MCP specify them."""
 
 import datetime as dt
 from dataclasses import dataclass, field
@@ -16,7 +16,7 @@ Text = Annotated[str, Meta(min_length=1, max_length=4096)]
 class LiveSpec(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A source that is read over the network."""
 
-    kind: ClassVar[str]  # its option, and its key in files
+    kind: ClassVar[str]  # name of its command-line option and of its key in files
     selectors: ClassVar[tuple[str, ...]] = ()  # fields that select the operator; unlike the others they hold no secret
 
     def __repr__(self) -> str:

@@ -1,4 +1,4 @@
-"""Reads files with allowed ranges of figures."""
+"""Reader of files with allowed ranges of figures."""
 
 from pathlib import Path
 

@@ -1,6 +1,6 @@
 """Reader of facts files, for users without samples (docs/formats.md).
 
-The keys of an evaluation case, which holds facts as well, are ignored.
+An evaluation case can be read as a facts file: its additional keys are ignored.
 """
 
 from pathlib import Path
@@ -27,11 +27,11 @@ def read_facts(path: Path) -> Facts:
 
 
 def _convert(document: dict[str, Any]) -> Facts:
-    # Each controller separately, so that an error names it.
+    # Check each controller separately, so that an error names it.
     controllers = document.get("controllers")
-    for name, one in controllers.items() if isinstance(controllers, dict) else ():
+    for name, controller in controllers.items() if isinstance(controllers, dict) else ():
         try:
-            msgspec.convert(one, ControllerFacts)
+            msgspec.convert(controller, ControllerFacts)
         except msgspec.ValidationError as error:
             raise msgspec.ValidationError(add_place(str(error), f"$.controllers.{name}")) from error
     return _check_profile(msgspec.convert(document, Facts))

@@ -22,7 +22,7 @@ def get_profile_file(text: str) -> Path | None:
 
 
 def make_profile_absolute(text: str, folder: Path) -> str:
-    """Resolve a path relative to a folder; a profile's name stays."""
+    """Resolve a path relative to a folder; a profile's name is returned unchanged."""
     path = get_profile_file(text)
     return text if path is None else str(folder / path)
 
@@ -48,9 +48,9 @@ def select_profile(text: str | None) -> ProfileChoice | None:
     path = get_profile_file(text)
     if path is not None:
         return ProfileChoice(profile=read_profile(path), why=f"it was chosen, from the file {path.name}")
-    found = get_profile(text)
-    assert found is not None
-    return ProfileChoice(profile=found, why="it was chosen")
+    profile = get_profile(text)
+    assert profile is not None
+    return ProfileChoice(profile=profile, why="it was chosen")
 
 
 def read_profile(path: Path) -> Profile:

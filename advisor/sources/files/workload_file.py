@@ -29,14 +29,14 @@ _FORMAT = YamlFormat(
     "workload file", WorkloadSpec, "`kuberay-advisor docs formats workload-file`", instead="was a recording meant?"
 )
 _MAX_OBJECTS, _MAX_PODS, _MAX_WRITES = 50_000, 500_000, 1_000_000
-"""Limits above any known operator that a run can still hold in memory."""
+"""Above the load of any known operator, and small enough for a run to fit in memory."""
 _LIMIT_SECONDS = 7200.0
 """Longest time that a run without a stated end continues after the last event of the file."""
 _KINDS = {"clusters": "RayCluster", "jobs": "RayJob", "services": "RayService"}
 _VERBS: Final[tuple[Verb, ...]] = ("POST", "PUT", "PATCH", "DELETE")
 _MEAN_TOLERANCE = 0.01
 _CONVERTED = ("request_seconds", "request_seconds_by_verb", "server_requests_per_second")
-"""Keys of the world that are not passed on as they are."""
+"""Keys of `WorldSpec` that are converted, not copied to `WorldParameters`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,7 +130,7 @@ class _Builder:
             burst=operator.burst,
             cpu_limit_cores=operator.cpu_limit_cores,
             queue=queue,
-            # controller-runtime 0.23 introduced both.
+            # controller-runtime 0.23 introduced both the priority queue and event series.
             events_as_series=queue is QueueKind.PRIORITY,
             resync_seconds=operator.resync_seconds,
             replicas=operator.replicas,
@@ -138,7 +138,7 @@ class _Builder:
         )
 
     def _cron_jobs(self) -> list[CronJob]:
-        found: list[CronJob] = []
+        cron_jobs: list[CronJob] = []
         for name, job in self.spec.cron_jobs.items():
             place = f"$.cron_jobs.{name}"
             if "raycronjob" not in self.spec.operator.gates:
@@ -149,7 +149,7 @@ class _Builder:
             runs = max(0.0, ends - job.from_seconds) / job.every_seconds * len(keys)
             if runs > _MAX_OBJECTS or runs * (1 + job.workers) > _MAX_PODS:
                 raise _reject(f"more than {_MAX_OBJECTS:,} RayJobs or {_MAX_PODS:,} Pods", f"{place}.every_seconds")
-            found.extend(
+            cron_jobs.extend(
                 CronJob(
                     key,
                     period_seconds=job.every_seconds,
@@ -162,13 +162,13 @@ class _Builder:
                 )
                 for key in keys
             )
-        return found
+        return cron_jobs
 
     def _keys(self, section: str, name: str, spec: ExistingSpec | ArrivalSpec | CronJobSpec) -> list[str]:
         if name in self.objects:
             raise _reject("other objects already have this name", f"$.{section}.{name}")
-        spaces = spec.namespaces
-        return [f"{spaces[index % len(spaces)]}/{name}-{index}" for index in range(spec.count)]
+        namespaces = spec.namespaces
+        return [f"{namespaces[index % len(namespaces)]}/{name}-{index}" for index in range(spec.count)]
 
     def _add_existing(self, name: str, spec: ExistingSpec) -> None:
         keys = self._keys("existing", name, spec)
@@ -182,25 +182,25 @@ class _Builder:
         times = self._times(spec, spec.count, f"$.{section}.{name}")
         kind = _KINDS[section]
         self.objects[name] = [_Object(key, kind, at) for at, key in zip(times, keys, strict=True)]
-        arrivals = [Arrival(each.at_seconds, each.key, spec.workers, spec.groups, kind) for each in self.objects[name]]
+        arrivals = [Arrival(new.at_seconds, new.key, spec.workers, spec.groups, kind) for new in self.objects[name]]
         if isinstance(spec, JobSpec):
             arrivals = [
-                replace(each, run_seconds=spec.run_seconds, makes_job=spec.makes_job, is_shut_down=spec.is_shut_down)
-                for each in arrivals
+                replace(job, run_seconds=spec.run_seconds, makes_job=spec.makes_job, is_shut_down=spec.is_shut_down)
+                for job in arrivals
             ]
         self.arrivals.extend(arrivals)
 
     def _times(self, paced: Paced, count: int, place: str) -> list[float]:
         """Return the time of each of ``count`` events."""
         start, rate, over = paced.from_seconds, paced.per_second, paced.over_seconds
-        by_chance = paced.spacing == "random"
+        is_random = paced.spacing == "random"
         if rate is not None and over is not None:
             raise _reject("per_second and over_seconds exclude each other", f"{place}.over_seconds")
         if rate is not None:
-            gaps = [self.random.expovariate(rate) if by_chance else 1.0 / rate for _ in range(count - 1)]
+            gaps = [self.random.expovariate(rate) if is_random else 1.0 / rate for _ in range(count - 1)]
             return [start + at for at in accumulate(gaps, initial=0.0)]
         if over is not None:
-            shares = sorted(self.random.random() if by_chance else index / count for index in range(count))
+            shares = sorted(self.random.random() if is_random else index / count for index in range(count))
             return [start + over * share for share in shares]
         return [start] * count
 
@@ -213,35 +213,35 @@ class _Builder:
         return objects[:count]
 
     def _scalings(self) -> list[Scaling]:
-        found = []
+        scalings = []
         for index, change in enumerate(self.spec.scale):
             place = f"$.scale[{index}]"
             objects = _only_clusters(self._get_objects(change.of, change.count, place), place)
-            for at, each in self._when(change, objects, place):
-                found.append(Scaling(at, each.key, change.workers))
-        return sorted(found, key=lambda step: step.at_seconds)
+            for at, cluster in self._when(change, objects, place):
+                scalings.append(Scaling(at, cluster.key, change.workers))
+        return sorted(scalings, key=lambda step: step.at_seconds)
 
     def _deletions(self) -> list[Deletion]:
-        found: list[Deletion] = []
+        deletions: list[Deletion] = []
         for index, removal in enumerate(self.spec.delete):
             place = f"$.delete[{index}]"
-            gone = {deletion.key for deletion in found}
-            for at, each in self._when(removal, self._get_objects(removal.of, removal.count, place), place):
-                if each.key in gone:
-                    raise _reject(f"{each.key} is deleted already", f"{place}.of")
-                found.append(Deletion(at, each.key, each.kind))
-        return sorted(found, key=lambda step: step.at_seconds)
+            gone = {deletion.key for deletion in deletions}
+            for at, target in self._when(removal, self._get_objects(removal.of, removal.count, place), place):
+                if target.key in gone:
+                    raise _reject(f"{target.key} is deleted already", f"{place}.of")
+                deletions.append(Deletion(at, target.key, target.kind))
+        return sorted(deletions, key=lambda step: step.at_seconds)
 
     def _when(self, paced: Paced, objects: Sequence[_Object], place: str) -> Iterator[tuple[float, _Object]]:
         times = self._times(paced, len(objects), place)
-        for at, each in zip(times, objects, strict=True):
-            if at < each.at_seconds:
-                message = f"{each.key} is created at {each.at_seconds:g} s, after {at:g} s"
+        for at, target in zip(times, objects, strict=True):
+            if at < target.at_seconds:
+                message = f"{target.key} is created at {target.at_seconds:g} s, after {at:g} s"
                 raise _reject(message, f"{place}.from_seconds")
-            yield at, each
+            yield at, target
 
     def _writers(self) -> list[Writer]:
-        found = []
+        writers = []
         for index, writer in enumerate(self.spec.writers):
             place = f"$.writers[{index}]"
             objects = _only_clusters(self._get_objects(writer.of, writer.count, place), place)
@@ -250,9 +250,9 @@ class _Builder:
                 raise _reject(f"not after from_seconds ({writer.from_seconds:g})", f"{place}.to_seconds")
             if seconds * writer.writes_per_second > _MAX_WRITES:
                 raise _reject(f"more than {_MAX_WRITES:,} writes in all", f"{place}.writes_per_second")
-            keys = tuple(each.key for each in objects)
-            found.append(Writer(keys, writer.writes_per_second, writer.from_seconds, writer.to_seconds))
-        return found
+            keys = tuple(cluster.key for cluster in objects)
+            writers.append(Writer(keys, writer.writes_per_second, writer.from_seconds, writer.to_seconds))
+        return writers
 
 
 def _only_clusters(objects: list[_Object], place: str) -> list[_Object]:
@@ -287,11 +287,11 @@ def _faults(faults: FaultSpec) -> Faults:
 def _delays(world: WorldSpec, work: float) -> dict[str, float]:
     """Return the time of a request without the server's work, by verb."""
     seconds_by_verb = world.request_seconds_by_verb
-    found: dict[str, float] = {}
+    delays: dict[str, float] = {}
     for verb in _VERBS:
         seconds = seconds_by_verb.get(verb, world.request_seconds)
         if seconds <= work:
             message = f"{seconds:g} s is no more than the server's own work on a request ({work:g} s)"
             raise _reject(message, f"$.world.request_seconds{f'_by_verb.{verb}' if verb in seconds_by_verb else ''}")
-        found[verb] = seconds - work
-    return found
+        delays[verb] = seconds - work
+    return delays

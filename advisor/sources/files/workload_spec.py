@@ -89,7 +89,7 @@ class DeletionSpec(Paced, frozen=True, kw_only=True):
 
 
 class ScalingSpec(DeletionSpec, frozen=True, kw_only=True):
-    """Change of the number of workers of RayClusters, selected likewise."""
+    """Change of the number of workers of RayClusters, which are selected as for a deletion."""
 
     workers: Pods
 

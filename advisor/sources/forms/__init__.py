@@ -1,4 +1,4 @@
-"""The registry of file forms, and the reading of files through it."""
+"""Detection and reading of input files, with one module for each form of file."""
 
 import os
 import sys
@@ -25,7 +25,7 @@ FORMS: Final = (
 
 
 class FileSpec(NamedTuple):
-    """A file, a folder, or "-" for standard input; ``form`` reads it if no form recognises it."""
+    """A file, a folder, or "-" for standard input; ``form`` is the fallback if no form recognises it."""
 
     path: Path
     form: str | None = None
@@ -52,7 +52,7 @@ def open_files(files: Sequence[FileSpec]) -> Iterator[Contents]:
         try:
             yield contents
         except AdvisorError as error:
-            # The user does not know the folder of the copies.
+            # The path of a temporary copy means nothing to the user.
             error.where = Path(error.where).name if error.where.startswith(scratch) else error.where
             raise
 

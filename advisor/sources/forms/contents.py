@@ -1,4 +1,4 @@
-"""What a file form is given, and what it returns."""
+"""Input and result of a file form."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, fields
@@ -25,7 +25,7 @@ class InputFile:
 
     @cached_property
     def head(self) -> str:
-        """The first 256 KiB, unpacked and decoded; "" of a folder."""
+        """The first 256 KiB, unpacked and decoded; "" for a folder."""
         return LineReader(self.path).read_head().decode("utf-8", "replace") if self.path.is_file() else ""
 
     def extract(self, lines: Iterable[bytes]) -> "InputFile":
@@ -45,11 +45,11 @@ class Contents:
 
     recordings: tuple[Path, ...] = ()  # samples with times
     logs: tuple[Path, ...] = ()
-    pastes: tuple[Path, ...] = ()  # kubectl's output and single messages; a log may have those, too
+    pastes: tuple[Path, ...] = ()  # kubectl's output and single messages; a log may contain these too
     scrapes: "tuple[SavedScrapes, ...]" = ()
     facts: tuple[tuple[str, Facts], ...] = ()  # each with the name of its file
     notes: tuple[ReadNote, ...] = ()
-    errors: tuple[AdvisorError, ...] = ()  # of unusable files: notes, unless nothing else is usable
+    errors: tuple[AdvisorError, ...] = ()  # of unusable files; reported as notes if another file is usable
 
     def __add__(self, other: "Contents") -> "Contents":
         """Merge the contents of two files or parts."""
@@ -76,7 +76,7 @@ class FileForm(Protocol):
     """A module that reads one form of file."""
 
     def recognise(self, file: InputFile) -> bool:
-        """Whether the file has something of this form; decided quickly, by its beginning."""
+        """Whether the file has content of this form, judged by its beginning."""
         ...
 
     def read(self, file: InputFile) -> Contents:

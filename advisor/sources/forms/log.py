@@ -12,7 +12,7 @@ from advisor.sources.text.text_stream import LineReader
 _PHRASES: Final = re.compile(
     rf'\{{"level":|client-side throttling|{LEADER_LOST_TEXT}|{LEASE_RENEW_FAILED_TEXT}', re.IGNORECASE
 )
-"""What shows a log after many other lines, or in a line without a time."""
+"""Phrases that identify a log even after many other lines, or in a line without a time."""
 
 
 def recognise(file: InputFile) -> bool:

@@ -14,7 +14,7 @@ _SELECTION: Final = replace(SELECTION, names=SELECTION.names | {LAST_GC})
 
 
 def has_series(file: InputFile) -> bool:
-    """Whether a line looks like a metric's; a word and a number alone also occur in prose."""
+    """Whether a line looks like a sample; a plain word and a number do not count, as prose has those too."""
     return _SERIES.search(file.head) is not None
 
 

@@ -1,6 +1,6 @@
-"""Log lines as KubeRay writes them, from what other programs make of them.
+"""Extraction of KubeRay's log lines from the envelopes that other programs add.
 
-kubectl, container runtimes, Loki, Grafana and cloud exports put text before a line, or the line into JSON or CSV.
+kubectl, container runtimes, Loki, Grafana and cloud exports prefix a line, or wrap it in JSON or CSV.
 Console and klog lines are rewritten as JSON lines if their time is known.
 """
 
@@ -34,15 +34,15 @@ _ORDER: Final = re.compile(
     rb'\\?"ts\\?": ?(\d+(?:\.\d+)?(?:e\+?\d+)?)|\b[IWEF](\d{4} \d\d:\d\d:\d\d\.\d+)'
 )
 _MAX_PARTS: Final = 2000
-"""Parts of 16 KiB, into which runtimes cut a line; no line has so many."""
-_DEEPEST: Final = 6
+"""Container runtimes cut long lines into parts of 16 KiB; no real line has this many."""
+_MAX_DEPTH: Final = 6
 """Levels of JSON around a line; Loki's answers have five."""
 
 LOG_LIMIT = LineLimit(
     10_000_000, "keep the time that users complain about, for example: zcat FILE | grep '2026-01-31T1[0-2]' > CUT.log"
 )
 _FIRST_LINES = 1000
-"""Lines that show the order; many may have the same time."""
+"""Number of lines from which the order is detected; large, as many lines may have the same time."""
 _BLOCK_BYTES = 1 << 20
 
 
@@ -91,10 +91,10 @@ class EnvelopeRemover:
             if text[-1:] not in (b"\n", b"}") and (text[:1] == b"{" or self._parts):
                 return self._keep(text)
             return (_strip_text(self._join(text).rstrip(b"\r\n")),)
-        found = [_strip_text(text.rstrip("\r\n").encode("utf-8", "replace")) for text in _texts(document, _DEEPEST)]
-        if not found:
+        lines = [_strip_text(text.rstrip("\r\n").encode("utf-8", "replace")) for text in _texts(document, _MAX_DEPTH)]
+        if not lines:
             return (line,)
-        return reversed(found) if is_newest_first(found) else found
+        return reversed(lines) if is_newest_first(lines) else lines
 
     def _keep(self, part: bytes) -> tuple[()]:
         if len(self._parts) >= _MAX_PARTS:
@@ -146,14 +146,14 @@ def _strip_text(line: bytes) -> bytes:
 
 def _rewrite_console(stamp: bytes, level: bytes, rest: bytes) -> bytes:
     """Return a console line as KubeRay's JSON line, whose fields have a fixed order."""
-    head, found, fields = rest.partition(b"\t{")
+    head, separator, fields = rest.partition(b"\t{")
     *names, message = head.split(b"\t")
     return b'{"level":"%b","ts":%b,"logger":%b,"msg":%b%b' % (
         level.lower().replace(b"level", b"Level"),
         _quote(stamp) if b"-" in stamp else stamp,
         _quote(names[0] if names else b""),
         _quote(message),
-        b"," + fields if found and fields != b"}" else b"}",
+        b"," + fields if separator and fields != b"}" else b"}",
     )
 
 
@@ -162,31 +162,31 @@ def _quote(text: bytes) -> bytes:
 
 
 def is_newest_first(lines: Iterable[bytes]) -> bool:
-    """Whether the times in most lines fall."""
-    falls = 0
-    before: tuple[int, bytes | float] | None = None
+    """Whether the time decreases from line to line more often than it increases."""
+    net_decreases = 0
+    previous: tuple[int, bytes | float] | None = None
     for line in lines:
         match = _ORDER.search(line)
         if match is None or match.lastindex is None:
             continue
         kind, text = match.lastindex, match[match.lastindex]
         time = kind, float(text) if kind == 2 else text
-        if before is not None and before[0] == kind:
-            falls += (time < before) - (time > before)
-        before = time
-    return falls > 0
+        if previous is not None and previous[0] == kind:
+            net_decreases += (time < previous) - (time > previous)
+        previous = time
+    return net_decreases > 0
 
 
 def oldest_first(reader: LineReader) -> Iterator[bytes]:
     """Yield the whole lines of a log, the oldest first."""
     lines = reader.whole_lines()
     first = list(islice(lines, _FIRST_LINES))
-    every = chain(first, lines)
-    yield from _turn_round(every, reader) if is_newest_first(first) else every
+    all_lines = chain(first, lines)
+    yield from _reverse_lines(all_lines, reader) if is_newest_first(first) else all_lines
 
 
-def _turn_round(lines: Iterable[bytes], reader: LineReader) -> Iterator[bytes]:
-    """Yield the lines in the reverse order, from a file on disk."""
+def _reverse_lines(lines: Iterable[bytes], reader: LineReader) -> Iterator[bytes]:
+    """Yield the lines in reverse order, using a temporary file to bound memory."""
     with TemporaryFile() as spool:
         for line in lines:
             spool.write(line + b"\n")

@@ -21,7 +21,7 @@ _HOUR_SECONDS: Final = 3600.0
 _SHORTEST_SECONDS: Final = 60.0
 """Shortest log that gives rates and shares of time, since a poll or burst takes seconds."""
 _MIN_RECONCILES: Final = 20
-_LONGEST_CARRIED_SECONDS: Final = 24 * _HOUR_SECONDS
+_LONGEST_SECONDS: Final = 24 * _HOUR_SECONDS
 _THROTTLED: Final = re.compile(
     r"Waited for (?P<text>[\d.hmsuµμn]+) due to client-side throttling"
     r"|Waited before sending request\b.*?\bdelay\\?\"?\s*[=:]\s*\\?\"?(?P<field>[\d.hmsuµμn]+)",
@@ -33,14 +33,14 @@ _STAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d
 _KLOG_TIME: Final = re.compile(r"\b[IWEF](\d{4}) (\d\d:\d\d:\d\d\.\d+)")
 _LEAP_YEAR: Final = 2000
 _ORDERLY: Final = re.compile(r"after stop sequence was engaged|context canceled")
-"""The lease is also given up at each shutdown."""
+"""Messages of an orderly shutdown, which also releases the lease."""
 
 
 class LogExcerpt(NamedTuple):
     """Content of a log."""
 
     facts: Facts
-    groups: frozenset[str]  # of throttled requests except Kubernetes' own, which show whose operator it is
+    groups: frozenset[str]  # API groups of throttled requests, except Kubernetes' own; they identify the operator
     lines: int
     notes: tuple[ReadNote, ...]  # what was skipped
 
@@ -52,7 +52,6 @@ class _TimeRange:
         self._first, self._last = math.inf, -math.inf
 
     def take(self, time: float) -> None:
-        """Extend the range."""
         if time < self._first:  # faster than min(), and called for each line
             self._first = time
         if time > self._last:
@@ -108,7 +107,7 @@ class _ThrottleScanner:
                 self._undated.take(self._clock.seconds(f"{_LEAP_YEAR}{klog[1]}T{klog[2]}"))
 
     def per_hour(self, count: int) -> float | None:
-        """Return the rate per hour."""
+        """Return the rate per hour, None for no lines; a shorter log counts as one hour."""
         if not count:
             return None
         seconds = max(self.dated.window.seconds, self._undated.window.seconds)
@@ -116,7 +115,7 @@ class _ThrottleScanner:
 
 
 def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None] = lambda _: None) -> LogExcerpt:
-    """Return the figures of a log's lines, the oldest first; ``on_record`` gets each record on the way."""
+    """Return the figures of a log's lines, the oldest first; ``on_record`` is called for each record."""
     scanner, digest = _ThrottleScanner(), LogDigest()
     workers: dict[str, float] = {}
     for record in LogParser().records(scanner.scan(lines)):
@@ -143,10 +142,10 @@ def _note_workers(workers: dict[str, float], record: LogRecord) -> None:
 
 def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]) -> dict[str, ControllerFacts]:
     """Compute each controller's facts, with rates for a sufficiently long log."""
-    found: dict[str, dict[str, Any]] = {name: {"max_concurrent_reconciles": count} for name, count in workers.items()}
+    figures: dict[str, dict[str, Any]] = {name: {"max_concurrent_reconciles": count} for name, count in workers.items()}
     window = times.window
-    if not _SHORTEST_SECONDS <= window.seconds <= _LONGEST_CARRIED_SECONDS:
-        return {name: msgspec.convert(line, ControllerFacts) for name, line in found.items()}
+    if not _SHORTEST_SECONDS <= window.seconds <= _LONGEST_SECONDS:
+        return {name: msgspec.convert(values, ControllerFacts) for name, values in figures.items()}
     by_controller: dict[str, list[Any]] = {}
     for key, totals in digest.totals(window).items():
         by_controller.setdefault(key.controller, []).append(totals)
@@ -155,16 +154,16 @@ def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]
         busy = sum(key.busy_seconds for key in keys)
         if not name or reconciles < _MIN_RECONCILES:
             continue
-        found.setdefault(name, {}).update(
+        figures.setdefault(name, {}).update(
             distinct_keys=len(keys),
             counted_reconciles=reconciles,
             reconciles_per_second=reconciles / window.seconds,
             error_ratio=min(1.0, sum(key.errors for key in keys) / reconciles),
         )
         if busy > 0.0:
-            found[name].update(
+            figures[name].update(
                 active_workers_mean=busy / window.seconds,
                 reconcile_seconds_mean=busy / reconciles,
                 hottest_key_share=max(key.busy_seconds for key in keys) / busy,
             )
-    return {name: msgspec.convert(line, ControllerFacts) for name, line in found.items()}
+    return {name: msgspec.convert(values, ControllerFacts) for name, values in figures.items()}

@@ -53,17 +53,17 @@ _KLOG = re.compile(r"[IWEF](\d{4}) (\d\d:\d\d:\d\d\.\d+) +\d+ [^\]\s]+\] (.*)", 
 
 _EXPECTATION = f'"{EXPECTATION_FIELD}":'.encode()
 _EXPECTATION_LETTER = ord(EXPECTATION_FIELD[0])
-"""As a number, since that is several times faster to search for than a bytes object."""
+"""An integer, which is several times faster to search for than a bytes object."""
 _EXPECTATION_GROUP_FIELD = "worker group"
 _HEAD_GROUP = "head"
 _VERBOSE = f"Level({-VERBOSE_LEVEL})".encode()
 _POD_DELETED_MESSAGES = ("Randomly deleting Pod", "Deleted worker Pod for RayCluster")
-_THROTTLES = tuple((each, re.compile(each.pattern)) for each in THROTTLE_MESSAGES)
-_THROTTLE_PREFIXES = tuple(each.prefix for each in THROTTLE_MESSAGES)
+_THROTTLES = tuple((throttle, re.compile(throttle.pattern)) for throttle in THROTTLE_MESSAGES)
+_THROTTLE_PREFIXES = tuple(throttle.prefix for throttle in THROTTLE_MESSAGES)
 _SURROGATES = re.compile("[\ud800-\udfff]")
 _ERROR_LEVELS = ("error", "dpanic", "panic", "fatal")
 _SHOWN_BYTES = 80
-_REMEMBERED, _REMEMBERED_HEADS = 4096, 16
+_CACHE_SIZE, _HEAD_CACHE_SIZE = 4096, 16
 """Cache sizes for owners and messages, and for the text before the time; a log has few at a time."""
 
 
@@ -135,13 +135,13 @@ def _owner(logger: object, fields: dict[str, Any]) -> _Owner:
     )
 
 
-@lru_cache(_REMEMBERED)
+@lru_cache(_CACHE_SIZE)
 def _front_owner(logger: bytes, members: bytes) -> _Owner:
     """Decode the owner from the fields at the beginning of a line."""
     return _owner(logger.decode("utf-8", "replace"), decode_fields(b"{" + members + b"}"))
 
 
-@lru_cache(_REMEMBERED)
+@lru_cache(_CACHE_SIZE)
 def _meaning_by_message(level: bytes, message: bytes) -> _Meaning | None:
     """Classify a line by level and message; None where later fields decide."""
     text = message.decode("utf-8", "replace")
@@ -166,7 +166,6 @@ def _verbose_meaning(message: str) -> _Meaning:
 
 
 def _meaning_by_fields(message: str, fields: dict[str, Any]) -> _Meaning:
-    """Classify a line by its later fields."""
     error = _text(fields.get("error"))
     if message == ERROR_MESSAGE:
         return _Meaning(Subject.CONFLICT if is_conflict(error) else Subject.ERROR, detail=error)
@@ -196,11 +195,11 @@ def _expectation(expectation: str, fields: dict[str, Any]) -> _Meaning:
 
 def _throttle(message: str, fields: dict[str, Any]) -> _Meaning:
     """Classify a wait in the client's limiter."""
-    for each, pattern in _THROTTLES:
-        if not message.startswith(each.prefix):
+    for throttle, pattern in _THROTTLES:
+        if not message.startswith(throttle.prefix):
             continue
-        if each.fields:
-            delay, verb, url = (fields.get(each.fields[index]) for index in (0, 2, 3))
+        if throttle.fields:
+            delay, verb, url = (fields.get(throttle.fields[index]) for index in (0, 2, 3))
         else:
             match = pattern.match(message)
             delay, verb, url = match.group("delay", "verb", "url") if match else (None, "", "")
@@ -228,8 +227,8 @@ class _Shape(NamedTuple):
 class LogParser:
     """Parses log lines, and counts them in ``lines`` and ``unreadable``.
 
-    Without ``repeats``, only the first and last of a row of plain lines of one reconcile give a record, which suffices
-    for its duration.
+    Without ``repeats``, only the first and last of consecutive plain lines of one reconcile give a record, which
+    suffices for its duration.
     """
 
     def __init__(self, *, repeats: bool = True) -> None:
@@ -245,7 +244,7 @@ class LogParser:
 
     @property
     def problem(self) -> str:
-        """What is wrong with the unreadable lines if they are most; "" otherwise."""
+        """`reason` if most lines are unreadable; "" otherwise."""
         return self.reason if 2 * self.unreadable > self.lines else ""
 
     @property
@@ -300,7 +299,6 @@ class LogParser:
         return record
 
     def _parse_unknown(self, line: bytes) -> tuple[LogRecord, ...]:
-        """Parse a line without a known shape."""
         try:
             record = self._record(line)
         except (ValueError, OverflowError, RecursionError):
@@ -332,9 +330,9 @@ class LogParser:
         message_at, message_end = match.span("msg")
         line = match.string
         head = line[:stamp_at]
-        # By head, as it includes the level, which the event depends on.
+        # Keyed by the head, which includes the level that the event depends on.
         meanings = self._meanings.setdefault(head, {})
-        if len(self._meanings) > _REMEMBERED_HEADS or len(meanings) > _REMEMBERED:
+        if len(self._meanings) > _HEAD_CACHE_SIZE or len(meanings) > _CACHE_SIZE:
             self._meanings.clear()
             meanings = {}
         meanings[line[stamp_end:message_end]] = meaning
@@ -342,7 +340,7 @@ class LogParser:
         self._repeated = None
 
     def _other(self, line: bytes) -> LogRecord | None:
-        """Parse a JSON line in another order, such as on leader election."""
+        """Parse a JSON line with other fields or another field order, such as one about leader election."""
         fields = decode_fields(line)
         message, level = fields.get("msg"), _text(fields.get("level"))
         if not isinstance(message, str):

@@ -158,5 +158,5 @@ class ExpositionParser:
 
 
 def _is_number(text: bytes) -> bool:
-    """Return whether the formats allow a number; ``float`` accepts more."""
+    """Return whether a text is a valid number in these formats; ``float`` accepts more."""
     return _NUMBER.match(text) is not None or text.lower().lstrip(b"+-") in (b"inf", b"nan")

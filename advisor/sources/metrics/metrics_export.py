@@ -1,6 +1,6 @@
-"""Samples from what stores and dashboards export, as lines of OpenMetrics.
+"""Conversion of the exports of stores and dashboards to OpenMetrics lines.
 
-These are answers of Prometheus's API in JSON, Grafana's CSV, and ``promtool tsdb dump``.
+The formats are JSON responses of Prometheus's API, Grafana's CSV, and ``promtool tsdb dump``.
 """
 
 import csv
@@ -21,13 +21,13 @@ from advisor.sources.text.text_stream import LineReader
 
 _LARGEST_BYTES: Final = 256 << 20
 _DUMPED: Final = re.compile(r'\{__name__="([a-zA-Z_:][a-zA-Z0-9_:]*)"(?:,\s*)?')
-_WAY_ON: Final = (
+_EXPORT_HINT: Final = (
     "save the series themselves, not rate() or sum() of them, or use kuberay-advisor record --prometheus URL"
 )
 
 
 class _Answer(msgspec.Struct):
-    """One series of an answer; exports of VictoriaMetrics have the times apart."""
+    """One series of a response; VictoriaMetrics's exports list the times separately."""
 
     metric: dict[str, str]
     values: list[Any] = []
@@ -36,32 +36,32 @@ class _Answer(msgspec.Struct):
 
 
 def sample_lines(reader: LineReader) -> Iterator[bytes]:
-    """Yield the whole lines of a file, those of an export converted; an InputFormatError if it lacks something."""
+    """Yield the whole lines of a file, converted if it is an export; an InputFormatError for an unusable export."""
     lines = reader.whole_lines()
     blanks, first = next(((number, line) for number, line in enumerate(lines) if line.strip()), (0, b""))
-    every = chain(repeat(b"", blanks), (first,) if first else (), lines)
+    all_lines = chain(repeat(b"", blanks), (first,) if first else (), lines)
     first = (first or reader.rest).strip()
     if _DUMPED.match(first.decode("utf-8", "replace")):
-        return map(_name_first, every)
+        return map(_name_first, all_lines)
     if first[:1] in (b"{", b"[") and not QUOTED_NAME.match(first):
-        return _read_answers(_read_all(every, reader), reader)
+        return _read_answers(_read_all(all_lines, reader), reader)
     if first.lstrip(b'"')[:4].lower() == b"time" and b"," in first:
-        return _read_table(_read_all(every, reader), reader)
-    return every
+        return _read_table(_read_all(all_lines, reader), reader)
+    return all_lines
 
 
 def _read_all(lines: Iterable[bytes], reader: LineReader) -> str:
-    kept = bytearray()
+    content = bytearray()
     for line in lines:
-        kept += line + b"\n"
-        if len(kept) > _LARGEST_BYTES:
+        content += line + b"\n"
+        if len(content) > _LARGEST_BYTES:
             raise _refuse(reader, f"is an export of more than {_LARGEST_BYTES >> 20} MiB", "export a shorter time")
-    kept += reader.rest
+    content += reader.rest
     reader.rest = b""
-    return kept.decode("utf-8", "replace")
+    return content.decode("utf-8", "replace")
 
 
-def _refuse(reader: LineReader, message: str, hint: str = _WAY_ON) -> InputFormatError:
+def _refuse(reader: LineReader, message: str, hint: str = _EXPORT_HINT) -> InputFormatError:
     return InputFormatError(message, where=str(reader.path), hint=hint)
 
 
@@ -86,12 +86,12 @@ def _read_answers(text: str, reader: LineReader) -> Iterator[bytes]:
 
 
 def _find_series(document: Any) -> list[Any]:
-    """Return the series of a document: an answer, its data, or a list of series."""
+    """Return the series of a document: a response, its data, or a list of series."""
     match document:
         case {"data": dict(data)}:
             return _find_series(data)
-        case {"result": list(found)} | list(found):
-            return found
+        case {"result": list(series)} | list(series):
+            return series
         case {"metric": dict()}:
             return [document]
     raise ValueError("it holds no series")
@@ -115,14 +115,14 @@ def _read_table(text: str, reader: LineReader) -> Iterator[bytes]:
     unnamed = next((key for key in keys if parse_series_key(key) is None), None)
     if unnamed is not None or not keys:
         message = f"has a column {unnamed!r}, which names no series"
-        raise _refuse(reader, message, "export with the legend Verbose and without formatting; or " + _WAY_ON)
+        raise _refuse(reader, message, "export with the legend Verbose and without formatting; or " + _EXPORT_HINT)
     for number, row in enumerate(rows, 2):
         try:
             time = _parse_time(row[0]) if row else 0.0
             samples = [(key, float(cell)) for key, cell in zip(keys, row[1:], strict=False) if cell.strip()]
         except ValueError as error:
             message = f"line {number} has a cell that is neither a time nor a plain number: {error}"
-            raise _refuse(reader, message, "export without formatting; or " + _WAY_ON) from error
+            raise _refuse(reader, message, "export without formatting; or " + _EXPORT_HINT) from error
         for key, value in samples:
             yield f"{key} {value!r} {time!r}".encode()
     yield b"# EOF"

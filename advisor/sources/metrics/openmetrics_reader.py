@@ -1,7 +1,7 @@
 """Streaming reader of OpenMetrics text with timestamps (docs/formats.md).
 
-It keeps only the selected series, as a pair of arrays each, and everything readable of a damaged file. It also accepts
-the older text format, with timestamps in milliseconds and any number of blanks.
+It keeps only the selected series, as a pair of arrays each, and reads a damaged file as far as possible. It also
+accepts the older text format, with timestamps in milliseconds and any number of blanks.
 """
 
 import math
@@ -33,9 +33,9 @@ QUOTED_NAME = re.compile(rb'\{\s*"(?:[^"\\]|\\.)*+"\s*[,}]')
 """A series whose name has other characters, which Prometheus 3 allows; none is selected."""
 _END_MARKER = b"# EOF"
 _KEPT = "; everything before was kept"
-_REMEMBERED_TIMES = 1 << 15
+_MAX_CACHED_TIMES = 1 << 15
 MAX_SERIES = 200_000
-"""Most series to keep: twenty times those of ten thousand objects with every status code of every client."""
+"""Twenty times the series of an operator with ten thousand objects and every status code of every client."""
 
 _Identity = tuple[str, tuple[tuple[str, str], ...]]
 _Take = Callable[[float, float], None]
@@ -62,7 +62,7 @@ def parse_series_key(key: str) -> tuple[str, dict[str, str]] | None:
 
 
 def _unescape(text: str) -> str:
-    return _ESCAPE.sub(lambda found: _ESCAPES[found.group()], text)
+    return _ESCAPE.sub(lambda match: _ESCAPES[match.group()], text)
 
 
 class _Times(dict[bytes, float]):
@@ -78,7 +78,7 @@ class _Times(dict[bytes, float]):
             raise ValueError(text)
         if time >= SECONDS_BELOW:
             time, self.unit = to_seconds(time)
-        if len(self) >= _REMEMBERED_TIMES:
+        if len(self) >= _MAX_CACHED_TIMES:
             self.clear()
         self[text] = time
         return time
@@ -103,7 +103,7 @@ class _Sum:
         self._places: dict[float, int] = {}
 
     def addend(self) -> _Take:
-        """Return a function that adds samples of one more series.
+        """Return a function that adds the samples of another series to the sum.
 
         Of several samples at one time the first counts, so that a repeated part of a file is not summed twice.
         """
@@ -136,7 +136,6 @@ class _Skipped:
         self.first = 0
 
     def add(self, number: int) -> None:
-        """Count a line by its number."""
         self.count += 1
         self.first = self.first or number
 

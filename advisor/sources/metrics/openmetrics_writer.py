@@ -30,7 +30,7 @@ _ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n", '"': r"\""})
 
 
 class GzipLines:
-    """Writes lines into a new gzip file; with ``replace`` it may exist."""
+    """Writes lines into a new gzip file; ``replace`` allows overwriting an existing one."""
 
     def __init__(self, path: Path, *, replace: bool = False) -> None:
         self._file: BinaryIO = path.open("wb" if replace else "xb")

@@ -31,7 +31,7 @@ from advisor.sources.net.http_server import PLAIN_TYPE, Answer, BoundedServer, R
 
 
 class Feed:
-    """Buffer of the newest lines, from which slow readers lose the oldest."""
+    """Bounded buffer of the newest lines; a slow reader misses the oldest."""
 
     def __init__(self, most: int = 100_000) -> None:
         self._lines: deque[str] = deque(maxlen=most)
@@ -106,7 +106,7 @@ class OperatorServer(BoundedServer):
             "/objects": lambda request: self._send_lines(request, shown.objects, _JSON_LINES),
             **dict.fromkeys(("/healthz", "/readyz"), lambda request: request.send(b"ok", PLAIN_TYPE)),
         }
-        # Followers keep their connections, so any limit would let them shut out scrapes.
+        # Followers keep their connections, so with any limit they could block scrapes.
         super().__init__(host, port, answers, max_connections=sys.maxsize)
         self.shown = shown
         self.is_ending = threading.Event()

@@ -33,7 +33,7 @@ class PastedScrape(msgspec.Struct, frozen=True, kw_only=True):
 
     samples: Sequence[Sample]
     answered: float | None  # Unix time by the HTTP header ``Date``
-    line: int  # the first
+    line: int  # number of its first line
 
     def value(self, name: str) -> float | None:
         """Return the value of a single series, None where missing."""
@@ -45,7 +45,7 @@ class SavedScrapes(NamedTuple):
 
     name: str
     scrapes: Sequence[PastedScrape]
-    written: float  # Unix time of the file, which may be that of the last scrape
+    written: float  # the file's modification time (Unix seconds), which may be that of the last scrape
     notes: tuple[ReadNote, ...]
 
 
@@ -62,8 +62,8 @@ class _Run:
 
 def has_sample_times(path: Path) -> bool | None:
     """Return whether samples have timestamps, as in recordings; None without samples."""
-    found = map(_sample, islice(map(_clean_line, LineReader(path)), _CHECKED_LINES))
-    times = [match["time"] is not None for match in islice(filter(None, found), _CHECKED_SAMPLES)]
+    matches = map(_sample, islice(map(_clean_line, LineReader(path)), _CHECKED_LINES))
+    times = [match["time"] is not None for match in islice(filter(None, matches), _CHECKED_SAMPLES)]
     return any(times) if times else None
 
 
@@ -124,18 +124,18 @@ def _runs(lines: Iterable[bytes], skipped: list[int]) -> Iterator[_Run]:
 
 def _join_runs(runs: Iterable[_Run]) -> list[_Run]:
     """Join adjacent runs without common series: parts of one scrape."""
-    found: list[_Run] = []
+    joined: list[_Run] = []
     for run in runs:
-        if found and run.answered is None and found[-1].keys.isdisjoint(run.keys):
-            found[-1].lines += run.lines
-            found[-1].keys |= run.keys
+        if joined and run.answered is None and joined[-1].keys.isdisjoint(run.keys):
+            joined[-1].lines += run.lines
+            joined[-1].keys |= run.keys
         else:
-            found.append(run)
-    return found
+            joined.append(run)
+    return joined
 
 
 def _clean_line(line: bytes) -> bytes:
-    """Undo indentation, quotation marks of mails and typographic quotes."""
+    """Remove indentation and the ``>`` of quoted mail, and straighten typographic quotes."""
     line = _QUOTED.sub(b"", line.strip(), count=1) if line.lstrip().startswith(b">") else line.strip()
     if line.isascii() and b"&" not in line:
         return line

@@ -23,7 +23,7 @@ _LONGEST_TIMEOUT_SECONDS = 10.0
 _TIMEOUT_SHARE = 0.9
 _LATE_SHARE = 0.1
 _LATE_SECONDS = 0.1
-"""A scrape that is later than both is skipped: its time would be wrong."""
+"""A scrape that is late by more than both limits is skipped, as its timestamp would be wrong."""
 _UPDATE_SECONDS = 0.5
 _GRACE_SECONDS = 0.5
 _HOPELESS_SCRAPES = 5
@@ -34,7 +34,7 @@ _START_SERIES = "process_start_time_seconds"
 
 @dataclass(frozen=True, slots=True)
 class ScrapePlan:
-    """Duration and interval of scraping, with at least two scrapes and not far too many."""
+    """Duration and interval of scraping, which give between two and `MAX_SCRAPES` scrapes."""
 
     seconds: float
     interval: float
@@ -76,7 +76,7 @@ class Reporter(Protocol):
     """Receives the progress of a run."""
 
     def say(self, text: str) -> None:
-        """Show a message that stays."""
+        """Show a permanent message."""
 
     def update(self, text: str) -> None:
         """Replace the line that shows the current state."""
@@ -106,7 +106,6 @@ class _Tally:
     mixed: bool = False
 
     def count(self, exposition: Exposition) -> None:
-        """Count one successful scrape."""
         self.ok += 1
         self.malformed += exposition.malformed
         for sample in exposition.samples:
@@ -153,7 +152,7 @@ class _Result:
 
 
 class _Stop:
-    """The user interrupts the run."""
+    """Event: the user has interrupted the run."""
 
 
 _Take = Callable[[float, Exposition], None]
@@ -191,8 +190,8 @@ class Scraping:
     def run(self, take: _Take) -> ScrapeSummary:
         """Scrape until the end, and call ``take`` for each scrape, in this thread.
 
-        The first SIGINT or SIGTERM ends the run early and restores the previous handlers. Without any success
-        it is an InputNotFoundError.
+        The first SIGINT or SIGTERM ends the run early and restores the previous handlers. If no scrape succeeds,
+        an InputNotFoundError is raised.
         """
         urls = ", ".join(tally.endpoint.url for tally in self._tallies)
         seconds, interval = self._plan.seconds, self._plan.interval
@@ -316,13 +315,13 @@ def distinguish_endpoints(endpoints: Sequence[Endpoint]) -> tuple[Endpoint, ...]
         else endpoint
         for endpoint in endpoints
     )
-    if len({target.instance for target in named}) < len(named):
+    if len({endpoint.instance for endpoint in named}) < len(named):
         raise ValueError("the same endpoint is given twice")
     return named
 
 
 class ScrapeSource:
-    """Source that scrapes an operator's ``/metrics`` for some minutes, in `series`; then ``notes`` is complete."""
+    """Source that scrapes an operator's ``/metrics`` when `series` is called; ``notes`` is complete after that."""
 
     kind = "scrape"
     log_lines = 0
@@ -346,18 +345,17 @@ class ScrapeSource:
 
     def series(self, selection: Selection) -> SeriesStore:
         """Scrape, and return the selected samples; an InputNotFoundError if no scrape succeeds."""
-        kept = _CollectedSamples()
+        collected = _CollectedSamples()
         scraping = Scraping(
             self._endpoints, self._access, self._plan, selection, reporter=self._reporter, clock=self._clock
         )
-        outcome = scraping.run(kept.take)
+        outcome = scraping.run(collected.take)
         self.notes.extend(outcome.notes)
-        if kept.refused:
-            self.notes.append(
-                ReadNote(where="scrape", message=f"samples of more than {_MAX_SERIES} series skipped: {kept.refused}")
-            )
+        if collected.refused:
+            message = f"samples of more than {_MAX_SERIES} series skipped: {collected.refused}"
+            self.notes.append(ReadNote(where="scrape", message=message))
         self._span = (outcome.start, outcome.end)
-        return SeriesStore(kept.series.values(), origin="scrape")
+        return SeriesStore(collected.series.values(), origin="scrape")
 
     def log(self) -> tuple[LogRecord, ...]:
         """Return nothing: a scrape has no log."""

@@ -1,4 +1,4 @@
-"""Pauses between attempts: exponential back-off, and what a server asks for."""
+"""Pauses between attempts: exponential back-off and ``Retry-After``."""
 
 from collections.abc import Callable
 from email.utils import parsedate_to_datetime
@@ -10,13 +10,13 @@ _MAX_DOUBLINGS: Final = 30
 
 
 def double_pause(first_seconds: float, longest_seconds: float, failures: int) -> float:
-    """Return the pause after so many failures in a row, without jitter."""
+    """Return the pause after a number of consecutive failures, without jitter."""
     doublings = min(max(0, failures - 1), _MAX_DOUBLINGS)
     return min(first_seconds * 2.0**doublings, longest_seconds)
 
 
 class Backoff:
-    """Pauses that double with each failure in a row; a random factor in ``jitter`` keeps clients apart."""
+    """Pauses that double with each consecutive failure; ``jitter`` is the range of a random factor."""
 
     __slots__ = ("_failures", "_first_seconds", "_jitter", "_longest_seconds", "_random")
 
@@ -30,7 +30,7 @@ class Backoff:
         self._failures = 0
 
     def next_seconds(self, at_least: float = 0.0) -> float:
-        """Count one more failure and return the pause after it, at least what the server asks for."""
+        """Count a failure and return the pause after it; ``at_least`` is the wait that the server requests."""
         self._failures += 1
         low, high = self._jitter
         pause = double_pause(self._first_seconds, self._longest_seconds, self._failures)

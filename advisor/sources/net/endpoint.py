@@ -1,6 +1,6 @@
 """One GET of one ``/metrics`` endpoint, bounded in time and size, over HTTP or HTTPS.
 
-No proxy is used, as none is by a scraper in the cluster. Redirects are followed on the same host only, so that
+Like a scraper in the cluster, it uses no proxy. Redirects are followed on the same host only, so that
 credentials go nowhere else.
 """
 
@@ -41,12 +41,11 @@ _HINTS = {
     401: "give a token with --bearer-token-file, or a --header",
     403: "give a token with --bearer-token-file that may read this, or a --header",
 }
-"""What to do about a status."""
 _UNPRINTABLE = re.compile(r"[^ -~]+")
 
 
 class ScrapeFailedError(Exception):
-    """One scrape failed, and the message says why; ``hint`` what to do about it, "" where that does not follow."""
+    """A scrape failed; ``hint`` says what to do, or is "" if that is unknown."""
 
     def __init__(self, message: str, hint: str = "") -> None:
         super().__init__(message)
@@ -55,7 +54,7 @@ class ScrapeFailedError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """Where to scrape. ``instance`` tells it from the others in labels."""
+    """An address to scrape; ``instance`` is the label value that identifies it."""
 
     scheme: str
     host: str
@@ -65,7 +64,7 @@ class Endpoint:
 
     @classmethod
     def parse(cls, url: str) -> "Endpoint":
-        """Parse a URL, without a path as ``/metrics``; a ValueError if it is none, or has a user."""
+        """Parse a URL, whose path defaults to ``/metrics``; a ValueError if it is invalid or has a user."""
         parts = HttpUrl.parse(url)
         if parts.user is not None:
             raise ValueError("a user or password does not belong in a URL; use --header or --bearer-token-file")
@@ -95,7 +94,7 @@ class Endpoint:
 
 @dataclass(frozen=True)
 class Access:
-    """What to send along and whom to trust; the token is read for each scrape, as mounted ones are renewed."""
+    """Headers, token and TLS settings; the token is read for each scrape, as mounted tokens are rotated."""
 
     headers: dict[str, str] = field(default_factory=dict)
     token_file: Path | None = None
@@ -130,7 +129,7 @@ def _token(path: Path) -> str:
 
 
 def tls_context(ca_file: Path | None, *, insecure: bool) -> ssl.SSLContext:
-    """Return how certificates are checked: by the system's authorities or a file's, or not at all."""
+    """Return a TLS context that trusts the system's CAs or a custom CA, or checks nothing."""
     try:
         context = ssl.create_default_context(cafile=ca_file)
     except OSError as error:
@@ -152,9 +151,9 @@ def fetch(
     receive: Callable[[bytes], object],
     types: Collection[str] = _TYPES,
 ) -> str:
-    """GET, and give the body in pieces to ``receive``; the content type, which is one of ``types``.
+    """Send a GET, pass the body in pieces to ``receive``, and return the content type, one of ``types``.
 
-    Anything but a whole answer of at most 64 MiB with status 200 in time is a ScrapeFailedError.
+    A ScrapeFailedError is raised unless a complete response with status 200 and at most 64 MiB arrives in time.
     """
     deadline = Deadline(time.monotonic, seconds, seconds)
     try:
@@ -169,7 +168,7 @@ def fetch(
 
 
 def _explain_failure(error: Exception, seconds: float) -> ScrapeFailedError:
-    """Return what the user reads of an error of the connection or the answer."""
+    """Describe a connection or response error for the user."""
     match error:
         case TimeoutError():
             return ScrapeFailedError(f"no whole answer within {seconds:g} s")
@@ -197,7 +196,7 @@ def _get(
     receive: Callable[[bytes], object],
     types: Collection[str],
 ) -> "str | Endpoint":
-    """One request: the content type of what was received, or where to go instead."""
+    """Send one request; return the content type, or the target of a redirect."""
     headers = access.all_headers()
     with send_request("GET", HttpUrl.parse(endpoint.request_url), headers, deadline, tls=access.tls) as response:
         if response.status in REDIRECTS:
@@ -234,5 +233,5 @@ def _limit_size(pieces: Iterator[bytes]) -> Iterator[bytes]:
 
 
 def _plain(text: str) -> str:
-    """A text of the other side, fit for a terminal and a line."""
+    """Return a server's text as one short line of printable ASCII."""
     return _UNPRINTABLE.sub(" ", text)[:_LONGEST_REASON].strip()

@@ -1,4 +1,4 @@
-"""The HTTP client of scrapes, webhooks and stores: urllib3, with answers that end in time."""
+"""HTTP client for scrapes, webhooks and stores: urllib3 with a deadline for the whole response."""
 
 import io
 import logging
@@ -21,7 +21,7 @@ from advisor.sources.net.http_url import HttpUrl
 
 
 class TimedReader(io.RawIOBase):
-    """Reads from a socket, each time for at most as long as ``patience`` says (seconds), or raises what that raises."""
+    """Socket reader that calls ``patience`` for the timeout of each read, in seconds; its errors propagate."""
 
     def __init__(self, raw: io.RawIOBase, connection: socket.socket, patience: Callable[[], float]) -> None:
         super().__init__()
@@ -30,11 +30,11 @@ class TimedReader(io.RawIOBase):
         self._patience = patience
 
     def readable(self) -> bool:
-        """As each reader says."""
+        """Return True."""
         return True
 
     def readinto(self, buffer: "memoryview", /) -> int | None:  # type: ignore[override]
-        """Read what is there, waiting until the deadline."""
+        """Read the available bytes, waiting until the deadline."""
         self._connection.settimeout(self._patience())
         return self._raw.readinto(buffer)
 
@@ -50,12 +50,12 @@ _UNPRINTABLE: Final = re.compile(r"[^ -~\u00a1-\uffff]+")
 _CHUNK_BYTES: Final = 1 << 16
 _GZIP: Final = zlib.MAX_WBITS | 16
 
-# It warns of malformed headers with the URL, which may be a secret.
+# urllib3's warning about malformed headers contains the URL, which may be a secret.
 logging.getLogger("urllib3.connection").addFilter(lambda record: record.levelno > logging.WARNING)
 
 
 class BodyError(OSError):
-    """A body that is refused; ``again`` if another attempt may help, ``too_much`` if less at once."""
+    """An unusable body; ``again`` if a retry may help, ``too_much`` if a smaller request may."""
 
     def __init__(self, text: str, *, again: bool = False, too_much: bool = False) -> None:
         super().__init__(text)
@@ -65,7 +65,7 @@ class BodyError(OSError):
 
 
 class Deadline:
-    """The end of a request, and the longest silence before it, however slowly bytes come."""
+    """Time limits of a request: its total duration, and the longest wait for the next bytes."""
 
     def __init__(self, monotonic: Callable[[], float], seconds: float, silence_seconds: float) -> None:
         self.seconds = seconds
@@ -78,7 +78,7 @@ class Deadline:
 
     @property
     def passed(self) -> bool:
-        """Whether it is over."""
+        """Whether the time is up or the request was aborted."""
         return self._ended or self._monotonic() >= self._end
 
     def patience(self) -> float:
@@ -96,7 +96,7 @@ class Deadline:
             self.end()
 
     def end(self) -> None:
-        """End the request now, from any thread."""
+        """Abort the request, from any thread."""
         with self._lock:
             self._ended = True
             if self._connection is not None:
@@ -109,7 +109,7 @@ DEADLINE: Final[ContextVar[Deadline]] = ContextVar("deadline")
 
 
 class TimedResponse(HTTPResponse):
-    """An answer whose header and body come before the deadline of the request."""
+    """A response whose headers and body must arrive before the request's deadline."""
 
     def __init__(self, sock: socket.socket, *args: Any, **kwargs: Any) -> None:
         super().__init__(sock, *args, **kwargs)
@@ -119,23 +119,23 @@ class TimedResponse(HTTPResponse):
 
 
 class Connection(HTTPConnection):
-    """A connection whose answers keep the deadline."""
+    """An HTTP connection whose responses are bound by the deadline."""
 
     response_class: type[HTTPResponse] = TimedResponse
 
 
 class TlsConnection(HTTPSConnection):
-    """The same over TLS, with certificates checked as the context says."""
+    """Like `Connection`, over TLS; the context decides how certificates are checked."""
 
     response_class: type[HTTPResponse] = TimedResponse
 
     def connect(self) -> None:
-        """Connect without a warning where the user wants no check."""
+        """Connect, without urllib3's warning if the user has disabled certificate checks."""
         super().connect()
         self.is_verified = True
 
     def request(self, *args: Any, **more: Any) -> None:
-        """Send a request; why the other side closed meanwhile, if it did, is read with the answer."""
+        """Send a request; if the server closes the connection meanwhile, reading the response reports why."""
         with suppress(ssl.SSLEOFError):
             super().request(*args, **more)
 
@@ -150,11 +150,11 @@ def send_request(
     tls: ssl.SSLContext | None = None,
     body: bytes | None = None,
 ) -> Iterator[BaseHTTPResponse]:
-    """Send one request over a connection of its own, without a proxy; yield the answer, its body still to be read.
+    """Send one request over a new connection, without a proxy; yield the response with its body unread.
 
     Raises:
         OSError: the connection fails, or a TimeoutError at the deadline; also while the body is read.
-        HTTPException: the answer is no HTTP.
+        HTTPException: the response is not valid HTTP.
     """
     seconds = deadline.patience()
     connection = (
@@ -169,7 +169,7 @@ def send_request(
             with closing(connection.getresponse()) as response:
                 yield response
     except HTTPError as error:
-        # urllib3's own text holds addresses.
+        # urllib3's own message contains addresses.
         cause = error.__cause__
         raise (cause if isinstance(cause, OSError | HTTPException) else HTTPException(type(error).__name__)) from None
     finally:
@@ -188,9 +188,9 @@ def read_body_pieces(response: BaseHTTPResponse) -> Iterator[bytes]:
 
 
 def decompress(pieces: Iterable[bytes], encoding: str) -> Iterator[bytes]:
-    """Unpack a body piece by piece, so that a small one cannot fill the memory.
+    """Decompress a body piece by piece, so that a compression bomb cannot fill the memory.
 
-    A damaged one is a zlib.error; one without an end, or packed in another way than gzip, a BodyError.
+    Damaged data raises a zlib.error; truncated data or an encoding other than gzip raises a BodyError.
     """
     encoding = encoding.strip().lower()
     if encoding in ("identity", ""):

@@ -1,8 +1,9 @@
 """HTTP server with request limits.
 
-The size, time and number of requests are limited. It accepts GET and HEAD, and one request per connection. It is not
-waitress, which sets no limit to the whole time of a request: a client that sends a byte now and then keeps its
-connection. Its threads are also fixed in number, so a few clients that follow a stream would hold them all.
+The size, time and number of requests are limited. It accepts GET and HEAD, and one request per connection.
+
+waitress does not fit: it does not limit the total time of a request, so a client that sends a byte now and then keeps
+its connection, and a few clients that follow a stream would occupy its fixed number of threads.
 """
 
 import errno
@@ -23,7 +24,7 @@ from advisor.sources.net.http_client import TimedReader
 
 PLAIN_TYPE: Final = "text/plain; charset=utf-8"
 _HEAD_SECONDS: Final = 5.0
-"""For a whole request, however slowly it arrives."""
+"""Time limit for receiving a whole request, however slowly it arrives."""
 _ANSWER_SECONDS: Final = 30.0
 _LARGEST_HEAD_BYTES: Final = 16 << 10
 _MAX_AT_ONCE: Final = 16
@@ -212,7 +213,7 @@ class BoundedServer(ThreadingHTTPServer):
         super(ThreadingHTTPServer, self).server_bind()
 
     def serve(self, stop: threading.Event) -> None:
-        """Serve until ``stop`` is set; responses in progress are completed."""
+        """Serve until ``stop`` is set; responses in progress continue in their threads."""
         while not stop.is_set():
             self.handle_request()
         self.server_close()

@@ -24,13 +24,13 @@ class HttpUrl:
 
     @classmethod
     def parse(cls, url: str) -> "HttpUrl":
-        """Parse a URL, or raise a ValueError without any of it, since it may hold a password."""
+        """Parse a URL, or raise a ValueError that does not quote it, since it may contain a password."""
         if not _PRINTABLE.fullmatch(url):
             raise ValueError("a URL has no spaces and only ASCII")
-        found = cls._parse_parts(url)
-        if found is None:
+        parsed = cls._parse_parts(url)
+        if parsed is None:
             raise ValueError("expected http://HOST[:PORT][/PATH] or https://HOST[:PORT][/PATH]")
-        return found
+        return parsed
 
     @classmethod
     def _parse_parts(cls, url: str) -> "HttpUrl | None":
@@ -73,7 +73,7 @@ class HttpUrl:
 
 
 class ForeignRedirectError(Exception):
-    """A redirect that is not followed; the text names where it leads, ``url`` is None where that is no URL."""
+    """A redirect that is not followed; the message names its target, and ``url`` is None if that is invalid."""
 
     def __init__(self, url: HttpUrl | None) -> None:
         super().__init__("something that is no http or https URL" if url is None else url.origin)
@@ -101,5 +101,5 @@ def resolve_redirect(url: str, location: str) -> str:
 
 
 def suggest_url(text: str) -> str:
-    """Return a hint for a host and a port without a scheme, which hold no password; "" for anything else."""
+    """Return a hint for ``HOST:PORT`` without a scheme; "" for other text, which may contain a password."""
     return f"did you mean http://{text}" if _HOST_AND_PORT.fullmatch(text) else ""

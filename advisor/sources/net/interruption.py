@@ -11,7 +11,7 @@ _SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 @contextmanager
 def first_signal(act: Callable[[], None]) -> Iterator[None]:
-    """Call ``act`` on the first SIGINT or SIGTERM, the previous handlers restored; only in the main thread."""
+    """On the first SIGINT or SIGTERM, restore the previous handlers and call ``act``; main thread only."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return

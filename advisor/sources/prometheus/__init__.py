@@ -1,4 +1,4 @@
 """Source for Prometheus, Thanos, Mimir, Cortex and VictoriaMetrics.
 
-Only ``client`` and the modules below it import requests, so commands without a store start faster.
+This file imports nothing: requests is slow to import, and commands without a store do not need it.
 """

@@ -78,7 +78,7 @@ class Query:
     text: str
     purpose: str
     by_name: tuple[str, ...] = ()
-    """The same as several queries with one metric name each, for stores that refuse more."""
+    """Equivalent queries with one metric name each, for stores that refuse several names."""
 
 
 def make_sample_query(query: Query, seconds: float) -> Query:
@@ -131,7 +131,7 @@ class PrometheusClient:
         )
         self._connect = PrometheusConnect(url=address.url, session=self._session)
         self.source_resolution = ""
-        """Most coarsely down-sampled data that Thanos may read, such as 5m; by default raw data alone."""
+        """Coarsest down-sampled resolution that Thanos may read, such as 5m; "" for raw data only."""
 
     @property
     def name(self) -> str:
@@ -159,10 +159,7 @@ class PrometheusClient:
         return self._ledger.budget
 
     def instant(self, query: Query, at: float) -> Result:
-        """Evaluate a query at a Unix time.
-
-        A range selector returns the raw samples.
-        """
+        """Evaluate a query at a Unix time; a range selector returns the raw samples."""
 
         def ask(text: str) -> Result:
             answer: Result = self._connect.custom_query(text, params={"time": f"{at:.3f}", **self._options()})
@@ -184,9 +181,7 @@ class PrometheusClient:
     def range(self, query: Query, start: float, end: float, step: float) -> Result:
         """Evaluate a query at all multiples of ``step`` in a time range.
 
-        All three times are in seconds.
-
-        A range that exceeds the store's limits is split into several requests.
+        All three times are in seconds. A range that exceeds the store's limits is split into several requests.
 
         Raises:
             ValueError: the step is shorter than a millisecond, or the end is before the start.
@@ -209,30 +204,30 @@ class PrometheusClient:
         """Return the labels of matching series with samples in a time range.
 
         VictoriaMetrics ignores what exceeds the limit, without a warning (VictoriaMetrics/VictoriaMetrics, README.md,
-        Prometheus querying API enhancements). As many series as the limit may therefore be a part of them: the
-        ``narrower`` matchers are tried instead, and a warning says if that is not enough.
+        Prometheus querying API enhancements). A result that reaches the limit may therefore be incomplete: the
+        ``narrower`` matchers are tried instead, and a warning is added if that is not enough.
         """
-        most = self._limits.series
-        found = self._find_series(matchers, start, end)
-        if len(found) >= most and narrower:
-            found = self._find_series(narrower, start, end)
-        if len(found) >= most:
-            self._ledger.warn((f"there are {most} series of operators or more; the others were left out",))
-        return tuple(found[:most])
+        limit = self._limits.series
+        series = self._find_series(matchers, start, end)
+        if len(series) >= limit and narrower:
+            series = self._find_series(narrower, start, end)
+        if len(series) >= limit:
+            self._ledger.warn((f"there are {limit} series of operators or more; the others were left out",))
+        return tuple(series[:limit])
 
     def _find_series(self, matchers: Sequence[str], start: float, end: float) -> list[dict[str, str]]:
         params = {"match[]": list(matchers), "limit": self._limits.series}
         with set_purpose("the index of series"):
             try:
-                found: list[dict[str, str]] = self._connect.get_series(_moment(start), _moment(end), params=params)
+                series: list[dict[str, str]] = self._connect.get_series(_moment(start), _moment(end), params=params)
             except StoreError as error:
                 if len(matchers) == 1 or not _is_refusal(error):
                     raise
                 return [labels for matcher in matchers for labels in self._find_series([matcher], start, end)]
-        return found
+        return series
 
     def close(self) -> None:
-        """Abort running requests in all threads, and close all connections for good."""
+        """Abort running requests in all threads, and close all connections permanently."""
         self._session.close()
 
     def __enter__(self) -> Self:
@@ -281,7 +276,7 @@ def _ask_by_name(query: Query, ask: Callable[[str], Result]) -> Result:
 
 
 def _is_refusal(error: StoreError) -> bool:
-    """Return whether the store does not take a query of this form."""
+    """Return whether the store rejects the form of a query."""
     status = error.status if isinstance(error, StoreAnswerError) else 0
     return not error.too_much and (isinstance(error, StoreQueryError) or status in _REFUSED)
 

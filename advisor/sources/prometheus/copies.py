@@ -1,7 +1,7 @@
 """Several copies of one process's series in a store, and several operators that share its labels.
 
 Each Prometheus of an HA pair scrapes every target and writes it with a label of its own, such as ``prometheus_replica``
-(prometheus-operator, Documentation/high-availability.md). A store keeps both, so sums over them count all twice.
+(prometheus-operator, Documentation/high-availability.md). A store keeps both, so sums count everything twice.
 """
 
 from bisect import bisect_left, bisect_right
@@ -20,7 +20,7 @@ COMPARED: Final = ("process_cpu_seconds_total", "process_start_time_seconds")
 _TARGET_LABELS: Final = frozenset({"container", "endpoint", "instance", "node", "pod", "pod_template_hash", "uid"})
 """Labels that differ between the Pods of one operator."""
 _COMPARISONS: Final = 200
-_MOST: Final = 0.5
+_MAJORITY: Final = 0.5
 
 Values = tuple[str, ...]
 """A copy's values of the labels that distinguish copies; "" for a missing label."""
@@ -106,7 +106,7 @@ def choose_copies(found: Iterable[Series], labels: tuple[str, ...], slack: float
         where: store and operator, for errors.
 
     Raises:
-        UnknownNameError: they are of different processes, so of different operators.
+        UnknownNameError: the series belong to different processes, and so to different operators.
     """
     sets: dict[Values, dict[Values, Series]] = {}
     for series in found:
@@ -126,7 +126,7 @@ def choose_copies(found: Iterable[Series], labels: tuple[str, ...], slack: float
         differing = [place for place in range(len(labels)) if len({group[0][place] for group in conflict}) > 1]
         # Within an operator's copies the label that identifies it does not change.
         fixed = [
-            place for place in differing if all(len({series[place] for series in group}) == 1 for group in conflict)
+            place for place in differing if all(len({values[place] for values in group}) == 1 for group in conflict)
         ]
         place = (fixed or differing)[0]
         raise _make_ambiguity_error(labels[place], (group[0][place] for group in conflict), where)
@@ -135,26 +135,28 @@ def choose_copies(found: Iterable[Series], labels: tuple[str, ...], slack: float
     )
 
 
-def _is_same_process(one: Mapping[Values, Series], other: Mapping[Values, Series], slack: float) -> bool | None:
+def _is_same_process(first: Mapping[Values, Series], second: Mapping[Values, Series], slack: float) -> bool | None:
     """Return whether two sets of series are of the same processes; None if they have no common time."""
-    shares = [_compare(one[target], other[target], slack) for target in one.keys() & other.keys()]
+    shares = [_compare(first[target], second[target], slack) for target in first.keys() & second.keys()]
     known = [share for share in shares if share is not None]
-    return min(known) > _MOST if known else None
+    return min(known) > _MAJORITY if known else None
 
 
-def _compare(one: Series, other: Series, slack: float) -> float | None:
-    """Return the share of values that lie between the other copy's values around them.
+def _compare(reference: Series, other: Series, slack: float) -> float | None:
+    """Return the share of the values of ``other`` that lie within the nearby values of ``reference``.
 
-    None if most of the time of ``other`` has no samples in ``one``.
+    None if ``reference`` has no samples near most of the samples of ``other``.
     """
     compared = range(0, len(other), max(1, len(other) // _COMPARISONS))
     agreeing = []
     for index in compared:
         time, value = other.times[index], other.values[index]
-        around = one.values[bisect_left(one.times, time - slack) : bisect_right(one.times, time + slack)]
+        around = reference.values[
+            bisect_left(reference.times, time - slack) : bisect_right(reference.times, time + slack)
+        ]
         if around:
             agreeing.append(min(around) <= value <= max(around))
-    return sum(agreeing) / len(agreeing) if len(agreeing) > _MOST * len(compared) else None
+    return sum(agreeing) / len(agreeing) if len(agreeing) > _MAJORITY * len(compared) else None
 
 
 def check_leaders(found: Iterable[Series], longest: float, where: str, *, may_share: bool) -> str:
@@ -164,7 +166,7 @@ def check_leaders(found: Iterable[Series], longest: float, where: str, *, may_sh
         found: series that only a leading process has.
         longest: seconds for which a replaced process may still be scraped beside its successor.
         where: store and operator, for errors.
-        may_share: whether Pods of one operator may share the work, as KubeRay's do not.
+        may_share: whether Pods of one operator may share the work; KubeRay's do not.
 
     Returns:
         A note on Pods that share the work; "" if none do.
@@ -176,13 +178,13 @@ def check_leaders(found: Iterable[Series], longest: float, where: str, *, may_sh
         (series.labels.get("controller"), get_instance(series.labels), series.labels.get("pod")): series
         for series in found
     }
-    for combination, other in combinations(leaders.values(), 2):
-        common = min(combination.times[-1], other.times[-1]) - max(combination.times[0], other.times[0])
-        if common <= longest or combination.labels.get("controller") != other.labels.get("controller"):
+    for first, second in combinations(leaders.values(), 2):
+        common = min(first.times[-1], second.times[-1]) - max(first.times[0], second.times[0])
+        if common <= longest or first.labels.get("controller") != second.labels.get("controller"):
             continue
-        differing = {name for name, _ in combination.labels.items() ^ other.labels.items()}
+        differing = {name for name, _ in first.labels.items() ^ second.labels.items()}
         label = min(differing, key=lambda label: (label in _TARGET_LABELS, label != "pod", label))
-        error = _make_ambiguity_error(label, (each.labels.get(label, "") for each in (combination, other)), where)
+        error = _make_ambiguity_error(label, (leader.labels.get(label, "") for leader in (first, second)), where)
         if not may_share or label not in _TARGET_LABELS:
             raise error
         return f"several Pods run the same controllers, and are read as one operator ({error.hint})"
@@ -190,10 +192,10 @@ def check_leaders(found: Iterable[Series], longest: float, where: str, *, may_sh
 
 
 def _make_ambiguity_error(label: str, values: Iterable[str], where: str) -> UnknownNameError:
-    found = sorted(values)
+    ordered = sorted(values)
     return UnknownNameError(
         f"several operators have this cluster, namespace and job; the label {label} distinguishes them: "
-        f"{', '.join(value or 'none' for value in found)}",
+        f"{', '.join(value or 'none' for value in ordered)}",
         where=where,
-        hint=f"choose one with --match '{Matcher(label, '=', found[-1])}'",
+        hint=f"choose one with --match '{Matcher(label, '=', ordered[-1])}'",
     )

@@ -32,7 +32,7 @@ _CLUSTER_LABELS: Final = (
     "k8s.cluster.name",
     "__tenant_id__",
 )
-"""Labels that identify a cluster, the first one found.
+"""Labels that identify a cluster, in order of preference.
 
 The last two are OpenTelemetry's, and Mimir's for queries of several tenants (grafana/mimir,
 pkg/querier/tenantfederation/merge_queryable.go).
@@ -69,7 +69,7 @@ class Operator:
     lease: str = ""
     """Name of its leader-election lease, where known."""
     copy_labels: tuple[str, ...] = ()
-    """Labels that differ between series of the same target, as of an HA pair."""
+    """Labels that differ between series of the same target, such as the replica label of an HA pair."""
 
     @property
     def is_kuberay(self) -> bool:
@@ -111,20 +111,20 @@ class Operator:
 def make_finders(matchers: Iterable[Matcher], profile: Profile | None = None) -> list[str]:
     """Return selectors of the series that reveal operators."""
     given, lease = tuple(matchers), (profile or KUBERAY).lease
-    found = [selector([MARK], given)]
+    finders = [selector([MARK], given)]
     if lease is not None:
-        found.append(selector([LEASE], (Matcher("name", "=", lease), *given)))
-    return found
+        finders.append(selector([LEASE], (Matcher("name", "=", lease), *given)))
+    return finders
 
 
 def make_narrow_finders(matchers: Iterable[Matcher], profile: Profile | None = None) -> list[str]:
-    """Return selectors of a profile's operators alone, for stores with very many; none if it has no controllers."""
+    """Return selectors of only a profile's operators, for very large stores; none if it lists no controllers."""
     given, wanted = tuple(matchers), profile or KUBERAY
     controllers = set(wanted.recognised_by.controllers)
     if not controllers:
         return []
     if wanted.is_kuberay:
-        # Kueue has controllers of the same names, and is recognised by its others.
+        # Kueue has controllers of the same names, and is recognised by its other controllers.
         controllers.update(KUEUE.recognised_by.controllers)
     return (
         make_finders((Matcher.one_of("controller", sorted(controllers)), *given), profile)[:1]
@@ -138,10 +138,10 @@ def group_operators(
     """Group labels of series by operator; without ``cluster_label`` the usual ones are tried."""
     series = list(found)
     label = cluster_label or next((label for label in _CLUSTER_LABELS if any(label in labels for labels in series)), "")
-    found_by: dict[tuple[str, str, str], list[Mapping[str, str]]] = {}
+    by_operator: dict[tuple[str, str, str], list[Mapping[str, str]]] = {}
     for labels in series:
         key = (labels.get(label, "") if label else "", labels.get("namespace", ""), labels.get("job", ""))
-        found_by.setdefault(key, []).append(labels)
+        by_operator.setdefault(key, []).append(labels)
     return tuple(
         Operator(
             *key,
@@ -152,7 +152,7 @@ def group_operators(
             lease=next(iter(_values((member for member in members if member.get("__name__") == LEASE), "name")), ""),
             copy_labels=find_copy_labels(members, ("controller", "name")),
         )
-        for key, members in sorted(found_by.items())
+        for key, members in sorted(by_operator.items())
     )
 
 
@@ -244,14 +244,14 @@ def find_operators(client: PrometheusClient, where: OperatorFilter, span: Window
     """
     matchers = where.all_matchers()
     finders, narrower = make_finders(matchers, where.profile), make_narrow_finders(matchers, where.profile)
-    found: Sequence[Mapping[str, str]] = client.series(finders, span.start, span.end, narrower=narrower)
-    if not found and span.seconds > _INDEX_SECONDS:
+    label_sets: Sequence[Mapping[str, str]] = client.series(finders, span.start, span.end, narrower=narrower)
+    if not label_sets and span.seconds > _INDEX_SECONDS:
         queries = [
             Query(f"last_over_time({finder}[{round(span.seconds)}s])", "earlier operators") for finder in finders
         ]
         series = [series for query in queries for series in client.instant(query, span.end).series]
-        found = [{"__name__": member.name, **member.labels} for member in series]
-    operators = group_operators(found, where.cluster_label, where.matchers)
+        label_sets = [{"__name__": member.name, **member.labels} for member in series]
+    operators = group_operators(label_sets, where.cluster_label, where.matchers)
     return tuple(operator for operator in operators if where.cluster in ("", operator.cluster))
 
 
@@ -263,18 +263,18 @@ def find_operator(client: PrometheusClient, where: OperatorFilter, span: Window)
         NothingToAnalyseError: there is none.
         UnknownNameError: there are several.
     """
-    found = find_operators(client, where, span)
-    if not found:
+    operators = find_operators(client, where, span)
+    if not operators:
         check_filter(client, where, span)
-    return choose_operator(found, narrowed=where.narrows, where=client.name, profile=where.profile)
+    return choose_operator(operators, narrowed=where.narrows, where=client.name, profile=where.profile)
 
 
 def check_filter(client: PrometheusClient, where: OperatorFilter, span: Window) -> None:
-    """Check whether a filter that selects nothing excludes operators.
+    """Check whether the filter is the reason that no operator was found.
 
     Raises:
         InputError: the request failed.
-        NothingToAnalyseError: it does; the error names them.
+        NothingToAnalyseError: the store has other operators; the error names them.
     """
     if not where.narrows:
         return
@@ -283,7 +283,7 @@ def check_filter(client: PrometheusClient, where: OperatorFilter, span: Window) 
     if outside:
         raise NothingToAnalyseError(
             f"no operator matches {where.describe()}, but the store has "
-            f"{format_names([member.name for member in outside], _MAX_NAMED)}",
+            f"{format_names([operator.name for operator in outside], _MAX_NAMED)}",
             where=client.name,
             hint="correct the option, or leave it out",
         )

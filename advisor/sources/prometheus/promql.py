@@ -1,6 +1,6 @@
 """PromQL selectors from untrusted names and values.
 
-Values are escaped, so that they cannot change the query. Names with other characters than classic ones are quoted, as
+Values are escaped, so that they cannot change the query. Names outside the classic character set are quoted, as
 Prometheus 3 requires.
 """
 
@@ -24,7 +24,7 @@ _ESCAPE: Final = re.compile(
     r"""\\(?:(?P<one>[abfnrtv\\'"])|x(?P<x>[0-9a-fA-F]{2})|u(?P<u>[0-9a-fA-F]{4})|U(?P<U>[0-9a-fA-F]{8})|(?P<bad>.))""",
     re.DOTALL,
 )
-_ONES: Final = {"a": "\a", "b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
+_SHORT_ESCAPES: Final = {"a": "\a", "b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
 _ASCII: Final = 0x80
 
 
@@ -66,7 +66,7 @@ class Matcher:
         """Parse a PromQL matcher; a plain value needs no quotes.
 
         Raises:
-            ValueError: it is no matcher.
+            ValueError: the text is not a valid matcher.
         """
         match = _WRITTEN.fullmatch(text)
         if match is None:
@@ -144,4 +144,4 @@ def _character(match: re.Match[str]) -> str:
     code = match["x"] or match["u"] or match["U"]
     if match["bad"] or (match["x"] and int(match["x"], 16) >= _ASCII):
         raise ValueError(f"{match[0]} is no escape of a character here")
-    return chr(int(code, 16)) if code else _ONES.get(match["one"], match["one"])
+    return chr(int(code, 16)) if code else _SHORT_ESCAPES.get(match["one"], match["one"])

@@ -26,11 +26,11 @@ CLOCK: Final = "process_start_time_seconds"
 PROBE_SECONDS: Final = 3600.0
 COARSE_SECONDS: Final = 60.0
 _WHOLE_POINTS: Final = 1500
-"""Most samples of a series in a range that is read whole: six hours at 15 s."""
+"""Maximum samples per series in a range that is read whole: six hours at 15 s."""
 _COARSE_POINTS: Final = 10_080
-"""Most samples of a series in the coarse pass: a week at one minute."""
+"""Maximum samples per series in the coarse pass: a week at one minute."""
 MAX_SPANS: Final = 3
-"""Most spans in the fine pass."""
+"""Maximum number of spans in the fine pass."""
 OBJECTS: Final = "kuberay_"
 """Prefix of series on Ray objects."""
 POD_INFO: Final = "kube_pod_container_info"
@@ -42,15 +42,12 @@ _SERIES_LABELS: Final = (
     "code", "container", "controller", "host", "id", "le", "method", "name", "namespace", "pod", "priority", "resource",
     "result", "unit", "verb",
 )  # fmt: skip
-"""Labels that distinguish series of one target in what is read."""
+"""Labels that distinguish the selected series of one target."""
 
 
 @dataclass(frozen=True, slots=True)
 class Pass:
-    """A query over a time range.
-
-    ``step`` is in seconds, None for raw samples.
-    """
+    """A query over a time range; ``step`` is in seconds, None for raw samples."""
 
     query: Query
     step: float | None
@@ -62,7 +59,7 @@ class Plan:
 
     Attributes:
         first: queries over the whole range.
-        further: those after them, for which the operator's Pods have to be known.
+        further: later queries, which need the names of the operator's Pods.
         fine: query for raw samples of the busiest spans; None for a short range, which ``first`` reads as raw samples.
     """
 
@@ -75,7 +72,7 @@ class Plan:
 
     @property
     def fine_points(self) -> int:
-        """Most samples of a series in the fine pass."""
+        """Maximum samples per series in the fine pass."""
         return 0 if self.coarse_step is None else math.floor(0.5 * self.span.seconds / self.coarse_step)
 
 
@@ -127,7 +124,7 @@ def is_short(span: Window, interval: float) -> bool:
 def make_query(names: Iterable[str], matchers: Sequence[Matcher], purpose: str, labels: Collection[str] = ()) -> Query:
     """Return the query for series of several names.
 
-    Of down-sampled data a plain selector gives averages, and ``max`` the last value of a counter (thanos-io/thanos,
+    On down-sampled data a plain selector gives averages, and ``max`` the last value of a counter (thanos-io/thanos,
     pkg/query/querier.go, aggrsFromFunc). It needs all ``labels`` that distinguish series.
     """
     wanted = tuple(names)
@@ -226,11 +223,10 @@ def select_spans(spans: Sequence[Window], points: int, interval: float, margin: 
 
 @dataclass(frozen=True, slots=True)
 class PlannedQuery:
-    """A planned query with its greatest cost.
+    """A planned query with its maximum cost.
 
     Attributes:
         samples: samples of each selected series; 0 for the index.
-        requests: number of requests.
     """
 
     path: str

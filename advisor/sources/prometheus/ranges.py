@@ -75,17 +75,17 @@ def gather(whole: Chunk, most: int, halvings: int, in_flight: int, ask: Callable
     at most, and later chunks are not larger than these.
 
     Raises:
-        StoreError: a request failed; of several errors that of the earliest times.
+        StoreError: a request failed; if several did, the error of the earliest chunk.
     """
     planned = chunks(whole, most)
     largest = max((chunk.count for chunk in planned), default=1)
     size = _Size(largest, -(-largest // 2**halvings))
     if len(planned) <= 1 or in_flight == 1:
-        return [series for chunk in planned for series in _ask(chunk, size, ask)]
+        return [result for chunk in planned for result in _ask(chunk, size, ask)]
     pool = ThreadPoolExecutor(min(in_flight, len(planned)), thread_name_prefix="prometheus")
     futures = [pool.submit(_ask, chunk, size, ask) for chunk in planned]
     try:
-        return [series for future in futures for series in future.result()]
+        return [result for future in futures for result in future.result()]
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
 

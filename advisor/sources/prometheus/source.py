@@ -41,13 +41,13 @@ from advisor.sources.prometheus.query_plan import (
 
 def align_to_scrapes(series: Iterable[Series], computed: frozenset[str], step: float) -> list[Series]:
     """Move the samples of ``computed`` series from query steps to scrape times."""
-    found = list(series)
-    scrapes = {series.labels.get("instance", ""): series.times for series in found if series.name == CLOCK}
+    all_series = list(series)
+    scrapes = {series.labels.get("instance", ""): series.times for series in all_series if series.name == CLOCK}
     return [
         _move_to_scrapes(series, scrapes.get(series.labels.get("instance", ""), ()), step)
         if series.name in computed
         else series
-        for series in found
+        for series in all_series
     ]
 
 
@@ -67,9 +67,11 @@ def _move_to_scrapes(series: Series, scrapes: Sequence[float], step: float) -> S
 
 def splice(coarse: Iterable[Series], fine: Iterable[Series], span: Window) -> list[Series]:
     """Replace the coarse samples of a span with the fine ones."""
-    closely = {make_series_key(series.name, series.labels): series for series in fine}
-    joined = [_join(series, closely.pop(make_series_key(series.name, series.labels), None), span) for series in coarse]
-    return [*joined, *closely.values()]
+    fine_by_key = {make_series_key(series.name, series.labels): series for series in fine}
+    joined = [
+        _join(series, fine_by_key.pop(make_series_key(series.name, series.labels), None), span) for series in coarse
+    ]
+    return [*joined, *fine_by_key.values()]
 
 
 def _join(coarse: Series, fine: Series | None, span: Window) -> Series:
@@ -114,11 +116,11 @@ _DOWNSAMPLED_SECONDS: Final = 240.0
 """A longer interval means down-sampling: Thanos keeps one sample in five minutes or an hour."""
 _STALE_INTERVALS: Final = 5
 _REPLACED_SECONDS: Final = 300.0
-"""A replaced Pod is scraped no longer beside its successor."""
+"""Longest time for which a replaced Pod is still scraped beside its successor."""
 LOOK_BACK_SECONDS: Final = 300.0
-"""Age that a sample may have in a range query, by default."""
+"""Prometheus's default for the maximum age of a sample in a range query."""
 _MIN_SAMPLES: Final = 6
-"""Fewest samples of a process from which its scrape interval follows."""
+"""Samples of a process that are needed to derive its scrape interval."""
 _INTERVAL_CHANGE: Final = 1.5
 
 
@@ -164,21 +166,21 @@ class PrometheusSource:
             self._choose_copies(interval)
         self._check_leaders(probed, interval)
         plan = make_plan(self._operator, selection, self._span, interval, self._labels)
-        found = self._read(plan.first, self._span)
-        self._note_retention(found, interval)
+        samples = self._read(plan.first, self._span)
+        self._note_retention(samples, interval)
         # The index of a store may not cover the whole range, so its Pods are known only now.
-        pods = {series.labels["pod"] for series in found if series.name == CLOCK and "pod" in series.labels}
+        pods = {series.labels["pod"] for series in samples if series.name == CLOCK and "pod" in series.labels}
         self._operator = replace(self._operator, pods=tuple(sorted(pods.union(self._operator.pods))))
         further = make_plan(self._operator, selection, self._span, interval, self._labels).further
-        found += self._read(further, self._span)
+        samples += self._read(further, self._span)
         if plan.fine is None:
-            self._note_interval_change(found, plan.interval)
+            self._note_interval_change(samples, plan.interval)
         else:
-            found = self._refine(found, plan, plan.fine, selection)
-        found = align_to_scrapes(found, _objects(selection), plan.coarse_step or plan.interval)
-        self._version = _version(found)
+            samples = self._refine(samples, plan, plan.fine, selection)
+        samples = align_to_scrapes(samples, _objects(selection), plan.coarse_step or plan.interval)
+        self._version = _version(samples)
         self.notes.extend(ReadNote(where=self._client.name, message=text) for text in self._client.warnings)
-        return self._store(found)
+        return self._store(samples)
 
     def log(self) -> Iterable[LogRecord]:
         """Return nothing: a store has no log."""
@@ -192,9 +194,9 @@ class PrometheusSource:
         """Return the version by the tag of the container's image, where known."""
         return Setup(version=self._version)
 
-    def _store(self, found: Iterable[Series]) -> SeriesStore:
+    def _store(self, samples: Iterable[Series]) -> SeriesStore:
         return SeriesStore(
-            (_with_classic_labels(series) for series in found if series.name != POD_INFO), origin=self._where
+            (_with_classic_labels(series) for series in samples if series.name != POD_INFO), origin=self._where
         )
 
     def _find_samples(self) -> tuple[Series, ...]:
@@ -221,7 +223,7 @@ class PrometheusSource:
     def _probe(self, start: float, end: float, resolution: str) -> tuple[Series, ...]:
         """Read scrape times.
 
-        Thanos keeps down-sampled data longer than raw data, and reads it only up to a ``resolution`` that is asked for.
+        Thanos keeps down-sampled data longer than raw data, and reads it only up to the requested ``resolution``.
         """
         self._client.source_resolution = resolution
         try:
@@ -257,9 +259,9 @@ class PrometheusSource:
             message = f"the last sample is {age:.0f} s older than the end of the range"
             self.notes.append(ReadNote(where=self._where, message=message))
 
-    def _note_retention(self, found: Iterable[Series], interval: float) -> None:
-        """Add a note if Thanos has only down-sampled data of the begin of the range."""
-        clocks = [series for series in found if series.name == CLOCK]
+    def _note_retention(self, samples: Iterable[Series], interval: float) -> None:
+        """Add a note if Thanos has only down-sampled data for the start of the range."""
+        clocks = [series for series in samples if series.name == CLOCK]
         first = min(clocks, key=lambda clock: clock.times[0], default=None)
         late = PROBE_SECONDS / 2
         if first is None or self._labels or first.times[0] - max(self._span.start, first.values[0]) < late:
@@ -273,9 +275,9 @@ class PrometheusSource:
             message = f"older samples are down-sampled, and not read: --until {until} reads them"
             self.notes.append(ReadNote(where=self._where, message=message))
 
-    def _note_interval_change(self, found: Iterable[Series], interval: float) -> None:
+    def _note_interval_change(self, samples: Iterable[Series], interval: float) -> None:
         """Add a note if the scrape interval changed within the range."""
-        for series in found:
+        for series in samples:
             if series.name != CLOCK or len(series) < _MIN_SAMPLES:
                 continue
             early = get_usual_pause(series.times[: len(series) // 2])
@@ -288,18 +290,18 @@ class PrometheusSource:
     def _read(self, passes: Sequence[Pass], span: Window) -> list[Series]:
         with ThreadPoolExecutor(self._client.in_flight) as pool:
             try:
-                results = list(pool.map(lambda one: self._ask(one, span), passes))
+                results = list(pool.map(lambda query_pass: self._ask(query_pass, span), passes))
             except KeyboardInterrupt:
                 # Requests in other threads would keep the program alive.
                 self._client.close()
                 raise
-        found = merge_native_histograms(
+        merged = merge_native_histograms(
             (series for result in results for series in result.series),
             (histogram for result in results for histogram in result.histograms),
-            # As of classic histograms, distributions are read as scraped.
+            # As with classic histograms, buckets are read only from raw samples.
             buckets=all(query_pass.step is None for query_pass in passes),
         )
-        return self._copies.select(found)
+        return self._copies.select(merged)
 
     def _ask(self, query_pass: Pass, span: Window) -> Result:
         self._progress(f"reading {query_pass.query.purpose}")
@@ -307,18 +309,18 @@ class PrometheusSource:
             return self._client.samples(query_pass.query, span.start, span.end)
         return self._client.range(query_pass.query, span.start, span.end, query_pass.step)
 
-    def _refine(self, found: list[Series], plan: Plan, fine: Pass, selection: Selection) -> list[Series]:
+    def _refine(self, samples: list[Series], plan: Plan, fine: Pass, selection: Selection) -> list[Series]:
         """Replace the coarse samples of the busiest spans with raw ones."""
         margin = 2 * max(plan.interval, plan.coarse_step or 0.0)
         computed = _objects(selection)
-        ranked = find_busiest_spans(self._store(series for series in found if series.name not in computed)) or (
+        ranked = find_busiest_spans(self._store(series for series in samples if series.name not in computed)) or (
             Window(plan.span.end - margin, plan.span.end),
         )
         spans = select_spans(ranked[:MAX_SPANS], plan.fine_points, plan.interval, margin)
         for span in spans:
-            closely = self._read((fine,), span)
-            self._note_interval_change(closely, plan.interval)
-            found = splice(found, closely, span)
+            raw = self._read((fine,), span)
+            self._note_interval_change(raw, plan.interval)
+            samples = splice(samples, raw, span)
         seconds = sum(span.seconds for span in spans)
         self.notes.append(
             ReadNote(
@@ -327,7 +329,7 @@ class PrometheusSource:
                 "stretches where most happened as scraped; distributions are of those alone",
             )
         )
-        return found
+        return samples
 
 
 def _objects(selection: Selection) -> frozenset[str]:
@@ -343,11 +345,11 @@ def _with_classic_labels(series: Series) -> Series:
     return Series(series.name, labels, series.times, series.values)
 
 
-def _version(found: Iterable[Series]) -> str | None:
+def _version(samples: Iterable[Series]) -> str | None:
     """Return the tag of the newest image of the operator's container."""
     images = [
         (series.times[-1], series.labels.get("image", ""))
-        for series in found
+        for series in samples
         if series.name == POD_INFO and series.times
     ]
     for _, image in sorted(images, reverse=True):

@@ -1,1 +1,1 @@
-"""Text as it arrives: streams, encodings, times and strict YAML."""
+"""Readers of text: streams, encodings, times and strict YAML."""

@@ -7,11 +7,11 @@ from typing import Final
 
 _UNITS: Final = ((1e17, 1e9, "nanoseconds"), (1e14, 1e6, "microseconds"), (1e11, 1e3, "milliseconds"))
 SECONDS_BELOW: Final = _UNITS[-1][0]
-"""Larger times are not in seconds, where this is the year 5138."""
+"""Larger timestamps have a finer unit: in seconds, this would be the year 5138."""
 
 _STAMP = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{3})(Z|[+-]\d\d:?\d\d)")
 _MILLISECONDS_AT, _ZONE_AT = 20, 23
-"""Positions of the milliseconds and the zone in such a text."""
+"""Positions of the milliseconds and the zone in a text that matches `_STAMP`."""
 _UNIT_SECONDS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ns": 1e-9}
 _DAYS_AND_WEEKS = re.compile(r"(\d+(?:\.\d+)?)([dw])")
 _HOURS = {"d": 24, "w": 168}
@@ -45,9 +45,9 @@ def parse_duration(text: str) -> float:
 
 
 def to_seconds(time: float) -> tuple[float, str]:
-    """Return a time in seconds, and the unit that it had."""
-    for least, factor, unit in _UNITS:
-        if time >= least:
+    """Return a Unix time in seconds, and its original unit."""
+    for minimum, factor, unit in _UNITS:
+        if time >= minimum:
             return time / factor, unit
     return time, "seconds"
 

@@ -99,13 +99,13 @@ class YamlFormat:
     page: str  # the command that shows the documentation of the keys
     largest_bytes: int = 256 * 1024  # people write these files, so a larger one is of another kind
     instead: str = ""  # hint for folders and larger files
-    ignored: tuple[str, ...] = ()  # keys on the first level
+    ignored: tuple[str, ...] = ()  # top-level keys
     has_null: bool = False  # whether an empty value differs from an absent key
 
     def read(self, path: Path, convert: Callable[[dict[str, Any]], _Result]) -> _Result:
         """Read a file; errors are an InputNotFoundError, or an InputFormatError that names the line.
 
-        ``convert`` makes the result of a document whose scalars fit the schema; it may raise a ``ValidationError``.
+        ``convert`` builds the result from a document whose scalars fit the schema; it may raise a ``ValidationError``.
         """
         document = load_document(path, kind=self.name, largest_bytes=self.largest_bytes, instead=self.instead)
         if not isinstance(document, dict):
@@ -158,9 +158,9 @@ def validation_error(
 ) -> InputFormatError:
     """Explain an error of msgspec, with the line and a suggestion for an unknown key."""
     message = add_place(str(error), "$")
-    _, found, rest = message.partition(_UNKNOWN)
+    _, marker, rest = message.partition(_UNKNOWN)
     hint = f"{page} lists the keys, their units and ranges"
-    if found:
+    if marker:
         key, known = rest.partition("`")[0], _keys(msgspec.inspect.type_info(kind))
         # A valid key in the wrong place is as common as a typing error.
         hint = f"{key} belongs to another place; {hint}" if key in known else nearest(key, sorted(known), hint)
@@ -179,31 +179,31 @@ def explain_message(message: str) -> str:
     """Reword a message of msgspec for users."""
     message = message.replace(_UNKNOWN, "there is no key `").replace("Object missing", "it lacks the")
     return _WRONG_TYPE.sub(
-        lambda found: f"must be {' or '.join(_NAMES[part] for part in found[1].split(' | '))}, not {_NAMES[found[2]]}",
+        lambda match: f"must be {' or '.join(_NAMES[part] for part in match[1].split(' | '))}, not {_NAMES[match[2]]}",
         message,
     )
 
 
 def _keys(kind: msgspec.inspect.Type) -> set[str]:
     """Return the keys of a type and of all nested types."""
-    found: set[str] = set()
+    keys: set[str] = set()
     for field in getattr(kind, "fields", ()):
-        found |= {field.encode_name} | _keys(field.type)
+        keys |= {field.encode_name} | _keys(field.type)
     inside = (getattr(kind, name, None) for name in ("item_type", "value_type"))
-    for value in (*getattr(kind, "types", ()), *filter(None, inside)):
-        found |= _keys(value)
-    return found
+    for nested in (*getattr(kind, "types", ()), *filter(None, inside)):
+        keys |= _keys(nested)
+    return keys
 
 
 def find_line(path: Path, message: str) -> int | None:
-    """Return the line that an error message refers to, if any; for a missing key that of the mapping."""
-    found = _PLACE.search(message)
+    """Return the line that an error message refers to, if any; for a missing key, its mapping's line."""
+    place = _PLACE.search(message)
     try:
         node = yaml.compose(clean_text(path.read_bytes()), Loader=yaml.SafeLoader)
     except (OSError, yaml.YAMLError):
         return None
     unknown = _UNKNOWN_KEY.search(message)
-    steps = _STEP.findall(found[1]) if found else []
+    steps = _STEP.findall(place[1]) if place else []
     return _line_below(node, [*steps, (unknown[1], "")] if unknown else steps)
 
 

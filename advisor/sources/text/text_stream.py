@@ -17,10 +17,10 @@ _LONGEST_LINE_BYTES = 1 << 25
 MAX_OVERLONG_BYTES = 1 << 30
 """Text in overlong lines that is skipped before a file is refused."""
 MAX_BLANK_LINES = 1_000_000
-"""More lines are refused if they average less than `_MIN_LINE_BYTES`, as no format does."""
+"""A file with more lines is refused if they average less than `_MIN_LINE_BYTES`; no format has such short lines."""
 _MIN_LINE_BYTES = 8
 _NEAR_LIMIT = 0.8
-"""Share of the limit, expected from the first lines, from which all lines are counted before any more are parsed."""
+"""If the first lines predict more than this share of the limit, all lines are counted before parsing continues."""
 MAX_PIPE_BYTES = 1 << 30
 """A pipe is copied to the temporary folder, which may be in memory."""
 _CHECK_FILE = "check that it is the right file: zcat -f FILE | head -c 1000"
@@ -30,7 +30,7 @@ _GZIP_HEADER = zlib.MAX_WBITS | 16
 
 
 class LineLimit(NamedTuple):
-    """Most lines of a file, and a hint on how to cut a longer one."""
+    """Maximum number of lines of a file, and a hint on how to cut a longer one."""
 
     lines: int
     way_to_cut: str
@@ -58,7 +58,7 @@ class LineReader:
         self._is_counted = False
         self._chunk_bytes = chunk_bytes  # at least two, the length of gzip's magic number
         self.problem: str | None = None  # why the file ended early
-        self.lines = 0  # whole ones so far
+        self.lines = 0  # whole lines read so far
         self.rest = b""  # after the last line end
 
     def __iter__(self) -> Iterator[bytes]:
@@ -75,7 +75,7 @@ class LineReader:
         return head
 
     def with_rest(self, lines: Iterable[bytes]) -> Iterator[bytes]:
-        """Yield lines made of this file's whole ones, then a last one without line end."""
+        """Yield ``lines``, which derive from `whole_lines`, then the file's last line if it has no line end."""
         yield from lines
         if self.rest:
             yield self.rest
@@ -217,7 +217,7 @@ def plain_text(data: bytes) -> bytes:
 
 def _salvage(decoder: "zlib._Decompress", data: bytes) -> bytes:
     """Unpack the data up to the damage."""
-    found: list[bytes] = []
+    pieces: list[bytes] = []
     with suppress(zlib.error):
-        found.extend(map(decoder.decompress, (data[position : position + 1] for position in range(len(data)))))
-    return b"".join(found)
+        pieces.extend(map(decoder.decompress, (data[position : position + 1] for position in range(len(data)))))
+    return b"".join(pieces)

@@ -19,7 +19,7 @@ from advisor.sources.text.user_text import narrow_letters
 _NULL: Final = ("", "~", "null", "Null", "NULL")
 _TRUE, _FALSE = ("true", "yes", "on", "y"), ("false", "no", "off", "n")
 _OFF: Final = ("off", "none", "disabled", "unlimited", "no limit", "no", "false")
-"""Words for a limit that is off, where -1 stands for that."""
+"""Words that disable a limit, for keys where -1 does so."""
 _PRODUCT: Final = re.compile(r"[A-Za-z][A-Za-z -]* (?=v?\d)")
 
 
@@ -32,7 +32,7 @@ class PlainText(str):
 def fit_values(value: object, kind: inspect.Type, place: str = "$", key: str = "") -> object:
     """Convert the scalars of a document to the types of its schema, or raise a ValidationError with the path.
 
-    Values for unknown keys and of another structure stay as they are, for the check of the structure.
+    Values with an unknown key or the wrong structure are left unchanged, for msgspec to reject.
     """
     options = kind.types if isinstance(kind, inspect.UnionType) else (kind,)
     if isinstance(value, dict):
@@ -91,10 +91,10 @@ def _values(text: str, kind: inspect.Type, key: str) -> Iterator[Any]:
             raise ValueError(f"{text!a:.40} is neither true nor false")
         yield lowered in _TRUE
     elif isinstance(kind, inspect.LiteralType):
-        found = next((value for value in kind.values if str(value).lower() == lowered), None)
-        if found is None:
+        literal = next((value for value in kind.values if str(value).lower() == lowered), None)
+        if literal is None:
             raise ValueError(f"{text!a:.40} is none of {', '.join(map(str, kind.values))}")
-        yield found
+        yield literal
     elif isinstance(kind, inspect.DateTimeType):
         yield dt.datetime.fromisoformat(text.strip())
     elif isinstance(kind, inspect.IntType | inspect.FloatType):
@@ -137,7 +137,7 @@ _RATIO_KEY: Final = re.compile(r"_ratio\b|_share\b|utilisation")
 def parse_quantity(text: str, key: str) -> float:
     """Parse a number as people write it, with an optional unit: ``250ms`` for a key with ``_seconds``.
 
-    The key's name implies the unit of the result. A ValueError tells of an ambiguous number or an unfit unit.
+    The key's name implies the unit of the result. An ambiguous number or a wrong unit is a ValueError.
     """
     text = text.strip().replace("\N{MINUS SIGN}", "-")
     match = _AMOUNT.fullmatch(text)

@@ -1,4 +1,4 @@
-"""Text as people, editors and spreadsheets save it."""
+"""Decoding and cleaning of text that people, editors and spreadsheets save."""
 
 import json
 import re
@@ -50,5 +50,5 @@ def strip_curly_quotes(text: str) -> str:
 
 
 def is_printable(text: str) -> bool:
-    """Whether a text has no control characters; emoji may be joined."""
+    """Whether a text has no control characters; the joiner within emoji is allowed."""
     return text.replace("\N{ZERO WIDTH JOINER}", "").isprintable()

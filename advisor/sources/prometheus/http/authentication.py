@@ -17,9 +17,9 @@ _FORM = "its form is https://HOST[:PORT][/PATH]"
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """A store's URL up to its ``/api/v1``, without a slash at the end and without a user.
+    """A store's base URL, without ``/api/v1``, trailing slash and user.
 
-    ``user`` and ``password`` are those that the URL had, None where it had none.
+    ``user`` and ``password`` come from the original URL; None if it had none.
     """
 
     url: str
@@ -28,11 +28,11 @@ class Address:
 
     @classmethod
     def parse(cls, url: str) -> "Address":
-        """The address of a URL; a path before ``/api/v1`` is kept, as Mimir's ``/prometheus`` has to be.
+        """Parse a URL; a path before ``/api/v1``, such as Mimir's ``/prometheus``, is kept.
 
         Raises:
-            SettingsError: it is no http or https URL, or it has a query. The text shows nothing of it: it may hold a
-                password.
+            SettingsError: it is not an http or https URL, or it has a query. The message does not quote the URL, which
+                may contain a password.
         """
         parts = None
         with suppress(ValueError):
@@ -165,7 +165,7 @@ class Access:
                 try:
                     ScrapeAccess.header(f"{name}: {value}")
                 except ValueError:
-                    # Without the header itself, which may be a secret.
+                    # The message leaves out the header, which may be a secret.
                     raise SettingsError(
                         "a header has a name that none can have, or a value that is not plain ASCII"
                     ) from None

@@ -44,7 +44,7 @@ class Signer:
         self.origin = f"of the profile {profile}" if profile else "of AWS's usual credentials"
 
     def headers(self, method: str, url: str, body: bytes | None) -> dict[str, str]:
-        """Return the signature headers, which leave proxies free to add others.
+        """Return the signature headers; other headers are not signed, so proxies may add some.
 
         Raises:
             SettingsError: botocore is not installed, or there is no such profile.
@@ -66,8 +66,8 @@ class Signer:
             with self._lock:
                 if self._credentials is None:
                     self._credentials = _module("botocore.session").Session(profile=self._profile).get_credentials()
-                found = self._credentials
-            frozen = None if found is None else found.get_frozen_credentials()
+                credentials = self._credentials
+            frozen = None if credentials is None else credentials.get_frozen_credentials()
         except _module("botocore.exceptions").BotoCoreError as error:
             failure, frozen = type(error).__name__, None
         if failure == "ProfileNotFound":
@@ -94,8 +94,8 @@ def _module(name: str) -> Any:
 
 _SHORTEST_SECRET = 4
 _SHORTEST_HEADER = 8
-"""Shorter texts are no secrets, and removing them would damage other words."""
-_REMEMBERED = 64
+"""Shorter texts are not treated as secrets, since removing them would damage other words."""
+_MAX_RECENT_SECRETS = 64
 _AUTHORIZATION = "Authorization"
 _SETTINGS = "of the settings"
 
@@ -138,7 +138,7 @@ class Credentials:
         # Headers may be tokens under another name.
         texts = {text for value in access.headers.values() for text in (value, value.rpartition(" ")[2])}
         self._given = tuple(Secret(text) for text in texts if len(text) >= _SHORTEST_HEADER)
-        self._seen: deque[Secret] = deque(maxlen=_REMEMBERED)
+        self._seen: deque[Secret] = deque(maxlen=_MAX_RECENT_SECRETS)
 
     def prepare(self) -> None:
         """Load all secrets, so that a slow token command does not count as the store's time."""
@@ -158,11 +158,13 @@ class Credentials:
             secret = part.source.current()
             secrets.append(secret)
             headers[part.header] = part.make(secret.reveal())
-            self._guard((secret.reveal(), headers[part.header].rpartition(" ")[2]))
+            self._remember_secrets((secret.reveal(), headers[part.header].rpartition(" ")[2]))
         if self._signer is not None:
             signed = self._signer.headers(method, url, body)
             headers |= signed
-            self._guard((signed.get(_AUTHORIZATION, "").rpartition("=")[2], signed.get("X-Amz-Security-Token", "")))
+            self._remember_secrets(
+                (signed.get(_AUTHORIZATION, "").rpartition("=")[2], signed.get("X-Amz-Security-Token", ""))
+            )
         return SentHeaders(headers, tuple(secrets))
 
     def renew(self, sent: SentHeaders) -> bool:
@@ -197,7 +199,7 @@ class Credentials:
             text = text.replace(value, "***")
         return text
 
-    def _guard(self, texts: Iterable[str]) -> None:
+    def _remember_secrets(self, texts: Iterable[str]) -> None:
         with self._lock:
             for secret in (Secret(text) for text in texts if len(text) >= _SHORTEST_SECRET):
                 if secret not in self._seen:

@@ -41,7 +41,7 @@ _TOO_MUCH: Final = re.compile(
     r"|-search\.max|cannot select more than|not enough memory|resource ?exhausted|max-(?:total-)?query-length",
     re.IGNORECASE,
 )
-"""How stores refuse a query that asks for too much at once.
+"""Messages with which stores refuse a query as too large.
 
 Cortex, and Amazon's service that is built on it: cortexproject/cortex, pkg/frontend/transport/handler.go.
 """
@@ -118,7 +118,7 @@ def _classify_tls_error(error: BaseException) -> Failure | None:
 
 
 def _classify_timeout(error: BaseException, deadline: Deadline, connect_seconds: float) -> Failure | None:
-    # Of a name that does not exist, urllib3 says that no connection came about in time.
+    # urllib3 reports an unknown host name as a connection timeout.
     if _find_cause(error, socket.gaierror) is not None:
         return None
     if _find_cause(error, ConnectTimeoutError) is not None and _find_cause(error, TimeoutError) is not None:
@@ -166,7 +166,7 @@ def _chain(error: BaseException) -> Iterator[BaseException]:
         seen.add(id(cause))
         yield cause
         inner = (getattr(cause, "reason", None), *cause.args, cause.__cause__, cause.__context__)
-        waiting.extend(found for found in inner if isinstance(found, BaseException))
+        waiting.extend(wrapped for wrapped in inner if isinstance(wrapped, BaseException))
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +182,7 @@ class ReceivedResponse:
     clean: Callable[[str], str]
 
     def format_text(self, text: str, longest: int = LONGEST) -> str:
-        """Return a text of the response for people, cut after cleaning: half a secret is one too."""
+        """Return a text of the response for display; secrets are removed first, as truncation could split one."""
         return make_plain(self.clean(text), longest)
 
     @property
@@ -209,7 +209,7 @@ class ReceivedResponse:
 
 
 def classify_response(received: ReceivedResponse, purpose: str, credentials: str) -> Failure | None:
-    """Return why a response has no data of the API, None if it seems to have.
+    """Return why a response has no API data; None if it seems to have some.
 
     ``credentials`` describes those that were sent.
     """
@@ -229,13 +229,13 @@ def classify_response(received: ReceivedResponse, purpose: str, credentials: str
 def make_api_error(envelope: Envelope, received: ReceivedResponse, purpose: str) -> Failure:
     """Return the failure that the API reports."""
     status = received.status
-    sent_method = f"the query for {purpose}" if purpose else "the request"
+    subject = f"the query for {purpose}" if purpose else "the request"
     text = received.format_text(envelope.error) or "no reason given"
     kind = received.format_text(envelope.errorType) or "error"
     timed_out = envelope.errorType == "timeout"
     return Failure(
-        f"the store refuses {sent_method}: {kind}: {text}",
-        # The same again would take as long again.
+        f"the store refuses {subject}: {kind}: {text}",
+        # A retry would time out again.
         again=not timed_out and (status in OVERLOADED or status == _INTERNAL),
         once=status == _INTERNAL,
         too_much=timed_out or _TOO_MUCH.search(envelope.error) is not None,
@@ -282,7 +282,7 @@ def _classify_error_status(received: ReceivedResponse, purpose: str, credentials
         f"{received.quote}{excerpt}",
         again=overloaded or status == _INTERNAL,
         once=status == _INTERNAL,
-        # A proxy before the store gave up waiting, or the store answers in plain text.
+        # A proxy in front of the store timed out, or the store reports its limit in plain text.
         too_much=status in (_GATEWAY_TIMEOUT, _TOO_LARGE) or _TOO_MUCH.search(excerpt) is not None,
         kind=StoreUnreachableError if overloaded else StoreAnswerError,
         status=status,
@@ -290,26 +290,28 @@ def _classify_error_status(received: ReceivedResponse, purpose: str, credentials
 
 
 def _classify_access(received: ReceivedResponse, credentials: str) -> Failure:
-    said = received.quote
+    status = received.quote
     if not credentials:
         return Failure(
-            f"{said}: the store needs credentials{_excerpt(received)}",
+            f"{status}: the store needs credentials{_excerpt(received)}",
             "give a token (--bearer-token-file), a user with a password, a client certificate, or for Mimir a tenant",
             kind=StoreAccessError,
         )
     if received.status == _FORBIDDEN:
         return Failure(
-            f"{said}: {credentials} may not read here{_excerpt(received)}",
+            f"{status}: {credentials} may not read here{_excerpt(received)}",
             "give its account permission to query",
             kind=StoreAccessError,
         )
     return Failure(
-        f"{said}: {credentials} was refused{_excerpt(received)}", "check whether it has expired", kind=StoreAccessError
+        f"{status}: {credentials} was refused{_excerpt(received)}",
+        "check whether it has expired",
+        kind=StoreAccessError,
     )
 
 
 def _excerpt(received: ReceivedResponse) -> str:
-    """Return the begin of a text, nothing of a page."""
+    """Return the start of a text body; "" for an HTML page."""
     if received.is_page:
         return ""
     text = received.format_text(received.body.decode("utf-8", "replace"), _SHOWN)

@@ -12,34 +12,34 @@ _JITTER = (0.5, 1.0)
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Bounds of a client; the defaults suit a store that others need too."""
+    """Limits of a client; the defaults suit a shared store."""
 
     connect_seconds: float = 5.0
-    """To a connection, TLS included."""
+    """Time to connect, including the TLS handshake."""
     silence_seconds: float = 60.0
-    """The longest time in which nothing comes; a store computes that long before the first byte."""
+    """Longest wait for the next bytes; a store may compute this long before it sends the first."""
     attempt_seconds: float = 120.0
-    """From the begin of one attempt to the last byte of its answer."""
+    """Time from the start of one attempt to the last byte of its response."""
     total_seconds: float = 300.0
-    """For all attempts at one request, with the pauses between them."""
+    """Time for all attempts at one request, including pauses."""
     attempts: int = 4
-    """How often one request is made where a store is overloaded or cannot be reached."""
+    """Attempts at one request if the store is overloaded or unreachable."""
     first_pause_seconds: float = 0.5
-    """Before the second attempt; each further pause is twice as long, all of them shortened at random by up to half."""
+    """Pause before the second attempt; later ones double, and each is shortened at random by up to half."""
     longest_pause_seconds: float = 30.0
-    """Of one pause, also where the store asks for a longer one."""
+    """Longest pause, even if the store requests a longer one."""
     body_bytes: int = 256 << 20
-    """Of one answer, unpacked."""
+    """Size of one response after decompression."""
     points: int = 11_000
-    """Times in one range query: Prometheus answers no more."""
+    """Evaluation times in one range query; this is Prometheus's own limit."""
     halvings: int = 6
-    """How often a range that the store refuses as too much is halved."""
+    """How often a range that the store refuses as too large is halved."""
     in_flight: int = 2
-    """Requests at a time."""
+    """Concurrent requests."""
     requests: int = 200
-    """All requests, repeated ones included."""
+    """Total number of requests, including retries."""
     series: int = 10_000
-    """Label sets in one answer about series."""
+    """Label sets in one response of the series index."""
 
 
 class Retries:

@@ -81,12 +81,12 @@ def join_results(results: Sequence[Result]) -> Result:
                 new = bisect_right(member.times, kept.times[-1])
                 kept.times.extend(member.times[new:])
                 kept.values.extend(member.values[new:])
-        for many in result.histograms:
-            before = histograms.setdefault(make_series_key(many.name, many.labels), many)
-            if before is not many:
-                new = bisect_right(many.times, before.times[-1])
-                before.times.extend(many.times[new:])
-                before.samples.extend(many.samples[new:])
+        for histogram in result.histograms:
+            joined = histograms.setdefault(make_series_key(histogram.name, histogram.labels), histogram)
+            if joined is not histogram:
+                new = bisect_right(histogram.times, joined.times[-1])
+                joined.times.extend(histogram.times[new:])
+                joined.samples.extend(histogram.samples[new:])
     return Result(
         tuple(series.values()),
         tuple(histograms.values()),
@@ -103,7 +103,7 @@ def make_classic_series(histograms: Iterable[HistogramSeries], *, buckets: bool 
         yield Series(f"{histogram.name}_sum", histogram.labels, array("d", histogram.times), array("d", sums))
         bounds = {bucket.high for sample in histogram.samples for bucket in sample.buckets} | {math.inf}
         if histogram.name == LIMITER:
-            # The bound that analysis and rules read of the classic histogram.
+            # Analysis and rules read this bound of the classic histogram.
             bounds.add(UNNOTICED_WAIT_SECONDS)
         for bound in sorted(bounds) if buckets else ():
             labels = {**histogram.labels, "le": "+Inf" if bound == math.inf else repr(bound)}
@@ -116,32 +116,32 @@ def merge_native_histograms(
     series: Iterable[Series], histograms: Iterable[HistogramSeries], *, buckets: bool = True
 ) -> list[Series]:
     """Add native histograms as classic series, with or without buckets, unless the classic ones exist."""
-    found = list(series)
-    classic = {make_series_key(series.name, series.labels) for series in found if series.name.endswith("_count")}
+    all_series = list(series)
+    classic = {make_series_key(series.name, series.labels) for series in all_series if series.name.endswith("_count")}
     only_native = (
         histogram
         for histogram in histograms
         if make_series_key(f"{histogram.name}_count", histogram.labels) not in classic
     )
-    return [*found, *make_classic_series(only_native, buckets=buckets)]
+    return [*all_series, *make_classic_series(only_native, buckets=buckets)]
 
 
 def _count_up_to(samples: Iterable[Histogram], bound: float) -> "array[float]":
     """Return the observations up to a bound, interpolated in its bucket as PromQL's histogram_fraction does."""
-    found = array("d")
-    before = 0.0
+    counts = array("d")
+    previous_count = 0.0
     for sample in samples:
         value = (
             sample.count
             if bound == math.inf
             else sum(_share_up_to(bucket, bound) * bucket.count for bucket in sample.buckets)
         )
-        # Wider buckets, to which a process changes when it has too many, must not look like a restart.
-        if found and sample.count >= before:
-            value = max(value, found[-1])
-        found.append(value)
-        before = sample.count
-    return found
+        # A process with too many buckets switches to wider ones, which must not look like a counter reset.
+        if counts and sample.count >= previous_count:
+            value = max(value, counts[-1])
+        counts.append(value)
+        previous_count = sample.count
+    return counts
 
 
 def _share_up_to(bucket: Bucket, bound: float) -> float:

@@ -65,7 +65,7 @@ class _EncodedSeries(msgspec.Struct):
 
 
 class _TextEncodedSeries(msgspec.Struct):
-    """A series with values such as "+Inf", which are no JSON numbers."""
+    """A series with values such as "+Inf", which are not JSON numbers."""
 
     metric: dict[str, str]
     value: _Text | None = None
@@ -77,8 +77,8 @@ class _TextEncodedSeries(msgspec.Struct):
 _ENVELOPE: Final = msgspec.json.Decoder(Envelope)
 _DATA: Final = msgspec.json.Decoder(_Data)
 _MANY: Final = msgspec.json.Decoder(list[msgspec.Raw] | None)
-_FOUND: Final = msgspec.json.Decoder(_EncodedSeries, strict=False)
-_FOUND_TEXT: Final = msgspec.json.Decoder(_TextEncodedSeries)
+_ENCODED: Final = msgspec.json.Decoder(_EncodedSeries, strict=False)
+_TEXT_ENCODED: Final = msgspec.json.Decoder(_TextEncodedSeries)
 _SCALAR: Final = msgspec.json.Decoder(_Text)
 _SERIES: Final = msgspec.json.Decoder(list[dict[str, str]] | None)
 
@@ -87,7 +87,7 @@ def decode_envelope(body: bytearray) -> Envelope:
     """Decode a response, except its data.
 
     Raises:
-        DecodeError or RecursionError: it is no valid response.
+        DecodeError or RecursionError: the response is invalid.
     """
     return _ENVELOPE.decode(body)
 
@@ -109,24 +109,24 @@ def decode_data(path: str, envelope: Envelope) -> Any:
 
 def _result(data: _Data) -> Result:
     if data.resultType in ("vector", "matrix"):
-        reading = _SeriesCollector()
+        collector = _SeriesCollector()
         # One at a time, so that only one series is in memory in decoded form.
         for raw in _MANY.decode(data.result) or ():
-            reading.add(_decode_series(raw))
-        return reading.result()
+            collector.add(_decode_series(raw))
+        return collector.result()
     if data.resultType != "scalar":
         raise ValueError(f"a result of type {data.resultType!r} holds no series")
     time, text = _SCALAR.decode(data.result)
-    reading = _SeriesCollector()
-    reading.add(_EncodedSeries({}, value=(time, float(text))))
-    return reading.result()
+    collector = _SeriesCollector()
+    collector.add(_EncodedSeries({}, value=(time, float(text))))
+    return collector.result()
 
 
 def _decode_series(raw: msgspec.Raw) -> _EncodedSeries:
     try:
-        return _FOUND.decode(raw)
+        return _ENCODED.decode(raw)
     except msgspec.ValidationError:
-        text = _FOUND_TEXT.decode(raw)
+        text = _TEXT_ENCODED.decode(raw)
     return _EncodedSeries(
         text.metric,
         None if text.value is None else _number(text.value),
@@ -154,11 +154,11 @@ class _SeriesCollector:
         self._nan = 0
         self._infinite = 0
 
-    def add(self, found: _EncodedSeries) -> None:
-        labels = found.metric
+    def add(self, encoded: _EncodedSeries) -> None:
+        labels = encoded.metric
         name = labels.pop(_NAME, "")
-        pairs = found.values if found.value is None else [found.value]
-        histograms = found.histograms if found.histogram is None else [found.histogram]
+        pairs = encoded.values if encoded.value is None else [encoded.value]
+        histograms = encoded.histograms if encoded.histogram is None else [encoded.histogram]
         if pairs:
             self._add_values(name, labels, pairs)
         if histograms:
@@ -182,9 +182,9 @@ class _SeriesCollector:
         return Result(tuple(self._series), tuple(self._histograms), self._nan, self._infinite)
 
 
-def _histogram(found: _Buckets) -> Histogram:
+def _histogram(encoded: _Buckets) -> Histogram:
     buckets = tuple(
         Bucket(low, high, count, has_low=rule in _WITH_LOW, has_high=rule in _WITH_HIGH)
-        for rule, low, high, count in found.buckets
+        for rule, low, high, count in encoded.buckets
     )
-    return Histogram(found.count, found.sum, buckets)
+    return Histogram(encoded.count, encoded.sum, buckets)

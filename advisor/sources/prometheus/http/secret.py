@@ -252,7 +252,7 @@ def run_command(command: Sequence[str], seconds: float = _COMMAND_SECONDS) -> by
 
 
 def _output(process: "subprocess.Popen[bytes]", seconds: float) -> bytes | None:
-    """Return the output, None after a kill."""
+    """Return the output; None if the process was killed at the time limit."""
     ended = False
     try:
         output, _ = process.communicate(timeout=seconds)

@@ -1,6 +1,6 @@
 """HTTP session between prometheus-api-client and a store.
 
-The library itself sends queries in the URL, without a time limit, repeats no POST, drops warnings and checks nothing.
+On its own, the library sends queries in the URL, has no time limit, retries no POST, drops warnings and checks nothing.
 """
 
 import threading
@@ -66,7 +66,7 @@ class CheckedResponse(requests.Response):
 
 @dataclass(frozen=True, slots=True)
 class _Call:
-    """One request of the library, its parameters with form encoding."""
+    """One request of the library, with its parameters form-encoded."""
 
     path: str
     url: str
@@ -100,8 +100,8 @@ class PrometheusSession(requests.Session):
         self._limits = limits
         self._clock = clock
         self._random = random
-        self._got: set[str] = set()
-        self._places = threading.BoundedSemaphore(limits.in_flight)
+        self._get_only_paths: set[str] = set()
+        self._slots = threading.BoundedSemaphore(limits.in_flight)
         self._stop = threading.Event()
         self._running: set[Deadline] = set()
         self._lock = threading.Lock()
@@ -110,7 +110,7 @@ class PrometheusSession(requests.Session):
         """Return the checked response to one request.
 
         Raises:
-            StoreError: there is none.
+            StoreError: the request failed.
             SettingsError: signing is not possible.
         """
         path = str(url).removeprefix(self._base)
@@ -136,27 +136,27 @@ class PrometheusSession(requests.Session):
         retries = Retries(self._limits, self._clock, self._random)
         renewed = False
         while True:
-            cost.method = "POST" if call.path in _POSTED - self._got else method
+            cost.method = "POST" if call.path in _POSTED - self._get_only_paths else method
             outcome = self._attempt(call, cost, retries.left_seconds)
             if isinstance(outcome, ReceivedResponse):
                 if outcome.status == _NO_POST and outcome.method == "POST":
-                    self._got.add(call.path)
+                    self._get_only_paths.add(call.path)
                     continue
                 expired = (_UNAUTHORISED, _FORBIDDEN) if self._credentials.signs else (_UNAUTHORISED,)
                 if outcome.status in expired and not renewed:
                     renewed = True
                     if self._credentials.renew(outcome.sent):
                         continue
-            judged = self._check_response(outcome, call, cost) if isinstance(outcome, ReceivedResponse) else outcome
-            if isinstance(judged, CheckedResponse):
-                return judged
-            self._wait(judged, call, retries, cost)
+            checked = self._check_response(outcome, call, cost) if isinstance(outcome, ReceivedResponse) else outcome
+            if isinstance(checked, CheckedResponse):
+                return checked
+            self._wait(checked, call, retries, cost)
 
     def _wait(self, failure: Failure, call: _Call, retries: Retries, cost: Cost) -> None:
         """Wait for the next attempt.
 
         Raises:
-            StoreError: there is none.
+            StoreError: no attempt is left, or the client was closed.
         """
         attempts = retries.attempts
         pause = retries.pause_seconds(failure)
@@ -171,7 +171,7 @@ class PrometheusSession(requests.Session):
 
     def _attempt(self, call: _Call, cost: Cost, left_seconds: float) -> ReceivedResponse | Failure:
         self._credentials.prepare()
-        with self._places, self._deadline(left_seconds) as deadline:
+        with self._slots, self._deadline(left_seconds) as deadline:
             try:
                 return self._exchange(call, cost)
             except EXPECTED as error:

@@ -49,24 +49,24 @@ class Trust:
         self._files = [path for path in files if path is not None]
         self._lock = threading.Lock()
         self._stamps = self._read_stamps()
-        # Mistakes in files show early.
-        self._context = self._made() if self._files else None
+        # Load the files now, so that errors in them are reported early.
+        self._context = self._make_context() if self._files else None
 
     def context(self) -> ssl.SSLContext:
         """Return the context; the same object as long as nothing has changed.
 
         Raises:
-            StoreAccessError: a file is not there any more.
+            StoreAccessError: a file no longer exists.
         """
         with self._lock:
             now = self._read_stamps()
             if self._context is None:
-                self._context = self._made()
+                self._context = self._make_context()
             elif now != self._stamps:
                 try:
-                    self._context = self._made()
+                    self._context = self._make_context()
                 except StoreAccessError:
-                    # A certificate and its key are not replaced at the same moment: the next request looks again.
+                    # A certificate and its key are not replaced at the same moment: the next request retries.
                     return self._context
                 self._stamps = now
             return self._context
@@ -74,7 +74,7 @@ class Trust:
     def _read_stamps(self) -> list[tuple[int, ...]]:
         return [stamp(path) for path in self._files]
 
-    def _made(self) -> ssl.SSLContext:
+    def _make_context(self) -> ssl.SSLContext:
         access = self._access
         if not self._files:
             return _without_files(insecure=bool(access.insecure))
@@ -95,7 +95,7 @@ class Trust:
 
 @functools.cache
 def _without_files(*, insecure: bool) -> ssl.SSLContext:
-    """Return the context of all clients without files: reading the machine's authorities is slow."""
+    """Return the context of all clients without files: loading the system's CAs is slow."""
     return tls_context(None, insecure=insecure)
 
 

@@ -1,4 +1,4 @@
-"""Connections to a store, with custom TLS and the proxies of the environment, and bodies of responses."""
+"""Connections to a store, with custom TLS and the environment's proxies, and reading of response bodies."""
 
 import ssl
 import threading
@@ -61,7 +61,7 @@ class _Adapter(HTTPAdapter):
 
 
 class Transport:
-    """Sends prepared requests over kept connections, which are renewed when a certificate changes."""
+    """Sends prepared requests over persistent connections, which are renewed when a certificate changes."""
 
     def __init__(self, trust: Trust, limits: Limits) -> None:
         self._trust = trust
@@ -75,8 +75,8 @@ class Transport:
         """Return the response, whose body is still to be read from ``raw``.
 
         Raises:
-            RequestException, HTTPError or OSError: there is none.
-            StoreAccessError: a certificate file is not there any more.
+            RequestException, HTTPError or OSError: the request failed.
+            StoreAccessError: a certificate file no longer exists.
         """
         url = request.url or ""
         adapter = self._for_tls() if url.startswith("https:") else self._plain
@@ -103,10 +103,10 @@ _MEBIBYTE: Final = 1 << 20
 
 
 def read_body(response: Response, most: int, cost: Cost, now: Callable[[], float], *, cut: bool = False) -> bytearray:
-    """Read and unpack a body of at most ``most`` bytes; with ``cut`` the rest is left out.
+    """Read and unpack a body of at most ``most`` bytes; ``cut`` truncates a larger one.
 
     Raises:
-        BodyError: it is larger, cut off, or packed in another way than gzip.
+        BodyError: it is too large, incomplete, or has an encoding other than gzip.
         HTTPError, OSError or zlib.error: it cannot be read.
     """
     body = bytearray()
