@@ -20,7 +20,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import ClassVar, Final, cast
 
-from advisor.sources.net.http_client import TimedReader
+from advisor.sources.net.http_client import Deadline, TimedReader
 
 PLAIN_TYPE: Final = "text/plain; charset=utf-8"
 _HEAD_SECONDS: Final = 5.0
@@ -43,9 +43,9 @@ class _Head(TimedReader):
     """Reads one request with limits for time and size."""
 
     def __init__(self, connection: socket.socket) -> None:
-        end = time.monotonic() + _HEAD_SECONDS
+        deadline = Deadline(time.monotonic, _HEAD_SECONDS, _HEAD_SECONDS)
         raw = cast("io.RawIOBase", connection.makefile("rb", buffering=0))
-        super().__init__(raw, connection, lambda: _get_remaining_seconds(end))
+        super().__init__(raw, connection, deadline.patience)
         self._left_bytes = _LARGEST_HEAD_BYTES
 
     @property
@@ -58,18 +58,6 @@ class _Head(TimedReader):
         count = super().readinto(memoryview(buffer)[: self._left_bytes])
         self._left_bytes -= count or 0
         return count
-
-
-def _get_remaining_seconds(end: float) -> float:
-    """Return the seconds until a deadline.
-
-    Raises:
-        TimeoutError: it has passed.
-    """
-    seconds = end - time.monotonic()
-    if seconds <= 0.0:
-        raise TimeoutError
-    return seconds
 
 
 class Request(BaseHTTPRequestHandler):
@@ -141,10 +129,10 @@ class Request(BaseHTTPRequestHandler):
         self.end_headers()
         if self.command == "HEAD":
             return
-        end = time.monotonic() + _ANSWER_SECONDS
+        deadline = Deadline(time.monotonic, _ANSWER_SECONDS, _ANSWER_SECONDS)
         for piece in pieces:
             for begin in range(0, len(piece), _CHUNK_BYTES):
-                self.connection.settimeout(_get_remaining_seconds(end))
+                self.connection.settimeout(deadline.patience())
                 self.wfile.write(piece[begin : begin + _CHUNK_BYTES])
 
     def stream(self, pieces: Iterable[bytes], kind: str) -> None:
