@@ -119,14 +119,6 @@ class _Sum:
 
         return add
 
-    def series(self, name: str, labels: dict[str, str]) -> Series:
-        """Return the sum as a series in order of time."""
-        total = Series(name, labels)
-        for time in sorted(self.values):
-            total.times.append(time)
-            total.values.append(self.values[time])
-        return total
-
 
 class _Skipped:
     """Counts the lines skipped for one reason."""
@@ -239,7 +231,7 @@ class _Collector:
     def store(self, origin: str) -> SeriesStore:
         """Return all series, each in order of time."""
         plain = [_sort_samples(series) for series in self._series.values()]
-        sums = [total.series(name, dict(labels)) for (name, labels), total in self._sums.items()]
+        sums = [_make_series(name, dict(labels), total.values) for (name, labels), total in self._sums.items()]
         return SeriesStore((series for series in (*plain, *sums) if len(series)), origin=origin)
 
 
@@ -248,11 +240,15 @@ def _sort_samples(series: Series) -> Series:
     times = series.times
     if all(map(lt, times, islice(times, 1, None))):
         return series
-    ordered = Series(series.name, series.labels)
-    for time, value in sorted(dict(zip(times, series.values, strict=True)).items()):
-        ordered.times.append(time)
-        ordered.values.append(value)
-    return ordered
+    return _make_series(series.name, series.labels, dict(zip(times, series.values, strict=True)))
+
+
+def _make_series(name: str, labels: dict[str, str], values_by_time: dict[float, float]) -> Series:
+    series = Series(name, labels)
+    for time in sorted(values_by_time):
+        series.times.append(time)
+        series.values.append(values_by_time[time])
+    return series
 
 
 def read_openmetrics(
