@@ -8,6 +8,7 @@ import zlib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from http import HTTPStatus
 from http.client import HTTPException
 from typing import Final, TypeVar
 
@@ -24,12 +25,7 @@ from advisor.sources.prometheus.http.tls import explain_tls_error
 
 OK: Final = 200
 OVERLOADED: Final = frozenset({429, 502, 503, 504})
-_INTERNAL: Final = 500
-_UNAUTHORISED: Final = 401
-_FORBIDDEN: Final = 403
-_ABSENT: Final = 404
-_TOO_LARGE: Final = 413
-_GATEWAY_TIMEOUT: Final = 504
+_TOO_MUCH_STATUSES: Final = (HTTPStatus.GATEWAY_TIMEOUT, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
 _TITLE: Final = re.compile(rb"<title[^>]*>(.*?)</title>", re.DOTALL | re.IGNORECASE)
 _SHOWN: Final = 200
 _LONGEST_TITLE: Final = 80
@@ -236,8 +232,8 @@ def make_api_error(envelope: Envelope, received: ReceivedResponse, purpose: str)
     return Failure(
         f"the store refuses {subject}: {kind}: {text}",
         # A retry would time out again.
-        again=not timed_out and (status in OVERLOADED or status == _INTERNAL),
-        once=status == _INTERNAL,
+        again=not timed_out and (status in OVERLOADED or status == HTTPStatus.INTERNAL_SERVER_ERROR),
+        once=status == HTTPStatus.INTERNAL_SERVER_ERROR,
         too_much=timed_out or _TOO_MUCH.search(envelope.error) is not None,
         kind=StoreQueryError,
         error_type=envelope.errorType,
@@ -268,22 +264,22 @@ def _classify_page(received: ReceivedResponse) -> Failure:
 
 def _classify_error_status(received: ReceivedResponse, purpose: str, credentials: str) -> Failure:
     status = received.status
-    if status in (_UNAUTHORISED, _FORBIDDEN):
+    if status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN):
         return _classify_access(received, credentials)
     with suppress(msgspec.DecodeError, RecursionError):
         envelope = decode_envelope(received.body)
         if envelope.status == "error":
             return make_api_error(envelope, received, purpose)
-    if status == _ABSENT:
+    if status == HTTPStatus.NOT_FOUND:
         return Failure(f"{received.quote}: no Prometheus API is there", _NO_API, kind=StoreAnswerError, status=status)
     overloaded = status in OVERLOADED
     excerpt = _excerpt(received)
     return Failure(
         f"{received.quote}{excerpt}",
-        again=overloaded or status == _INTERNAL,
-        once=status == _INTERNAL,
+        again=overloaded or status == HTTPStatus.INTERNAL_SERVER_ERROR,
+        once=status == HTTPStatus.INTERNAL_SERVER_ERROR,
         # A proxy in front of the store timed out, or the store reports its limit in plain text.
-        too_much=status in (_GATEWAY_TIMEOUT, _TOO_LARGE) or _TOO_MUCH.search(excerpt) is not None,
+        too_much=status in _TOO_MUCH_STATUSES or _TOO_MUCH.search(excerpt) is not None,
         kind=StoreUnreachableError if overloaded else StoreAnswerError,
         status=status,
     )
@@ -297,7 +293,7 @@ def _classify_access(received: ReceivedResponse, credentials: str) -> Failure:
             "give a token (--bearer-token-file), a user with a password, a client certificate, or for Mimir a tenant",
             kind=StoreAccessError,
         )
-    if received.status == _FORBIDDEN:
+    if received.status == HTTPStatus.FORBIDDEN:
         return Failure(
             f"{status}: {credentials} may not read here{_excerpt(received)}",
             "give its account permission to query",

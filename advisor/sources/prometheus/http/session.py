@@ -7,6 +7,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
+from http import HTTPStatus
 from random import Random
 from typing import Any, Final
 from urllib.parse import urlencode
@@ -37,11 +38,7 @@ from advisor.sources.prometheus.http.response_envelope import decode_data, decod
 from advisor.sources.prometheus.http.transport import Transport, read_body
 
 _POSTED: Final = frozenset({"/api/v1/query", "/api/v1/query_range", "/api/v1/series"})
-_SEE_OTHER: Final = 303
 _MAX_REDIRECTS: Final = 3
-_NO_POST: Final = 405
-_UNAUTHORISED: Final = 401
-_FORBIDDEN: Final = 403
 _ERROR_BYTES: Final = 1 << 16
 _HEADERS: Final = {
     "Accept": "application/json",
@@ -139,11 +136,11 @@ class PrometheusSession(requests.Session):
             cost.method = "POST" if call.path in _POSTED - self._get_only_paths else method
             outcome = self._attempt(call, cost, retries.left_seconds)
             if isinstance(outcome, ReceivedResponse):
-                if outcome.status == _NO_POST and outcome.method == "POST":
+                if outcome.status == HTTPStatus.METHOD_NOT_ALLOWED and outcome.method == "POST":
                     self._get_only_paths.add(call.path)
                     continue
-                expired = (_UNAUTHORISED, _FORBIDDEN) if self._credentials.signs else (_UNAUTHORISED,)
-                if outcome.status in expired and not renewed:
+                may_be_expired = outcome.status == HTTPStatus.FORBIDDEN and self._credentials.signs
+                if (outcome.status == HTTPStatus.UNAUTHORIZED or may_be_expired) and not renewed:
                     renewed = True
                     if self._credentials.renew(outcome.sent):
                         continue
@@ -219,7 +216,7 @@ class PrometheusSession(requests.Session):
                     read = self._read(response, cost)
                     head = (sent_method, response.status_code, response.reason or "", response.headers)
                     return ReceivedResponse(*head, read, sent, self._credentials.redact)
-                if response.status_code == _SEE_OTHER:
+                if response.status_code == HTTPStatus.SEE_OTHER:
                     method, body = "GET", None
                 url = self._follow_redirect(url, location)
         raise BodyError("too many redirects")
