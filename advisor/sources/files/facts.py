@@ -34,11 +34,7 @@ def _convert(document: dict[str, Any]) -> Facts:
             msgspec.convert(controller, ControllerFacts)
         except msgspec.ValidationError as error:
             raise msgspec.ValidationError(add_place(str(error), f"$.controllers.{name}")) from error
-    return _check_profile(msgspec.convert(document, Facts))
-
-
-def _check_profile(facts: Facts) -> Facts:
-    """Return the facts if their profile exists."""
+    facts = msgspec.convert(document, Facts)
     profile = facts.operator.profile
     if profile is not None and get_profile(profile) is None:
         names = ", ".join(profile.name for profile in PROFILES)

@@ -97,13 +97,10 @@ class _ThrottleScanner:
 
     def _note_time(self, text: str) -> None:
         stamp, klog = _STAMP.search(text), _KLOG_TIME.search(text)
-        if stamp is not None:
-            try:
+        with suppress(ValueError):
+            if stamp is not None:
                 self.dated.take(self._clock.seconds(stamp[0]))
-            except ValueError:
-                return
-        elif klog is not None:
-            with suppress(ValueError):
+            elif klog is not None:
                 self._undated.take(self._clock.seconds(f"{_LEAP_YEAR}{klog[1]}T{klog[2]}"))
 
     def per_hour(self, count: int) -> float | None:
@@ -122,8 +119,9 @@ def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None]
         digest.add(record)
         on_record(record)
         scanner.dated.take(record.time)
-        if record.subject is Subject.WORKERS_STARTED:
-            _note_workers(workers, record)
+        if record.subject is Subject.WORKERS_STARTED and record.controller:
+            if record.detail.isdigit() and int(record.detail):
+                workers[record.controller] = float(record.detail)
     facts = Facts(
         controllers=_controllers(digest, scanner.dated, workers),
         client=ClientFacts(
@@ -133,11 +131,6 @@ def summarise_log(lines: Iterable[bytes], on_record: Callable[[LogRecord], None]
         process=ProcessFacts(lease_errors_per_hour=scanner.per_hour(max(scanner.lease_lines.values(), default=0))),
     )
     return LogExcerpt(facts, frozenset(scanner.groups), scanner.lines, ())
-
-
-def _note_workers(workers: dict[str, float], record: LogRecord) -> None:
-    if record.controller and record.detail.isdigit() and int(record.detail):
-        workers[record.controller] = float(record.detail)
 
 
 def _controllers(digest: LogDigest, times: _TimeRange, workers: dict[str, float]) -> dict[str, ControllerFacts]:

@@ -180,10 +180,6 @@ def _meaning_by_fields(message: str, fields: dict[str, Any]) -> _Meaning:
     return _expectation(_text(fields.get(EXPECTATION_FIELD)), fields)
 
 
-def _has_expectation(line: bytes) -> bool:
-    return _EXPECTATION in line
-
-
 def _expectation(expectation: str, fields: dict[str, Any]) -> _Meaning:
     """Classify a wait until the cache shows earlier Pod changes."""
     if expectation.startswith(HEAD_EXPECTATION_TEXT):
@@ -260,7 +256,7 @@ class LogParser:
         for line in self._envelopes.remove(lines):
             end = line.find(b'"', message_at)
             meaning = meanings.get(line[stamp_end:end]) if line[end : end + after_bytes] == after else None
-            if line[:head_bytes] != head or (_EXPECTATION_LETTER in line and _has_expectation(line)):
+            if line[:head_bytes] != head or (_EXPECTATION_LETTER in line and _EXPECTATION in line):
                 meaning = None
             self.lines += 1
             if meaning is _PLAIN and not self._repeats:
@@ -316,7 +312,7 @@ class LogParser:
         if not owner.name:
             return self._other(line)
         meaning = _meaning_by_message(level, message)
-        if meaning is None or (_EXPECTATION_LETTER in line and _has_expectation(line)):
+        if meaning is None or (_EXPECTATION_LETTER in line and _EXPECTATION in line):
             meaning = _meaning_by_fields(message.decode("utf-8", "replace"), decode_fields(line))
         elif level != _VERBOSE:
             self._remember(match, owner, meaning)

@@ -9,7 +9,7 @@ import ssl
 import time
 import zlib
 from codecs import BOM_UTF8
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from http.client import HTTPException
 from pathlib import Path
@@ -208,7 +208,11 @@ def _get(
         if kind not in types:
             raise _wrong_type(kind, "metrics as text" if types is _TYPES else " or ".join(types))
         encoding = response.headers.get("Content-Encoding", "")
-        for piece in _limit_size(decompress(read_body_pieces(response), encoding)):
+        total_bytes = 0
+        for piece in decompress(read_body_pieces(response), encoding):
+            total_bytes += len(piece)
+            if total_bytes > LARGEST_BODY_BYTES:
+                raise ScrapeFailedError(f"the answer is larger than {LARGEST_BODY_BYTES >> 20} MiB")
             receive(piece)
         return kind
 
@@ -221,15 +225,6 @@ def _wrong_type(kind: str, wanted: str) -> ScrapeFailedError:
         )
     has = f"the content type is {_plain(kind)}, which" if kind else "the answer has no content type, so it"
     return ScrapeFailedError(f"{has} is not {wanted}")
-
-
-def _limit_size(pieces: Iterator[bytes]) -> Iterator[bytes]:
-    total = 0
-    for piece in pieces:
-        total += len(piece)
-        if total > LARGEST_BODY_BYTES:
-            raise ScrapeFailedError(f"the answer is larger than {LARGEST_BODY_BYTES >> 20} MiB")
-        yield piece
 
 
 def _plain(text: str) -> str:

@@ -74,16 +74,14 @@ class Operator:
     @property
     def is_kuberay(self) -> bool:
         """Whether it is a KubeRay operator, by its controllers or lease."""
-        return recognise_profile(self._make_seen_operator()).profile.is_kuberay and not self._is_unknown()
+        is_known = bool(self.controllers) or self.lease == KUBERAY_LEASE
+        return recognise_profile(self._make_seen_operator()).profile.is_kuberay and is_known
 
     def matches_profile(self, profile: Profile) -> bool:
         """Return whether the profile recognises it; a profile without rules accepts any."""
         if profile.is_kuberay:
             return self.is_kuberay
         return profile.recognised_by == Recognition() or any(list_matches(profile, self._make_seen_operator()).values())
-
-    def _is_unknown(self) -> bool:
-        return not self.controllers and self.lease != KUBERAY_LEASE
 
     def _make_seen_operator(self) -> SeenOperator:
         labels = {"job": (self.job,), "namespace": (self.namespace,), "pod": self.pods}

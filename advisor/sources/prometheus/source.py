@@ -78,16 +78,9 @@ def _join(coarse: Series, fine: Series | None, span: Window) -> Series:
     if fine is None:
         return coarse
     low, high = bisect_left(coarse.times, span.start), bisect_right(coarse.times, span.end)
-    return Series(
-        coarse.name,
-        coarse.labels,
-        _insert(coarse.times, fine.times, low, high),
-        _insert(coarse.values, fine.values, low, high),
-    )
-
-
-def _insert(outer: "array[float]", inner: "array[float]", low: int, high: int) -> "array[float]":
-    return outer[:low] + inner + outer[high:]
+    times = coarse.times[:low] + fine.times + coarse.times[high:]
+    values = coarse.values[:low] + fine.values + coarse.values[high:]
+    return Series(coarse.name, coarse.labels, times, values)
 
 
 def find_busiest_spans(store: SeriesStore) -> tuple[Window, ...]:

@@ -145,7 +145,9 @@ def load_document(path: Path, *, kind: str, largest_bytes: int, instead: str = "
             hint = "indent with blanks, not with tabs"
         elif straighten_quotes(line) != line:
             hint = 'write straight quotes: "'
-        raise InputFormatError(_first_line(error), where=str(path), hint=hint) from error
+        problem = getattr(error, "problem", None) or str(error).splitlines()[0]
+        place = "" if mark is None else f", line {mark.line + 1}"
+        raise InputFormatError(f"is not YAML: {problem}{place}", where=str(path), hint=hint) from error
     except InputFormatError as error:
         raise InputFormatError(error.message, where=str(path), hint=error.hint) from error
     except (ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
@@ -239,9 +241,3 @@ def reject_invalid_values(value: object, place: str = "$") -> None:
     elif isinstance(value, list):
         for index, item in enumerate(value):
             reject_invalid_values(item, f"{place}[{index}]")
-
-
-def _first_line(error: yaml.YAMLError) -> str:
-    mark = getattr(error, "problem_mark", None)
-    problem = getattr(error, "problem", None) or str(error).splitlines()[0]
-    return f"is not YAML: {problem}" + (f", line {mark.line + 1}" if mark is not None else "")
