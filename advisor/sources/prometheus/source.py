@@ -187,6 +187,9 @@ class PrometheusSource:
         """Return the version by the tag of the container's image, where known."""
         return Setup(version=self._version)
 
+    def _add_note(self, message: str) -> None:
+        self.notes.append(ReadNote(where=self._where, message=message))
+
     def _store(self, samples: Iterable[Series]) -> SeriesStore:
         return SeriesStore(
             (_with_classic_labels(series) for series in samples if series.name != POD_INFO), origin=self._where
@@ -231,7 +234,7 @@ class PrometheusSource:
         longest = max(_REPLACED_SECONDS, _STALE_INTERVALS * interval)
         shared = check_leaders(leading, longest, self._where, may_share=not self._operator.is_kuberay)
         if shared:
-            self.notes.append(ReadNote(where=self._where, message=shared))
+            self._add_note(shared)
 
     def _choose_copies(self, interval: float) -> None:
         """Choose the copy to read where several scrapers or tenants wrote the same series."""
@@ -241,16 +244,14 @@ class PrometheusSource:
         self._copies = choose_copies(self._read((query_pass,), self._span), labels, slack, self._where)
         if self._copies.others:
             self._operator = replace(self._operator, further=(*self._operator.further, *self._copies.matchers()))
-            self.notes.append(ReadNote(where=self._where, message=self._copies.describe()))
+            self._add_note(self._copies.describe())
 
     def _note_age(self, last: float, interval: float) -> None:
         if interval >= _DOWNSAMPLED_SECONDS:
-            message = f"one sample in {interval:.0f} s: down-sampled, so short bursts are not in it"
-            self.notes.append(ReadNote(where=self._where, message=message))
+            self._add_note(f"one sample in {interval:.0f} s: down-sampled, so short bursts are not in it")
         age = self._span.end - last
         if age > _STALE_INTERVALS * interval:
-            message = f"the last sample is {age:.0f} s older than the end of the range"
-            self.notes.append(ReadNote(where=self._where, message=message))
+            self._add_note(f"the last sample is {age:.0f} s older than the end of the range")
 
     def _note_retention(self, samples: Iterable[Series], interval: float) -> None:
         """Add a note if Thanos has only down-sampled data for the start of the range."""
@@ -265,8 +266,7 @@ class PrometheusSource:
         self._client.source_resolution = ""
         if older:
             until = dt.datetime.fromtimestamp(before, dt.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-            message = f"older samples are down-sampled, and not read: --until {until} reads them"
-            self.notes.append(ReadNote(where=self._where, message=message))
+            self._add_note(f"older samples are down-sampled, and not read: --until {until} reads them")
 
     def _note_interval_change(self, samples: Iterable[Series], interval: float) -> None:
         """Add a note if the scrape interval changed within the range."""
@@ -275,10 +275,9 @@ class PrometheusSource:
                 continue
             early = get_usual_pause(series.times[: len(series) // 2])
             if early and not 1 / _INTERVAL_CHANGE < early / interval < _INTERVAL_CHANGE:
-                message = (
+                self._add_note(
                     f"one sample in {early:.0f} s around {series.times[0]:.0f}, and in {interval:.0f} s at the end"
                 )
-                self.notes.append(ReadNote(where=self._where, message=message))
 
     def _read(self, passes: Sequence[Pass], span: Window) -> list[Series]:
         with ThreadPoolExecutor(self._client.in_flight) as pool:
@@ -315,12 +314,9 @@ class PrometheusSource:
             self._note_interval_change(raw, plan.interval)
             samples = splice(samples, raw, span)
         seconds = sum(span.seconds for span in spans)
-        self.notes.append(
-            ReadNote(
-                where=self._where,
-                message=f"read at one sample in {plan.coarse_step:.0f} s, and {seconds / 3600:.1f} h in {len(spans)} "
-                "stretches where most happened as scraped; distributions are of those alone",
-            )
+        self._add_note(
+            f"read at one sample in {plan.coarse_step:.0f} s, and {seconds / 3600:.1f} h in {len(spans)} "
+            "stretches where most happened as scraped; distributions are of those alone"
         )
         return samples
 
