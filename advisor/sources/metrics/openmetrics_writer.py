@@ -10,6 +10,7 @@ import zlib
 from array import array
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import BinaryIO, Final, Protocol
@@ -159,11 +160,8 @@ class SampleSpool:
 
 def write_series(path: Path, series: Iterable[Series]) -> None:
     """Write series to a new OpenMetrics file, with types derived from names."""
-    lines = GzipLines(path)
-    try:
+    with closing(GzipLines(path)) as lines:
         lines.write(series_lines(series))
-    finally:
-        lines.close()
 
 
 def series_lines(series: Iterable[Series]) -> Iterator[str]:

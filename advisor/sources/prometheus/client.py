@@ -5,7 +5,6 @@ import enum
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
-from types import TracebackType
 from typing import Final, Self
 
 from prometheus_api_client.prometheus_connect import PrometheusConnect
@@ -233,9 +232,7 @@ class PrometheusClient:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     def _chunk(self, query: Query, chunk: Chunk) -> Result:

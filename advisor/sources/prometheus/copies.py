@@ -38,16 +38,13 @@ def find_copy_labels(found: Iterable[Mapping[str, str]], own: Iterable[str]) -> 
     for labels in found:
         key = (get_instance(labels), *(labels.get(label, "") for label in kept))
         by_target.setdefault(key, []).append(labels)
-    return tuple(
-        sorted(
-            {
-                label
-                for members in by_target.values()
-                for label in {label for labels in members for label in labels}
-                if len({labels.get(label, "") for labels in members}) > 1
-            }
-        )
-    )
+    differing = {
+        label
+        for members in by_target.values()
+        for label in {label for labels in members for label in labels}
+        if len({labels.get(label, "") for labels in members}) > 1
+    }
+    return tuple(sorted(differing))
 
 
 @dataclass(frozen=True, slots=True)

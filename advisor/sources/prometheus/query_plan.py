@@ -250,13 +250,8 @@ def plan_queries(operator: Operator, selection: Selection, span: Window, interva
         else:
             points = math.floor(span.seconds / planned.step) + 1
             requests = math.ceil(points / Limits().points)
-            yield PlannedQuery(
-                "query_range",
-                f"{planned.query.purpose}, step {planned.step:.0f} s",
-                planned.query.text,
-                points,
-                requests,
-            )
+            purpose = f"{planned.query.purpose}, step {planned.step:.0f} s"
+            yield PlannedQuery("query_range", purpose, planned.query.text, points, requests)
     if plan.fine is not None:
         query = plan.fine.query
         yield PlannedQuery("query", query.purpose, f"{query.text}[...]", plan.fine_points, MAX_SPANS)

@@ -94,14 +94,9 @@ class _Size:
     """Largest size of a request, which only shrinks, down to a minimum."""
 
     def __init__(self, most: int, least: int) -> None:
-        self._most = most
+        self.most = most
         self._least = least
         self._lock = threading.Lock()
-
-    @property
-    def most(self) -> int:
-        with self._lock:
-            return self._most
 
     def halve(self, refused: int) -> bool:
         """Halve the size after a rejection; return False at the minimum."""
@@ -109,7 +104,7 @@ class _Size:
         if half >= refused:
             return False
         with self._lock:
-            self._most = min(self._most, half)
+            self.most = min(self.most, half)
         return True
 
 

@@ -108,17 +108,15 @@ def decode_data(path: str, envelope: Envelope) -> Any:
 
 
 def _result(data: _Data) -> Result:
+    collector = _SeriesCollector()
     if data.resultType in ("vector", "matrix"):
-        collector = _SeriesCollector()
         # One at a time, so that only one series is in memory in decoded form.
         for raw in _MANY.decode(data.result) or ():
             collector.add(_decode_series(raw))
-        return collector.result()
-    if data.resultType != "scalar":
+    elif data.resultType == "scalar":
+        collector.add(_EncodedSeries({}, value=_number(_SCALAR.decode(data.result))))
+    else:
         raise ValueError(f"a result of type {data.resultType!r} holds no series")
-    time, text = _SCALAR.decode(data.result)
-    collector = _SeriesCollector()
-    collector.add(_EncodedSeries({}, value=(time, float(text))))
     return collector.result()
 
 

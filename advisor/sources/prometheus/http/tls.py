@@ -10,18 +10,13 @@ from advisor.sources.net.endpoint import tls_context
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.secret import stamp
 
-_RENEW: Final = "whoever runs the store has to renew it"
 _AUTHORITY: Final = "give the certificate of its authority as the CA file"
 _HINTS: Final = {
-    10: _RENEW,
-    18: _AUTHORITY,
-    19: _AUTHORITY,
-    20: _AUTHORITY,
-    21: _AUTHORITY,
+    10: "whoever runs the store has to renew it",
     62: "use a name or an address that the certificate is for",
     64: "use a name or an address that the certificate is for",
 }
-"""Hints by OpenSSL's verification error."""
+"""Hints by OpenSSL's verification error; all others get `_AUTHORITY`."""
 _REASONS: Final = {
     "CERTIFICATE_REQUIRED": "a client certificate is asked for, and none was given",
     "UNKNOWN_CA": "the client certificate is not trusted by the store",
@@ -103,15 +98,14 @@ def _why(error: OSError) -> str:
     reason = getattr(error, "reason", None) or ""
     if reason == "KEY_VALUES_MISMATCH":
         return "the key is not that of the certificate"
-    return f"{(reason or error.strerror or 'it is no PEM').replace('_', ' ').lower()}"
+    return (reason or error.strerror or "it is no PEM").replace("_", " ").lower()
 
 
 def explain_tls_error(error: ssl.SSLError) -> tuple[str, str]:
     """Return message and hint for a TLS error."""
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"the certificate is not trusted: {error.verify_message.rstrip('.')}", _HINTS.get(
-            error.verify_code, _AUTHORITY
-        )
+        hint = _HINTS.get(error.verify_code, _AUTHORITY)
+        return f"the certificate is not trusted: {error.verify_message.rstrip('.')}", hint
     if isinstance(error, ssl.SSLEOFError):
         return "the store closed the TLS connection", "it may want a client certificate, or not trust the one it got"
     reason = error.reason or ""
