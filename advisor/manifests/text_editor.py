@@ -102,6 +102,12 @@ def get_descendant(node: Node | None, *keys: str) -> Node | None:
     return node
 
 
+def get_items(node: Node | None, *keys: str) -> tuple[Node, ...]:
+    """Return the items of the list at a path of keys; none if there is no list."""
+    found = get_descendant(node, *keys)
+    return found.items if isinstance(found, Sequence) else ()
+
+
 def get_scalar(node: Node | None, *keys: str) -> str | None:
     """Return the text of the scalar at a path of keys; None if it is missing, null or no scalar."""
     found = get_descendant(node, *keys)

@@ -33,7 +33,7 @@ from advisor.manifests.inject.operator import (
     read_workload,
 )
 from advisor.manifests.inject.options import ANNOTATION, SIDECAR_NAME, Options
-from advisor.manifests.text_editor import Editor, get_child, get_descendant, get_scalar
+from advisor.manifests.text_editor import Editor, get_child, get_items, get_scalar
 from advisor.manifests.yaml_tree import Mapping, Node, Scalar, Sequence, Value, get_value
 
 _UNSAFE = "is written in a form in which the sidecar cannot be added and removed safely"
@@ -113,8 +113,7 @@ def _refuse_strangers(found: FoundOperator, options: Options) -> None:
             hint="remove it where it was added, such as in a kustomize component",
         )
     for each in _list_all_containers(deployment):
-        ports = get_descendant(each, "ports")
-        for port in ports.items if isinstance(ports, Sequence) else ():
+        for port in get_items(each, "ports"):
             number = get_scalar(port, "containerPort")
             name = get_scalar(port, "name")
             if number == str(options.port) or name == PORT_NAME:

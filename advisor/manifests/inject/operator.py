@@ -10,7 +10,7 @@ from advisor.errors import InputFormatError, NothingToAnalyseError, SettingsErro
 from advisor.knowledge.command_line import flag_values
 from advisor.knowledge.defaults import CONTAINER_NAME, OPERATOR_IMAGE
 from advisor.manifests.inject.options import SIDECAR_NAME, Options
-from advisor.manifests.text_editor import get_descendant, get_scalar
+from advisor.manifests.text_editor import get_descendant, get_items, get_scalar
 from advisor.manifests.yaml_tree import (
     Alias,
     Mapping,
@@ -221,10 +221,7 @@ def find_container(deployment: Manifest, name: str | None) -> FoundOperator:
 
 def list_containers(deployment: Manifest, key: str = "containers") -> list[Mapping]:
     """Return the containers of a Deployment's Pod."""
-    containers = get_descendant(deployment.pod(), key)
-    if containers is None and key != "containers":
-        return []
-    items = containers.items if isinstance(containers, Sequence) else ()
+    items = get_items(deployment.pod(), key)
     found = [item for item in items if isinstance(item, Mapping)]
     if not found and key == "containers":
         raise InputFormatError(
@@ -244,8 +241,7 @@ def _is_kuberay(deployment: Manifest) -> bool:
         pairs = {get_scalar(key): get_scalar(value) for key, value in each.entries}
         if pairs.get(_NAME) == CONTAINER_NAME or pairs.get(_COMPONENT) == CONTAINER_NAME:
             return True
-    containers = deployment.peek("spec", "template", "spec", "containers")
-    items = containers.items if isinstance(containers, Sequence) else ()
+    items = get_items(deployment.peek("spec", "template", "spec", "containers"))
     return any(
         isinstance(item, Mapping) and (get_scalar(item, "name") == CONTAINER_NAME or _has_image(item)) for item in items
     )
@@ -323,7 +319,7 @@ def read_workload(found: FoundOperator) -> Workload:
 
 def _words(container: Mapping, key: str) -> list[str]:
     node = get_descendant(container, key)
-    items = node.items if isinstance(node, Sequence) else ()
+    items = get_items(node)
     words = [item.value for item in items if isinstance(item, Scalar)]
     if len(words) != len(items) or (node is not None and not isinstance(node, Sequence | Scalar)):
         raise InputFormatError(f"{key} of the operator's container is not a list of strings")
@@ -346,8 +342,7 @@ def _flags(command: list[str], args: list[str]) -> dict[str, str]:
 
 
 def _mounts(container: Mapping) -> Iterator[Mount]:
-    node = get_descendant(container, "volumeMounts")
-    for item in node.items if isinstance(node, Sequence) else ():
+    for item in get_items(container, "volumeMounts"):
         name, path = (get_scalar(item, key) for key in ("name", "mountPath"))
         if name is None or path is None:
             raise InputFormatError("a volume mount of the operator's container lacks its name or path")
@@ -361,23 +356,19 @@ def _mounts(container: Mapping) -> Iterator[Mount]:
 
 
 def _volumes(pod: Mapping) -> Iterator[Volume]:
-    node = get_descendant(pod, "volumes")
-    for item in node.items if isinstance(node, Sequence) else ():
+    for item in get_items(pod, "volumes"):
         name = get_scalar(item, "name")
         if name is None or not isinstance(item, Mapping):
             raise InputFormatError("a volume of the operator's Pod has no name")
         kinds = [key.value for key, _ in item.entries if isinstance(key, Scalar) and key.value != "name"]
-        listed = get_descendant(item, "configMap", "items")
-        keys = [
-            tuple(get_scalar(each, key) or "" for key in ("key", "path"))
-            for each in (listed.items if isinstance(listed, Sequence) else ())
-        ]
+        files = get_items(item, "configMap", "items")
+        keys = tuple((get_scalar(file, "key") or "", get_scalar(file, "path") or "") for file in files)
         yield Volume(
             name,
             kinds[0] if kinds else "emptyDir",
             get_scalar(item, "emptyDir", "sizeLimit"),
             get_scalar(item, "configMap", "name"),
-            tuple((key, path) for key, path in keys),
+            keys,
         )
 
 
