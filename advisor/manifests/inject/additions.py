@@ -35,7 +35,7 @@ class Addition:
     def wrap(self, below: int) -> Value:
         """Return the value for a missing key: the addition alone, ``below`` keys further down."""
         value: Value = [self.item] if self.entry is None else {self.entry[0]: self.entry[1]}
-        for key in reversed(self.path[len(self.path) - below :] if below else ()):
+        for key in reversed(self.path[len(self.path) - below :]):
             value = {key: value}
         return value
 

@@ -255,7 +255,7 @@ def _indents(found: FoundOperator, editor: Editor) -> tuple[int, int]:
     def column(offset: int) -> int:
         start = max(text.rfind("\n", 0, offset), text.rfind("\r", 0, offset)) + 1
         line = text[start:offset]
-        return len(line) if not line.strip(" ") else len(line) - len(line.lstrip(" "))
+        return len(line) - len(line.lstrip(" "))
 
     step = column(key.start) - column(outer_name.start)
     containers = get_child(pod, "containers")

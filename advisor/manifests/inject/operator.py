@@ -166,14 +166,11 @@ def _aliases(node: Node) -> set[str]:
 def find_operator(manifests: list[Manifest], options: Options) -> FoundOperator:
     """Find the operator."""
     deployments = [each for each in manifests if each.kind == "Deployment"]
-    if options.name is None and options.namespace is None:
-        candidates = [each for each in deployments if _is_kuberay(each)]
-    elif options.name is None:
-        candidates = [each for each in deployments if each.namespace == options.namespace and _is_kuberay(each)]
+    in_namespace = [each for each in deployments if options.namespace in (None, each.namespace)]
+    if options.name is None:
+        candidates = list(filter(_is_kuberay, in_namespace))
     else:
-        candidates = [
-            each for each in deployments if each.name == options.name and options.namespace in (None, each.namespace)
-        ]
+        candidates = [each for each in in_namespace if each.name == options.name]
     if not candidates:
         raise NothingToAnalyseError(_none(deployments, options), hint=_NONE_HINT)
     if len(candidates) > 1:

@@ -3,7 +3,7 @@
 Events must arrive in order of time. No clock is read, and nothing is input or output here.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 
 from advisor.model.inputs.source_data import LogRecord, Subject
 from advisor.sidecar.embedded.embedded_operator import RULES
@@ -158,7 +158,7 @@ class EventCorrelator:
         for key in collected.keys:
             controller.add_existing(key)
 
-    def _apply(self, events: Iterable[ReconcileStarted | ReconcileEnded] | Iterator[ReconcileEnded]) -> None:
+    def _apply(self, events: Iterable[ReconcileStarted | ReconcileEnded]) -> None:
         for event in events:
             if isinstance(event, ReconcileStarted):
                 self.controller(event.controller).start_reconcile(event)
