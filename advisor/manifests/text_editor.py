@@ -164,14 +164,14 @@ class Editor:
         body = self._flow(value, inner, compact=compact)
         if front and items:
             comma = "," + (inner if inner is not None else "" if compact else " ")
-            self._edit(items[0].start, items[0].start, body + comma)
+            self.replace(items[0].start, items[0].start, body + comma)
         else:
             self._behind(sequence.start, items[-1].end if items else None, body, inner, compact=compact)
 
     def replace_null(self, null: Scalar, value: Value, *, compact: bool) -> None:
         """Replace null with a value."""
         space = "" if null.end > null.start or compact else " "
-        self._edit(null.start, null.end, space + flow_text(value, compact=compact), _FIRST)
+        self.replace(null.start, null.end, space + flow_text(value, compact=compact), _FIRST)
 
     def restore(self, mapping: Mapping, key: str, was: str) -> None:
         """Restore the former value of a key; "" leaves nothing after the colon."""
@@ -183,19 +183,19 @@ class Editor:
             was = was and f" {was}"
         elif not was and self.text[start - 1] == " ":
             start -= 1
-        self._edit(start, node.end, was)
+        self.replace(start, node.end, was)
 
     def insert(self, offset: int, text: str) -> None:
         """Insert text unchanged."""
-        self._edit(offset, offset, text)
+        self.replace(offset, offset, text)
 
-    def replace(self, start: int, end: int, text: str) -> None:
-        """Replace the text between two offsets."""
-        self._edit(start, end, text)
+    def replace(self, start: int, end: int, text: str, rank: int = 0) -> None:
+        """Replace the text between two offsets; of edits at the same offset, the lowest rank comes first."""
+        self._edits.append((start, end, text, rank))
 
     def cut(self, start: int, end: int) -> None:
         """Cut text between two offsets."""
-        self._edit(start, end, "")
+        self.replace(start, end, "")
 
     def cut_entry(self, mapping: Mapping, key: str) -> None:
         """Remove a key and its value."""
@@ -205,9 +205,9 @@ class Editor:
         starts = [name.start for name, _ in mapping.entries]
         alone = not self.text[self._line_start(start) : start].strip(" ")
         if not mapping.flow and (alone or index + 1 == len(starts)):
-            self._edit(self._line_start(start), self._after(end), "")
+            self.replace(self._line_start(start), self._after(end), "")
         elif not mapping.flow:
-            self._edit(start, starts[index + 1], "")
+            self.replace(start, starts[index + 1], "")
         else:
             self._cut_flow(index, starts, [value.end for _, value in mapping.entries], end)
 
@@ -217,7 +217,7 @@ class Editor:
         if sequence.flow:
             self._cut_flow(index, [each.start for each in sequence.items], [e.end for e in sequence.items], item.end)
             return
-        self._edit(self._dash(item.start)[1], self._after(item.end), "")
+        self.replace(self._dash(item.start)[1], self._after(item.end), "")
 
     def raw(self, node: Node) -> str:
         """Return the text of a node."""
@@ -232,27 +232,24 @@ class Editor:
         found = re.search(r"(?:\r\n|[\n\r])\Z", self.text[max(offset - 2, 0) : offset])
         return found.group() if found is not None else self._newline
 
-    def _edit(self, start: int, end: int, text: str, rank: int = 0) -> None:
-        self._edits.append((start, end, text, rank))
-
     def _cut_flow(self, index: int, starts: list[int], ends: list[int], end: int) -> None:
         if index:
-            self._edit(ends[index - 1], end, "")
+            self.replace(ends[index - 1], end, "")
         else:
-            self._edit(starts[0], starts[1] if len(starts) > 1 else end, "")
+            self.replace(starts[0], starts[1] if len(starts) > 1 else end, "")
 
     def _lines(self, offset: int, column: int, lines: list[str], *, before: bool = False, key: bool = False) -> None:
         at = offset if before else self._after(offset)
         indent, newline = " " * column, self.newline(at)
         # At the same offset, deeper lines come first, and an item before a key of the same column.
-        self._edit(at, at, "".join(f"{indent}{line}{newline}" for line in lines), int(key) - 2 * column)
+        self.replace(at, at, "".join(f"{indent}{line}{newline}" for line in lines), int(key) - 2 * column)
 
     def _behind(self, opening: int, last: int | None, body: str, inner: str | None, *, compact: bool) -> None:
         if last is None:
-            self._edit(opening + 1, opening + 1, body)
+            self.replace(opening + 1, opening + 1, body)
             return
         comma = "," + (inner if inner is not None else "" if compact else " ")
-        self._edit(last, last, comma + body)
+        self.replace(last, last, comma + body)
 
     def _flow(self, value: Value, inner: str | None, *, compact: bool) -> str:
         if inner is None:

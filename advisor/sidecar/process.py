@@ -109,11 +109,6 @@ class SelfView:
     memory_share: float = 1.0
 
 
-def cpu_seconds() -> float:
-    """Return the user and system CPU time of this process."""
-    return time.process_time()
-
-
 def resident_bytes() -> int:
     """Return the resident memory of this process, or its maximum without /proc."""
     try:
@@ -280,7 +275,7 @@ class Lifecycle:
         """Return the process's own metrics; the caller adds those of components."""
         failures = {supervisor.component.name: supervisor.failures for supervisor in self._supervisors}
         return SelfView(
-            cpu_seconds=cpu_seconds(),
+            cpu_seconds=time.process_time(),
             resident_bytes=resident_bytes(),
             component_failures=failures | {"main": self._tick_failures},
             clock_jumps=self._jumps,

@@ -15,7 +15,7 @@ from queue import SimpleQueue
 import pytest
 
 from advisor.sidecar.export.server import Server
-from advisor.sidecar.process import ClockWatch, Lifecycle, Supervisor, cpu_seconds, resident_bytes, run
+from advisor.sidecar.process import ClockWatch, Lifecycle, Supervisor, resident_bytes, run
 from advisor.sidecar.settings import Settings
 from advisor.sidecar.sidecar_service import assemble_sidecar
 from advisor.sources.metrics.scraping import Clock
@@ -319,9 +319,10 @@ class TestLife:
 
 class TestOwnFigures:
     def test_cpu_and_memory_of_the_process_are_measured(self) -> None:
-        before = cpu_seconds()
+        life = Lifecycle(GIB)
+        before = life.self_view().cpu_seconds
         sum(range(100_000))
-        assert cpu_seconds() > before
+        assert life.self_view().cpu_seconds > before
         assert 1 << 20 < resident_bytes() < 16 * GIB
 
     def test_memory_is_measured_without_proc(self, monkeypatch: pytest.MonkeyPatch) -> None:

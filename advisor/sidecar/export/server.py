@@ -33,23 +33,15 @@ _MAX_RECORDINGS: Final = 2
 _PATIENCE_SECONDS: Final = 2.0
 
 
-def _no_items() -> tuple[()]:
-    return ()
-
-
-def _no_setup() -> None:
-    return None
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HeldData:
     """Functions that return the parts of a recording; called in request threads."""
 
-    series: Callable[[], Iterable[Series]] = _no_items
-    log: Callable[[], Iterable[LogRecord]] = _no_items
-    changes: Callable[[], Iterable[ObjectChange]] = _no_items
+    series: Callable[[], Iterable[Series]] = tuple
+    log: Callable[[], Iterable[LogRecord]] = tuple
+    changes: Callable[[], Iterable[ObjectChange]] = tuple
     setup: Callable[[], Setup] = Setup
-    interval_seconds: Callable[[], float | None] = _no_setup
+    interval_seconds: Callable[[], float | None] = lambda: None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +54,7 @@ class ServedData:
     is_ready: Callable[[], bool]
     problem: Callable[[], str] = str
     """Why it is not alive or not ready; "" where that is not known."""
-    list_unreadable: Callable[[], Sequence[str]] = _no_items
+    list_unreadable: Callable[[], Sequence[str]] = tuple
     """A sentence for each input that cannot be read."""
 
 
@@ -144,8 +136,7 @@ def _state(holds: Callable[[], bool], problem: Callable[[], str]) -> Answer:
 
 
 def _text(lines: Iterable[str]) -> Iterator[bytes]:
-    for line in lines:
-        yield f"{line}\n".encode()
+    return (f"{line}\n".encode() for line in lines)
 
 
 def _json_lines(records: Iterable[LogRecord | ObjectChange]) -> Iterator[bytes]:

@@ -291,17 +291,12 @@ class AgingTop:
         if begin <= end and self._number(begin) == self._number(end):
             self.add(end, key, round((end - begin) * _NANOSECONDS))
             return
-        for time, seconds in self.pieces(begin, end):
-            self.add(time, key, round(seconds * _NANOSECONDS))
-
-    def pieces(self, begin: float, end: float) -> Iterator[tuple[float, float]]:
-        """Yield the start and length of a span's part in each pane of the window."""
         last = self._number(end)
         for number in range(max(self._number(begin), last - self._panes_kept), last + 1):
             start = number * self._pane_seconds
             seconds = min(end, start + self._pane_seconds) - max(begin, start)
-            if seconds > 0.0 or begin == end:
-                yield max(begin, start), max(0.0, seconds)
+            if seconds > 0.0:
+                self.add(max(begin, start), key, round(seconds * _NANOSECONDS))
 
     def since(self, now: float, seconds: float) -> float:
         """Return the Unix time at which a window of some seconds starts."""

@@ -11,6 +11,7 @@ import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from time import process_time
 
 import msgspec
 
@@ -18,7 +19,7 @@ from advisor.knowledge.logs import VERBOSE_LEVEL, VERBOSE_QUEUE_MESSAGE
 from advisor.model.inputs.source_data import LogRecord
 from advisor.sidecar.history_rings import condense_records
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower
-from advisor.sidecar.process import CpuBudget, cpu_seconds
+from advisor.sidecar.process import CpuBudget
 from advisor.sources.logs.operator_log import LogParser
 from advisor.sources.metrics.scraping import Clock
 from advisor.sources.text.log_time import LogClock
@@ -164,7 +165,7 @@ class LogReader:
                     self._report("; ".join(filter(None, (self._parser.problem, ended))))
                     self.missing_since = -math.inf  # it does not come back, so nobody needs patience
                     return
-                pause = self._budget.pause_seconds(self._clock.monotonic(), cpu_seconds())
+                pause = self._budget.pause_seconds(self._clock.monotonic(), process_time())
                 if self._clock.pause(stop, pause if lines else max(pause, _POLL_SECONDS)):
                     return
         finally:

@@ -280,7 +280,9 @@ class ShadowController:
 
     def depth(self) -> dict[str, int]:
         """Return the depth by priority label, as the operator's own gauge."""
-        return {self._label(priority): self._depth(priority) for priority in self._priorities()}
+        return {
+            self._label(priority): self._queue.metrics.by_priority[priority].depth for priority in self._priorities()
+        }
 
     def views(self, now: float) -> dict[str, PriorityView]:
         """Return the view of each priority, highest first."""
@@ -296,7 +298,7 @@ class ShadowController:
             entry = self._at.get(priority) or _Priority()
             since_ns = oldest_ns.get(priority)
             views[self._label(priority)] = PriorityView(
-                depth=self._depth(priority),
+                depth=self._queue.metrics.by_priority[priority].depth,
                 adds=self._queue.metrics.by_priority[priority].adds,
                 active_workers=entry.active,
                 oldest_ready_seconds=None if since_ns is None else max(0, now_ns - since_ns) / NANOSECONDS_PER_SECOND,
@@ -317,10 +319,6 @@ class ShadowController:
         if found is None:
             found = self._at[priority] = _Priority()
         return found
-
-    def _depth(self, priority: int) -> int:
-        counters = self._queue.metrics.by_priority.get(priority)
-        return 0 if counters is None else counters.depth
 
     def _label(self, priority: int) -> str:
         return str(priority) if self.has_priorities else NO_PRIORITIES
