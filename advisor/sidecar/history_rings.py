@@ -202,25 +202,15 @@ class Ring:
         self._share = 1.0
         self._rows: deque[_Row] = deque()
         self._names = _Names()
-        self._samples = 0
+        self.sample_count = 0
         self._references = 0
-        self._refused = 0
+        self.refused = 0  # samples dropped because their scrapes had too many series
         self._lock = threading.Lock()
-
-    @property
-    def refused(self) -> int:
-        """Samples dropped because their scrapes had too many series."""
-        return self._refused
-
-    @property
-    def sample_count(self) -> int:
-        """Number of stored samples."""
-        return self._samples
 
     @property
     def size_bytes(self) -> int:
         """Approximate memory use."""
-        held = self._samples * _VALUE_BYTES + self._references * _REFERENCE_BYTES
+        held = self.sample_count * _VALUE_BYTES + self._references * _REFERENCE_BYTES
         return held + len(self._names) * _IDENTITY_BYTES
 
     def span(self) -> tuple[float, float] | None:
@@ -267,7 +257,7 @@ class Ring:
 
     def _append(self, time: float, samples: list[Sample]) -> None:
         kept = samples[: self._bounds.most_series]
-        self._refused += len(samples) - len(kept)
+        self.refused += len(samples) - len(kept)
         identities = tuple((sample.name, sample.labels) for sample in kept)
         columns = self._rows[-1].columns if self._rows else None
         if columns is None or columns.identities != identities:
@@ -275,21 +265,21 @@ class Ring:
             self._references += len(identities)
         columns.rows += 1
         self._rows.append(_Row(time, columns, array("d", (sample.value for sample in kept))))
-        self._samples += len(kept)
+        self.sample_count += len(kept)
 
     def _trim(self) -> None:
         """Drop the oldest rows beyond the limits, but never the last one."""
         bounds, share = self._bounds, self._share
         while len(self._rows) > 1 and (
             self._rows[0].time < self._rows[-1].time - bounds.seconds * share
-            or self._samples > bounds.most_samples * share
+            or self.sample_count > bounds.most_samples * share
             or self.size_bytes > bounds.most_bytes * share
         ):
             self._drop(self._rows.popleft())
 
     def _drop(self, row: _Row) -> None:
         columns = row.columns
-        self._samples -= len(row.values)
+        self.sample_count -= len(row.values)
         columns.rows -= 1
         if columns.rows == 0:
             self._names.release(columns)

@@ -136,12 +136,7 @@ class CpuBudget:
         self._longest = longest_pause_seconds
         self._saved = burst_seconds
         self._before: tuple[float, float] | None = None
-        self._throttled = 0.0
-
-    @property
-    def throttled_seconds(self) -> float:
-        """Total time of all pauses."""
-        return self._throttled
+        self.throttled_seconds = 0.0
 
     def pause_seconds(self, now: float, cpu_seconds: float) -> float:
         """Return the pause before the next part of the log is read."""
@@ -155,7 +150,7 @@ class CpuBudget:
             return 0.0
         # Long enough for the clock to advance.
         pause = min(self._longest, max(_SHORTEST_PAUSE_SECONDS, -self._saved / self._cores))
-        self._throttled += pause
+        self.throttled_seconds += pause
         return pause
 
 
@@ -234,7 +229,7 @@ class Lifecycle:
         self._memory = MemoryGuard(memory_limit_bytes)
         self._clock_watch = ClockWatch()
         self._ticked = self.clock.monotonic()
-        self._supervisors: tuple[Supervisor, ...] = ()
+        self.supervisors: Sequence[Supervisor] = ()
         self._jumps = 0
         self._tick_failures = 0
 
@@ -242,10 +237,6 @@ class Lifecycle:
     def is_alive(self) -> bool:
         """Whether the main loop has run within the last half minute."""
         return self.clock.monotonic() - self._ticked <= _ALIVE_SECONDS
-
-    def set_supervisors(self, supervisors: Sequence[Supervisor]) -> None:
-        """Set the supervisors whose health is reported."""
-        self._supervisors = tuple(supervisors)
 
     def tick(self) -> None:
         """Check clock and memory, and call the listeners; their errors are logged."""
@@ -273,7 +264,7 @@ class Lifecycle:
 
     def self_view(self) -> SelfView:
         """Return the process's own metrics; the caller adds those of components."""
-        failures = {supervisor.component.name: supervisor.failures for supervisor in self._supervisors}
+        failures = {supervisor.component.name: supervisor.failures for supervisor in self.supervisors}
         return SelfView(
             cpu_seconds=time.process_time(),
             resident_bytes=resident_bytes(),
@@ -294,7 +285,7 @@ def run(
     """
     life = Lifecycle(settings.memory_limit_bytes)
     supervisors = [Supervisor(component, life.stop) for component in assemble(settings, life)]
-    life.set_supervisors(supervisors)
+    life.supervisors = supervisors
     for supervisor in supervisors:
         supervisor.start()
     while True:

@@ -67,12 +67,7 @@ class ScrapePacing:
         self._saved = 0.0
         self._cpu_seconds_per_byte = math.inf
         self._size_bytes = 0
-        self._interval = rules.default_seconds
-
-    @property
-    def interval_seconds(self) -> float:
-        """Seconds from the start of the last scrape to that of the next."""
-        return self._interval
+        self.interval_seconds = rules.default_seconds  # from the start of the last scrape to that of the next
 
     def measure(self, seconds: float, size_bytes: int) -> None:
         """Learn the cost of scrapes from the duration and size of a successful one."""
@@ -89,11 +84,11 @@ class ScrapePacing:
         by_size = self._cpu_seconds_per_byte * self._size_bytes if self._size_bytes else math.inf
         self._saved -= min(by_size, rules.cpu_seconds(max(0.0, seconds)))
         wanted = max(rules.default_seconds, seconds, -self._saved / self._cores)
-        self._interval = min(rules.longest_seconds, wanted)
+        self.interval_seconds = min(rules.longest_seconds, wanted)
         # Any remaining debt is dropped, and savings are limited.
         most = rules.longest_seconds * self._cores
-        self._saved = min(most, max(0.0, self._saved + self._interval * self._cores))
-        return self._interval
+        self._saved = min(most, max(0.0, self._saved + self.interval_seconds * self._cores))
+        return self.interval_seconds
 
 
 OnScrape = Callable[[float, Exposition], None]

@@ -317,7 +317,7 @@ class StreamFollower:
         self._changed = threading.Condition()
         self._waiting: deque[bytes | None] = deque()
         self._is_read = False
-        self._is_finished = False
+        self.ended = False  # whether the stream has ended and all lines were returned
         self.bytes = 0
         self.behind_bytes = 0
         self.problem: str | None = None
@@ -334,11 +334,6 @@ class StreamFollower:
         """Number of lines that were too long."""
         return self._cutter.dropped
 
-    @property
-    def ended(self) -> bool:
-        """Whether the stream has ended and all lines were returned."""
-        return self._is_finished
-
     def poll(self) -> list[bytes]:
         """Return the next whole lines without line ends."""
         pieces, is_over = self._take()
@@ -349,9 +344,9 @@ class StreamFollower:
             else:
                 self.bytes += len(data)
                 lines += self._cutter.feed(data)
-        if is_over and not self._is_finished:
+        if is_over and not self.ended:
             lines += self._cutter.finish()
-            self._is_finished = True
+            self.ended = True
         return lines
 
     def close(self) -> None:
