@@ -4,6 +4,8 @@ Unknown values have no series. The number of series is limited: beyond the limit
 are dropped, then histogram buckets, then whole families.
 """
 
+import math
+from bisect import bisect_left
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
@@ -247,13 +249,7 @@ def _coarse(snapshot: ControllerSnapshot) -> ControllerSnapshot:
 
 def _fold_buckets(histogram: HistogramSnapshot, bounds_ns: tuple[int, ...]) -> HistogramSnapshot:
     """Merge the buckets of a histogram to fewer bounds."""
-    counts = dict.fromkeys(bounds_ns, 0)
-    above = 0
-    for index, count in enumerate(histogram.buckets):
-        bound_ns = histogram.bounds_ns[index] if index < len(histogram.bounds_ns) else None
-        fitting = next((each for each in bounds_ns if bound_ns is not None and bound_ns <= each), None)
-        if fitting is None:
-            above += count
-        else:
-            counts[fitting] += count
-    return HistogramSnapshot(bounds_ns, (*counts.values(), above), histogram.sum_ns)
+    counts = [0] * (len(bounds_ns) + 1)
+    for bound_ns, count in zip((*histogram.bounds_ns, math.inf), histogram.buckets, strict=True):
+        counts[bisect_left(bounds_ns, bound_ns)] += count
+    return HistogramSnapshot(bounds_ns, tuple(counts), histogram.sum_ns)

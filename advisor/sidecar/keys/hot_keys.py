@@ -5,7 +5,7 @@ reconciles or constant writes occupies one worker, and more workers do not help.
 hot-key (docs/findings), over the last minute.
 """
 
-from collections import OrderedDict
+from collections import OrderedDict, defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
@@ -102,12 +102,12 @@ class HotKeys:
     ) -> None:
         self._limits = thresholds or Thresholds()
         self._rules = rules or HotKeyRules()
-        self._controllers: dict[str, _Controller] = {}
+        self._controllers: defaultdict[str, _Controller] = defaultdict(self._make_controller)
         self._writers = _Writers(self._rules.window_seconds)
 
     def add(self, reconcile: Reconcile) -> None:
         """Add an ended reconcile."""
-        controller = self._get_controller(reconcile.controller)
+        controller = self._controllers[reconcile.controller]
         controller.busy.add_span(reconcile.began, reconcile.ended, reconcile.key)
         controller.runs.add(reconcile.ended, reconcile.key, 1)
 
@@ -133,7 +133,7 @@ class HotKeys:
             running_by.setdefault(reconcile.controller, []).append(reconcile)
         found: list[HotKey] = []
         for name in sorted({*self._controllers, *running_by}):
-            controller = self._get_controller(name)
+            controller = self._controllers[name]
             in_work = running_by.get(name, [])
             others_wait = waiting is None or waiting.get(name, 1) > 0
             work = self._work(controller, now, self._rules.window_seconds, in_work)
@@ -154,13 +154,9 @@ class HotKeys:
             ]
         return tuple(sorted(found, key=lambda hot_key: (hot_key.since, hot_key.controller, hot_key.key)))
 
-    def _get_controller(self, name: str) -> _Controller:
-        found = self._controllers.get(name)
-        if found is None:
-            seconds = self._rules.window_seconds
-            busy, runs = (AgingTop(seconds=seconds, pane_seconds=_PANE_SECONDS) for _ in range(2))
-            found = self._controllers[name] = _Controller(busy, runs)
-        return found
+    def _make_controller(self) -> _Controller:
+        busy, runs = (AgingTop(seconds=self._rules.window_seconds, pane_seconds=_PANE_SECONDS) for _ in range(2))
+        return _Controller(busy, runs)
 
     @staticmethod
     def _work(controller: _Controller, now: float, seconds: float, running: list[RunningReconcile]) -> _Work:

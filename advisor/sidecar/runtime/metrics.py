@@ -7,6 +7,7 @@ Names, types, labels, help and bounds are those of controller-runtime (``pkg/int
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
+from itertools import accumulate
 from typing import Literal
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily
@@ -39,10 +40,7 @@ class HistogramSnapshot:
 
     def cumulative(self) -> Iterator[tuple[str, float]]:
         """Return values of the label `le` with cumulative counts."""
-        running = 0
-        for bound, count in zip(_bounds(self.bounds_ns), self.buckets, strict=True):
-            running += count
-            yield bound, float(running)
+        return zip(_bounds(self.bounds_ns), map(float, accumulate(self.buckets)), strict=True)
 
 
 @cache

@@ -5,6 +5,7 @@ as ended when its key or its worker starts the next one, when a scrape shows few
 line that is usually the last. Its duration is then a lower bound.
 """
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from math import isfinite
@@ -172,7 +173,7 @@ class ReconcileTracker:
     """Converts log records to starts and ends of reconciles; needs them in log order."""
 
     def __init__(self) -> None:
-        self._controllers: dict[str, _Controller] = {}
+        self._controllers: defaultdict[str, _Controller] = defaultdict(_Controller)
 
     def in_progress(self) -> Iterator[tuple[ReconcileStarted, float]]:
         """Yield the open reconciles with the time of their last line."""
@@ -187,7 +188,7 @@ class ReconcileTracker:
 
     def set_workers(self, controller: str, workers: int) -> None:
         """Set the number of workers of a controller."""
-        self._get_controller(controller).workers = workers
+        self._controllers[controller].workers = workers
 
     def restart(self, controller: str | None = None) -> None:
         """Drop the open reconciles of a restarted controller, or of all."""
@@ -208,7 +209,7 @@ class ReconcileTracker:
         """Process a record and yield the starts and ends that follow from it."""
         if not record.name or not record.reconcile_id:
             return
-        controller = self._get_controller(record.controller)
+        controller = self._controllers[record.controller]
         key = f"{record.namespace}/{record.name}"
         closed = controller.closed.get(key)
         if closed is not None and closed.identity == record.reconcile_id:
@@ -263,12 +264,6 @@ class ReconcileTracker:
                 if not reconcile.began.exact and (reconcile.has_last_line or silent > _SILENT_SECONDS):
                     yield controller.close(reconcile)
             controller.forget(now - _LATE_SECONDS)
-
-    def _get_controller(self, controller: str) -> _Controller:
-        found = self._controllers.get(controller)
-        if found is None:
-            found = self._controllers[controller] = _Controller()
-        return found
 
 
 def _free_worker(controller: _Controller, time: float) -> Iterator[ReconcileEnded]:

@@ -10,7 +10,7 @@ when they are handed out. If both do not match, an event was missed:
   without a log line. It is dropped and counted as unseen.
 """
 
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
@@ -78,7 +78,7 @@ class ShadowController:
         self.unexplained = 0
         self.depth_errors: dict[str, float] = {}
         self._queue = ShadowQueue(self._limiter())
-        self._at: dict[int, _Priority] = {}
+        self._at: defaultdict[int, _Priority] = defaultdict(_Priority)
         self._in_work: dict[str, int] = {}
         self._raised_ns: dict[str, int] = {}
         self._early_ns: dict[str, int] = {}
@@ -154,7 +154,7 @@ class ShadowController:
             ranked_ns = taken.ready_since_ns if raised_ns is None else raised_ns
             self._handed_out.append(_HandedOut(now_ns, taken.priority, ranked_ns))
         taken = taken or self._take_unexplained(now_ns, key)
-        entry = self._priority(taken.priority)
+        entry = self._at[taken.priority]
         entry.wait.observe(max(0, now_ns - taken.ready_since_ns))
         entry.active += 1
         self._in_work[key] = taken.priority
@@ -182,7 +182,7 @@ class ShadowController:
         priority = self._in_work.pop(key, None)
         if priority is None:
             return NO_PRIORITIES
-        entry = self._priority(priority)
+        entry = self._at[priority]
         entry.active -= 1
         entry.results[event.result] += 1
         entry.time.observe(max(0, as_ns(event.time) - as_ns(event.began.time)))
@@ -295,7 +295,7 @@ class ShadowController:
             blocked[priority] = blocked.get(priority, 0) + (record.key in self._in_work)
         views = {}
         for priority in self._priorities():
-            entry = self._at.get(priority) or _Priority()
+            entry = self._at[priority]
             since_ns = oldest_ns.get(priority)
             views[self._label(priority)] = PriorityView(
                 depth=self._queue.metrics.by_priority[priority].depth,
@@ -313,12 +313,6 @@ class ShadowController:
     def _priorities(self) -> list[int]:
         """Return all priorities that had a ready key, highest first."""
         return sorted((level for level in self._queue.metrics.by_priority if isinstance(level, int)), reverse=True)
-
-    def _priority(self, priority: int) -> _Priority:
-        found = self._at.get(priority)
-        if found is None:
-            found = self._at[priority] = _Priority()
-        return found
 
     def _label(self, priority: int) -> str:
         return str(priority) if self.has_priorities else NO_PRIORITIES
