@@ -13,7 +13,7 @@ import yaml
 from yaml.resolver import Resolver
 
 from advisor.errors import AdvisorError, InputFormatError
-from advisor.manifests.yaml_tree import Alias, Mapping, Node, Scalar, Sequence, Value, get_line
+from advisor.manifests.yaml_tree import LINE_BREAK, Alias, Mapping, Node, Scalar, Sequence, Value, get_line
 
 _BARE: Final = re.compile(r"[A-Za-z/-][A-Za-z0-9_./:=@+-]*[A-Za-z0-9_/]|[A-Za-z/]|[0-9]+(?:m|Ki|Mi|Gi)")
 """Text that needs no quotes unless YAML resolves it to another type: flags, paths, images, quantities."""
@@ -74,7 +74,6 @@ def flow_text(value: Value, *, compact: bool, step: int | None = None, inner: st
 _WRITE_OUT: Final = (
     "write the operator's Deployment out, for example with kubectl create --dry-run=client --output yaml"
 )
-_BREAK: Final = re.compile(r"\r\n|[\n\r\x85\u2028\u2029]")
 _DASH: Final = re.compile(r"-[ \t]*(?:[&!]\S*[ \t]+)*$")
 _FIRST: Final = -(10**9)
 _BARE_DASH: Final = re.compile(r" *-[ \t]*(?:#.*)?$")
@@ -126,7 +125,7 @@ class Editor:
 
     def __post_init__(self) -> None:
         """Detect the line ends of the text."""
-        found = _BREAK.search(self.text)
+        found = LINE_BREAK.search(self.text)
         if found is not None and found.group() in ("\r\n", "\r"):
             self._newline = found.group()
 
@@ -281,7 +280,7 @@ class Editor:
         found = _DASH.search(self.text[start:offset])
         while found is None and start:
             end, start = start, self._line_start(start - 1)
-            found = _BARE_DASH.match(_BREAK.sub("", self.text[start:end]))
+            found = _BARE_DASH.match(LINE_BREAK.sub("", self.text[start:end]))
             if found is not None:
                 return self.text.index("-", start) - start, start
         return (0 if found is None else found.start()), start
@@ -293,5 +292,5 @@ class Editor:
         """Return the start of the next line."""
         if offset and offset == self._line_start(offset):
             return offset
-        found = _BREAK.search(self.text, offset)
+        found = LINE_BREAK.search(self.text, offset)
         return len(self.text) if found is None else found.end()

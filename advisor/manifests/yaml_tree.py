@@ -18,8 +18,9 @@ from advisor.errors import InputFormatError
 
 LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 """libyaml if PyYAML has it: the same offsets, and twenty times as fast."""
-_BREAK: Final = re.compile(r"\r\n|[\n\r\x85\u2028\u2029]")
+LINE_BREAK: Final = re.compile(r"\r\n|[\n\r\x85\u2028\u2029]")
 """Line ends of YAML 1.1."""
+BYTE_ORDER_MARK: Final = "\ufeff"
 _PIECE: Final = re.compile(r"(?<![^\n\r])(?:%[A-Z][^\n]*\n)*---(?=\s|\Z)")
 """Start of a document, with the directives before it; YAML allows this text nowhere else."""
 _DEEPEST: Final = 200
@@ -84,7 +85,7 @@ Node: TypeAlias = Scalar | Sequence | Mapping | Alias
 
 def get_line(text: str, offset: int) -> int:
     """Return the line number of an offset, from 1."""
-    return sum(1 for _ in _BREAK.finditer(text, 0, offset)) + 1
+    return sum(1 for _ in LINE_BREAK.finditer(text, 0, offset)) + 1
 
 
 def check_yaml(text: str) -> None:

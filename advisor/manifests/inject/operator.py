@@ -12,6 +12,7 @@ from advisor.knowledge.defaults import CONTAINER_NAME, OPERATOR_IMAGE
 from advisor.manifests.inject.options import SIDECAR_NAME, Options
 from advisor.manifests.text_editor import get_descendant, get_items, get_scalar
 from advisor.manifests.yaml_tree import (
+    BYTE_ORDER_MARK,
     Alias,
     Mapping,
     Node,
@@ -26,9 +27,6 @@ _OURS: Final = re.compile(
     r"""\bkind["']?\s*:\s*(?:[&!]\S+\s+)*["']?(?:Deployment|ConfigMap|[A-Za-z]*List)\b""",
 )
 """Pieces worth parsing; a CRD has thousands of lines."""
-_MARK: Final = "\ufeff"
-
-
 _NAME, _COMPONENT = "app.kubernetes.io/name", "app.kubernetes.io/component"
 
 
@@ -116,8 +114,8 @@ class Stream:
     @classmethod
     def read(cls, text: str) -> Self:
         """Parse a stream."""
-        mark = _MARK if text.startswith(_MARK) else ""
-        body = text.removeprefix(_MARK)
+        mark = BYTE_ORDER_MARK if text.startswith(BYTE_ORDER_MARK) else ""
+        body = text.removeprefix(BYTE_ORDER_MARK)
         check_yaml(body)
         ended = body.endswith(("\n", "\r"))
         return cls._parse(split_documents(body if ended else f"{body}\n"), mark, {}, ended=ended)

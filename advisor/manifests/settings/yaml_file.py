@@ -12,6 +12,7 @@ import yaml
 from advisor.errors import InputFormatError
 from advisor.manifests.text_editor import Editor, block_lines, flow_text, scalar_text
 from advisor.manifests.yaml_tree import (
+    BYTE_ORDER_MARK,
     LOADER,
     Alias,
     Node,
@@ -26,7 +27,6 @@ from advisor.manifests.yaml_tree import (
 Path = tuple[str | int | None, ...]
 """Keys and indexes; None enters YAML that is written in a string."""
 
-_MARK: Final = "\ufeff"
 _CRD: Final = re.compile(r"^kind: CustomResourceDefinition\s", re.MULTILINE)
 """Documents that are not worth parsing: they have thousands of lines."""
 _PROPERTIES: Final = re.compile(r"(?:[&!]\S+\s+)*")
@@ -39,8 +39,8 @@ class YamlFile:
 
     def __init__(self, name: str, text: str) -> None:
         self.name = name
-        self._mark = _MARK if text.startswith(_MARK) else ""
-        body = text.removeprefix(_MARK)
+        self._mark = BYTE_ORDER_MARK if text.startswith(BYTE_ORDER_MARK) else ""
+        body = text.removeprefix(BYTE_ORDER_MARK)
         self._pieces = split_documents(body)
         try:
             check_yaml(body)

@@ -13,7 +13,7 @@ from advisor.manifests.settings.request import make_pin
 from advisor.manifests.settings.yaml_file import Place
 
 _OPERATOR_TEMPLATE: Final = re.compile(r"(?s)(?=.*kuberay).*(?:- /manager\b|\.Values\.operatorComm?and\b)")
-_MAX_DEPTH: Final = 6
+REPOSITORY_DEPTH: Final = 6
 """Folders between a file and the root of its repository, to which Argo CD's and Flux's paths are relative."""
 
 
@@ -35,7 +35,7 @@ def find_chart_in_repository(files: Files, file_name: str, path: object) -> Char
     """Return the operator's chart at a path from the root of the repository that a file is in."""
     if not path:
         return None
-    folders = (posixpath.join(root, str(path)) for root in files.list_folders_above(file_name, _MAX_DEPTH))
+    folders = (posixpath.join(root, str(path)) for root in files.list_folders_above(file_name, REPOSITORY_DEPTH))
     return next(filter(None, (read_chart_folder(files, folder) for folder in folders)), None)
 
 

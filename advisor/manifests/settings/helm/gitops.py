@@ -4,12 +4,13 @@ import posixpath
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from advisor.errors import InputError, InputFormatError
 from advisor.knowledge.charts import CHART
 from advisor.manifests.settings.files import Files, resolve_path
-from advisor.manifests.settings.helm.chart_folder import find_chart_in_repository, read_chart_folder
+from advisor.manifests.settings.helm.chart_folder import REPOSITORY_DEPTH, find_chart_in_repository, read_chart_folder
 from advisor.manifests.settings.helm.release import (
     ChartSource,
     Layer,
@@ -29,7 +30,6 @@ from advisor.manifests.text_editor import block_lines
 from advisor.manifests.yaml_tree import Value
 
 YAML_SUFFIXES: Final = (".yaml", ".yml")
-_REPOSITORY_DEPTH: Final = 6
 
 
 def list_releases(files: Files, document: Place) -> list[Release]:
@@ -72,17 +72,18 @@ def _make_argo_release(files: Files, source: Place, chart: ChartSource) -> Relea
     inline = helm.at("values", None) if helm.get("values") and not helm.get("valuesObject") else helm.at("valuesObject")
     before, parameters = _list_argo_files(files, source), make_named_layer(helm.list_items("parameters"))
 
-    def add_parameter(path: ValuePath) -> Slot:
-        place = helm.at("parameters")
-        return Slot(place, None, lambda text: place.add({"name": ".".join(path), "value": text}))
-
     try:
         is_mapping = isinstance(inline.value, dict | None)
     except InputFormatError:  # a template of an ApplicationSet
         is_mapping = False
     if not is_mapping:
-        return Release(str(source), chart, (*before, parameters), add_parameter)
+        return Release(str(source), chart, (*before, parameters), partial(_make_item_slot, helm.at("parameters")))
     return Release(str(source), chart, (*before, YamlLayer(inline), parameters), YamlLayer(inline).add)
+
+
+def _make_item_slot(items: Place, path: ValuePath) -> Slot:
+    """Return the slot of a new value in a list of names and values."""
+    return Slot(items, None, lambda text: items.add({"name": ".".join(path), "value": text}))
 
 
 def _list_argo_files(files: Files, source: Place) -> Iterator[Layer]:
@@ -90,7 +91,7 @@ def _list_argo_files(files: Files, source: Place) -> Iterator[Layer]:
     for entry in source.list_items("helm", "valueFiles"):
         name = str(entry.value)
         path = name.partition("/")[2] if name.startswith("$") else posixpath.join(str(source.get("path")), name)
-        for root in files.list_folders_above(source.file.name, _REPOSITORY_DEPTH):
+        for root in files.list_folders_above(source.file.name, REPOSITORY_DEPTH):
             with suppress(InputError):
                 if file := files.open_yaml(posixpath.join(root, path)):
                     yield YamlLayer(file.list_documents()[0], is_writable=False)
@@ -194,8 +195,7 @@ def _make_helmfile_release(files: Files, entry: Place, chart: ChartSource) -> Re
     def add_value(path: ValuePath) -> Slot:
         if layers and layers[-1].is_writable:
             return layers[-1].add(path)
-        place = entry.at("set")
-        return Slot(place, None, lambda text: place.add({"name": ".".join(path), "value": text}))
+        return _make_item_slot(entry.at("set"), path)
 
     def add_patch(name: str, operations: Value) -> None:
         target: Value = {"group": "apps", "version": "v1", "kind": "Deployment", "name": name}
