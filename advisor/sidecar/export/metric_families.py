@@ -56,16 +56,10 @@ KEY_BUSY = Family(
     _OBJECT,
 )
 KEY_RECONCILES = Family(
-    "kuberay_advisor_key_reconciles_total",
-    "counter",
-    "Reconciles of the top objects by time.",
-    _OBJECT,
+    "kuberay_advisor_key_reconciles_total", "counter", "Reconciles of the top objects by time.", _OBJECT
 )
 KEY_ERRORS = Family(
-    "kuberay_advisor_key_errors_total",
-    "counter",
-    "Failed reconciles of the top objects by time.",
-    _OBJECT,
+    "kuberay_advisor_key_errors_total", "counter", "Failed reconciles of the top objects by time.", _OBJECT
 )
 KEY_BUSY_ERROR = Family(
     "kuberay_advisor_key_busy_error_seconds",
@@ -74,10 +68,7 @@ KEY_BUSY_ERROR = Family(
     _CONTROLLER,
 )
 LIMITER_WAIT = Family(
-    "kuberay_advisor_limiter_wait_seconds_total",
-    "counter",
-    "Time that requests waited for a token.",
-    ("kind", "verb"),
+    "kuberay_advisor_limiter_wait_seconds_total", "counter", "Time that requests waited for a token.", ("kind", "verb")
 )
 DEPTH = Family(
     "kuberay_advisor_workqueue_depth",
@@ -192,10 +183,7 @@ LOG_LAG = Family(
 )
 LOG_LINES = Family("kuberay_advisor_sidecar_log_lines_total", "counter", "Log lines by outcome.", ("outcome",))
 SCRAPE_INTERVAL = Family(
-    "kuberay_advisor_sidecar_scrape_interval_seconds",
-    "gauge",
-    "Current interval between scrapes of the operator.",
-    (),
+    "kuberay_advisor_sidecar_scrape_interval_seconds", "gauge", "Current interval between scrapes of the operator.", ()
 )
 SCRAPE_SECONDS = Family(
     "kuberay_advisor_sidecar_scrape_seconds_total", "counter", "Time of all scrapes of the operator.", ()
@@ -223,10 +211,7 @@ UNTRACKED = Family(
     (),
 )
 DROPPED = Family(
-    "kuberay_advisor_sidecar_series_dropped",
-    "gauge",
-    "Series dropped from this scrape to keep the limit.",
-    (),
+    "kuberay_advisor_sidecar_series_dropped", "gauge", "Series dropped from this scrape to keep the limit.", ()
 )
 
 

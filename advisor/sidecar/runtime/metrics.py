@@ -220,10 +220,7 @@ MAX_CONCURRENT_RECONCILES = Family(
     _CONTROLLER,
 )
 ACTIVE_WORKERS = Family(
-    "controller_runtime_active_workers",
-    "gauge",
-    "Number of currently used workers per controller",
-    _CONTROLLER,
+    "controller_runtime_active_workers", "gauge", "Number of currently used workers per controller", _CONTROLLER
 )
 
 
