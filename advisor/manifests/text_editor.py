@@ -21,7 +21,7 @@ _LINES: Final = re.compile(r"[!-~][ -~]*(?:\n[ -~]*[!-~])+")
 """Text of several lines that a literal scalar holds unchanged."""
 _RESOLVER: Final = Resolver()
 _STRING: Final = "tag:yaml.org,2002:str"
-_SWITCHES: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+_RESERVED_WORDS: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 """Words that some YAML parsers read as booleans or null."""
 
 
@@ -29,8 +29,13 @@ def scalar_text(value: str | float | bool | None) -> str:
     """Return a scalar as YAML on one line."""
     if not isinstance(value, str):
         return json.dumps(value)
-    meant = _RESOLVER.resolve(yaml.ScalarNode, value, (True, False))  # type: ignore[no-untyped-call]
-    if _BARE.fullmatch(value) and not value.startswith("---") and meant == _STRING and value.lower() not in _SWITCHES:
+    tag = _RESOLVER.resolve(yaml.ScalarNode, value, (True, False))  # type: ignore[no-untyped-call]
+    if (
+        _BARE.fullmatch(value)
+        and not value.startswith("---")
+        and tag == _STRING
+        and value.lower() not in _RESERVED_WORDS
+    ):
         return value
     if '"' in value and value.isascii() and value.isprintable():
         quoted = value.replace("'", "''")
@@ -39,7 +44,7 @@ def scalar_text(value: str | float | bool | None) -> str:
 
 
 def block_lines(value: Value, step: int, dash: int) -> list[str]:
-    """Return a mapping or list as lines, with the indentations of both below a key."""
+    """Return a mapping or list as lines; ``step`` indents nested mappings, ``dash`` nested lists."""
     if isinstance(value, list):
         lines = []
         for item in value:
@@ -64,32 +69,32 @@ def _inline(value: Value) -> str:
 
 
 def flow_text(value: Value, *, compact: bool, step: int | None = None, inner: str = "", newline: str = "\n") -> str:
-    """Return a value as JSON, with ``step`` on several lines that begin with ``inner``."""
+    """Return a value as JSON; with ``step`` it has several lines, each indented by ``inner``."""
     if step is None:
         separators = (",", ":") if compact else (", ", ": ")
         return json.dumps(value, ensure_ascii=False, separators=separators)
     return json.dumps(value, ensure_ascii=False, indent=step).replace("\n", f"{newline}{inner}")
 
 
-_WRITE_OUT: Final = (
+_REWRITE_HINT: Final = (
     "write the operator's Deployment out, for example with kubectl create --dry-run=client --output yaml"
 )
 _DASH: Final = re.compile(r"-[ \t]*(?:[&!]\S*[ \t]+)*$")
-_FIRST: Final = -(10**9)
+_FIRST_RANK: Final = -(10**9)
 _BARE_DASH: Final = re.compile(r" *-[ \t]*(?:#.*)?$")
 
 
 def get_child(mapping: Mapping, key: str) -> Node | None:
     """Return the value of a key, or None; refuse duplicate and merged keys."""
-    found = [value for name, value in mapping.entries if isinstance(name, Scalar) and name.value == key]
+    values = [value for name, value in mapping.entries if isinstance(name, Scalar) and name.value == key]
     merged = any(isinstance(name, Scalar) and name.tag == "tag:yaml.org,2002:merge" for name, _ in mapping.entries)
-    if merged or len(found) > 1:
+    if merged or len(values) > 1:
         what = "merges keys with <<" if merged else f"has a duplicate key {key!r}"
         raise InputFormatError(
             f"the mapping in line {mapping.line} {what}",
-            hint=_WRITE_OUT,
+            hint=_REWRITE_HINT,
         )
-    return found[0] if found else None
+    return values[0] if values else None
 
 
 def get_descendant(node: Node | None, *keys: str) -> Node | None:
@@ -97,20 +102,20 @@ def get_descendant(node: Node | None, *keys: str) -> Node | None:
     for key in keys:
         node = get_child(node, key) if isinstance(node, Mapping) else None
         if isinstance(node, Alias):
-            raise InputFormatError(f"*{node.name} in line {node.line} refers to another place", hint=_WRITE_OUT)
+            raise InputFormatError(f"*{node.name} in line {node.line} refers to another place", hint=_REWRITE_HINT)
     return node
 
 
 def get_items(node: Node | None, *keys: str) -> tuple[Node, ...]:
     """Return the items of the list at a path of keys; none if there is no list."""
-    found = get_descendant(node, *keys)
-    return found.items if isinstance(found, Sequence) else ()
+    descendant = get_descendant(node, *keys)
+    return descendant.items if isinstance(descendant, Sequence) else ()
 
 
 def get_scalar(node: Node | None, *keys: str) -> str | None:
-    """Return the text of the scalar at a path of keys; None if it is missing, null or no scalar."""
-    found = get_descendant(node, *keys)
-    return found.value if isinstance(found, Scalar) and not found.null else None
+    """Return the text of the scalar at a path of keys; None if it is missing, null or not a scalar."""
+    descendant = get_descendant(node, *keys)
+    return descendant.value if isinstance(descendant, Scalar) and not descendant.null else None
 
 
 @dataclass(slots=True)
@@ -125,9 +130,9 @@ class Editor:
 
     def __post_init__(self) -> None:
         """Detect the line ends of the text."""
-        found = LINE_BREAK.search(self.text)
-        if found is not None and found.group() in ("\r\n", "\r"):
-            self._newline = found.group()
+        match = LINE_BREAK.search(self.text)
+        if match is not None and match.group() in ("\r\n", "\r"):
+            self._newline = match.group()
 
     def result(self) -> str:
         """Return the text with all edits."""
@@ -143,13 +148,13 @@ class Editor:
         """Add a key after the existing ones."""
         if not mapping.flow:
             lines = block_lines({key: value}, self.step, self.dash)
-            self._lines(mapping.end, self._column(mapping.entries[0][0].start), lines, key=True)
+            self._insert_lines(mapping.end, self._column(mapping.entries[0][0].start), lines, key=True)
             return
         name, last = flow_text(key, compact=False), mapping.entries[-1] if mapping.entries else None
         colon = self._colon(mapping)
         inner = self._inner(mapping.start, None if last is None else mapping.entries[0][0].start)
         body = f"{name}{colon}{self._flow(value, inner, compact=colon == ':')}"
-        self._behind(mapping.start, None if last is None else last[1].end, body, inner, compact=colon == ":")
+        self._append_flow(mapping.start, None if last is None else last[1].end, body, inner, compact=colon == ":")
 
     def add_item(self, sequence: Sequence, value: Value, *, front: bool, compact: bool) -> None:
         """Add an item before or after the existing ones."""
@@ -157,7 +162,7 @@ class Editor:
         if not sequence.flow:
             lines = block_lines([value], self.step, self.dash)
             column, first = self._dash(items[0].start)
-            self._lines(first if front else sequence.end, column, lines, before=front)
+            self._insert_lines(first if front else sequence.end, column, lines, before=front)
             return
         inner = self._inner(sequence.start, items[0].start if items else None)
         body = self._flow(value, inner, compact=compact)
@@ -165,12 +170,12 @@ class Editor:
             comma = "," + (inner if inner is not None else "" if compact else " ")
             self.replace(items[0].start, items[0].start, body + comma)
         else:
-            self._behind(sequence.start, items[-1].end if items else None, body, inner, compact=compact)
+            self._append_flow(sequence.start, items[-1].end if items else None, body, inner, compact=compact)
 
     def replace_null(self, null: Scalar, value: Value, *, compact: bool) -> None:
         """Replace null with a value."""
         space = "" if null.end > null.start or compact else " "
-        self.replace(null.start, null.end, space + flow_text(value, compact=compact), _FIRST)
+        self.replace(null.start, null.end, space + flow_text(value, compact=compact), _FIRST_RANK)
 
     def restore(self, mapping: Mapping, key: str, was: str) -> None:
         """Restore the former value of a key; "" leaves nothing after the colon."""
@@ -214,7 +219,9 @@ class Editor:
         """Remove an item of a list."""
         item = sequence.items[index]
         if sequence.flow:
-            self._cut_flow(index, [each.start for each in sequence.items], [e.end for e in sequence.items], item.end)
+            self._cut_flow(
+                index, [node.start for node in sequence.items], [node.end for node in sequence.items], item.end
+            )
             return
         self.replace(self._dash(item.start)[1], self._after(item.end), "")
 
@@ -228,8 +235,8 @@ class Editor:
 
     def newline(self, offset: int) -> str:
         """Return the line end before an offset."""
-        found = re.search(r"(?:\r\n|[\n\r])\Z", self.text[max(offset - 2, 0) : offset])
-        return found.group() if found is not None else self._newline
+        match = re.search(r"(?:\r\n|[\n\r])\Z", self.text[max(offset - 2, 0) : offset])
+        return match.group() if match is not None else self._newline
 
     def _cut_flow(self, index: int, starts: list[int], ends: list[int], end: int) -> None:
         if index:
@@ -237,13 +244,15 @@ class Editor:
         else:
             self.replace(starts[0], starts[1] if len(starts) > 1 else end, "")
 
-    def _lines(self, offset: int, column: int, lines: list[str], *, before: bool = False, key: bool = False) -> None:
+    def _insert_lines(
+        self, offset: int, column: int, lines: list[str], *, before: bool = False, key: bool = False
+    ) -> None:
         at = offset if before else self._after(offset)
         indent, newline = " " * column, self.newline(at)
         # At the same offset, deeper lines come first, and an item before a key of the same column.
         self.replace(at, at, "".join(f"{indent}{line}{newline}" for line in lines), int(key) - 2 * column)
 
-    def _behind(self, opening: int, last: int | None, body: str, inner: str | None, *, compact: bool) -> None:
+    def _append_flow(self, opening: int, last: int | None, body: str, inner: str | None, *, compact: bool) -> None:
         if last is None:
             self.replace(opening + 1, opening + 1, body)
             return
@@ -262,8 +271,8 @@ class Editor:
         if first is None:
             return None
         between = self.text[opening + 1 : first]
-        found = re.search(r"(\r\n|[\n\r])([ \t]*)$", between)
-        return found.group() if found is not None else None
+        match = re.search(r"(\r\n|[\n\r])([ \t]*)$", between)
+        return match.group() if match is not None else None
 
     def _colon(self, mapping: Mapping) -> str:
         if not mapping.entries:
@@ -277,13 +286,13 @@ class Editor:
     def _dash(self, offset: int) -> tuple[int, int]:
         """Return the column of an item's dash, and the start of its line."""
         start = self._line_start(offset)
-        found = _DASH.search(self.text[start:offset])
-        while found is None and start:
+        match = _DASH.search(self.text[start:offset])
+        while match is None and start:
             end, start = start, self._line_start(start - 1)
-            found = _BARE_DASH.match(LINE_BREAK.sub("", self.text[start:end]))
-            if found is not None:
+            match = _BARE_DASH.match(LINE_BREAK.sub("", self.text[start:end]))
+            if match is not None:
                 return self.text.index("-", start) - start, start
-        return (0 if found is None else found.start()), start
+        return (0 if match is None else match.start()), start
 
     def _line_start(self, offset: int) -> int:
         return max((self.text.rfind(end, 0, offset) for end in "\n\r\x85\u2028\u2029"), default=-1) + 1
@@ -292,5 +301,5 @@ class Editor:
         """Return the start of the next line."""
         if offset and offset == self._line_start(offset):
             return offset
-        found = LINE_BREAK.search(self.text, offset)
-        return len(self.text) if found is None else found.end()
+        match = LINE_BREAK.search(self.text, offset)
+        return len(self.text) if match is None else match.end()

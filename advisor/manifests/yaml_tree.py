@@ -1,7 +1,7 @@
 """YAML as a tree of nodes with their offsets in the text.
 
-Offsets count characters. A block collection ends with its last scalar, not at the start of the next node as for the
-parser.
+Offsets count characters. A block collection ends with its last scalar, whereas PyYAML ends it at the start of the next
+node.
 """
 
 import re
@@ -23,7 +23,7 @@ LINE_BREAK: Final = re.compile(r"\r\n|[\n\r\x85\u2028\u2029]")
 BYTE_ORDER_MARK: Final = "\ufeff"
 _PIECE: Final = re.compile(r"(?<![^\n\r])(?:%[A-Z][^\n]*\n)*---(?=\s|\Z)")
 """Start of a document, with the directives before it; YAML allows this text nowhere else."""
-_DEEPEST: Final = 200
+_MAX_DEPTH: Final = 200
 """Levels of nesting; no manifest has more."""
 _RESOLVER: Final = Resolver()
 _COLLECTION_ENDS: Any = (yaml.SequenceEndEvent, yaml.MappingEndEvent)
@@ -90,9 +90,9 @@ def get_line(text: str, offset: int) -> int:
 
 def check_yaml(text: str) -> None:
     """Raise an InputFormatError with the line if a stream is not YAML."""
-    odd = Reader.NON_PRINTABLE.search(text)
-    if odd is not None:
-        message = f"is not YAML: invalid character {odd.group()!a}, line {get_line(text, odd.start())}"
+    invalid = Reader.NON_PRINTABLE.search(text)
+    if invalid is not None:
+        message = f"is not YAML: invalid character {invalid.group()!a}, line {get_line(text, invalid.start())}"
         raise InputFormatError(message)
     try:
         for _ in yaml.parse(text, Loader=LOADER):
@@ -106,7 +106,7 @@ def check_yaml(text: str) -> None:
 
 def split_documents(text: str) -> list[str]:
     """Cut the text before each ``---``."""
-    cuts = [0, *(found.start() for found in _PIECE.finditer(text) if found.start()), len(text)]
+    cuts = [0, *(match.start() for match in _PIECE.finditer(text) if match.start()), len(text)]
     return [text[start:end] for start, end in pairwise(cuts)]
 
 
@@ -117,8 +117,8 @@ def parse_yaml(text: str) -> list[Node]:
 
 
 def _node(events: Iterator[Any], event: Any, depth: int) -> Node:
-    if depth > _DEEPEST:
-        raise InputFormatError(f"is nested more than {_DEEPEST} levels deep, which no manifest is")
+    if depth > _MAX_DEPTH:
+        raise InputFormatError(f"is nested more than {_MAX_DEPTH} levels deep, which no manifest is")
     start, end, line = event.start_mark.index, event.end_mark.index, event.start_mark.line + 1
     if isinstance(event, yaml.AliasEvent):
         return Alias(start, end, line, str(event.anchor))
@@ -139,7 +139,7 @@ def _node(events: Iterator[Any], event: Any, depth: int) -> Node:
 
 
 def get_value(node: Node) -> object:
-    """Return the content without its form; of two equal keys the last counts."""
+    """Return the content without its formatting; the last of duplicate keys wins."""
     match node:
         case Mapping(entries=entries):
             return {repr(get_value(key)): get_value(value) for key, value in entries}

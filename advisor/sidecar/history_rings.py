@@ -18,7 +18,7 @@ from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
 _Key = tuple[str, str, str]
 FAILURE_SUBJECTS = frozenset({Subject.FAILURE, Subject.LEADER_LOST})
-"""Subjects of the records about the operator as a whole that say why it fails."""
+"""Subjects of the records that explain a failure of the whole operator."""
 _MAX_FAILURES = 500
 _ERROR_SECONDS = 1200.0
 """A key that still fails has a newer error by then: controller-runtime retries after at most 1000 s."""
@@ -79,8 +79,8 @@ class RecordRing:
     def records(self, since: float = -math.inf) -> list[LogRecord]:
         """Return the records from a Unix time on; those of each key are in log order."""
         with self._lock:
-            found = (*self._old_errors.values(), *self._kept, *self._lasts.values(), *self._failures)
-        return sorted((record for record in found if record.time >= since), key=attrgetter("time"))
+            records = (*self._old_errors.values(), *self._kept, *self._lasts.values(), *self._failures)
+        return sorted((record for record in records if record.time >= since), key=attrgetter("time"))
 
     def _add(self, record: LogRecord) -> None:
         if record.subject in FAILURE_SUBJECTS:
@@ -176,22 +176,22 @@ class _Names:
         return len(self._held)
 
     def columns(self, identities: tuple[_Identity, ...]) -> _Columns:
-        """Create columns, whose names are stored until `let_go`."""
+        """Create columns, whose names are stored until `release`."""
         kept = []
         for identity in identities:
-            one, count = self._held.get(identity, (identity, 0))
-            self._held[one] = (one, count + 1)
-            kept.append(one)
+            shared, count = self._held.get(identity, (identity, 0))
+            self._held[shared] = (shared, count + 1)
+            kept.append(shared)
         return _Columns(tuple(kept))
 
     def release(self, columns: _Columns) -> None:
         """Drop names that no other columns use."""
         for identity in columns.identities:
-            one, count = self._held[identity]
+            shared, count = self._held[identity]
             if count > 1:
-                self._held[one] = (one, count - 1)
+                self._held[shared] = (shared, count - 1)
             else:
-                del self._held[one]
+                del self._held[shared]
 
 
 class Ring:
@@ -245,15 +245,15 @@ class Ring:
         """Return copies of all series."""
         with self._lock:
             rows = tuple(self._rows)
-        found: dict[_Identity, Series] = {}
+        by_identity: dict[_Identity, Series] = {}
         for row in rows:
             for identity, value in zip(row.columns.identities, row.values, strict=True):
-                series = found.get(identity)
+                series = by_identity.get(identity)
                 if series is None:
-                    series = found[identity] = Series(identity[0], dict(identity[1]))
+                    series = by_identity[identity] = Series(identity[0], dict(identity[1]))
                 series.times.append(row.time)
                 series.values.append(value)
-        return list(found.values())
+        return list(by_identity.values())
 
     def _append(self, time: float, samples: list[Sample]) -> None:
         kept = samples[: self._bounds.most_series]
@@ -287,7 +287,7 @@ class Ring:
 
 
 @dataclass(frozen=True, slots=True)
-class _Look:
+class _Gauges:
     """Gauges of one scrape by controller."""
 
     time: float
@@ -300,16 +300,16 @@ class Peaks:
     """Thread-safe peaks of the last minute."""
 
     def __init__(self) -> None:
-        self._looks: deque[_Look] = deque()
+        self._scrapes: deque[_Gauges] = deque()
         self._lock = threading.Lock()
 
     def take(self, time: float, exposition: Exposition) -> None:
         """Add a scrape."""
-        look = _Look(time, {}, {}, {})
+        gauges = _Gauges(time, {}, {}, {})
         parts = {
-            "workqueue_depth": look.depth,
-            "controller_runtime_active_workers": look.active_workers,
-            "workqueue_longest_running_processor_seconds": look.longest_running_seconds,
+            "workqueue_depth": gauges.depth,
+            "controller_runtime_active_workers": gauges.active_workers,
+            "workqueue_longest_running_processor_seconds": gauges.longest_running_seconds,
         }
         for sample in exposition.samples:
             part = parts.get(sample.name)
@@ -320,26 +320,26 @@ class Peaks:
                 part[controller] = part.get(controller, 0.0) + sample.value
         with self._lock:
             # Later times come from before the clock was set back.
-            while self._looks and self._looks[-1].time >= time:
-                self._looks.pop()
-            while self._looks and self._looks[0].time < time - _PEAK_SECONDS:
-                self._looks.popleft()
-            self._looks.append(look)
+            while self._scrapes and self._scrapes[-1].time >= time:
+                self._scrapes.pop()
+            while self._scrapes and self._scrapes[0].time < time - _PEAK_SECONDS:
+                self._scrapes.popleft()
+            self._scrapes.append(gauges)
 
     def view(self, now: float) -> PeaksView:
         """Return the peaks of the last minute, empty without scrapes."""
         with self._lock:
-            looks = [look for look in self._looks if now - _PEAK_SECONDS <= look.time]
+            recent = [gauges for gauges in self._scrapes if now - _PEAK_SECONDS <= gauges.time]
         return PeaksView(
-            depth=_largest(look.depth for look in looks),
-            active_workers=_largest(look.active_workers for look in looks),
-            longest_running_seconds=_largest(look.longest_running_seconds for look in looks),
+            depth=_largest(gauges.depth for gauges in recent),
+            active_workers=_largest(gauges.active_workers for gauges in recent),
+            longest_running_seconds=_largest(gauges.longest_running_seconds for gauges in recent),
         )
 
 
 def _largest(values: Iterator[dict[str, float]]) -> dict[str, float]:
-    found: dict[str, float] = {}
+    largest: dict[str, float] = {}
     for entry in values:
         for controller, value in entry.items():
-            found[controller] = max(value, found.get(controller, value))
-    return found
+            largest[controller] = max(value, largest.get(controller, value))
+    return largest

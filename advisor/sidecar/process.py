@@ -52,7 +52,7 @@ class Supervisor:
         self._stop = stop
         self._clock = clock
         self.failures = 0
-        self._thread = threading.Thread(target=self._keep, name=component.name, daemon=True)
+        self._thread = threading.Thread(target=self._supervise, name=component.name, daemon=True)
 
     def start(self) -> None:
         """Start the thread."""
@@ -63,7 +63,7 @@ class Supervisor:
         self._thread.join(max(0.0, seconds))
         return not self._thread.is_alive()
 
-    def _keep(self) -> None:
+    def _supervise(self) -> None:
         backoff = Backoff(_FIRST_PAUSE_SECONDS, _LONGEST_PAUSE_SECONDS, (1.0, 1.0), random)
         while not self._stop.is_set():
             began = self._clock()
@@ -188,7 +188,7 @@ class MemoryGuard:
 
 _TICK_SECONDS = 1.0
 _ALIVE_SECONDS = 30.0
-"""A main loop without a tick for this time hangs; CPU throttling causes shorter pauses."""
+"""The main loop counts as hung after this time without a tick; CPU throttling causes shorter pauses."""
 _END_SECONDS = 1.2
 """Time for all components to end; then the process ends without them."""
 
@@ -203,7 +203,7 @@ class ClockWatch:
         self._offset: float | None = None
 
     def look(self, wall: float, monotonic: float) -> float:
-        """Return by how many seconds the wall clock was set since the last check."""
+        """Return the wall clock's jump in seconds since the last check."""
         offset, before = wall - monotonic, self._offset
         self._offset = offset
         if before is None or abs(offset - before) < self._TOLERANCE_SECONDS:
@@ -215,8 +215,9 @@ class Lifecycle:
     """State of the process that all components share: stop, clock, memory.
 
     Attributes:
+        supervisors: those whose failures are reported.
         on_share: called with the share of their usual size that histories may use, when it changes.
-        on_jump: called with the seconds by which the wall clock was set, negative if back.
+        on_jump: called with the wall clock's jump in seconds, negative if it was set back.
         on_tick: called about every second with the Unix time.
     """
 
@@ -258,7 +259,7 @@ class Lifecycle:
                 listener(value)
             except Exception:  # noqa: BLE001 - no error may end the process
                 self._tick_failures += 1
-                # Log a listener that always fails ever less often.
+                # Log only at powers of two, so that a listener that always fails does not flood the log.
                 if self._tick_failures & (self._tick_failures - 1) == 0:
                     _LOG.exception("a periodic task failed, %d times so far", self._tick_failures)
 
@@ -300,7 +301,6 @@ def run(
 
 
 def _end(life: Lifecycle, supervisors: Sequence[Supervisor]) -> None:
-    """Stop all components."""
     began = time.monotonic()
     life.stop.set()
     for supervisor in supervisors:

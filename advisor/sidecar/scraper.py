@@ -214,52 +214,51 @@ class Scraper:
             Exception: the first error of a listener, after all were called.
         """
         began, stamp = self._clock.monotonic(), round(self._clock.wall(), 3)
-        # Narrow scrapes come first: they measure the operator's cost with the least work of this process.
+        # The first scrapes skip per-object series: they measure the operator's cost with the least work here.
         is_wide = self.ok >= _FIRST_NARROW_SCRAPES and began >= self._wide_due
-        got = self._scrape(self._wide if is_wide else self._narrow)
-        if got.exposition is not None:
-            self._pacing.measure(got.seconds, got.size_bytes)
+        result = self._scrape(self._wide if is_wide else self._narrow)
+        if result.exposition is not None:
+            self._pacing.measure(result.seconds, result.size_bytes)
         # The first scrape is slow because this process is starting, so its cost does not count.
         if self.ok or self.failed:
-            self._pacing.record_cost(got.seconds)
+            self._pacing.record_cost(result.seconds)
         self._due = began + self.interval_seconds
-        if bool(got.error) != bool(self.error):
-            _LOG.warning("scraping %s: %s", self.url, got.error or "succeeds again")
-        self.seconds += got.seconds
-        self.error = got.error
-        if got.exposition is None:
+        if bool(result.error) != bool(self.error):
+            _LOG.warning("scraping %s: %s", self.url, result.error or "succeeds again")
+        self.seconds += result.seconds
+        self.error = result.error
+        if result.exposition is None:
             self.failed += 1
             return
         if is_wide:
-            self._wide_due = began + got.cpu_seconds / _WIDE_CORES
+            self._wide_due = began + result.cpu_seconds / _WIDE_CORES
         self.ok += 1
-        self._notify(stamp, got.exposition)
+        self._notify(stamp, result.exposition)
 
     def _scrape(self, selection: Selection) -> _ScrapeResult:
-        """Scrape the endpoint."""
         parser = ExpositionParser(selection, self._endpoint.instance)
-        waiting = _BufferedAnswer(parser)
+        response = _BufferedAnswer(parser)
         began, cpu_began = self._clock.monotonic(), time.thread_time()
         exposition, kind, error = None, "", ""
         try:
-            kind = fetch(self._endpoint, Access(), _TIMEOUT_SECONDS, waiting.receive)
+            kind = fetch(self._endpoint, Access(), _TIMEOUT_SECONDS, response.receive)
         except (ScrapeFailedError, UnusableExpositionError) as failure:
             error = str(failure)
         seconds = self._clock.monotonic() - began
         if not error:
             try:
-                waiting.pass_on()
+                response.pass_on()
                 exposition = parser.finish()
             except UnusableExpositionError as failure:
                 error = str(failure)
         if exposition is not None and kind == OPENMETRICS and not exposition.ended:
             exposition, error = None, "the response is truncated: it does not end with # EOF"
-        return _ScrapeResult(exposition, error, seconds, waiting.size_bytes, time.thread_time() - cpu_began)
+        return _ScrapeResult(exposition, error, seconds, response.size_bytes, time.thread_time() - cpu_began)
 
     def _notify(self, stamp: float, exposition: Exposition) -> None:
         """Call all listeners, even if one of them fails."""
         values = {sample.name: sample.value for sample in exposition.samples if sample.name in (_START, _CPU)}
-        calls = [partial(take, stamp, exposition) for take in self._on_scrape]
+        calls = [partial(listener, stamp, exposition) for listener in self._on_scrape]
         start = values.get(_START)
         if start is not None and self._restarts.look(stamp, start, values.get(_CPU, 0.0)):
             calls = [*(partial(restarted, start) for restarted in self._on_restart), *calls]

@@ -26,7 +26,7 @@ from advisor.sources.kubernetes.kinds import KINDS
 from advisor.sources.net.endpoint import Endpoint
 
 _LOG_PATIENCE_SECONDS = 60.0
-"""For so long the operator may take to start before a missing log file counts as unhealthy."""
+"""Time that the operator has to start before a missing log file counts as unhealthy."""
 
 
 def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
@@ -43,7 +43,7 @@ def assemble_sidecar(settings: Settings, life: Lifecycle) -> list[Component]:
 
 
 class Sidecar:
-    """One sidecar."""
+    """The connected components of one sidecar."""
 
     def __init__(self, settings: Settings, life: Lifecycle) -> None:
         self._life = life
@@ -61,7 +61,7 @@ class Sidecar:
         self._object_watcher = _make_object_watcher(settings, self._data) if settings.watch else None
         self._budget = CpuBudget(settings.cpu_budget_cores)
         self._log = None
-        if (open_log := _log(settings, self._pod_log)) is not None:
+        if (open_log := _make_log_opener(settings, self._pod_log)) is not None:
             self._log = LogReader(open_log, (self._data.add_log_batch,), self._budget, life.clock)
         self._scraper = Scraper(
             Endpoint.parse(settings.operator_metrics),
@@ -103,7 +103,7 @@ class Sidecar:
             yield f"cannot list {', '.join(kinds)}: check the CRDs and RBAC rules; the sidecar's log has the error"
 
     def _log_missing_seconds(self) -> float:
-        """Return for how long the log cannot be read, at least a little; 0 while it can."""
+        """Return how long the log has been unreadable; 0 only while it is readable."""
         since = None if self._log is None else self._log.missing_since
         return 0.0 if since is None else max(self._life.clock.monotonic() - since, 1e-3)
 
@@ -179,7 +179,9 @@ def _sum_requests(parts: Iterable[RequestCounts | None]) -> RequestCounts:
     return total
 
 
-def _log(settings: Settings, pod_log: OperatorLog | None) -> Callable[[], FileFollower | StreamFollower] | None:
+def _make_log_opener(
+    settings: Settings, pod_log: OperatorLog | None
+) -> Callable[[], FileFollower | StreamFollower] | None:
     """Return a function that opens the log, None without a log."""
     path = settings.log_file
     if path is not None:

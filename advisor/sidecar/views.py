@@ -15,7 +15,7 @@ DURATION_BOUNDS_NS = tuple(
 class Reconcile:
     """One ended reconcile of the KubeRay operator, from its log.
 
-    Its end may be that of its last line; the time since its start is a lower bound then.
+    Its end may be that of its last line; its duration is then a lower bound.
     """
 
     controller: str

@@ -1,7 +1,7 @@
 """Additions to a manifest, and the record by which they are removed.
 
-Each addition goes into a list or mapping. A missing one is created, and the record says so: removing the addition
-removes it too. For one that was null the record keeps how that was written.
+Each addition goes into a list or mapping. If that parent is missing, it is created, and later removed with the
+addition. If it was null, the record keeps its original text.
 """
 
 import copy
@@ -19,7 +19,7 @@ from advisor.manifests.yaml_tree import Alias, Mapping, Node, Scalar, Sequence, 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_WRITE_OUT: Final = "write it out where it stands, without a reference"
+_ALIAS_HINT: Final = "write it out where it stands, without a reference"
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class Addition:
     front: bool = False
 
     def wrap(self, below: int) -> Value:
-        """Return the value for a missing key: the addition alone, ``below`` keys further down."""
+        """Return the value for a missing key: the addition, nested in the last ``below`` keys of its path."""
         value: Value = [self.item] if self.entry is None else {self.entry[0]: self.entry[1]}
         for key in reversed(self.path[len(self.path) - below :]):
             value = {key: value}
@@ -64,7 +64,7 @@ def add_addition(editor: Editor, addition: Addition, traces: Traces, aliased: fr
             editor.replace_null(value, addition.wrap(below), compact=editor.compact(node))
             traces.was[key] = editor.raw(value)
             return
-        _refuse(value, Mapping if below or addition.entry is not None else Sequence, key, aliased)
+        _check_parent(value, Mapping if below or addition.entry is not None else Sequence, key, aliased)
         node = value
     if isinstance(node, Sequence):
         editor.add_item(node, addition.item, front=addition.front, compact=editor.compact(parent))
@@ -72,10 +72,10 @@ def add_addition(editor: Editor, addition: Addition, traces: Traces, aliased: fr
         editor.add_entry(node, *addition.entry)
 
 
-def _refuse(value: Node, kind: type[Mapping | Sequence], key: str, aliased: frozenset[str]) -> None:
+def _check_parent(value: Node, kind: type[Mapping | Sequence], key: str, aliased: frozenset[str]) -> None:
     line = value.line
     if isinstance(value, Alias):
-        raise InputFormatError(f"{key} in line {line} is a reference to another place", hint=_WRITE_OUT)
+        raise InputFormatError(f"{key} in line {line} is a reference to another place", hint=_ALIAS_HINT)
     if not isinstance(value, kind):
         expected_kind = "mapping" if kind is Mapping else "list"
         raise InputFormatError(
@@ -83,7 +83,7 @@ def _refuse(value: Node, kind: type[Mapping | Sequence], key: str, aliased: froz
         )
     if value.anchor in aliased:
         message = f"something refers to {key} in line {line} from elsewhere, and would change with it"
-        raise InputFormatError(message, hint=_WRITE_OUT)
+        raise InputFormatError(message, hint=_ALIAS_HINT)
 
 
 def remove_addition(
@@ -104,7 +104,7 @@ def remove_addition(
             return False
         levels.append((node, key))
         node = get_child(node, key)
-    pairs = _pairs(node)
+    pairs = _list_pairs(node)
     index = next((place for place, pair in enumerate(pairs) if wanted(*pair)), None)
     if index is None or node is None:
         return False
@@ -112,7 +112,7 @@ def remove_addition(
     return True
 
 
-def _pairs(node: Node | None) -> list[tuple[Node, Node | None]]:
+def _list_pairs(node: Node | None) -> list[tuple[Node, Node | None]]:
     if isinstance(node, Sequence):
         return [(item, None) for item in node.items]
     return list(node.entries) if isinstance(node, Mapping) else []
@@ -121,23 +121,23 @@ def _pairs(node: Node | None) -> list[tuple[Node, Node | None]]:
 def _cut(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: int, traces: Traces) -> None:
     """Cut the item, or its topmost created parent that would be empty.
 
-    Parents that the manifest had stay, written as empty braces or brackets.
+    Parents that were in the original manifest stay, as ``{}`` or ``[]``.
     """
-    for depth in range(len(levels) - 1, -1, -1) if len(_pairs(node)) == 1 else ():
+    for depth in range(len(levels) - 1, -1, -1) if len(_list_pairs(node)) == 1 else ():
         mapping, key = levels[depth]
         made_above = any(above in traces.created or above in traces.was for _, above in levels[:depth])
         if key in traces.was:
             editor.restore(mapping, key, traces.was[key])
             return
         if key in traces.created or (made_above and len(mapping.entries) > 1):
-            _drop(editor, levels, depth)
+            _cut_key(editor, levels, depth)
             return
         if not made_above:
             break
-    _drop_last(editor, levels, node, index)
+    _cut_child(editor, levels, node, index)
 
 
-def _drop(editor: Editor, levels: list[tuple[Mapping, str]], depth: int) -> None:
+def _cut_key(editor: Editor, levels: list[tuple[Mapping, str]], depth: int) -> None:
     """Cut a key; a block mapping without other keys becomes ``{}``."""
     mapping, key = levels[depth]
     if depth and len(mapping.entries) == 1 and not mapping.flow:
@@ -146,9 +146,9 @@ def _drop(editor: Editor, levels: list[tuple[Mapping, str]], depth: int) -> None
         editor.cut_entry(mapping, key)
 
 
-def _drop_last(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: int) -> None:
+def _cut_child(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, index: int) -> None:
     """Cut an item or key; a block without others becomes ``[]`` or ``{}``."""
-    if isinstance(node, Sequence | Mapping) and not node.flow and len(_pairs(node)) == 1:
+    if isinstance(node, Sequence | Mapping) and not node.flow and len(_list_pairs(node)) == 1:
         editor.restore(*levels[-1], "[]" if isinstance(node, Sequence) else "{}")
     elif isinstance(node, Sequence):
         editor.cut_item(node, index)
@@ -160,41 +160,41 @@ def _drop_last(editor: Editor, levels: list[tuple[Mapping, str]], node: Node, in
 def make_expected_content(before: object, places: list[tuple[tuple[str | int, ...], Addition]]) -> object:
     """Return the content that a document must have after the additions.
 
-    Each place is the path to the parent of an addition. Contents are as by `yaml_tree.get_value`.
+    Each place is the path to the parent of an addition. The content has the form of `yaml_tree.get_value`.
     """
     after = copy.deepcopy(before)
     for place, addition in places:
         node: object = after
         for step in place:
-            node = _down(node, step)
+            node = _get_step(node, step)
         for index, key in enumerate(addition.path):
             assert isinstance(node, dict)
-            name = _name(key)
+            name = _make_key(key)
             value = node.get(name)
             if value is None or (isinstance(value, tuple) and value[0] == "tag:yaml.org,2002:null"):
                 node[name] = make_plain(addition.wrap(len(addition.path) - index - 1))
                 break
             node = value
         else:
-            _put(node, addition)
+            _insert(node, addition)
     return after
 
 
-def _put(node: object, addition: Addition) -> None:
+def _insert(node: object, addition: Addition) -> None:
     if isinstance(node, list):
         node.insert(0 if addition.front else len(node), make_plain(addition.item))
     elif isinstance(node, dict) and addition.entry is not None:
-        node[_name(addition.entry[0])] = make_plain(addition.entry[1])
+        node[_make_key(addition.entry[0])] = make_plain(addition.entry[1])
 
 
-def _down(node: object, step: str | int) -> object:
+def _get_step(node: object, step: str | int) -> object:
     if isinstance(node, list) and isinstance(step, int):
         return node[step]
     assert isinstance(node, dict)
-    return node[_name(str(step))]
+    return node[_make_key(str(step))]
 
 
-def _name(key: str) -> str:
+def _make_key(key: str) -> str:
     return repr(("tag:yaml.org,2002:str", key))
 
 
@@ -202,7 +202,7 @@ def make_plain(value: Value) -> object:
     """Convert a value to the form of `yaml_tree.get_value`."""
     match value:
         case dict():
-            return {_name(key): make_plain(item) for key, item in value.items()}
+            return {_make_key(key): make_plain(item) for key, item in value.items()}
         case list():
             return [make_plain(item) for item in value]
         case bool():

@@ -15,7 +15,7 @@ from advisor.manifests.yaml_tree import Value
 
 PORT_NAME: Final = "advisor"
 _ADDRESS: Final = re.compile(r"(?P<host>.*):(?P<port>[0-9]+)")
-_ANYWHERE: Final = ("", "0.0.0.0", "[::]")  # noqa: S104 - what the operator listens at
+_WILDCARD_HOSTS: Final = ("", "0.0.0.0", "[::]")  # noqa: S104 - the operator's bind address, not ours
 _DEFAULT_MEMORY_MEBIBYTES: Final = 128
 _MEMORY_SHARE: Final = 2 / 3
 """Share of the container's memory limit at which the sidecar shortens its history."""
@@ -32,17 +32,17 @@ class Log:
 def metrics_port(workload: Workload, metrics_address: str | None) -> tuple[str, int] | None:
     """Return host and port of the operator's metrics, None if they are off."""
     text = metrics_address or workload.flag("metrics-addr") or f":{METRICS_PORT}"
-    found = _ADDRESS.fullmatch(text)
-    if found is None or not int(found["port"]):
+    address = _ADDRESS.fullmatch(text)
+    if address is None or not int(address["port"]):
         return None
-    host = found["host"]
-    return ("127.0.0.1" if host in _ANYWHERE else host), int(found["port"])
+    host = address["host"]
+    return ("127.0.0.1" if host in _WILDCARD_HOSTS else host), int(address["port"])
 
 
 def container(
     options: Options, workload: Workload, log: Log, metrics: tuple[str, int] | None, namespaces: tuple[str, ...]
 ) -> dict[str, Value]:
-    """Build the container; without namespaces the operator watches all."""
+    """Build the container; empty ``namespaces`` mean all namespaces."""
     mount: dict[str, Value] = {"name": log.mount.volume, "mountPath": log.mount.path, "readOnly": True}
     if log.mount.sub_path is not None:
         mount["subPath"] = log.mount.sub_path
@@ -53,17 +53,17 @@ def container(
         "image": options.image,
         "imagePullPolicy": "IfNotPresent",
         **restart,
-        "args": list(_arguments(options, workload, log, metrics, namespaces)),
+        "args": list(_list_arguments(options, workload, log, metrics, namespaces)),
         "ports": [{"name": PORT_NAME, "containerPort": options.port, "protocol": "TCP"}],
         "resources": {"limits": quantities, "requests": quantities},
-        "securityContext": _security(workload),
+        "securityContext": _make_security_context(workload),
         "terminationMessagePath": "/dev/termination-log",
         "terminationMessagePolicy": "FallbackToLogsOnError",
         "volumeMounts": [mount],
     }
 
 
-def _arguments(
+def _list_arguments(
     options: Options, workload: Workload, log: Log, metrics: tuple[str, int] | None, namespaces: tuple[str, ...]
 ) -> list[str]:
     words = ["sidecar", f"--log-file={log.path}"]
@@ -81,7 +81,7 @@ def _arguments(
     return [*words, *options.arguments]
 
 
-def _security(workload: Workload) -> dict[str, Value]:
+def _make_security_context(workload: Workload) -> dict[str, Value]:
     context: dict[str, Value] = {
         "allowPrivilegeEscalation": False,
         "capabilities": {"drop": ["ALL"]},

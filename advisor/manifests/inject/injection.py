@@ -40,7 +40,7 @@ _UNSAFE = "is written in a form in which the sidecar cannot be added and removed
 _POD: Final = ("spec", "template", "spec")
 _POD_PATH, _ANNOTATIONS = "spec.template.spec", "spec.template.metadata.annotations"
 _Place: TypeAlias = tuple[tuple[str | int, ...], Addition]
-_PLAIN = "rewrite the operator's Deployment, for example with kubectl create --dry-run=client --output yaml"
+_REWRITE_HINT = "rewrite the operator's Deployment, for example with kubectl create --dry-run=client --output yaml"
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,55 +65,57 @@ class InjectionResult:
 
 def inject(text: str, options: Options) -> InjectionResult:
     """Add the sidecar, replacing one from an earlier injection; errors name what the manifests lack."""
-    given = Stream.read(text)
-    found = find_operator(list(given.manifests), options)
-    record = read_record(found.deployment)
-    base, missed = _without(given, found, record)
+    original = Stream.read(text)
+    operator = find_operator(list(original.manifests), options)
+    record = read_record(operator.deployment)
+    base, missed = _remove_sidecar(original, operator, record)
     if missed:
         raise InputFormatError(f"{missed}, which is not in the input", hint="add it to the input")
-    found = find_operator(list(base.manifests), options)
-    _refuse_strangers(found, options)
-    workload = read_workload(found)
-    plan = plan_log(found, workload, list(base.manifests), options)
-    result, entry = _with(base, found, workload, plan, options)
-    taken, _ = _without(result, find_operator(list(result.manifests), options), entry)
-    if taken.text != base.text:
-        raise InputFormatError(f"the Deployment {found.deployment.title} {_UNSAFE}", hint=_PLAIN)
-    changed = not _same(given, result)
+    operator = find_operator(list(base.manifests), options)
+    _reject_conflicts(operator, options)
+    workload = read_workload(operator)
+    plan = plan_log(operator, workload, list(base.manifests), options)
+    result, new_record = _add_sidecar(base, operator, workload, plan, options)
+    restored, _ = _remove_sidecar(result, find_operator(list(result.manifests), options), new_record)
+    if restored.text != base.text:
+        raise InputFormatError(f"the Deployment {operator.deployment.title} {_UNSAFE}", hint=_REWRITE_HINT)
+    changed = not _has_same_content(original, result)
     return InjectionResult(
         text=result.text if changed else text,
-        title=found.deployment.title,
+        title=operator.deployment.title,
         changed=changed,
-        changes=added_changes(entry, plan, workload, options),
+        changes=added_changes(new_record, plan, workload, options),
         warnings=plan.warnings,
     )
 
 
 def remove(text: str, options: Options) -> InjectionResult:
-    """Remove what `inject` added; errors are the same."""
-    given = Stream.read(text)
-    found = find_operator(list(given.manifests), options)
-    record = read_record(found.deployment)
+    """Remove what `inject` added."""
+    original = Stream.read(text)
+    operator = find_operator(list(original.manifests), options)
+    record = read_record(operator.deployment)
     if record is None:
-        return InjectionResult(text, found.deployment.title, changed=False, changes=(), warnings=())
-    result, missed = _without(given, found, record)
-    left = find_operator(list(result.manifests), options).deployment
-    if read_record(left) is not None or SIDECAR_NAME in _names(left):
-        raise InputFormatError(f"the Deployment {left.title} {_UNSAFE}", hint=_PLAIN)
+        return InjectionResult(text, operator.deployment.title, changed=False, changes=(), warnings=())
+    result, missed = _remove_sidecar(original, operator, record)
+    deployment = find_operator(list(result.manifests), options).deployment
+    if read_record(deployment) is not None or SIDECAR_NAME in _list_container_names(deployment):
+        raise InputFormatError(f"the Deployment {deployment.title} {_UNSAFE}", hint=_REWRITE_HINT)
     warnings = (f"{missed}, which is not in the input and keeps it",) if missed else ()
-    return InjectionResult(result.text, left.title, changed=True, changes=removed_changes(record), warnings=warnings)
+    return InjectionResult(
+        result.text, deployment.title, changed=True, changes=removed_changes(record), warnings=warnings
+    )
 
 
-def _refuse_strangers(found: FoundOperator, options: Options) -> None:
+def _reject_conflicts(operator: FoundOperator, options: Options) -> None:
     """Raise SettingsError if the Pod already uses the sidecar's name or port."""
-    deployment = found.deployment
-    if SIDECAR_NAME in _names(deployment):
+    deployment = operator.deployment
+    if SIDECAR_NAME in _list_container_names(deployment):
         raise SettingsError(
             f"the Deployment {deployment.title} has a container {SIDECAR_NAME} that this command did not add",
             hint="remove it where it was added, such as in a kustomize component",
         )
-    for each in _list_all_containers(deployment):
-        for port in get_items(each, "ports"):
+    for pod_container in _list_all_containers(deployment):
+        for port in get_items(pod_container, "ports"):
             number = get_scalar(port, "containerPort")
             name = get_scalar(port, "name")
             if number == str(options.port) or name == PORT_NAME:
@@ -127,31 +129,31 @@ def _list_all_containers(deployment: Manifest) -> list[Mapping]:
     return [*list_containers(deployment), *list_containers(deployment, "initContainers")]
 
 
-def _names(deployment: Manifest) -> list[str | None]:
-    return [get_scalar(each, "name") for each in _list_all_containers(deployment)]
+def _list_container_names(deployment: Manifest) -> list[str | None]:
+    return [get_scalar(pod_container, "name") for pod_container in _list_all_containers(deployment)]
 
 
-def _with(
-    base: Stream, found: FoundOperator, workload: Workload, plan: LogPlan, options: Options
+def _add_sidecar(
+    base: Stream, operator: FoundOperator, workload: Workload, plan: LogPlan, options: Options
 ) -> tuple[Stream, Record]:
     """Return the stream with the sidecar, and its record."""
-    deployment, configuration = found.deployment, plan.configuration
+    deployment, configuration = operator.deployment, plan.configuration
     template = deployment.get("spec", "template")
     assert isinstance(template, Mapping)
-    places = _places(found, plan, options, _sidecar(workload, plan, options))
+    places = _list_additions(operator, plan, options, _make_sidecar(workload, plan, options))
     editors = _Editors(base)
     editor, traces, aliased = editors.get(deployment.piece), Traces(), base.find_aliases(deployment.piece)
-    editor.step, editor.dash = _indents(found, editor)
-    # Tried on a scratch copy first, since the annotation's text records what is created for it.
+    editor.step, editor.dash = _detect_indents(operator, editor)
+    # A dry run on a copy: the annotation's text must record the parents that are created for the annotation.
     add_addition(Editor(editor.text), _make_annotation(template, ""), traces, aliased)
     for _, addition in places:
         add_addition(editor, addition, traces, aliased)
-    record = _record(found, plan, options, traces)
+    record = _make_record(operator, plan, options, traces)
     places.append((_POD[:2], _make_annotation(template, encode(record))))
     add_addition(editor, places[-1][1], Traces(), aliased)
     wanted = {
         deployment.piece: make_expected_content(
-            _values(base, deployment.piece), [(deployment.path + place, each) for place, each in places]
+            _values(base, deployment.piece), [(deployment.path + place, addition) for place, addition in places]
         )
     }
     if configuration is not None and plan.configure:
@@ -163,7 +165,7 @@ def _with(
         )
     result = base.replace(editors.results())
     if any(_values(result, piece) != value for piece, value in wanted.items()):
-        raise InputFormatError(f"the Deployment {deployment.title} {_UNSAFE}", hint=_PLAIN)
+        raise InputFormatError(f"the Deployment {deployment.title} {_UNSAFE}", hint=_REWRITE_HINT)
     return result, record
 
 
@@ -171,8 +173,7 @@ def _make_annotation(template: Mapping, text: str) -> Addition:
     return Addition(template, ("metadata", "annotations"), entry=(ANNOTATION, text))
 
 
-def _sidecar(workload: Workload, plan: LogPlan, options: Options) -> Value:
-    """Build the sidecar's container."""
+def _make_sidecar(workload: Workload, plan: LogPlan, options: Options) -> Value:
     configuration = plan.configuration
     metrics = metrics_port(workload, None if configuration is None else configuration.field("metricsAddr"))
     if metrics is not None and metrics[1] == options.port:
@@ -182,31 +183,31 @@ def _sidecar(workload: Workload, plan: LogPlan, options: Options) -> Value:
     return container(options, workload, plan.log, metrics, namespaces)
 
 
-def _places(found: FoundOperator, plan: LogPlan, options: Options, sidecar: Value) -> list[_Place]:
+def _list_additions(operator: FoundOperator, plan: LogPlan, options: Options, sidecar: Value) -> list[_Place]:
     """List the additions to the Pod, each with its path in the Deployment."""
-    own, pod = (*_POD, "containers", found.index), found.deployment.pod()
+    own, pod = (*_POD, "containers", operator.index), operator.deployment.pod()
     places: list[_Place] = []
     if plan.argument:
-        places.append((own, Addition(found.container, ("args",), item=plan.argument, front=True)))
+        places.append((own, Addition(operator.container, ("args",), item=plan.argument, front=True)))
     if plan.mount:
         mount: Value = {"name": plan.log.mount.volume, "mountPath": plan.mount}
-        places.append((own, Addition(found.container, ("volumeMounts",), item=mount)))
-    places.append((_POD, Addition(pod, (_list(options),), item=sidecar)))
+        places.append((own, Addition(operator.container, ("volumeMounts",), item=mount)))
+    places.append((_POD, Addition(pod, (_get_list_name(options),), item=sidecar)))
     if plan.volume:
         places.append((_POD, Addition(pod, ("volumes",), item={"name": plan.volume, "emptyDir": {}})))
     return places
 
 
-def _list(options: Options) -> str:
+def _get_list_name(options: Options) -> str:
     return "initContainers" if options.native else "containers"
 
 
-def _record(found: FoundOperator, plan: LogPlan, options: Options, traces: Traces) -> Record:
+def _make_record(operator: FoundOperator, plan: LogPlan, options: Options, traces: Traces) -> Record:
     configuration = plan.configuration
     return Record(
         version=1,
-        container=get_scalar(found.container, "name") or "",
-        list=_list(options),
+        container=get_scalar(operator.container, "name") or "",
+        list=_get_list_name(options),
         volume=plan.volume,
         mount=plan.mount,
         argument=plan.argument,
@@ -221,11 +222,11 @@ def _values(stream: Stream, piece: int) -> object:
     return [get_value(document) for document in stream.documents[piece]]
 
 
-def _same(one: Stream, other: Stream) -> bool:
+def _has_same_content(first: Stream, second: Stream) -> bool:
     """Whether two streams have the same content."""
-    return one.documents.keys() == other.documents.keys() and all(
-        one.pieces[piece] == other.pieces[piece] or _values(one, piece) == _values(other, piece)
-        for piece in one.documents
+    return first.documents.keys() == second.documents.keys() and all(
+        first.pieces[piece] == second.pieces[piece] or _values(first, piece) == _values(second, piece)
+        for piece in first.documents
     )
 
 
@@ -237,19 +238,17 @@ class _Editors:
         self._editors: dict[int, Editor] = {}
 
     def get(self, piece: int) -> Editor:
-        """Return the editor of a piece."""
         return self._editors.setdefault(piece, Editor(self._stream.pieces[piece]))
 
     def results(self) -> dict[int, str]:
-        """Return the new text of each piece."""
         return {piece: editor.result() for piece, editor in self._editors.items()}
 
 
-def _indents(found: FoundOperator, editor: Editor) -> tuple[int, int]:
+def _detect_indents(operator: FoundOperator, editor: Editor) -> tuple[int, int]:
     """Return the indentation of mappings and lists in the operator's Pod."""
-    text, pod = editor.text, found.deployment.pod()
+    text, pod = editor.text, operator.deployment.pod()
     names = {name.value: name for name, _ in pod.entries if isinstance(name, Scalar)}
-    key, outer = names["containers"], found.deployment.get("spec", "template")
+    key, outer = names["containers"], operator.deployment.get("spec", "template")
     outer_name = outer.entries[0][0] if isinstance(outer, Mapping) else key
 
     def column(offset: int) -> int:
@@ -262,18 +261,18 @@ def _indents(found: FoundOperator, editor: Editor) -> tuple[int, int]:
     dash = 0
     if isinstance(containers, Sequence) and not containers.flow:
         dash = column(containers.items[0].start) - column(key.start)
-    return (step if 1 < step <= 8 else 2), max(dash, 0)  # as wide as anybody writes
+    return (step if 1 < step <= 8 else 2), max(dash, 0)  # other widths are implausible
 
 
-def _without(stream: Stream, found: FoundOperator, record: Record | None) -> tuple[Stream, str]:
+def _remove_sidecar(stream: Stream, operator: FoundOperator, record: Record | None) -> tuple[Stream, str]:
     """Return the stream without the recorded additions, and what could not be removed."""
     if record is None:
         return stream, ""
-    deployment = found.deployment
+    deployment = operator.deployment
     editors = _Editors(stream)
     editor = editors.get(deployment.piece)
     traces = Traces(list(record.created), record.was)
-    operator = find_container(deployment, record.container).container
+    operator_container = find_container(deployment, record.container).container
     template, pod = deployment.get("spec", "template"), deployment.pod()
     assert isinstance(template, Mapping)
 
@@ -286,29 +285,29 @@ def _without(stream: Stream, found: FoundOperator, record: Record | None) -> tup
     if record.volume:
         remove_addition(editor, pod, ("volumes",), named(record.volume), traces)
     if record.mount:
-        remove_addition(editor, operator, ("volumeMounts",), named(record.mount, "mountPath"), traces)
+        remove_addition(editor, operator_container, ("volumeMounts",), named(record.mount, "mountPath"), traces)
     if record.argument:
-        remove_addition(editor, operator, ("args",), named(record.argument, ""), traces)
+        remove_addition(editor, operator_container, ("args",), named(record.argument, ""), traces)
     missed = ""
     if record.config:
         name, _, key = record.config.partition("/")
         configuration = get_configuration(name, key, deployment, list(stream.manifests))
-        there = configuration is not None and remove_log_file(
+        was_removed = configuration is not None and remove_log_file(
             editors.get(configuration.manifest.piece), configuration, record.path
         )
-        missed = "" if there else f"logFile: {record.path} was added to the ConfigMap {record.config}"
+        missed = "" if was_removed else f"logFile: {record.path} was added to the ConfigMap {record.config}"
     return stream.replace(editors.results()), missed
 
 
 def added_changes(record: Record, plan: LogPlan, workload: Workload, options: Options) -> tuple[Change, ...]:
     """Describe what was added."""
-    return (*_for_the_sidecar(record, plan, workload, options), *_for_the_log(record, plan.log.path), _ANNOTATED)
+    return (*_describe_container(record, plan, workload, options), *_describe_log(record, plan.log.path), _ANNOTATED)
 
 
 _ANNOTATED: Final = Change(_ANNOTATIONS, ANNOTATION, "records what was added, so that --remove finds it")
 
 
-def _for_the_sidecar(record: Record, plan: LogPlan, workload: Workload, options: Options) -> Iterator[Change]:
+def _describe_container(record: Record, plan: LogPlan, workload: Workload, options: Options) -> Iterator[Change]:
     place = f"{_POD_PATH}.{record.list}"
     kind = "a sidecar that Kubernetes starts first" if options.native else "a container"
     yield Change(
@@ -323,9 +322,9 @@ def _for_the_sidecar(record: Record, plan: LogPlan, workload: Workload, options:
         "the file is not sampled as standard output is, and the sidecar cannot change it",
     )
     own = {"runAsUser": workload.user, "runAsGroup": workload.group}
-    who = " and ".join(f"{key} {value}" for key, value in own.items() if value)
-    if who:
-        yield Change(place, f"{who} as in the operator's container", "the log file has mode 0600")
+    ids = " and ".join(f"{key} {value}" for key, value in own.items() if value)
+    if ids:
+        yield Change(place, f"{ids} as in the operator's container", "the log file has mode 0600")
     else:
         yield Change(
             place,
@@ -335,7 +334,7 @@ def _for_the_sidecar(record: Record, plan: LogPlan, workload: Workload, options:
         )
 
 
-def _for_the_log(record: Record, path: str) -> Iterator[Change]:
+def _describe_log(record: Record, path: str) -> Iterator[Change]:
     if record.volume:
         yield Change(
             f"{_POD_PATH}.volumes",

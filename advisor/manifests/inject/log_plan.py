@@ -16,7 +16,7 @@ from advisor.manifests.yaml_tree import Mapping, Scalar, check_yaml, parse_yaml
 
 _FIELD: Final = "logFile"
 _ESCAPE: Final = {"x": 4, "u": 6, "U": 10}
-"""Characters of an escape with this letter in a double-quoted scalar; all others have 2."""
+"""Length of an escape in a double-quoted scalar, by its letter; all other escapes have 2 characters."""
 _LINE: Final = re.compile(r"[^\n]*\n|[^\n]+")
 _FULL_MEBIBYTES: Final = LOG_FILE_MAX_BYTES * (LOG_FILE_BACKUPS + 1) / 1024**2
 _VALUES: Final = "logging.baseDir and logging.fileName of KubeRay's chart"
@@ -57,11 +57,11 @@ def find_configuration(
 
 def get_configuration(name: str, key: str, deployment: Manifest, manifests: list[Manifest]) -> Configuration | None:
     """Return the configuration file in a ConfigMap's key, None if it is missing."""
-    for each in manifests:
-        near = each.namespace == deployment.namespace or None in (each.namespace, deployment.namespace)
-        if each.kind != "ConfigMap" or each.name != name or not near:
+    for manifest in manifests:
+        is_visible = manifest.namespace == deployment.namespace or None in (manifest.namespace, deployment.namespace)
+        if manifest.kind != "ConfigMap" or manifest.name != name or not is_visible:
             continue
-        data = each.get("data")
+        data = manifest.get("data")
         value = get_child(data, key) if isinstance(data, Mapping) else None
         if not isinstance(value, Scalar):
             continue
@@ -72,7 +72,7 @@ def get_configuration(name: str, key: str, deployment: Manifest, manifests: list
             raise InputFormatError(error.message, where=f"ConfigMap {name}, {key}") from error
         if len(documents) != 1 or not isinstance(documents[0], Mapping):
             raise InputFormatError("is not a configuration of the operator", where=f"ConfigMap {name}, {key}")
-        return Configuration(each, key, value, documents[0])
+        return Configuration(manifest, key, value, documents[0])
     return None
 
 
@@ -91,9 +91,9 @@ def add_log_file(editor: Editor, configuration: Configuration, path: str) -> str
         )
     start = text.rfind("\n", 0, offset) + 1
     line = f'{text[start:offset]}{_FIELD}: "{path}"\n'
-    places = _places(editor.text, configuration)
+    places = _locate_characters(editor.text, configuration)
     if configuration.scalar.block:
-        indent = _indent(editor.text, places[start])
+        indent = _get_indent(editor.text, places[start])
         at = places[start] - len(indent)
         editor.insert(at, f"{indent}{line.rstrip()}{editor.newline(at)}")
     else:
@@ -102,15 +102,15 @@ def add_log_file(editor: Editor, configuration: Configuration, path: str) -> str
 
 
 def remove_log_file(editor: Editor, configuration: Configuration, path: str) -> bool:
-    """Remove ``logFile`` if it still has this path; return whether it had."""
+    """Remove ``logFile`` if it still has this path; return whether it was removed."""
     text = configuration.scalar.value
     names = {name.value: name for name, _ in configuration.root.entries if isinstance(name, Scalar)}
     if configuration.field(_FIELD) != path or configuration.root.flow:
         return False
     start = text.rfind("\n", 0, names[_FIELD].start) + 1
     end = text.find("\n", start) + 1 or len(text)
-    places = _places(editor.text, configuration)
-    indent = _indent(editor.text, places[start]) if configuration.scalar.block else ""
+    places = _locate_characters(editor.text, configuration)
+    indent = _get_indent(editor.text, places[start]) if configuration.scalar.block else ""
     editor.cut(places[start] - len(indent), places[end - 1] + len(_break_at(editor.text, places[end - 1])))
     return True
 
@@ -120,7 +120,7 @@ def _break_at(text: str, offset: int) -> str:
     return "\\n" if text[offset] == "\\" else "\r\n" if text[offset : offset + 2] == "\r\n" else text[offset]
 
 
-def _indent(text: str, place: int) -> str:
+def _get_indent(text: str, place: int) -> str:
     """Return the text between the start of a line and an offset in it."""
     start = max(text.rfind("\n", 0, place), text.rfind("\r", 0, place)) + 1
     return text[start:place]
@@ -131,11 +131,11 @@ def _escape(text: str) -> str:
     return text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
 
 
-def _places(text: str, configuration: Configuration) -> list[int]:
-    """Return the offset in the manifest of each character of the file; a folded scalar has none."""
+def _locate_characters(text: str, configuration: Configuration) -> list[int]:
+    """Return the offset in the manifest of each character of the file; reject a folded scalar."""
     scalar = configuration.scalar
     raw = text[scalar.start : scalar.end]
-    places = _literal(raw, scalar) if scalar.block else _locate_quoted(raw, scalar)
+    places = _locate_literal(raw, scalar) if scalar.block else _locate_quoted(raw, scalar)
     if places is None:
         raise InputFormatError(
             "is written as a folded scalar",
@@ -145,7 +145,7 @@ def _places(text: str, configuration: Configuration) -> list[int]:
     return [scalar.start + place for place in places]
 
 
-def _literal(raw: str, scalar: Scalar) -> list[int] | None:
+def _locate_literal(raw: str, scalar: Scalar) -> list[int] | None:
     """Offsets in a literal scalar (``|``), whose lines are indented."""
     places: list[int] = []
     header = re.match(r"\|[^\n\r]*(?:\r\n|[\n\r])", raw)
@@ -153,7 +153,7 @@ def _literal(raw: str, scalar: Scalar) -> list[int] | None:
         return None
     offset = header.end()
     ends = list(re.finditer(r"\r\n|[\n\r]", raw))
-    stops = [found for found in ends if found.start() >= offset]
+    stops = [end for end in ends if end.start() >= offset]
     for line in _LINE.findall(scalar.value):
         stop = stops.pop(0) if stops else None
         content, bare = raw[offset : stop.start() if stop else len(raw)], line.rstrip("\n")
@@ -216,7 +216,7 @@ def plan_log(found: FoundOperator, workload: Workload, manifests: list[Manifest]
             where=f"Deployment {found.deployment.title}",
             hint=f"add the ConfigMap to the input, or set {_VALUES} and give the same as --log-dir and --log-file-name",
         )
-    log, volume, mount = _place(workload, path or options.log_path, is_new=path is None)
+    log, volume, mount = _plan_mount(workload, path or options.log_path, is_new=path is None)
     return LogPlan(
         log=log,
         volume=volume,
@@ -228,7 +228,7 @@ def plan_log(found: FoundOperator, workload: Workload, manifests: list[Manifest]
     )
 
 
-def _place(workload: Workload, path: str, *, is_new: bool) -> tuple[Log, str, str]:
+def _plan_mount(workload: Workload, path: str, *, is_new: bool) -> tuple[Log, str, str]:
     """Return the log's mount, and the volume and mount to add."""
     if not posixpath.isabs(path) or "$(" in path:
         raise SettingsError(f"the operator logs to {path}, which another container cannot resolve")
@@ -248,13 +248,13 @@ def _place(workload: Workload, path: str, *, is_new: bool) -> tuple[Log, str, st
     folder = posixpath.dirname(posixpath.normpath(path))
     if folder == "/":
         raise SettingsError(f"the log goes to {path}, and no volume can be mounted at /", hint="choose another folder")
-    there = workload.volume(VOLUME)
-    if there is not None and there.kind != "emptyDir":
+    existing = workload.volume(VOLUME)
+    if existing is not None and existing.kind != "emptyDir":
         raise SettingsError(
-            f"the Pod's volume {VOLUME} has the kind {there.kind} and is not mounted at the log's folder",
+            f"the Pod's volume {VOLUME} has the kind {existing.kind} and is not mounted at the log's folder",
             hint=f"mount it there, or rename it, or set {_VALUES}",
         )
-    return Log(path, Mount(VOLUME, folder)), VOLUME if there is None else "", folder
+    return Log(path, Mount(VOLUME, folder)), VOLUME if existing is None else "", folder
 
 
 def _list_warnings(workload: Workload, log: Log, options: Options) -> Iterator[str]:

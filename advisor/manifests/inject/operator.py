@@ -23,10 +23,10 @@ from advisor.manifests.yaml_tree import (
     split_documents,
 )
 
-_OURS: Final = re.compile(
+_RELEVANT_KIND: Final = re.compile(
     r"""\bkind["']?\s*:\s*(?:[&!]\S+\s+)*["']?(?:Deployment|ConfigMap|[A-Za-z]*List)\b""",
 )
-"""Pieces worth parsing; a CRD has thousands of lines."""
+"""Only pieces that match are parsed, since a CRD has thousands of lines."""
 _NAME, _COMPONENT = "app.kubernetes.io/name", "app.kubernetes.io/component"
 
 
@@ -106,7 +106,7 @@ class Stream:
     """A stream of manifests."""
 
     pieces: tuple[str, ...]  # the text, cut before each ``---``; the last piece ends with a line end
-    manifests: tuple[Manifest, ...]  # the objects of pieces that may matter
+    manifests: tuple[Manifest, ...]  # the objects of the parsed pieces
     documents: dict[int, list[Node]]
     mark: str
     ended: bool  # whether the input ended with a line end
@@ -139,10 +139,10 @@ class Stream:
         documents = {
             index: known[index] if index in known else parse_yaml(piece)
             for index, piece in enumerate(cut)
-            if _OURS.search(piece)
+            if _RELEVANT_KIND.search(piece)
         }
-        found = [each for index, nodes in documents.items() for each in list_objects(index, nodes)]
-        return cls(tuple(cut), tuple(found), documents, mark, ended)
+        manifests = [manifest for index, nodes in documents.items() for manifest in list_objects(index, nodes)]
+        return cls(tuple(cut), tuple(manifests), documents, mark, ended)
 
     def find_aliases(self, piece: int) -> frozenset[str]:
         """Return the anchors of a piece that have aliases."""
@@ -156,58 +156,58 @@ def _aliases(node: Node) -> set[str]:
         case Sequence(items=items):
             return set().union(*map(_aliases, items))
         case Mapping(entries=entries):
-            return set().union(*(_aliases(each) for pair in entries for each in pair))
+            return set().union(*(_aliases(child) for pair in entries for child in pair))
         case Scalar():
             return set()
 
 
 def find_operator(manifests: list[Manifest], options: Options) -> FoundOperator:
     """Find the operator."""
-    deployments = [each for each in manifests if each.kind == "Deployment"]
-    in_namespace = [each for each in deployments if options.namespace in (None, each.namespace)]
+    deployments = [manifest for manifest in manifests if manifest.kind == "Deployment"]
+    in_namespace = [deployment for deployment in deployments if options.namespace in (None, deployment.namespace)]
     if options.name is None:
         candidates = list(filter(_is_kuberay, in_namespace))
     else:
-        candidates = [each for each in in_namespace if each.name == options.name]
+        candidates = [deployment for deployment in in_namespace if deployment.name == options.name]
     if not candidates:
-        raise NothingToAnalyseError(_none(deployments, options), hint=_NONE_HINT)
+        raise NothingToAnalyseError(_describe_missing(deployments, options), hint=_MISSING_HINT)
     if len(candidates) > 1:
-        names = ", ".join(each.title for each in candidates)
+        names = ", ".join(deployment.title for deployment in candidates)
         raise SettingsError(
             f"{len(candidates)} Deployments may be the operator: {names}", hint="select one with --name and --namespace"
         )
     return find_container(candidates[0], options.container)
 
 
-_NONE_HINT: Final = (
+_MISSING_HINT: Final = (
     "the operator is recognised by the labels of KubeRay's chart or kustomize install, or by its container's name or "
     "image; select another Deployment with --name"
 )
 
 
-def _none(deployments: list[Manifest], options: Options) -> str:
+def _describe_missing(deployments: list[Manifest], options: Options) -> str:
     wanted = "/".join(word for word in (options.namespace, options.name) if word)
     what = f"no Deployment {wanted} is in the input" if wanted else "no KubeRay operator's Deployment is in the input"
-    others = ", ".join(each.title for each in deployments)
+    others = ", ".join(deployment.title for deployment in deployments)
     return f"{what}; there are {others}" if others else f"{what}, nor any other"
 
 
 def find_container(deployment: Manifest, name: str | None) -> FoundOperator:
     """Find the operator's container."""
     containers = list_containers(deployment)
-    own = [(index, each) for index, each in enumerate(containers) if get_scalar(each, "name") != SIDECAR_NAME]
+    own = [(index, node) for index, node in enumerate(containers) if get_scalar(node, "name") != SIDECAR_NAME]
     tests: tuple[Callable[[Mapping], bool], ...] = (
-        lambda each: get_scalar(each, "name") == (name or CONTAINER_NAME),
-        lambda each: name is None and _has_image(each),
+        lambda container: get_scalar(container, "name") == (name or CONTAINER_NAME),
+        lambda container: name is None and _has_image(container),
         lambda _: name is None and len(own) == 1,
     )
-    for is_it in tests:
-        hits = [(index, each) for index, each in own if is_it(each)]
+    for matches in tests:
+        hits = [(index, container) for index, container in own if matches(container)]
         if len(hits) == 1:
             return FoundOperator(deployment, hits[0][1], hits[0][0])
         if hits:
             break
-    names = ", ".join(str(get_scalar(each, "name")) for _, each in own)
+    names = ", ".join(str(get_scalar(container, "name")) for _, container in own)
     what = f"has no container {name}" if name else "has no container that is clearly the operator"
     raise SettingsError(
         f"the Deployment {deployment.title} {what}; there are {names}", hint="select it with --container"
@@ -217,23 +217,23 @@ def find_container(deployment: Manifest, name: str | None) -> FoundOperator:
 def list_containers(deployment: Manifest, key: str = "containers") -> list[Mapping]:
     """Return the containers of a Deployment's Pod."""
     items = get_items(deployment.pod(), key)
-    found = [item for item in items if isinstance(item, Mapping)]
-    if not found and key == "containers":
+    containers = [item for item in items if isinstance(item, Mapping)]
+    if not containers and key == "containers":
         raise InputFormatError(
             f"the Deployment {deployment.title} has no containers",
             where=f"line {deployment.node.line}",
         )
-    if len(found) != len(items):
+    if len(containers) != len(items):
         raise InputFormatError(f"a container of the Deployment {deployment.title} is no mapping")
-    return found
+    return containers
 
 
 def _is_kuberay(deployment: Manifest) -> bool:
     labels = [deployment.peek("metadata", "labels"), deployment.peek("spec", "template", "metadata", "labels")]
-    for each in labels:
-        if not isinstance(each, Mapping):
+    for node in labels:
+        if not isinstance(node, Mapping):
             continue
-        pairs = {get_scalar(key): get_scalar(value) for key, value in each.entries}
+        pairs = {get_scalar(key): get_scalar(value) for key, value in node.entries}
         if pairs.get(_NAME) == CONTAINER_NAME or pairs.get(_COMPONENT) == CONTAINER_NAME:
             return True
     items = get_items(deployment.peek("spec", "template", "spec", "containers"))
@@ -280,8 +280,8 @@ class Workload:
     volumes: tuple[Volume, ...]
     cpu_limit: str | None
     storage_limit: str | None
-    user: str | None
-    group: str | None  # like the user, of the container itself: those of the Pod apply to the sidecar anyway
+    user: str | None  # user and group of the container only: those of the Pod apply to the sidecar anyway
+    group: str | None
     root: bool  # whether it runs as root
     host_network: bool
 
@@ -291,7 +291,7 @@ class Workload:
 
     def volume(self, name: str) -> Volume | None:
         """Return a volume by its name."""
-        return next((each for each in self.volumes if each.name == name), None)
+        return next((volume for volume in self.volumes if volume.name == name), None)
 
 
 def read_workload(found: FoundOperator) -> Workload:
@@ -300,9 +300,9 @@ def read_workload(found: FoundOperator) -> Workload:
     own, common = "securityContext", get_descendant(pod, "securityContext")
     user = get_scalar(container, own, "runAsUser")
     return Workload(
-        flags=_flags(_words(container, "command"), _words(container, "args")),
-        mounts=tuple(_mounts(container)),
-        volumes=tuple(_volumes(pod)),
+        flags=_read_flags(_read_words(container, "command"), _read_words(container, "args")),
+        mounts=tuple(_read_mounts(container)),
+        volumes=tuple(_read_volumes(pod)),
         cpu_limit=get_scalar(container, "resources", "limits", "cpu"),
         storage_limit=get_scalar(container, "resources", "limits", "ephemeral-storage"),
         user=user,
@@ -312,7 +312,7 @@ def read_workload(found: FoundOperator) -> Workload:
     )
 
 
-def _words(container: Mapping, key: str) -> list[str]:
+def _read_words(container: Mapping, key: str) -> list[str]:
     node = get_descendant(container, key)
     items = get_items(node)
     words = [item.value for item in items if isinstance(item, Scalar)]
@@ -327,7 +327,7 @@ def is_started_indirectly(command: tuple[str, ...]) -> bool:
     return through or (bool(command) and posixpath.basename(command[0]) in _SHELLS)
 
 
-def _flags(command: list[str], args: list[str]) -> dict[str, str]:
+def _read_flags(command: list[str], args: list[str]) -> dict[str, str]:
     if is_started_indirectly(tuple(command)):
         raise SettingsError(
             f"the operator is started through {' '.join(command[:2])}, which may not pass arguments on",
@@ -336,7 +336,7 @@ def _flags(command: list[str], args: list[str]) -> dict[str, str]:
     return flag_values((*command[1:], *args))
 
 
-def _mounts(container: Mapping) -> Iterator[Mount]:
+def _read_mounts(container: Mapping) -> Iterator[Mount]:
     for item in get_items(container, "volumeMounts"):
         name, path = (get_scalar(item, key) for key in ("name", "mountPath"))
         if name is None or path is None:
@@ -350,7 +350,7 @@ def _mounts(container: Mapping) -> Iterator[Mount]:
         )
 
 
-def _volumes(pod: Mapping) -> Iterator[Volume]:
+def _read_volumes(pod: Mapping) -> Iterator[Volume]:
     for item in get_items(pod, "volumes"):
         name = get_scalar(item, "name")
         if name is None or not isinstance(item, Mapping):
@@ -370,5 +370,5 @@ def _volumes(pod: Mapping) -> Iterator[Volume]:
 def find_mount(path: str, mounts: tuple[Mount, ...]) -> Mount | None:
     """Return the deepest mount that contains a path."""
     clean = posixpath.normpath(path)
-    around = [each for each in mounts if re.match(re.escape(each.path.rstrip("/")) + "(?:/|$)", clean)]
-    return max(around, key=lambda each: len(each.path), default=None)
+    containing = [mount for mount in mounts if re.match(re.escape(mount.path.rstrip("/")) + "(?:/|$)", clean)]
+    return max(containing, key=lambda mount: len(mount.path), default=None)

@@ -12,10 +12,10 @@ SIDECAR_NAME: Final = "kuberay-advisor-sidecar"
 SIDECAR_PORT: Final = 8090
 VOLUME: Final = "kuberay-logs"
 """Name of the log volume in KubeRay's chart."""
-_SMALLEST_MEBIBYTES: Final = 48
-"""The sidecar's own limit is two thirds of this, and at least 32 MiB."""
-_LARGEST_PORT: Final = 65_535
-_LARGEST_CORES: Final = 1024.0
+_MIN_MEBIBYTES: Final = 48
+"""The sidecar's --memory-limit is two thirds of the container's, and must be at least 32 MiB."""
+_MAX_PORT: Final = 65_535
+_MAX_CORES: Final = 1024.0
 _QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?|\.[0-9]+)(m|Ki|[MGTPE]i|[kMGTPE]|[eE][+-]?[0-9]+|)")
 _FACTORS: Final = {"m": 1e-3, "": 1.0} | {
     f"{prefix}{kind}": float(base**power)
@@ -39,19 +39,19 @@ class Options:
     memory: str = "192Mi"  # likewise
     log_folder: str | None = None  # for an operator without a log file; None for /var/log/kuberay
     log_name: str | None = None  # None for operator.log
-    arguments: tuple[str, ...] = ()  # further ones of the sidecar
+    arguments: tuple[str, ...] = ()  # extra arguments of the sidecar
 
     def __post_init__(self) -> None:
         """Reject values that Kubernetes or the sidecar would reject."""
         if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._/:@-]*", self.image):
             raise SettingsError(f"{self.image!r} is not an image name", where="--image")
-        if not 0 < self.port <= _LARGEST_PORT:
+        if not 0 < self.port <= _MAX_PORT:
             raise SettingsError(f"{self.port} is not a port number", where="--port")
         cores, mebibytes = parse_cores(self.cpu), parse_mebibytes(self.memory)
-        if cores is None or not 0 < cores <= _LARGEST_CORES:
+        if cores is None or not 0 < cores <= _MAX_CORES:
             raise SettingsError(f"{self.cpu!r} is not a CPU quantity such as 100m", where="--cpu")
-        if mebibytes is None or mebibytes < _SMALLEST_MEBIBYTES:
-            message = f"{self.memory!r} is not a quantity such as 192Mi, or is below {_SMALLEST_MEBIBYTES}Mi"
+        if mebibytes is None or mebibytes < _MIN_MEBIBYTES:
+            message = f"{self.memory!r} is not a quantity such as 192Mi, or is below {_MIN_MEBIBYTES}Mi"
             raise SettingsError(message, where="--memory")
         folder, name = self.log_folder, self.log_name
         if folder is not None and (not re.fullmatch(r"/[^\s$]*[^\s$/]", folder) or ".." in folder.split("/")):
@@ -67,10 +67,10 @@ class Options:
 
 def parse_cores(quantity: str) -> float | None:
     """Return the cores of a CPU quantity, None if it is invalid."""
-    found = _QUANTITY.fullmatch(quantity)
-    if found is None:
+    match = _QUANTITY.fullmatch(quantity)
+    if match is None:
         return None
-    number, unit = found.groups()
+    number, unit = match.groups()
     return float(number) * _FACTORS[unit] if unit in _FACTORS else float(number + unit)
 
 

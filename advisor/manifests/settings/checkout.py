@@ -1,4 +1,4 @@
-"""Applies advice to the texts of a checkout: all of it, or none."""
+"""Applies advice to the files of a checkout, either completely or not at all."""
 
 import math
 import posixpath
@@ -117,17 +117,17 @@ def _choose_file(files: Files, path: str, request: PatchRequest) -> str:
 
 def _recognise(files: Files, name: str, request: PatchRequest) -> _FindSlot:
     """Return the function that finds slots in this kind of file."""
-    found = _list_operators(files, name, request)
-    if not found:
+    operators = _list_operators(files, name, request)
+    if not operators:
         raise NothingToAnalyseError(
             "has no settings of a KubeRay operator",
             where=name,
             hint="name the file with its chart's values, kustomization, Deployment, HelmRelease, Application, "
             "helmfile release or helm_release",
         )
-    if len(found) > 1:
-        raise SettingsError(f"has {len(found)} operators", where=name, hint="give each a file of its own")
-    return found[0]
+    if len(operators) > 1:
+        raise SettingsError(f"has {len(operators)} operators", where=name, hint="give each a file of its own")
+    return operators[0]
 
 
 def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_FindSlot]:
@@ -146,29 +146,29 @@ def _list_operators(files: Files, name: str, request: PatchRequest) -> list[_Fin
     if is_kustomization(file):
         return [partial(find_kustomization_slot, file, files, request=request)]
     objects = list_objects(file)
-    found: list[_FindSlot] = []
+    operators: list[_FindSlot] = []
     for item in objects:
         if find_container(item):
-            found.append(partial(find_deployment_slot, item, objects, request=request))
+            operators.append(partial(find_deployment_slot, item, objects, request=request))
         elif releases := list_releases(files, item):
-            found += map(in_release, releases)
+            operators += map(in_release, releases)
         elif release := find_values_release(files, item):
-            found.append(in_release(_with_installer(files, file, release, request)))
-    return found or [partial(find_configuration_slot, place) for place in find_configurations(objects)]
+            operators.append(in_release(_with_installer(files, file, release, request)))
+    return operators or [partial(find_configuration_slot, place) for place in find_configurations(objects)]
 
 
 def _with_installer(files: Files, file: YamlFile, release: Release, request: PatchRequest) -> Release:
-    """Return the release of a values file with the chart that a file near it installs with these values."""
+    """Complete a values file's release with the chart of a nearby file that uses these values."""
     if release.chart.pin or release.chart.templates:
         return release
-    found: list[Release] = []
+    users: list[Release] = []
     for folder in files.list_folders_above(file.name, _INSTALLER_DEPTH):
         for name in files.search(folder, (*YAML_SUFFIXES, *TERRAFORM_SUFFIXES), "ray", posixpath.basename(file.name)):
             with suppress(AdvisorError):
-                found += _list_users(files, name, file, request)
-    if len({user.chart.pin and user.chart.pin.text for user in found}) != 1:
+                users += _list_users(files, name, file, request)
+    if len({user.chart.pin and user.chart.pin.text for user in users}) != 1:
         return release
-    return replace(release, chart=found[0].chart, name=found[0].name, installer=found[0].installer)
+    return replace(release, chart=users[0].chart, name=users[0].name, installer=users[0].installer)
 
 
 def _list_users(files: Files, name: str, values: YamlFile, request: PatchRequest) -> Iterator[Release]:

@@ -10,7 +10,7 @@ from advisor.errors import InputError
 from advisor.manifests.settings.yaml_file import YamlFile
 
 MAX_SEARCHED_FILES: Final = 200
-"""For each folder that is searched for files that refer to another one."""
+"""Limit for each folder, in a search for files that refer to another file."""
 
 
 @dataclass(slots=True)

@@ -28,7 +28,7 @@ _UNSEEN: Final = "The operator's Deployment is not in the checkout: check the re
 
 
 def find_kustomization_slot(file: YamlFile, files: Files, setting: str, request: PatchRequest) -> Slot:
-    """Return a setting's slot; the running operator's arguments and names stand for those of a remote base."""
+    """Return a setting's slot; the running operator's arguments and names are assumed for a remote base."""
     operator, target_name = _build_operator(file, files, request.placement)
     patches = file.list_documents()[0].at("patches")
     if not (operator.deployment or operator.release or operator.has_remote_base):
@@ -117,7 +117,7 @@ def _ignores_flags(operator: BuiltOperator, setting: str, request: PatchRequest)
 
 
 def _list_words(operator: BuiltOperator, request: PatchRequest) -> tuple[str, ...]:
-    """Return the operator's arguments; the observed ones stand for those that are not in the checkout."""
+    """Return the operator's arguments; the observed ones replace those that are not in the checkout."""
     words = read_words([*operator.command, *operator.args])
     if operator.deployment or operator.args_list:
         return words
@@ -132,9 +132,9 @@ def _build_operator(file: YamlFile, files: Files, placement: Placement) -> tuple
         return operator, operator.names[0]
     # A remote base. Patches see its name without the prefixes and suffixes that the checkout adds.
     prefix, _, suffix = operator.names[-1].partition(CONTAINER_NAME)
-    found = (placement.deployment or CONTAINER_NAME).removeprefix(prefix).removesuffix(suffix)
+    base_name = (placement.deployment or CONTAINER_NAME).removeprefix(prefix).removesuffix(suffix)
     # What remains around the usual name is either the base's own, or comes from an overlay that was not read.
-    names = [CONTAINER_NAME, found] if CONTAINER_NAME in found and found != CONTAINER_NAME else [found]
+    names = [CONTAINER_NAME, base_name] if CONTAINER_NAME in base_name and base_name != CONTAINER_NAME else [base_name]
     container = placement.container or CONTAINER_NAME
     operator = BuiltOperator(files, names=[*names], container=container, containers=[container])
     operator.read(file)
@@ -142,7 +142,7 @@ def _build_operator(file: YamlFile, files: Files, placement: Placement) -> tuple
 
 
 def _add_flag(operator: BuiltOperator, chart: Chart | None, argument: str, request: PatchRequest) -> Value:
-    """Return a JSON patch that makes a flag the last one that Go reads, which wins; an empty argument ends them."""
+    """Return a JSON patch that adds a flag as the last one that Go reads; Go stops at an empty argument."""
     args, words = f"{operator.pointer}/args", _list_words(operator, request)
     checks: list[Value] = [{"op": "test", "path": f"{operator.pointer}/name", "value": operator.container}]
     if _lacks_arguments(operator, request):
@@ -173,7 +173,7 @@ def _lacks_arguments(operator: BuiltOperator, request: PatchRequest) -> bool:
 
 
 def _set_limit(operator: BuiltOperator, setting: str, text: str) -> Value:
-    """Return a strategic merge patch. It names the containers before the operator's, so that they stay there."""
+    """Return a strategic merge patch. It lists the containers before the operator's, to keep the order."""
     before = operator.containers[: operator.containers.index(operator.container)]
     containers: list[Value] = [{"name": name} for name in before]
     containers.append({"name": operator.container, "resources": {"limits": {LIMITS[setting]: text}}})

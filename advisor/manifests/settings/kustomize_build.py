@@ -28,9 +28,9 @@ _POINTER: Final = "/" + "/".join(CONTAINERS)
 _SELECTORS: Final = ("label", "annotation")
 _REQUIREMENT: Final = re.compile(r"(!?)\s*([\w./-]+)\s*(?:(!=|==?|notin\b|in\b)\s*(\([^)]*\)|[\w.-]*))?")
 _USUAL_LABELS: Final = dict.fromkeys(("app.kubernetes.io/name", "app.kubernetes.io/component"), CONTAINER_NAME)
-"""By these, patches select a Deployment from KubeRay's chart or from its remote base."""
+"""Labels of the Deployment from KubeRay's chart or remote base; patches may select it by them."""
 _REVISION: Final = re.compile(r"[?&](?:ref|version)=([^&]+)")
-_DEEPEST: Final = 30
+_MAX_DEPTH: Final = 30
 
 
 def open_file_or_kustomization(path: str, files: Files) -> YamlFile | None:
@@ -74,7 +74,7 @@ class BuiltOperator:
 
     def read(self, file: YamlFile, depth: int = 0) -> None:
         """Follow a kustomization."""
-        if depth > _DEEPEST:
+        if depth > _MAX_DEPTH:
             raise InputFormatError("the kustomization includes itself", where=file.name)
         root = file.list_documents()[0]
         was_found = bool(self.deployment or self.release)

@@ -24,9 +24,9 @@ def list_objects(file: YamlFile) -> list[Place]:
 def find_container(deployment: Place) -> Place | None:
     """Return the operator's container, by its name or image; None in any other object."""
     containers = deployment.list_items(*CONTAINERS) if deployment.get("kind") == "Deployment" else []
-    found = [container for container in containers if container.get("name") == CONTAINER_NAME]
-    found += [container for container in containers if OPERATOR_IMAGE.fullmatch(str(container.get("image")))]
-    return found[0] if found else None
+    matches = [container for container in containers if container.get("name") == CONTAINER_NAME]
+    matches += [container for container in containers if OPERATOR_IMAGE.fullmatch(str(container.get("image")))]
+    return matches[0] if matches else None
 
 
 def list_command_flags(container: Place) -> list[Place]:
@@ -78,10 +78,10 @@ def _find_container_slot(deployment: Place, container: Place, objects: Sequence[
     arguments, args = [*list_command_flags(container), *container.list_items("args")], container.at("args")
     if find_flag_slot(arguments, "--config"):
         volumes = [item.get("configMap", "name") for item in deployment.list_items(*CONTAINERS[:-1], "volumes")]
-        found = find_configurations([obj for obj in objects if obj.get("metadata", "name") in volumes])
-        if len(found) != 1:
+        configurations = find_configurations([obj for obj in objects if obj.get("metadata", "name") in volumes])
+        if len(configurations) != 1:
             raise make_ignored_flags_error(container)
-        return find_configuration_slot(found[0], setting)
+        return find_configuration_slot(configurations[0], setting)
     if not (args.value or container.get("command") or deployment.get("spec", "selector")):
         raise SettingsError(
             "this is a patch without args, and new ones would replace all arguments of the operator",

@@ -1,4 +1,4 @@
-"""What is to be written, and which release of KubeRay the files install."""
+"""The values to write, and the KubeRay release that the files install."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

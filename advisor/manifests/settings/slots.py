@@ -19,7 +19,7 @@ class Slot:
     place: Place | str
     present: str | None
     write: Callable[[str], None]
-    note: str = ""  # what a reviewer of the change has to check; one line for each thing
+    note: str = ""  # what a reviewer of the change has to check; one line for each note
 
     def with_notes(self, *notes: str) -> "Slot":
         """Return the slot with further notes; empty ones are left out."""

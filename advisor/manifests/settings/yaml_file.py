@@ -31,7 +31,7 @@ _CRD: Final = re.compile(r"^kind: CustomResourceDefinition\s", re.MULTILINE)
 """Documents that are not worth parsing: they have thousands of lines."""
 _PROPERTIES: Final = re.compile(r"(?:[&!]\S+\s+)*")
 _MAX_VALUES: Final = 2_000_000
-"""Aliases of aliases make a small file stand for any number of values."""
+"""With nested aliases, a small file can expand to any number of values."""
 
 
 class YamlFile:
@@ -109,14 +109,14 @@ class Place:
 
 def _load(text: str) -> Any:
     try:
-        parse_yaml(text)  # refuses a depth that the loader would not survive
+        parse_yaml(text)  # rejects nesting that would crash the loader
         value = yaml.load(text, Loader=LOADER)  # noqa: S506 - a safe loader
     except (yaml.YAMLError, ValueError) as error:
         raise InputFormatError(f"is not plain YAML: {getattr(error, 'problem', error)}") from error
-    found = [value]
-    for node in found:
-        found.extend(node.values() if isinstance(node, dict) else node if isinstance(node, list) else ())
-        if len(found) > _MAX_VALUES:
+    nodes = [value]
+    for node in nodes:
+        nodes.extend(node.values() if isinstance(node, dict) else node if isinstance(node, list) else ())
+        if len(nodes) > _MAX_VALUES:
             raise InputFormatError(f"has more than {_MAX_VALUES:,} values, or an alias that contains itself")
     return value
 

@@ -30,7 +30,7 @@ from advisor.sources.kubernetes.objects.image_pulls import ImagePulls
 
 @dataclass(frozen=True, slots=True)
 class ControllerRules:
-    """Watches of one controller; that of its own kind comes first, as in KubeRay."""
+    """Watches of one controller; the watch of its own kind comes first, as in KubeRay."""
 
     kind: str
     watches: tuple[tuple[str, Watch], ...]
@@ -38,7 +38,7 @@ class ControllerRules:
 
 def _rules(kind: str, *owned: str) -> ControllerRules:
     own = (kind, Watch(ObjectHandler(), KUBERAY_PREDICATES[kind]))
-    return ControllerRules(kind, (own, *((obj, Watch(OwnerHandler(kind))) for obj in owned)))
+    return ControllerRules(kind, (own, *((owned_kind, Watch(OwnerHandler(kind))) for owned_kind in owned)))
 
 
 RULES: Mapping[str, ControllerRules] = MappingProxyType(
@@ -136,7 +136,7 @@ class EmbeddedOperator:
         return all(ended)
 
     def enqueue(self, controller: str, key: str) -> None:
-        """Ask for a reconcile because of the log; changes of objects go first."""
+        """Queue a key that the log named, at a lower priority than changes of objects."""
         self.drivers[controller].add(key, options=AddOptions(priority=LOW_PRIORITY))
 
     def get(self, controller: str, key: str) -> ObservedObject | None:

@@ -18,7 +18,7 @@ def list_scopes(namespaces: Sequence[str]) -> list[str]:
 
 
 class InformerGroup:
-    """Works like one `SharedInformer` of some namespaces, or of all."""
+    """Acts as one `SharedInformer` for several namespaces, or for all."""
 
     def __init__(self, client: KubeClient, kind: Kind, namespaces: Sequence[str], wait: Wait) -> None:
         self.members = {

@@ -1,4 +1,4 @@
-"""Watches what states reasons beside the Ray objects: Warning Events, Kueue's Workloads and the operator's Pods."""
+"""Watches further sources of reasons: Warning Events, Kueue's Workloads and the operator's Pods."""
 
 import threading
 import time

@@ -1,4 +1,4 @@
-"""The embedded operator's reconciles in its caller's time, without threads or a server."""
+"""Runs the embedded operator's reconciles on the caller's clock, without threads or a server."""
 
 from collections.abc import Sequence
 
@@ -46,7 +46,7 @@ class ReplayOperator:
 
     def list_clusters(self, namespace: str) -> Sequence[ObservedObject]:
         """Return the RayClusters of a namespace."""
-        return [key for key in self._objects.get("raycluster", {}).values() if key.namespace == namespace]
+        return [cluster for cluster in self._objects.get("raycluster", {}).values() if cluster.namespace == namespace]
 
     def get_start(self, pod: ObservedObject) -> PodStart | None:
         """Return the times of a Pod's start."""

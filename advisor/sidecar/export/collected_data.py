@@ -1,4 +1,4 @@
-"""What a sidecar has read of the operator: the last minutes, and the state that follows from them."""
+"""The sidecar's data about the operator: recent history, and the state derived from it."""
 
 import math
 import threading
@@ -25,8 +25,8 @@ class CollectedData:
 
     Args:
         synced_kinds: returns the kinds whose first list has been processed.
-        last_seconds: how much of the past a recording has; None for all that is held.
-        since: Unix time from which on the starts of new RayClusters are counted.
+        last_seconds: length of a recording; None for the whole history.
+        since: Unix time; starts of RayClusters that were created earlier are not counted.
 
     Attributes:
         events: receives the Warning Events.
@@ -64,7 +64,7 @@ class CollectedData:
         self._blocked.add_records(batch.records)
 
     def add_previous_log(self, records: Iterable[LogRecord]) -> None:
-        """Add what says why the operator's previous container ended; it may have been read before."""
+        """Add the records that explain the exit of the operator's previous container; duplicates are harmless."""
         failures = [record for record in records if record.subject in FAILURE_SUBJECTS]
         self._records.add(failures)
         self._blocked.add_records(failures)
@@ -88,9 +88,9 @@ class CollectedData:
                 self._count_blocked(time, Change(ChangeType.UPDATE, observed, observed))
 
     def _count_blocked(self, time: float, change: Change[ObservedObject]) -> None:
-        line = as_object_change(time, change, get_events=self.events.get_statements)
-        if line is not None and line.kind in RECORDED_KINDS:
-            self._blocked.add_change(line)
+        object_change = as_object_change(time, change, get_events=self.events.get_statements)
+        if object_change is not None and object_change.kind in RECORDED_KINDS:
+            self._blocked.add_change(object_change)
 
     def resize(self, share: float) -> None:
         """Limit the histories to a share of their usual size."""
@@ -118,13 +118,13 @@ class CollectedData:
 
     def view(self, now: float) -> SidecarView:
         """Return the operator's state for ``/metrics``."""
-        known = self.observer.look(now)
+        observed = self.observer.look(now)
         return SidecarView(
-            shadows=known.shadows,
+            shadows=observed.shadows,
             peaks=self._peaks.view(now),
-            keys=known.keys,
-            hot_keys=known.hot_keys,
-            key_state=known.key_state,
+            keys=observed.keys,
+            hot_keys=observed.hot_keys,
+            key_state=observed.key_state,
             blocked_objects=self._blocked.count(now),
         )
 

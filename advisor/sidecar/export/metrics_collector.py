@@ -22,7 +22,7 @@ from advisor.sidecar.runtime.metrics import ControllerSnapshot, Families, Histog
 from advisor.sidecar.views import HotKey, KeysView, KeyTotal, PeaksView, PriorityView, ShadowView
 
 if TYPE_CHECKING:
-    # Without watches there is no client, and nothing of it is imported.
+    # Only for annotations: without watches there is no client.
     from advisor.sources.kubernetes.api.client import RequestCounts
 
 MAX_SERIES = 500
@@ -31,7 +31,7 @@ OTHER = "other"
 _MAX_HOT_KEYS = 10
 _KEY_FAMILIES = (sidecar.KEY_BUSY, sidecar.KEY_RECONCILES, sidecar.KEY_ERRORS, sidecar.KEY_CONFLICTS)
 _SECOND_NS = 1_000_000_000
-# Only these of controller-runtime's bounds: all 12 and 40 for each controller would be most of the series.
+# A subset of controller-runtime's bounds: its 12 and 40 buckets for each controller would be most of the series.
 _QUEUE_BOUNDS_NS = (_SECOND_NS,)
 _RECONCILE_BOUNDS_NS = (_SECOND_NS // 10,)
 # The sidecar's own metrics are never dropped, as they report missing series.
@@ -136,7 +136,7 @@ def _add_priority(families: Families, shadow: ShadowView, priority: str, counts:
     if counts.depth_error is not None:
         families.add(sidecar.DEPTH_ERROR, (shadow.controller, priority), counts.depth_error)
     if not (counts.depth or counts.adds or counts.active_workers or any(counts.results.values())):
-        # It has never had a key.
+        # This priority has never had a key.
         return
     timed = (shadow.controller, priority, shadow.time_quality.value)
     families.add(sidecar.ACTIVE_BY_PRIORITY, timed, counts.active_workers)
@@ -176,10 +176,10 @@ def _add_keys(families: Families, totals: Sequence[KeyTotal]) -> None:
 def _add_rest(families: Families, keys: KeysView) -> None:
     """Add all other keys of each controller as one object.
 
-    A key without room for its series is not included: when its series return the sum would fall, as after a restart.
+    Top keys whose series were dropped are not included: the sum would fall when they return, like a counter reset.
     """
-    for key_load in keys.rest:
-        _add_total(families, key_load, ("", OTHER))
+    for total in keys.rest:
+        _add_total(families, total, ("", OTHER))
 
 
 def _add_total(families: Families, counts: KeyTotal, identity: tuple[str, str]) -> None:

@@ -32,13 +32,13 @@ class _Entry(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def weight(self) -> int:
-        """The number of changes that it counts as: a stuck object's messages can be larger than the rest."""
+        """Size in units of a typical change; the messages of a stuck object can be larger than all other fields."""
         characters = sum(len(statement.message) for statement in self.observed.statements)
         characters += len(self.observed.details.work_message) if self.observed.details else 0
         return 1 + characters // _CHARACTERS_PER_CHANGE
 
     def as_change(self) -> Change[ObservedObject]:
-        """Return it as an informer reports it."""
+        """Convert the entry to an informer's change."""
         if self.type is ChangeType.DELETE:
             return Change(self.type, self.observed, None)
         return Change(self.type, None, self.observed, self.is_initial_list)

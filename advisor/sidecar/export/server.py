@@ -2,7 +2,7 @@
 
 ================================  ======================================================================
 ``/metrics``                      metrics as Prometheus text or OpenMetrics
-``/healthz``                      200 while the process works and its log file is not missing for long
+``/healthz``                      200 unless the process hangs or its log file has long been missing
 ``/readyz``                       200 unless its log file is missing
 ``/v1/check``                     200 if it can read the operator's metrics, log and objects
 ``/v1/recording/metrics.om``      history of scrapes as OpenMetrics with timestamps
@@ -62,7 +62,7 @@ class Server:
     """The HTTP server as a component; it listens immediately.
 
     Raises:
-        OutputError: the address is in use or not of this machine.
+        OutputError: the address is in use or does not belong to this machine.
     """
 
     name = "server"
@@ -75,9 +75,11 @@ class Server:
         answers: dict[str, Answer] = {
             "/": self._index,
             "/metrics": self._metrics,
-            "/healthz": _state(data.is_alive, data.problem),
-            "/readyz": _state(data.is_ready, data.problem),
-            "/v1/check": _state(lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())),
+            "/healthz": _make_health_answer(data.is_alive, data.problem),
+            "/readyz": _make_health_answer(data.is_ready, data.problem),
+            "/v1/check": _make_health_answer(
+                lambda: not data.list_unreadable(), lambda: "\n".join(data.list_unreadable())
+            ),
             RECORDING + METRICS: self._make_recording_answer(
                 lambda: _text(series_lines(held.series())), OPENMETRICS_TYPE
             ),
@@ -124,9 +126,9 @@ class Server:
         return answer
 
 
-def _state(holds: Callable[[], bool], problem: Callable[[], str]) -> Answer:
+def _make_health_answer(is_ok: Callable[[], bool], problem: Callable[[], str]) -> Answer:
     def answer(request: Request) -> None:
-        if holds():
+        if is_ok():
             request.send(b"ok\n", PLAIN_TYPE)
         else:
             text = problem() or "not yet"

@@ -9,7 +9,7 @@ from advisor.model.reason import ReasonKind
 from advisor.signals.objects.reasons import ReasonTracker
 
 _FORGET_SECONDS: Final = 60.0
-"""Interval at which what is over is dropped; only what lasts is counted."""
+"""Interval at which ended reasons are dropped; only current ones are counted."""
 _REUSE_SECONDS_PER_OBJECT: Final = 0.02
 _LONGEST_REUSE_SECONDS: Final = 30.0
 """Counting 10,000 stuck Pods takes a quarter of a CPU second, so a large count is reused for some scrapes."""

@@ -52,7 +52,7 @@ class StartProgress:
         self._pods: dict[str, PodStart] = {}
 
     def add_reconcile(self, began: float) -> None:
-        """Note when an ended reconcile of KubeRay began."""
+        """Record the start time of a finished KubeRay reconcile."""
         self._reconciled = began if self._reconciled is None else self._reconciled
         if self.ready_at is None or began <= self.ready_at:
             self._last_reconciled = began
@@ -60,7 +60,7 @@ class StartProgress:
     def reconcile(
         self, now: float, found: ObservedObject, pods: Sequence[tuple[ObservedObject, PodStart]]
     ) -> dict[StartPhase, float] | None:
-        """Update the present phase; return the seconds of all once the start has ended."""
+        """Update the present phase; once the start has ended, return the seconds of each phase."""
         if found.created is None:
             return {}
         if self.ready_at is None:
@@ -84,13 +84,13 @@ class StartProgress:
         awaits_log = self._last_reconciled is not None and self._last_reconciled < pods_ready
         return None if awaits_log and now < self.ready_at + _LOG_DELAY_SECONDS else attribute_start(times, starts)
 
-    def _follow(self, now: float, found: ObservedObject, pods: Sequence[tuple[ObservedObject, PodStart]]) -> None:
-        was_suspended, self._is_suspended = self._is_suspended, found.state == "suspended" and not pods
-        if self._is_suspended or was_suspended or (found.state == "suspended" and self._admitted is None):
+    def _follow(self, now: float, cluster: ObservedObject, pods: Sequence[tuple[ObservedObject, PodStart]]) -> None:
+        was_suspended, self._is_suspended = self._is_suspended, cluster.state == "suspended" and not pods
+        if self._is_suspended or was_suspended or (cluster.state == "suspended" and self._admitted is None):
             self._admitted = now
         # The observed generation does not matter: KubeRay writes no status for a new one alone.
-        if found.state == "ready" and (found.ready_workers or 0) >= (found.desired_workers or 0):
+        if cluster.state == "ready" and (cluster.ready_workers or 0) >= (cluster.desired_workers or 0):
             self.ready_at = now
-        # Changes may be merged, so a Pod that is first seen ready together with its RayCluster was so earlier.
+        # Changes may be merged, so a Pod that is first seen ready together with its RayCluster was ready earlier.
         seen = now if self.ready_at is None else 0.0
         self._pods = {pod.name: follow_start(self._pods.get(pod.name), start, pod, seen) for pod, start in pods}

@@ -13,7 +13,7 @@ _FINAL_STATES: Final = frozenset({"Complete", "Failed", "ValidationFailed"})
 
 
 class GenerationLag:
-    """The lag of one key; ``since`` is its Unix time, None without a lag.
+    """The lag of one key; ``since`` is the Unix time at which it began, None without a lag.
 
     It ends when the status has the new generation, or when a reconcile ends that began after the change: KubeRay does
     not write a status if only the observed generation would change, and a RayJob's status has none.
@@ -24,7 +24,7 @@ class GenerationLag:
     def __init__(self) -> None:
         self.since: float | None = None
         self.handled = -math.inf
-        """When KubeRay's last ended reconcile of the key began."""
+        """Start time of KubeRay's last finished reconcile of the key."""
         self._changed = 0.0
 
     def reconcile(self, now: float, before: ObservedObject | None, found: ObservedObject) -> None:
@@ -40,12 +40,12 @@ class GenerationLag:
             self.since = self._changed
 
 
-def _has_caught_up(before: ObservedObject | None, found: ObservedObject) -> bool:
+def _has_caught_up(before: ObservedObject | None, current: ObservedObject) -> bool:
     """Whether the status was written after the last change of the spec."""
-    if found.kind == "RayCluster" and before is None and found.state in _SETTLED_STATES:
+    if current.kind == "RayCluster" and before is None and current.state in _SETTLED_STATES:
         return True  # its observed generation may have been behind for days, with nothing left to do
-    if found.kind != "RayJob":
-        return found.generation <= (found.observed_generation or 0)
+    if current.kind != "RayJob":
+        return current.generation <= (current.observed_generation or 0)
     if before is None:
-        return bool(found.state)
-    return found.state in _FINAL_STATES or (found.generation == before.generation and found.state != before.state)
+        return bool(current.state)
+    return current.state in _FINAL_STATES or (current.generation == before.generation and current.state != before.state)

@@ -33,7 +33,7 @@ class HotKeyRules(msgspec.Struct, frozen=True, kw_only=True):
     recent_seconds: tuple[float, ...] = (10.0, 20.0)
     """A key must also lead over one of these shorter windows: the second one detects slower keys."""
     least_busy_workers: float = 0.05
-    """A key that keeps fewer workers busy is no load, however often it is reconciled."""
+    """A key that keeps fewer workers busy is not a significant load."""
     least_panes: int = 4
     """Panes of 2.5 s with reconciles in the last ten seconds; excludes the short burst of a starting cluster."""
     fewest_turns: int = 3
@@ -58,7 +58,7 @@ class RunningReconcile:
 
 @dataclass(slots=True)
 class _Heat:
-    """Unix times since when a key is hot, and when it last met the conditions."""
+    """Unix times at which a key became hot, and last met the conditions."""
 
     since: float
     last: float
@@ -119,7 +119,7 @@ class HotKeys:
     def view(
         self, now: float, running: Iterable[RunningReconcile] = (), waiting: Mapping[str, int] | None = None
     ) -> tuple[HotKey, ...]:
-        """Return the hot keys: one per controller, and those hot shortly before.
+        """Return the hot keys: the current one of each controller, and those that were hot recently.
 
         Args:
             now: Unix time up to which the log has been read.
@@ -131,18 +131,18 @@ class HotKeys:
         running_by: dict[str, list[RunningReconcile]] = {}
         for reconcile in running:
             running_by.setdefault(reconcile.controller, []).append(reconcile)
-        found: list[HotKey] = []
+        hot_keys: list[HotKey] = []
         for name in sorted({*self._controllers, *running_by}):
             controller = self._controllers[name]
-            in_work = running_by.get(name, [])
+            in_progress = running_by.get(name, [])
             others_wait = waiting is None or waiting.get(name, 1) > 0
-            work = self._work(controller, now, self._rules.window_seconds, in_work)
-            hottest = self._hottest(controller, now, work, in_work, others_wait=others_wait)
+            work = self._work(controller, now, self._rules.window_seconds, in_progress)
+            hottest = self._hottest(controller, now, work, in_progress, others_wait=others_wait)
             if hottest is not None:
                 controller.hot.setdefault(hottest, _Heat(now, now)).last = now
             hold = self._rules.hold_seconds
             controller.hot = {key: heat for key, heat in controller.hot.items() if 0.0 <= now - heat.last < hold}
-            found += [
+            hot_keys += [
                 HotKey(
                     controller=name,
                     key=key,
@@ -152,7 +152,7 @@ class HotKeys:
                 )
                 for key, heat in controller.hot.items()
             ]
-        return tuple(sorted(found, key=lambda hot_key: (hot_key.since, hot_key.controller, hot_key.key)))
+        return tuple(sorted(hot_keys, key=lambda hot_key: (hot_key.since, hot_key.controller, hot_key.key)))
 
     def _make_controller(self) -> _Controller:
         busy, runs = (AgingTop(seconds=self._rules.window_seconds, pane_seconds=_PANE_SECONDS) for _ in range(2))
@@ -171,7 +171,7 @@ class HotKeys:
     def _hottest(
         self, controller: _Controller, now: float, work: _Work, running: list[RunningReconcile], *, others_wait: bool
     ) -> str | None:
-        """Return the key with most worker time, if it also leads most recently."""
+        """Return the key with most worker time, if it also leads in a recent window."""
         limits, rules = self._limits, self._rules
         key = max(work.by_key, key=lambda key: work.by_key[key], default=None)
         if key is None or work.share(key) < limits.hot_key_share:
@@ -184,11 +184,11 @@ class HotKeys:
             turns = runs + sum(reconcile.key == key for reconcile in running)
             if (others_wait and turns < rules.fewest_turns) or recent.share(key) < limits.hot_key_share:
                 continue
-            if recent.workers(key) >= limits.idle_workers or (not is_burst and self._comes_often(recent, key, runs)):
+            if recent.workers(key) >= limits.idle_workers or (not is_burst and self._is_frequent(recent, key, runs)):
                 return key
         return None
 
-    def _comes_often(self, work: _Work, key: str, runs: int) -> bool:
+    def _is_frequent(self, work: _Work, key: str, runs: int) -> bool:
         """Return whether a key is reconciled more often than timers or its own writes explain."""
         limits, rate = self._limits, runs / work.seconds
         if runs < limits.fewest_reconciles:

@@ -97,7 +97,7 @@ class KeyState:
         since: starts of RayClusters that were created earlier are not counted.
 
     Attributes:
-        enqueue: asks for a reconcile of a controller's key; set by whoever runs them.
+        enqueue: asks for a reconcile of a controller's key; set by the operator that runs the reconciles.
     """
 
     def __init__(self, since: float = 0.0, max_keys_per_controller: int = 20_000) -> None:
@@ -114,29 +114,29 @@ class KeyState:
 
     def reconcile(self, now: float, controller: str, key: str, cache: ObjectCache) -> float | None:
         """Work out the state of a key; return the seconds until it is due again, if ever."""
-        found = cache.get(controller, key)
+        current = cache.get(controller, key)
         with self._lock:
             self._watched_since.setdefault(controller, now)
-            if found is None or found.deleting_since is not None:
+            if current is None or current.deleting_since is not None:
                 self._keys[controller].pop(key, None)
                 return None
             state = self._track(controller, key)
             if state is None:
                 return None
-            if state.seen is not None and state.seen.uid != found.uid:
+            if state.seen is not None and state.seen.uid != current.uid:
                 state = self._keys[controller][key] = _Key()
-            state.lag.reconcile(now, state.seen, found)
+            state.lag.reconcile(now, state.seen, current)
             if controller == _CLUSTER:
                 pods = [pod for pod in cache.list_pods(key) if not _is_foreign(pod)]
-                found = count_ready_workers(found, pods)
-                due = min(state.expectations.reconcile(now, pods), self._follow_start(now, state, found, pods, cache))
-                seconds_per_pod = state.ready.reconcile_cluster(now, state.seen, found)
+                current = count_ready_workers(current, pods)
+                due = min(state.expectations.reconcile(now, pods), self._follow_start(now, state, current, pods, cache))
+                seconds_per_pod = state.ready.reconcile_cluster(now, state.seen, current)
             else:
                 due = math.inf
-                seconds_per_pod = state.ready.reconcile_owner(now, state.seen, found, cache.list_clusters)
+                seconds_per_pod = state.ready.reconcile_owner(now, state.seen, current, cache.list_clusters)
             if seconds_per_pod is not None:
                 self._ready_times.append((now, controller, seconds_per_pod))
-            state.seen = found
+            state.seen = current
         return None if due == math.inf else due - now
 
     def add_record(self, record: LogRecord) -> None:
@@ -176,7 +176,7 @@ class KeyState:
             self.enqueue(reconcile.controller, reconcile.key)
 
     def forget_creates(self, key: str | None = None) -> None:
-        """Wait for no created Pod of a RayCluster, or of any: the watch may have missed it."""
+        """Stop waiting for the created Pods of one RayCluster, or of all: the watch may have missed them."""
         with self._lock:
             clusters = self._keys[_CLUSTER]
             for name in clusters.keys() if key is None else clusters.keys() & {key}:
@@ -217,24 +217,24 @@ class KeyState:
         return keys[key]
 
     def _follow_start(
-        self, now: float, state: _Key, found: ObservedObject, pods: Sequence[ObservedObject], cache: ObjectCache
+        self, now: float, state: _Key, current: ObservedObject, pods: Sequence[ObservedObject], cache: ObjectCache
     ) -> float:
         """Update a RayCluster's first start; return when it is due again."""
         if state.start is None:
             return math.inf
         starts = [(pod, start) for pod in pods if pod.deleting_since is None and (start := cache.get_start(pod))]
-        phases = state.start.reconcile(now, found, starts)
+        phases = state.start.reconcile(now, current, starts)
         if phases is None:
-            by_age = 0.0 if state.start.ready_at else _START_REQUEUE_SHARE * (now - (found.created or now))
+            by_age = 0.0 if state.start.ready_at else _START_REQUEUE_SHARE * (now - (current.created or now))
             return now + min(_LONGEST_START_REQUEUE_SECONDS, max(_START_REQUEUE_SECONDS, by_age))
         state.start = None
-        if found.created is not None and found.created >= self._since:
+        if current.created is not None and current.created >= self._since:
             for phase, seconds in phases.items():
                 self._starts[phase].observe(round(seconds * NANOSECONDS_PER_SECOND))
         return math.inf
 
     def _drop_unseen(self, now: float) -> None:
-        """Forget settled keys that only the log named: without watches no deletion does."""
+        """Drop unblocked keys that are known only from the log: without watches no deletion removes them."""
         clusters = self._keys[_CLUSTER]
         for key in [key for key, cluster in clusters.items() if cluster.seen is None]:
             if not clusters[key].expectations.has_skipped_groups(now):
@@ -245,13 +245,13 @@ class KeyState:
         return max((seconds for seconds in lags if seconds >= _SHORTEST_LAG_SECONDS), default=0.0)
 
     def _average_ready_times(self, now: float) -> dict[str, float]:
-        found = defaultdict[str, list[float]](list)
+        by_controller = defaultdict[str, list[float]](list)
         for time, controller, seconds in self._ready_times:
             if time >= now - _READY_WINDOW_SECONDS:
-                found[controller].append(seconds)
-        return {controller: fmean(seconds) for controller, seconds in found.items()}
+                by_controller[controller].append(seconds)
+        return {controller: fmean(seconds) for controller, seconds in by_controller.items()}
 
 
 def _is_foreign(pod: ObservedObject) -> bool:
-    """Whether something else than a RayCluster controls the Pod, such as a Job."""
+    """Whether something other than a RayCluster controls the Pod, such as a Job."""
     return any(owner.controller and owner.kind != "RayCluster" for owner in pod.owners)

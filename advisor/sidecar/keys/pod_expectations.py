@@ -1,4 +1,4 @@
-"""Pods that KubeRay waits for in vain before it scales a RayCluster.
+"""Detects RayClusters that KubeRay does not scale because it waits for missing or stuck Pods.
 
 KubeRay does not scale a group while a Pod that it created is missing in its cache, or a Pod that it deleted is still
 there (KubeRay ``ray-operator/controllers/ray/expectations/scale_expectations.go``). It logs this at info level, tries
@@ -16,7 +16,7 @@ from advisor.sources.kubernetes.kinds import ObservedObject
 _TERMINATING_SECONDS: Final = 60.0
 """Time after which a terminating Pod is stuck: twice the default grace period."""
 _FORGET_SECONDS: Final = 660.0
-"""Time after which a log line says nothing of the present: two resyncs."""
+"""Time after which a log line is outdated: two resyncs."""
 # A Pod's event comes at about the time of its log line, but the line may be read later.
 _SKEW_SECONDS: Final = 5.0
 _READ_LATE_SECONDS: Final = 120.0
@@ -78,7 +78,7 @@ class PodExpectations:
         self._creates += (time,)
 
     def forget_creates(self) -> None:
-        """Wait for none of the created Pods."""
+        """Stop waiting for the created Pods."""
         self._creates = ()
         if self._cause is BlockReason.CREATE_NOT_SEEN:
             self._cause = None
@@ -88,11 +88,8 @@ class PodExpectations:
         if any(member.group == group and member.changed > time for member in self._members):
             return
         current = self._list_skipped(time)
-        since = next((expectation.since for expectation in current if expectation.group == group), time)
-        self._skipped = (
-            *(expectation for expectation in current if expectation.group != group),
-            _Skipped(group, since, time),
-        )
+        since = next((skip.since for skip in current if skip.group == group), time)
+        self._skipped = (*(skip for skip in current if skip.group != group), _Skipped(group, since, time))
 
     def add_success(self, began: float) -> None:
         """Note a successful reconcile of KubeRay: it waits only for groups that it skipped."""

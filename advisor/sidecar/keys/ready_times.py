@@ -39,7 +39,7 @@ class ReadyTime:
             if found.state not in {_READY, _SUSPENDED}:
                 self._since = first_seen(now, found.created)
         elif found.generation > before.generation and (self._since is None or self._pods_before is not None):
-            # Evaluated once the status has the new generation: most changes are no scale-up.
+            # Evaluated once the status has the new generation: most changes are not scale-ups.
             self._since, self._pods_before = now, _count_pods(before.ready_workers, before)
         if found.generation > (found.observed_generation or 0):
             return None
@@ -66,7 +66,7 @@ class ReadyTime:
                 self._since = first_seen(now, found.created)
         elif self._since is not None:
             owned = (cluster for cluster in list_clusters(found.namespace) if _is_owner(found, cluster))
-            return self._end(now, sum(_count_pods(obj.desired_workers, obj) for obj in owned))
+            return self._end(now, sum(_count_pods(cluster.desired_workers, cluster) for cluster in owned))
         return None
 
     def _end(self, now: float, pods: int) -> float | None:

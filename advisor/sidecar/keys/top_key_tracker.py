@@ -2,7 +2,7 @@
 
 Keys are ranked by the Space-Saving algorithm (Metwally, Agrawal, El Abbadi, "Efficient computation of frequent and
 top-k elements in data streams", 2005). With it alone the set of top keys would change with almost every reconcile. So
-many more keys are ranked by their recent weights, and a key replaces a top key only if it has clearly more.
+many more keys are ranked by their recent weights, and a key replaces a top key only if it is clearly heavier.
 """
 
 from collections.abc import Iterator
@@ -23,7 +23,7 @@ _GENERATION_SECONDS = 600.0
 """Ranks use the current and the last generation, so ten to twenty minutes."""
 _REVIEW_SECONDS = 15.0
 """Shortest interval between changes of the top keys; Prometheus rarely scrapes more often."""
-_CLEARLY_MORE = 1.5
+_REPLACEMENT_FACTOR = 1.5
 """Factor that prevents keys of similar weight from replacing each other repeatedly."""
 _MIN_SHARE = 0.2
 """Least share of a new top key, relative to an equal division among all places."""
@@ -72,8 +72,8 @@ class TopKeys:
     def add(self, key: str, weight: int) -> None:
         """Add a weight, at least 0."""
         place = self._places.get(key)
-        had, error = (0, self._take_place(key)) if place is None else place
-        self._places[key] = (had + weight, error)
+        previous, error = (0, self._take_place(key)) if place is None else place
+        self._places[key] = (previous + weight, error)
         self.total_weight += weight
 
     def _take_place(self, key: str) -> int:
@@ -131,8 +131,8 @@ class _Counts:
         )
 
 
-_NOTEWORTHY = (_NANOSECONDS, 20, 5, 5, 20)
-"""Sum of each measure from which its shares are meaningful."""
+_MIN_TOTALS = (_NANOSECONDS, 20, 5, 5, 20)
+"""Minimum total of each measure for its shares to be meaningful."""
 
 
 class _Key(NamedTuple):
@@ -160,7 +160,7 @@ class _Ranking:
 
     @staticmethod
     def _new() -> tuple[TopKeys, ...]:
-        return tuple(TopKeys(_RANKED) for _ in _NOTEWORTHY)
+        return tuple(TopKeys(_RANKED) for _ in _MIN_TOTALS)
 
     def add(self, time: float, text: str, counts: _Counts) -> None:
         """Add the counters of a key at a Unix time."""
@@ -174,13 +174,13 @@ class _Ranking:
     def shares(self) -> dict[str, float]:
         """Return each ranked key's largest share of any measure, never too high."""
         shares: dict[str, float] = {}
-        for now, before, noteworthy in zip(self._now, self._before, _NOTEWORTHY, strict=True):
-            whole = max(noteworthy, now.total_weight + before.total_weight)
-            had: dict[str, int] = {}
+        for now, before, min_total in zip(self._now, self._before, _MIN_TOTALS, strict=True):
+            whole = max(min_total, now.total_weight + before.total_weight)
+            weights: dict[str, int] = {}
             for top in (now, before):
                 for load in top:
-                    had[load.key] = had.get(load.key, 0) + load.weight
-            for text, weight in had.items():
+                    weights[load.key] = weights.get(load.key, 0) + load.weight
+            for text, weight in weights.items():
                 shares[text] = max(shares.get(text, 0.0), weight / whole)
         return shares
 
@@ -234,7 +234,7 @@ class TopKeyTracker:
         )
 
     def _review(self) -> None:
-        """Replace the lightest top keys by keys with clearly more."""
+        """Replace the lightest top keys by clearly heavier ones."""
         if len(self._places) < self._most:
             return
         shares = self._ranking.shares()
@@ -243,7 +243,7 @@ class TopKeyTracker:
         others = ((share, _Key.parse(text)) for text, share in shares.items() if share >= least)
         challengers = sorted((entry for entry in others if entry[1] not in self._places), reverse=True)
         for (held, holder), (share, challenger) in zip(holders, challengers, strict=False):
-            if share <= _CLEARLY_MORE * held:
+            if share <= _REPLACEMENT_FACTOR * held:
                 break
             self._rest[holder.controller].add(self._places.pop(holder))
             self._places[challenger] = _Counts()
@@ -317,9 +317,9 @@ class AgingTop:
         weight, panes = 0, set()
         first = self._number(since)
         for number, pane in self._panes.items():
-            found = next((load.weight for load in pane if load.key == key), None) if number >= first else None
-            if found is not None:
-                weight += found
+            pane_weight = next((load.weight for load in pane if load.key == key), None) if number >= first else None
+            if pane_weight is not None:
+                weight += pane_weight
                 panes.add(number)
         return weight, panes
 
@@ -333,8 +333,8 @@ class AgingTop:
     def _age(self, number: int) -> int:
         """Drop old panes and return the number of the oldest valid one."""
         if self._newest is None or number > self._newest or number < self._newest - 10 * self._panes_kept:
-            # The clock was set back far: start again.
             if self._newest is not None and number < self._newest:
+                # The clock was set back far: start again.
                 self._panes.clear()
             self._newest = number
             for old in [pane for pane in self._panes if pane <= number - self._panes_kept]:

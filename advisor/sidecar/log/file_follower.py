@@ -28,9 +28,9 @@ LONGEST_LINE_BYTES = 1 << 20
 """Far longer than any line of a log file; longer ones are dropped to bound the memory."""
 _PIECE_BYTES = 1 << 18
 _MAX_KNOWN = 1000
-"""Known file names beyond which deleted files are forgotten; a log keeps about ten."""
+"""Number of known file names above which deleted files are forgotten; a log keeps about ten."""
 _MAX_TRIES = 8
-"""Attempts to open a file that is rotated meanwhile, before the next call tries again."""
+"""Attempts in one call to open a file that is being rotated."""
 
 
 class FileFollower:
@@ -59,19 +59,19 @@ class FileFollower:
         longest_line_bytes: int = LONGEST_LINE_BYTES,
     ) -> None:
         self._path = path
-        self._gone = f"{path} was deleted; a new file will be read"
+        self._deleted_message = f"{path} was deleted; a new file will be read"
         self._from_start = from_start
         self._most_bytes = most_bytes
         self._cutter = LineCutter(longest_line_bytes)
         self._file: OpenFile | None = None
-        self._has_looked = False
+        self._has_recorded_existing = False
         # The file that existed at the start, and its size then.
         self._first: tuple[Identity, int] | None = None
         # Rotated files that have been read, or existed at the start.
         self._known: set[str] = set()
         # Whether the open file was opened as one of them, and whether it is complete.
         self._is_renamed = False
-        self._is_followed = False
+        self._is_complete = False
         self.bytes = 0
         self.rotations = 0
         self.truncations = 0
@@ -96,12 +96,12 @@ class FileFollower:
         try:
             while left > 0 and (self._file is not None or self._begin()):
                 # Checked before the end is read: a renamed file is complete.
-                self._is_followed = self._has_successor()
+                self._is_complete = self._has_successor()
                 data = self._read(left)
                 if data:
                     left -= len(data)
                     lines += self._cutter.feed(data)
-                elif not self._is_followed or not self._go_on(lines):
+                elif not self._is_complete or not self._switch_file(lines):
                     break
             self.behind_bytes = self._behind()
         except OSError as error:
@@ -134,13 +134,13 @@ class FileFollower:
             return get_identity(self._path.stat()) != self._file.identity
         except FileNotFoundError:
             # Renamed without a successor, or deleted; complete if a later file has been rotated.
-            self.problem = self._gone
+            self.problem = self._deleted_message
             return bool(self._unread_backups())
 
     def _begin(self) -> bool:
         """Open the first file; return whether there is one."""
-        if not self._has_looked:
-            self._look()
+        if not self._has_recorded_existing:
+            self._record_existing()
         if not self._path.exists() and not self._unread_backups():
             self.problem = f"{self._path} does not exist yet; it will be read from its start"
             return False
@@ -149,7 +149,7 @@ class FileFollower:
             self._use(opened)
         return opened is not None
 
-    def _look(self) -> None:
+    def _record_existing(self) -> None:
         """Record the existing files, which are skipped unless `from_start` is set."""
         present: Identity | None = None
         with suppress(FileNotFoundError):
@@ -158,13 +158,13 @@ class FileFollower:
             if not self._from_start:
                 self._first = (present, status.st_size)
         self._known = {backup.base for backup in list_backups(self._path) if _identity(backup) != present}
-        self._has_looked = True
+        self._has_recorded_existing = True
 
-    def _go_on(self, lines: list[bytes]) -> bool:
+    def _switch_file(self, lines: list[bytes]) -> bool:
         """Replace a complete file by the next one; return whether there is one."""
         opened = self._open_next()
         if opened is None:
-            self.problem = self._gone
+            self.problem = self._deleted_message
             return False
         self.problem = None
         lines += self._cutter.finish()
@@ -231,7 +231,7 @@ class FileFollower:
         if self._file is None:
             return 0
         behind = self._file.unread_bytes()
-        if self._is_followed:
+        if self._is_complete:
             paths = [self._path, *(backup.path for backup in self._unread_backups())]
             behind += sum(map(_size, paths))
         return behind
@@ -274,14 +274,14 @@ LONGEST_STREAM_LINE_BYTES = 4 << 20
 """The verbose log lists all items of a queue in one line, a megabyte for ten thousand keys."""
 _WAITING_BYTES = 1 << 20
 _STREAM_PIECE_BYTES = 1 << 16
-_LOOK_SECONDS = 0.5
+_STOP_CHECK_SECONDS = 0.5
 """Interval at which a silent stream checks for a stop."""
 
 
 def stdin_chunks(stop: Stop, descriptor: int = 0) -> Iterator[bytes]:
     """Yield standard input in pieces."""
     while not stop.is_set():
-        readable, _, _ = select.select([descriptor], [], [], _LOOK_SECONDS)
+        readable, _, _ = select.select([descriptor], [], [], _STOP_CHECK_SECONDS)
         if not readable:
             continue
         data = os.read(descriptor, _STREAM_PIECE_BYTES)

@@ -47,21 +47,21 @@ def list_backups(path: Path) -> list[Backup]:
     While a file is being compressed, the plain file is returned.
 
     Raises:
-        OSError: the folder exists and cannot be listed.
+        OSError: listing the folder fails for another reason.
     """
     stem, dot, extension = path.name.rpartition(".")
     stem, extension = (stem, dot + extension) if dot else (path.name, "")
     pattern = re.compile(rf"(?P<base>{re.escape(stem)}{_STAMP}{re.escape(extension)})(?P<gzip>{re.escape(_GZIP)})?")
-    found: dict[str, Backup] = {}
+    by_base: dict[str, Backup] = {}
     try:
         names = [entry.name for entry in path.parent.iterdir()]
     except (FileNotFoundError, NotADirectoryError, PermissionError):
         return []
     for match in filter(None, map(pattern.fullmatch, names)):
         base = match["base"]
-        if base not in found or match["gzip"] is None:
-            found[base] = Backup(base, path.with_name(match[0]), match["gzip"] is not None)
-    return [found[base] for base in sorted(found)]
+        if base not in by_base or match["gzip"] is None:
+            by_base[base] = Backup(base, path.with_name(match[0]), match["gzip"] is not None)
+    return [by_base[base] for base in sorted(by_base)]
 
 
 def open_backup(backup: Backup) -> "OpenFile":
@@ -118,7 +118,7 @@ class PlainFile:
     def has_shrunk(self) -> bool:
         """Return whether the file is shorter than the read part, or has another start.
 
-        The latter if it was truncated and has grown again.
+        Its start differs if it was truncated and has grown again.
         """
         return self._size() < self._offset or os.pread(self._descriptor, len(self._head), 0) != self._head
 
@@ -132,7 +132,7 @@ class PlainFile:
         return self._head
 
     def close(self) -> None:
-        """Give the file back."""
+        """Close the file."""
         os.close(self._descriptor)
 
     def _size(self) -> int:
@@ -200,14 +200,14 @@ class GzipFile:
     def head(self) -> bytes:
         """Return the first decompressed bytes, and continue at the start."""
         self.rewind()
-        found = b""
-        while len(found) < _HEAD_BYTES and (data := self.read(_HEAD_BYTES - len(found))):
-            found += data
+        head = b""
+        while len(head) < _HEAD_BYTES and (data := self.read(_HEAD_BYTES - len(head))):
+            head += data
         self.rewind()
-        return found
+        return head
 
     def close(self) -> None:
-        """Give the file back."""
+        """Close the file."""
         os.close(self._descriptor)
 
 

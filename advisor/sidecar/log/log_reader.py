@@ -83,8 +83,8 @@ def is_queue_content(line: bytes) -> bool:
 def queue_content(line: bytes) -> QueueContent | None:
     """Parse a queue dump, None if it is malformed."""
     try:
-        found = _DECODER.decode(line)
-        time = LogClock().seconds(found.ts)
+        dump = _DECODER.decode(line)
+        time = LogClock().seconds(dump.ts)
     except (msgspec.DecodeError, ValueError):
         return None
     items = (
@@ -93,9 +93,9 @@ def queue_content(line: bytes) -> QueueContent | None:
             item.priority,
             None if item.readyAt is None else item.readyAt.timestamp(),
         )
-        for item in found.items
+        for item in dump.items
     )
-    return QueueContent(time, found.controller, tuple(items))
+    return QueueContent(time, dump.controller, tuple(items))
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +163,7 @@ class LogReader:
                 if not lines and follower.ended:
                     ended = "the log has ended; start the sidecar again with a log that goes on"
                     self._report("; ".join(filter(None, (self._parser.problem, ended))))
-                    self.missing_since = -math.inf  # it does not come back, so nobody needs patience
+                    self.missing_since = -math.inf  # a stream does not come back, so there is no grace period
                     return
                 pause = self._budget.pause_seconds(self._clock.monotonic(), process_time())
                 if self._clock.pause(stop, pause if lines else max(pause, _POLL_SECONDS)):
@@ -186,10 +186,10 @@ class LogReader:
     def read(self, lines: Sequence[bytes]) -> None:
         """Parse lines and pass the batch to the listeners."""
         # Few lines are verbose; a slice is the fastest check for the others.
-        listed = [line for line in lines if line[:_VERBOSE_BYTES] == _VERBOSE_FRONT and is_queue_content(line)]
-        contents = [found for line in listed if (found := queue_content(line)) is not None]
-        self._contents += len(listed)
-        taken = set(listed)
+        dumps = [line for line in lines if line[:_VERBOSE_BYTES] == _VERBOSE_FRONT and is_queue_content(line)]
+        contents = [content for line in dumps if (content := queue_content(line)) is not None]
+        self._contents += len(dumps)
+        taken = set(dumps)
         others = [line for line in lines if line not in taken] if taken else lines
         records = condense_records(self._parser.records(others))
         if records:

@@ -23,7 +23,7 @@ _LOG = logging.getLogger(__name__)
 _PREVIOUS_LINES = 2000
 """Enough for the stack traces that Go prints after a fatal error."""
 _PREVIOUS_SECONDS = 3600.0
-"""An exit that is older than this explains nothing of the present."""
+"""An older exit does not explain a current problem."""
 _OWN_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
@@ -71,7 +71,7 @@ class OperatorLog:
         yield from self._log.chunks()
 
     def read_previous(self, time: float, change: Change[ObservedObject]) -> None:
-        """Read the end of the log of each container whose exit is new in a change of the operator's Pod.
+        """Read the last log lines of each container exit that a change of the operator's Pod adds.
 
         Following the log misses a container that ended before the sidecar started, or between two connections.
         """

@@ -19,7 +19,7 @@ from advisor.simulator.queueing.types import IMMEDIATE, NANOSECONDS_PER_SECOND, 
 _LOGGER = logging.getLogger("advisor.runtime")
 
 Reconciler = Callable[[str], float | None]
-"""Reconciles a key; returns the seconds until its next reconcile, None for not before it is added again.
+"""Reconciles a key; returns the seconds until its next reconcile, None to wait until it is added again.
 
 Several workers call it at the same time, but not for the same key. After an exception it is retried with back-off.
 """

@@ -56,7 +56,7 @@ def _bounds(bounds_ns: tuple[int, ...]) -> tuple[str, ...]:
             seconds.append(seconds[-1] * 10)
     else:
         seconds = [bound_ns / NANOSECONDS_PER_SECOND for bound_ns in bounds_ns]
-    return (*(repr(each).removesuffix(".0") for each in seconds), "+Inf")
+    return (*(repr(bound).removesuffix(".0") for bound in seconds), "+Inf")
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
-"""Correlates the operator's log, objects and metrics to one shadow queue per controller.
+"""Correlates the operator's log, objects and metrics into one shadow queue per controller.
 
-Events must arrive in order of time. No clock is read, and nothing is input or output here.
+Events must arrive in order of time. This module reads no clock and does no I/O.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -41,10 +41,10 @@ class EventCorrelator:
 
     def controller(self, name: str) -> ShadowController:
         """Return the shadow of a controller, created on first use."""
-        found = self.controllers.get(name)
-        if found is None:
-            found = self.controllers[name] = ShadowController(name, has_priorities=self._has_priorities)
-        return found
+        controller = self.controllers.get(name)
+        if controller is None:
+            controller = self.controllers[name] = ShadowController(name, has_priorities=self._has_priorities)
+        return controller
 
     def record(self, record: LogRecord) -> None:
         """Process one log record."""
@@ -73,7 +73,7 @@ class EventCorrelator:
                     continue
                 controller = self.controller(name)
                 if change.is_initial_list:
-                    self._existed(controller, change)
+                    self._queue_existing(controller, change)
                 else:
                     watch.handle(now_ns, change, controller)
 
@@ -137,7 +137,7 @@ class EventCorrelator:
         controller.start(time, had)
         for kind, _ in RULES[name].watches if name in RULES else ():
             for obj in self._objects.get(kind, {}).values():
-                self._existed(controller, Change(ChangeType.CREATE, None, obj, is_initial_list=True))
+                self._queue_existing(controller, Change(ChangeType.CREATE, None, obj, is_initial_list=True))
 
     def _switch_queues(self) -> None:
         """Recreate the shadows for the other kind of queue."""
@@ -150,7 +150,7 @@ class EventCorrelator:
             self.controller(began.controller).start_reconcile(began)
 
     @staticmethod
-    def _existed(controller: ShadowController, change: Change[ObservedObject]) -> None:
+    def _queue_existing(controller: ShadowController, change: Change[ObservedObject]) -> None:
         collected = _Keys()
         for kind, watch in RULES[controller.name].watches:
             if change.new is not None and kind == change.new.kind:

@@ -1,4 +1,4 @@
-"""Combines log, watches and scrapes to one view of the KubeRay operator.
+"""Combines log, watches and scrapes into one view of the KubeRay operator.
 
 Threads add events in any order. A reorder buffer holds them until `advance` processes them in order of time. Views are
 copied under the same lock, so they are consistent.
@@ -50,7 +50,7 @@ class ReorderBuffer(Generic[_T]):
         self._most = most
         self._heap: list[tuple[float, int, _T]] = []
         self._numbers = count()
-        self._given = float("-inf")
+        self._last_returned = float("-inf")
 
     def __len__(self) -> int:
         """Return the number of buffered items."""
@@ -60,12 +60,12 @@ class ReorderBuffer(Generic[_T]):
         """Remove and return all items in order; for a changed wall clock."""
         held = [(time, item) for time, _, item in sorted(self._heap, key=itemgetter(0, 1))]
         self._heap.clear()
-        self._given = float("-inf")
+        self._last_returned = float("-inf")
         return held
 
     def put(self, time: float, item: _T) -> None:
         """Add an item; if it is older than the last returned one, it comes next."""
-        heappush(self._heap, (max(time, self._given), next(self._numbers), item))
+        heappush(self._heap, (max(time, self._last_returned), next(self._numbers), item))
 
     def get_settled_time(self, now: float, log_behind_since: float | None) -> float:
         """Return the time up to which items are final; arguments as for `due`."""
@@ -80,7 +80,7 @@ class ReorderBuffer(Generic[_T]):
         upto = self.get_settled_time(now, log_behind_since)
         while self._heap and (self._heap[0][0] <= upto or len(self._heap) > self._most):
             time, _, item = heappop(self._heap)
-            self._given = max(self._given, time)
+            self._last_returned = max(self._last_returned, time)
             yield time, item
 
 
@@ -333,12 +333,12 @@ def _without_queue(view: PriorityView) -> PriorityView:
 
 
 def _sum_priorities(views: Iterable[PriorityView]) -> dict[str, PriorityView]:
-    """Sum all priorities, as they are unknown without watches."""
-    found = list(views)
-    if not found:
+    """Merge all priorities into one, since a key's priority is unknown without watches."""
+    levels = list(views)
+    if not levels:
         return {}
-    whole = _without_queue(found[0])
-    for view in found[1:]:
+    whole = _without_queue(levels[0])
+    for view in levels[1:]:
         whole = replace(
             whole,
             active_workers=whole.active_workers + view.active_workers,
@@ -348,6 +348,6 @@ def _sum_priorities(views: Iterable[PriorityView]) -> dict[str, PriorityView]:
     return {NO_PRIORITIES: whole}
 
 
-def _sum(one: HistogramSnapshot, other: HistogramSnapshot) -> HistogramSnapshot:
-    buckets = tuple(map(add, one.buckets, other.buckets))
-    return HistogramSnapshot(one.bounds_ns, buckets, one.sum_ns + other.sum_ns)
+def _sum(first: HistogramSnapshot, second: HistogramSnapshot) -> HistogramSnapshot:
+    buckets = tuple(map(add, first.buckets, second.buckets))
+    return HistogramSnapshot(first.bounds_ns, buckets, first.sum_ns + second.sum_ns)

@@ -57,15 +57,15 @@ def parse_gauges(samples: Iterable[Sample]) -> Mapping[str, Gauges]:
     return {
         name: Gauges(
             depths=depths.get(name, {}),
-            active_workers=(found := values.get(name, {})).get("active_workers"),
-            max_workers=found.get("max_workers"),
-            reconcile_seconds=found.get("reconcile_seconds"),
+            active_workers=(fields := values.get(name, {})).get("active_workers"),
+            max_workers=fields.get("max_workers"),
+            reconcile_seconds=fields.get("reconcile_seconds"),
         )
         for name in values.keys() | depths.keys()
     }
 
 
-_LAST_WORD_SECONDS = 1.0
+_LAST_LINE_SECONDS = 1.0
 """After a line that is usually the last: time for the status update, whose error would be logged."""
 _FRESH_SECONDS = 15.0
 """How long the number of busy workers in a scrape is used."""
@@ -146,19 +146,19 @@ class _Controller:
     active_time: float = 0.0
     is_exact: bool = False
 
-    def touch(self, one: _Open, time: float) -> None:
+    def touch(self, reconcile: _Open, time: float) -> None:
         """Record a further line of an open reconcile."""
         # Moved to the end, as they are in the order of the last lines.
-        key = one.began.key
+        key = reconcile.began.key
         del self.open[key]
-        self.open[key] = one
-        one.last = max(one.last, time)
+        self.open[key] = reconcile
+        reconcile.last = max(reconcile.last, time)
 
-    def close(self, one: _Open, time: float | None = None) -> ReconcileEnded:
+    def close(self, reconcile: _Open, time: float | None = None) -> ReconcileEnded:
         """End a reconcile, by default at its last line."""
-        del self.open[one.began.key]
-        self.closed[one.began.key] = one
-        return _make_end(one, one.last if time is None else max(one.last, time))
+        del self.open[reconcile.began.key]
+        self.closed[reconcile.began.key] = reconcile
+        return _make_end(reconcile, reconcile.last if time is None else max(reconcile.last, time))
 
     def forget(self, before: float) -> None:
         """Drop ended reconciles whose last line is older than a time."""
@@ -183,8 +183,8 @@ class ReconcileTracker:
 
     def is_exact(self, controller: str) -> bool:
         """Return whether the last start came from a verbose log line."""
-        found = self._controllers.get(controller)
-        return found is not None and found.is_exact
+        state = self._controllers.get(controller)
+        return state is not None and state.is_exact
 
     def set_workers(self, controller: str, workers: int) -> None:
         """Set the number of workers of a controller."""
@@ -199,10 +199,10 @@ class ReconcileTracker:
         """Record a plain line of an open reconcile; return False for other records."""
         controller = self._controllers.get(record.controller)
         key = f"{record.namespace}/{record.name}"
-        found = None if controller is None else controller.open.get(key)
-        if controller is None or found is None or found.identity != record.reconcile_id:
+        reconcile = None if controller is None else controller.open.get(key)
+        if controller is None or reconcile is None or reconcile.identity != record.reconcile_id:
             return False
-        controller.touch(found, record.time)
+        controller.touch(reconcile, record.time)
         return True
 
     def take(self, record: LogRecord) -> Iterator[ReconcileStarted | ReconcileEnded]:
@@ -215,42 +215,42 @@ class ReconcileTracker:
         if closed is not None and closed.identity == record.reconcile_id:
             yield from _late(closed, record)
             return
-        found = controller.open.get(key)
-        if found is not None and found.identity != record.reconcile_id:
-            yield controller.close(found)
-            found = None
-        if found is None:
+        reconcile = controller.open.get(key)
+        if reconcile is not None and reconcile.identity != record.reconcile_id:
+            yield controller.close(reconcile)
+            reconcile = None
+        if reconcile is None:
             controller.closed.pop(key, None)
             yield from _free_worker(controller, record.time)
             began = ReconcileStarted(
                 record.time, record.controller, key, record.subject is Subject.START and record.exact
             )
-            found = _Open(began, record.reconcile_id, record.time, _POLLING.get(record.controller))
-            controller.open[key] = found
+            reconcile = _Open(began, record.reconcile_id, record.time, _POLLING.get(record.controller))
+            controller.open[key] = reconcile
             controller.is_exact = began.exact
             yield began
         else:
-            controller.touch(found, record.time)
+            controller.touch(reconcile, record.time)
             if record.subject is not Subject.LINE:
-                found.has_last_line = False
-        if _note(found, record):
+                reconcile.has_last_line = False
+        if _note(reconcile, record):
             del controller.open[key]
-            yield _make_end(found, found.last)
+            yield _make_end(reconcile, reconcile.last)
 
     def add_scrape(self, time: float, controller: str, active_workers: float) -> Iterator[ReconcileEnded]:
-        """End the oldest reconciles if there are more than busy workers in a scrape."""
-        found = self._controllers.get(controller)
-        if found is None:
+        """End the oldest reconciles if more are open than a scrape shows busy workers."""
+        state = self._controllers.get(controller)
+        if state is None:
             return
-        found.active_workers, found.active_time = active_workers, time
-        surplus = len(found.open) - round(active_workers)
-        for reconcile in list(found.open.values()):
+        state.active_workers, state.active_time = active_workers, time
+        surplus = len(state.open) - round(active_workers)
+        for reconcile in list(state.open.values()):
             if surplus <= 0 or reconcile.last > time:
                 break
             # A reconcile with an exact start gets an exact end, unless that line was lost.
             if not reconcile.began.exact or time - reconcile.last > _SILENT_SECONDS:
                 surplus -= 1
-                yield found.close(reconcile)
+                yield state.close(reconcile)
 
     def tick(self, now: float) -> Iterator[ReconcileEnded]:
         """End reconciles without new lines, unless the last scrape showed as many busy workers."""
@@ -259,7 +259,7 @@ class ReconcileTracker:
             busy = controller.active_workers if fresh and controller.active_workers is not None else 0
             for reconcile in list(controller.open.values()):
                 silent = now - reconcile.last
-                if silent < _LAST_WORD_SECONDS or len(controller.open) <= busy:
+                if silent < _LAST_LINE_SECONDS or len(controller.open) <= busy:
                     break
                 if not reconcile.began.exact and (reconcile.has_last_line or silent > _SILENT_SECONDS):
                     yield controller.close(reconcile)
@@ -267,25 +267,25 @@ class ReconcileTracker:
 
 
 def _free_worker(controller: _Controller, time: float) -> Iterator[ReconcileEnded]:
-    """End the most likely reconciles if all workers are busy before a new start."""
+    """Free a worker for a new start: end the reconciles that are most likely to have finished."""
     while controller.workers is not None and len(controller.open) >= controller.workers:
-        silent = controller.open.values()
-        likeliest = next((reconcile for reconcile in silent if reconcile.has_last_line), next(iter(silent)))
+        running = controller.open.values()
+        likeliest = next((reconcile for reconcile in running if reconcile.has_last_line), next(iter(running)))
         yield controller.close(likeliest, time)
 
 
-def _note(found: _Open, record: LogRecord) -> bool:
+def _note(reconcile: _Open, record: LogRecord) -> bool:
     """Update a reconcile by a record; return whether that is certainly its last."""
     match record.subject:
         case Subject.POD_CREATED:
-            found.pods_created += 1
+            reconcile.pods_created += 1
         case Subject.LAST_LINE:
-            found.has_last_line, found.requeue_seconds = True, record.delay_seconds
+            reconcile.has_last_line, reconcile.requeue_seconds = True, record.delay_seconds
         case Subject.END:
-            found.requeue_seconds, found.backoff = record.delay_seconds, record.detail == BACKOFF
-            return record.exact or not found.began.exact
+            reconcile.requeue_seconds, reconcile.backoff = record.delay_seconds, record.detail == BACKOFF
+            return record.exact or not reconcile.began.exact
         case Subject.ERROR | Subject.CONFLICT:
-            found.error, found.is_conflict = record.detail, record.subject is Subject.CONFLICT
+            reconcile.error, reconcile.is_conflict = record.detail, record.subject is Subject.CONFLICT
             return True
         case _:
             pass

@@ -1,7 +1,7 @@
 """Reconstructs one controller's queue from watched objects and the log.
 
 Keys become ready by changes of watched objects, by requeues in the log and by the back-off after errors. The log shows
-when they are handed out. If both do not match, an event was missed:
+when they are handed out. If the two disagree, an event was missed:
 
 - A reconcile of a key that is not ready here was caused by an unwatched object, such as a Secret. The key counts as
   ready from the start of the reconcile, or from the controller's start while it drains its initial list. A watch event
@@ -78,8 +78,8 @@ class ShadowController:
         self.unexplained = 0
         self.depth_errors: dict[str, float] = {}
         self._queue = ShadowQueue(self._limiter())
-        self._at: defaultdict[int, _Priority] = defaultdict(_Priority)
-        self._in_work: dict[str, int] = {}
+        self._by_priority: defaultdict[int, _Priority] = defaultdict(_Priority)
+        self._in_progress: dict[str, int] = {}
         self._raised_ns: dict[str, int] = {}
         self._early_ns: dict[str, int] = {}
         self._handed_out: deque[_HandedOut] = deque()
@@ -114,7 +114,7 @@ class ShadowController:
             self._raised_ns[key] = now_ns
 
     def start(self, time: float, had: Collection[str] = ()) -> None:
-        """Record a start of the controller, which queues all existing objects but those reconciled since."""
+        """Record a start of the controller, which queues all existing objects except those in ``had``."""
         self.stop()
         self._started_ns = as_ns(time)
         self._had.update(had)
@@ -122,7 +122,7 @@ class ShadowController:
     def stop(self) -> None:
         """Drop all keys after the end of the operator's process; counters go on."""
         self._queue.restart(self._limiter())
-        self._in_work.clear()
+        self._in_progress.clear()
         self._raised_ns.clear()
         self._early_ns.clear()
         self._handed_out.clear()
@@ -130,7 +130,7 @@ class ShadowController:
         self._started_ns = None
         self._had.clear()
         self.depth_errors = {}
-        for level in self._at.values():
+        for level in self._by_priority.values():
             level.active = 0
 
     def add_existing(self, key: str) -> None:
@@ -154,10 +154,10 @@ class ShadowController:
             ranked_ns = taken.ready_since_ns if raised_ns is None else raised_ns
             self._handed_out.append(_HandedOut(now_ns, taken.priority, ranked_ns))
         taken = taken or self._take_unexplained(now_ns, key)
-        entry = self._at[taken.priority]
+        entry = self._by_priority[taken.priority]
         entry.wait.observe(max(0, now_ns - taken.ready_since_ns))
         entry.active += 1
-        self._in_work[key] = taken.priority
+        self._in_progress[key] = taken.priority
         if self._started_ns is not None:
             self._had.add(key)
 
@@ -179,10 +179,10 @@ class ShadowController:
         if event.late:
             self._add(now_ns, AddOptions(rate_limited=True, priority=self._queue.pending_priority(key)), key)
             return NO_PRIORITIES
-        priority = self._in_work.pop(key, None)
+        priority = self._in_progress.pop(key, None)
         if priority is None:
             return NO_PRIORITIES
-        entry = self._at[priority]
+        entry = self._by_priority[priority]
         entry.active -= 1
         entry.results[event.result] += 1
         entry.time.observe(max(0, as_ns(event.time) - as_ns(event.began.time)))
@@ -219,8 +219,8 @@ class ShadowController:
         """
         now_ns = as_ns(time)
         self._queue.tick(now_ns)
-        found = self.depth()
-        errors = {label: found.get(label, 0) - depths.get(label, 0.0) for label in {**depths, **found}}
+        own_depths = self.depth()
+        errors = {label: own_depths.get(label, 0) - depths.get(label, 0.0) for label in {**depths, **own_depths}}
         self.depth_errors = errors if is_known else {}
         settled_ns = now_ns - _SETTLED_NS
         for label, error in errors.items():
@@ -258,24 +258,24 @@ class ShadowController:
 
     def _drop_surplus(self, label: str, surplus: int, before_ns: int | None) -> None:
         """Drop the oldest surplus records: those before a time, or else overtaken ones."""
-        there = [
+        candidates = [
             (rank_ns, record.sequence, record)
             for record in self._queue.ready()
             if self._label(record.priority) == label
             and (rank_ns := self._raised_ns.get(record.key, record.ready_since_ns))
             < (self._overtaken_ns.get(record.priority, 0) if before_ns is None else before_ns)
-            and (before_ns is not None or record.key not in self._in_work)
+            and (before_ns is not None or record.key not in self._in_progress)
         ]
-        for _, _, record in sorted(there)[:surplus]:
+        for _, _, record in sorted(candidates)[:surplus]:
             self._queue.drop(record)
             self._raised_ns.pop(record.key, None)
             self.unseen += 1
 
     def count_waiting(self, now: float) -> int:
-        """Return the keys ready for longer than a second, without blocked ones."""
+        """Count the keys ready for longer than a second, without blocked ones."""
         settled_ns = as_ns(now) - _SETTLED_NS
         return sum(
-            entry.ready_since_ns < settled_ns and entry.key not in self._in_work for entry in self._queue.ready()
+            entry.ready_since_ns < settled_ns and entry.key not in self._in_progress for entry in self._queue.ready()
         )
 
     def depth(self) -> dict[str, int]:
@@ -292,10 +292,10 @@ class ShadowController:
         for record in self._queue.ready():
             priority = record.priority
             oldest_ns[priority] = min(oldest_ns.get(priority, record.ready_since_ns), record.ready_since_ns)
-            blocked[priority] = blocked.get(priority, 0) + (record.key in self._in_work)
+            blocked[priority] = blocked.get(priority, 0) + (record.key in self._in_progress)
         views = {}
         for priority in self._priorities():
-            entry = self._at[priority]
+            entry = self._by_priority[priority]
             since_ns = oldest_ns.get(priority)
             views[self._label(priority)] = PriorityView(
                 depth=self._queue.metrics.by_priority[priority].depth,

@@ -1,7 +1,7 @@
 """Which values a release's chart reads.
 
-The templates of a copy in the checkout decide, then the pinned version. Without either, the chart is taken to have the
-version of its image, or else of the operator that was analysed.
+If the checkout has a copy of the chart, its templates decide; otherwise the pinned version does. Without either, the
+chart is assumed to have the version of its image, or else of the operator that was analysed.
 """
 
 import re
@@ -28,9 +28,9 @@ class Chart:
     """What is known of a release's chart."""
 
     title: str
-    where: str  # what the knowledge comes from
+    where: str  # the file or field that identifies the chart
     version: KubeRayVersion | None
-    value_names: Mapping[str, str]  # by setting, of the values that it reads
+    value_names: Mapping[str, str]  # the value that the chart reads for each setting
     configures_settings: bool  # whether its configuration file has these values too
     operator: Pin | None = None  # the release of the operator that it installs
     starts_with_empty_argument: bool = False  # Go reads no flag after it
@@ -77,12 +77,12 @@ def _make_chart(version: KubeRayVersion, title: str, where: str) -> Chart:
 
 
 def _read_templates(templates: Mapping[str, str]) -> Chart:
-    """Find the value that each flag gets, also in a copy that was changed."""
+    """Find the value that each flag gets, even in a modified copy of the chart."""
     text = "".join(templates.values())
     names = {setting: VALUE_NAMES[setting] for setting in LIMITS if ".Values.resources" in text}
     for setting, flag in FLAGS.items():
-        if found := re.search(rf"{flag}(?:=|\"? *(?:-?}}}})?\r?\n)[^\n]*?\.Values\.([\w.]+)", text):
-            names[setting] = found[1]
+        if match := re.search(rf"{flag}(?:=|\"? *(?:-?}}}})?\r?\n)[^\n]*?\.Values\.([\w.]+)", text):
+            names[setting] = match[1]
         elif f".Values.{VALUE_NAMES[setting]}" in text:
             names[setting] = VALUE_NAMES[setting]
     configures = any("config.ray.io" in part and VALUE_NAMES["concurrency"] in part for part in templates.values())

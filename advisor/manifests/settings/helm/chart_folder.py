@@ -40,12 +40,14 @@ def find_chart_in_repository(files: Files, file_name: str, path: object) -> Char
 
 
 def _read_dependency(files: Files, folder: str, chart: Place) -> ChartSource | None:
-    found = _list_dependencies(chart) or _list_dependencies(_open(files, folder, "requirements.yaml"))
-    if not found:
+    dependencies = _list_dependencies(chart) or _list_dependencies(_open(files, folder, "requirements.yaml"))
+    if not dependencies:
         return None
-    if len(found) > 1:
-        raise SettingsError(f"has {len(found)} operators", where=found[0].file.name, hint="set the values by hand")
-    (dependency,) = found
+    if len(dependencies) > 1:
+        raise SettingsError(
+            f"has {len(dependencies)} operators", where=dependencies[0].file.name, hint="set the values by hand"
+        )
+    (dependency,) = dependencies
     name, repository = str(dependency.get("alias") or CHART), str(dependency.get("repository"))
     local = repository.removeprefix("file://") if repository.startswith("file://") else f"charts/{CHART}"
     if copy := _read_copy(files, posixpath.join(folder, local)):

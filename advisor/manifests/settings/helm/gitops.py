@@ -59,7 +59,7 @@ def _read_argo(files: Files, document: Place) -> Iterator[Release]:
             chart = ChartSource(_pin(source.at("targetRevision")))
         elif path.endswith(f"helm-chart/{CHART}"):
             chart = _read_git_chart(files, source.at("path"), source.get("repoURL"), source.at("targetRevision"))
-        else:  # other folders of the chart's name may hold anything
+        else:  # any other folder named like the chart may hold something else
             chart = find_chart_in_repository(files, source.file.name, source.get("path"))
         if chart is not None:
             name = source.get("helm", "releaseName") or document.get("metadata", "name")
@@ -87,7 +87,7 @@ def _make_item_slot(items: Place, path: ValuePath) -> Slot:
 
 
 def _list_argo_files(files: Files, source: Place) -> Iterator[Layer]:
-    """Yield the values files that are in the checkout. They are only read: the Application may mean others."""
+    """Yield the values files in the checkout, read-only: the Application may refer to other files of that name."""
     for entry in source.list_items("helm", "valueFiles"):
         name = str(entry.value)
         path = name.partition("/")[2] if name.startswith("$") else posixpath.join(str(source.get("path")), name)

@@ -80,16 +80,16 @@ def _read_tokens(text: str, start: int, closing: str, depth: int) -> tuple[Expre
         raise ValueError("it is nested too deeply", start)
     tokens: list[Token] = []
     offset = start
-    while found := _TOKEN.match(text, offset):
-        kind, end = str(found.lastgroup), found.end()
+    while match := _TOKEN.match(text, offset):
+        kind, end = str(match.lastgroup), match.end()
         children: Expression = ()
-        if found[0] == closing:
+        if match[0] == closing:
             return tuple(tokens), end
-        if found[0] in _CLOSING.values():
-            raise ValueError(f"{found[0]} closes nothing", offset)
-        if found[0] in _CLOSING:
-            kind, (children, end) = found[0], _read_tokens(text, end, _CLOSING[found[0]], depth + 1)
-        elif found[0] == '"':
+        if match[0] in _CLOSING.values():
+            raise ValueError(f"{match[0]} closes nothing", offset)
+        if match[0] in _CLOSING:
+            kind, (children, end) = match[0], _read_tokens(text, end, _CLOSING[match[0]], depth + 1)
+        elif match[0] == '"':
             kind, end = "string", _skip_string(text, end, depth)
         if kind != "skip":
             tokens.append(Token(kind, offset, end, text[offset:end], children))
@@ -101,10 +101,10 @@ def _read_tokens(text: str, start: int, closing: str, depth: int) -> tuple[Expre
 
 def _skip_string(text: str, start: int, depth: int) -> int:
     offset = start
-    while (found := _IN_STRING.search(text, offset)) and found[0] != "\n":
-        if found[0] == '"':
-            return found.end()
-        offset = _read_tokens(text, found.end(), "}", depth + 1)[1] if found[0] in ("${", "%{") else found.end()
+    while (match := _IN_STRING.search(text, offset)) and match[0] != "\n":
+        if match[0] == '"':
+            return match.end()
+        offset = _read_tokens(text, match.end(), "}", depth + 1)[1] if match[0] in ("${", "%{") else match.end()
     raise ValueError("a string is not closed", start)
 
 

@@ -1,4 +1,4 @@
-"""A Helm release of the operator: its chart, and its values in the order in which they win."""
+"""A Helm release of the operator: its chart, and its values in rising order of precedence."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
@@ -91,10 +91,10 @@ class Release:
     add_value: Callable[[ValuePath], Slot]
     name: str = CHART
     post_renderer: PostRenderer | None = None
-    installer: str = ""  # of a values file: the file that uses it, if that can patch the rendered chart
+    installer: str = ""  # the file that uses this values file, if it can patch the rendered chart
 
     def get(self, *path: str) -> Any:
-        """Return the chart's value that wins; None if none is set."""
+        """Return the effective value; None if none is set."""
         layer = self._find_layer((*self.chart.key, *path))
         return None if layer is None else layer.get((*self.chart.key, *path))
 

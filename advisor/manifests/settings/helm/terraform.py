@@ -129,7 +129,7 @@ class _Resource:
         return ChartSource(self._variables.read_pin(version, where)) if is_operator else None
 
     def _list_values(self) -> list[Layer]:
-        """Return the values that can be read; those that an unknown one may override must not be changed."""
+        """Return the readable layers; those that an unreadable one may override are read-only."""
         layers: list[YamlLayer | _ObjectLayer] = []
         for item in _flatten(hcl.get_attribute(self._body, "values")):
             layer = None
@@ -218,12 +218,12 @@ def _format_items(name: str, values: dict[str, str]) -> str:
 
 def _read_module(file: TextFile, block: Entry, variables: Variables, request: PatchRequest) -> Release | None:
     """Return the release that a module installs; how it passes values on is up to the module."""
-    found = _find_module_settings(block, variables)
-    if found is None:
+    settings = _find_module_settings(block, variables)
+    if settings is None:
         return None
-    inner = "" if found is block else f".{found.name}"
-    where = f"{file.name}, line {hcl.count_lines(file.text, found.start)}: module.{block.labels[-1]}{inner}"
-    body = hcl.get_group(found.value, "{")
+    inner = "" if settings is block else f".{settings.name}"
+    where = f"{file.name}, line {hcl.count_lines(file.text, settings.start)}: module.{block.labels[-1]}{inner}"
+    body = hcl.get_group(settings.value, "{")
     # A module's own version is not that of the chart.
     version = hcl.get_attribute(body, "chart_version") or (hcl.get_attribute(body, "version") if inner else ())
 

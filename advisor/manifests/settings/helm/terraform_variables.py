@@ -1,4 +1,4 @@
-"""Strings that Terraform's variables and locals stand for, as far as one folder shows them."""
+"""Resolves Terraform's variables and locals from the files of one folder."""
 
 import posixpath
 import re
@@ -20,7 +20,7 @@ _TEMPLATE_DEPTH: Final = 2
 
 
 class Variables:
-    """The strings that expressions stand for in a folder of Terraform files."""
+    """Evaluates string expressions in a folder of Terraform files."""
 
     def __init__(self, files: Files, file_name: str) -> None:
         self._files, self._name = files, file_name
@@ -32,7 +32,7 @@ class Variables:
             return None
         if value[0].kind == "word":
             return self._look_up(value[0].text, depth)
-        text = _INTERPOLATION.sub(lambda found: self._look_up(found[1], depth) or found[0], value[0].text[1:-1])
+        text = _INTERPOLATION.sub(lambda match: self._look_up(match[1], depth) or match[0], value[0].text[1:-1])
         return None if "${" in text else text
 
     def read_pin(self, value: Expression, where: str) -> Pin | None:
@@ -47,16 +47,16 @@ class Variables:
             return "."
         if scope[0].isdecimal():
             return reference
-        found: list[Expression] = []
+        values: list[Expression] = []
         if scope == "local":
-            found = [hcl.get_attribute(entry.value[0], *names) for entry in self._list_blocks("locals")]
+            values = [hcl.get_attribute(entry.value[0], *names) for entry in self._list_blocks("locals")]
         elif scope == "var" and names:
-            found = [hcl.get_attribute(body, *names) for body in self._parse(("terraform.tfvars", ".auto.tfvars"))]
-            if not any(found):
+            values = [hcl.get_attribute(body, *names) for body in self._parse(("terraform.tfvars", ".auto.tfvars"))]
+            if not any(values):
                 self._has_used_default = True
                 variables = (entry for entry in self._list_blocks("variable") if entry.labels == (names[0],))
-                found = [hcl.get_attribute(entry.value[0], "default", *names[1:]) for entry in variables]
-        return self.evaluate(next(filter(None, found), ()), depth + 1)
+                values = [hcl.get_attribute(entry.value[0], "default", *names[1:]) for entry in variables]
+        return self.evaluate(next(filter(None, values), ()), depth + 1)
 
     def _list_blocks(self, name: str) -> list[Entry]:
         bodies = (hcl.parse_hcl(self._name, self._files.read(self._name) or ""), *self._parse(TERRAFORM_SUFFIXES))

@@ -1,4 +1,4 @@
-"""Files that hold nothing but values of the chart, and templates of any file that installs it."""
+"""The chart's values files, and templates of files that install the chart."""
 
 import posixpath
 import re
@@ -77,8 +77,8 @@ def make_template_release(name: str, text: str, request: PatchRequest) -> Releas
         return release
     column = len(lines[start]) - len(lines[start].lstrip(" -"))
     for number in _list_sibling_lines(lines, start, column):
-        if (found := _VERSION_LINE.match(lines[number])) and len(found[1]) == column:
-            return replace(release, chart=ChartSource(make_pin(found[2], f"{name}, line {number + 1}")))
+        if (match := _VERSION_LINE.match(lines[number])) and len(match[1]) == column:
+            return replace(release, chart=ChartSource(make_pin(match[2], f"{name}, line {number + 1}")))
     return release
 
 
