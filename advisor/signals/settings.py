@@ -58,7 +58,8 @@ def _client_setting(name: str, setup: Setup, version: KubeRayVersion | None) -> 
     if version is not None and (setup.args or not version.has_qps_flags):
         default = version.default_qps if name == "qps" else float(version.default_burst)
         return Setting(default, SettingSource.VERSION_DEFAULT, f"default of KubeRay {version.series}")
-    return Setting(None, SettingSource.UNKNOWN, f"--{name} is in no metric and the arguments are not known")
+    lack = "the version, which decides its default, is" if setup.args else "the arguments are"
+    return Setting(None, SettingSource.UNKNOWN, f"--{name} is in no metric and {lack} not known")
 
 
 def _profile_setting(name: str, setup: Setup, profile: Profile) -> Setting:
@@ -74,7 +75,8 @@ def _profile_setting(name: str, setup: Setup, profile: Profile) -> Setting:
         return Setting(given, SettingSource.ARGUMENT, flag)
     if setup.args and default is not None:
         return Setting(default.value, SettingSource.VERSION_DEFAULT, f"default of {profile.title}: {default.source}")
-    return Setting(None, SettingSource.UNKNOWN, f"{flag} is in no metric and the arguments are not known")
+    lack = "its default is" if setup.args else "the arguments are"
+    return Setting(None, SettingSource.UNKNOWN, f"{flag} is in no metric and {lack} not known")
 
 
 def get_flag_concurrency(setup: Setup, profile: Profile = KUBERAY, controller: str = "") -> float | None:

@@ -145,7 +145,8 @@ def test_page_fits_every_theme_and_width_without_errors(tabs: Tabs, name: str, s
             taken(page, f"{name}-{'scripts' if scripts else 'plain'}-{theme}-{width}")
     live, pictures = page.locator(".live-chart").count(), page.locator("svg[data-chart]").count()
     assert live == (pictures if scripts else 0)
-    assert page.locator("svg[data-chart]:visible").count() == (0 if scripts else pictures)
+    unfolded = page.locator("svg[data-chart]:not(details:not([open]) *)").count()
+    assert page.locator("svg[data-chart]:visible").count() == (0 if scripts else unfolded)
     assert page.evaluate("window.violations") in ([], None)
     assert watch.said == []
 

@@ -194,7 +194,7 @@ def test_ctrl_c_shows_what_is_finished(
     monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", lambda *_, **__: Here(after=1))
     assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out")) == 130
     printed = capsys.readouterr()
-    assert printed.err.splitlines() == [Mentions("interrupted: 1 of 4 ... same command")]
+    assert printed.err.splitlines() == [Mentions("interrupted: 1 of 4 ... without --fresh")]
     assert "Interrupted: 1 of 4" in printed.out
     assert "needier" in printed.out
     assert "calm" not in printed.out
@@ -245,7 +245,7 @@ def test_interrupted_run_resumes_with_the_rest(tmp_path: Path) -> None:
         process.send_signal(signal.SIGINT)
         printed, errors = process.communicate()
     assert process.returncode == 130
-    assert errors.splitlines() == [Mentions("interrupted: 1 of 3 ... same command")]
+    assert errors.splitlines() == [Mentions("interrupted: 1 of 3 ... without --fresh")]
     assert "calm" in printed
     report = (out / "calm.json").stat().st_mtime_ns
     assert json.loads((out / "fleet.json").read_text(encoding="utf-8"))["left"] == ["two", "three"]

@@ -91,3 +91,7 @@ def test_any_mix_of_cut_lines_is_read_or_refused(parts):
     with contextlib.suppress(InputError):
         reasons = read("\n".join(line[start * (start > 20) : end] for line, start, end in parts)).reasons
         assert all(reason.when and reason.next_step.startswith("kubectl ") for reason in reasons)
+
+
+def test_description_without_blanks_after_colons_states_nothing():
+    assert list_kinds("Status:\nName:a\nNamespace:b\n") == []

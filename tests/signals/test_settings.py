@@ -103,7 +103,8 @@ class TestClientLimits:
         [("1.7.0", ()), (None, ()), ("0.6", ("--x",)), (None, ("--x",)), (None, ("--qps=fast",))],
     )
     def test_qps_is_unknown_without_version_or_arguments(self, version: str | None, args: tuple[str, ...]) -> None:
-        assert settings(version, *args).qps == Setting(None, UNKNOWN, Mentions("--qps ... arguments are not known"))
+        lack = Mentions(f"--qps ... {'version' if args else 'arguments'} ... not known")
+        assert settings(version, *args).qps == Setting(None, UNKNOWN, lack)
 
     @pytest.mark.parametrize("value", ["nan", "inf", "-inf"])
     def test_non_finite_qps_falls_back_to_the_default(self, value: str) -> None:

@@ -375,3 +375,9 @@ def test_ambiguous_value_is_refused_with_line_and_hint(value: str, way_on: str, 
         read_facts(path)
     assert way_on in f"{caught.value.message} {caught.value.hint}"
     assert caught.value.where == f"{path}:3" or "line 3" in caught.value.message
+
+
+def test_table_with_an_unclosed_quote_is_refused(tmp_path):
+    (path := tmp_path / "saved").write_text('Time,workqueue_depth\n1790000000,"1\n' + "1790000001,1\n" * 20_000)
+    with pytest.raises(InputFormatError):
+        RecordingSource(path).series(SELECTION)

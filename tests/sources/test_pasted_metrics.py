@@ -104,3 +104,8 @@ def test_sample_times_distinguish_recording_from_paste(tmp_path: Path) -> None:
     pasted.write_text(f"$ curl :8080/metrics\n{BUSY}", encoding="utf-8")
     letter.write_text("Dear operator,\n", encoding="utf-8")
     assert [has_sample_times(path) for path in (EXAMPLE, pasted, letter)] == [True, False, None]
+
+
+def test_date_header_keeps_its_time_zone(tmp_path):
+    (scrape,), _ = read(tmp_path, HEADERS.replace("18:30:05 GMT", "20:30:05 +0200") + BUSY)
+    assert scrape.answered == 1798137005.0

@@ -189,3 +189,8 @@ def test_anonymised_line_is_valid_json() -> None:
         time=1.0, subject=Subject.ERROR, controller="rayjob", namespace='a"\n', name="b", detail='"\n\x00'
     )
     assert json.loads(Pseudonyms().line(record))["logger"] == "controllers.RayJob"
+
+
+def test_queue_of_kuberay_1_0_keeps_its_controllers_name():
+    sample = Sample("workqueue_depth", (("name", "raycluster-controller"),), 1.0)
+    assert Pseudonyms(SECRET).exposition(Exposition([sample], {}, 0, ended=True)).samples == [sample]

@@ -1,6 +1,8 @@
 """The whole service under faults: pages keep working and stored data survive."""
 
+import base64
 import json
+import re
 import signal
 import socket
 import subprocess
@@ -155,7 +157,7 @@ def test_clock_jumps_lose_no_report(tmp_path: Path) -> None:
             advisor.store.prune(clock.wall())
             until(lambda: newest(advisor) > reports[-1] + 1)
             reports.append(newest(advisor))
-            until(lambda: " s ago" in get(advisor, "/")[1])
+            until(lambda: re.search(r">\d+ s</td></tr>", get(advisor, "/")[1]))  # the age of the data
             text = get(advisor, "/data")[1]
             assert "in 0 s" in text or "in 1 s" in text or "since 0 s" in text
         for report in reports:
@@ -224,6 +226,22 @@ def test_reload_applies_login_and_webhook_settings_immediately(tmp_path: Path) -
             assert advisor._webhooks == same
             assert advisor.store.retention.reports_seconds == 3600.0
             assert get(advisor, "/findings")[0] == 200
+
+
+@pytest.mark.parametrize("content", [b"", b"\xff"])
+def test_unusable_token_file_lets_nobody_in(tmp_path, content):
+    (token := tmp_path / "token").write_text("s3cret")
+    with running(configured(tmp_path, login__token_file=str(token))) as advisor:
+        token.write_bytes(content)
+        for password in (b"", b"\0"):
+            basic = {"Authorization": f"Basic {base64.b64encode(b'user:' + password).decode()}"}
+            assert ask(urlsplit(advisor.address).port, "/findings", basic)[0] == 401
+
+
+def test_numbers_beyond_sqlite_are_refused(tmp_path):
+    with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
+        paths = ("/reports/", "/api/v1/reports/", "/api/v1/operators/op0/reports?before=")
+        assert [get(advisor, f"{path}{2**63}")[0] for path in paths] == [404, 404, 400]
 
 
 def test_invalid_reload_changes_nothing(tmp_path: Path) -> None:

@@ -79,7 +79,8 @@ def run_fleet(request: FleetRequest) -> int:
     if is_interrupted:
         done, total = len(run.fleet.operators), len(request.entries)
         click.echo(
-            f"interrupted: {done} of {total} operators are finished; the same command goes on from there", err=True
+            f"interrupted: {done} of {total} operators are finished; without --fresh, the command goes on from there",
+            err=True,
         )
         return INTERRUPTED
     return _exit_code(run.fleet, request.fail_on)

@@ -51,7 +51,8 @@ def describe_unfinished(fleet: Fleet) -> str:
         return ""
     total = len(fleet.operators) + len(fleet.left)
     return (
-        f"Interrupted: {len(fleet.operators)} of {total} operators are finished; the same command goes on from there."
+        f"Interrupted: {len(fleet.operators)} of {total} operators are finished; without --fresh, the command goes on "
+        "from there."
     )
 
 

@@ -26,6 +26,7 @@ from advisor.service.web.json_values import (
     make_status_values,
 )
 from advisor.service.web.request_args import (
+    MAX_DIGITS,
     abort_unknown_report,
     get_report_or_abort,
     get_status_or_404,
@@ -114,7 +115,7 @@ def _compare(service: Service) -> Response:
 
 
 def _report(service: Service, number: int) -> Response:
-    document = service.store.document(number)
+    document = service.store.document(number) if number < 10**MAX_DIGITS else None
     if document is None:
         abort_unknown_report(number)
     return _answer(document)
@@ -182,7 +183,7 @@ def _get_number(name: str) -> int | None:
     text = request.args.get(name)
     if text is None:
         return None
-    if not text.isascii() or not text.isdigit():
+    if not text.isascii() or not text.isdigit() or len(text) > MAX_DIGITS:
         abort(HTTPStatus.BAD_REQUEST, f"{name} must be a whole number, not {text!r}")
     return int(text)
 

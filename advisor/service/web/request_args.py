@@ -37,12 +37,13 @@ def abort_unknown_report(number: int | str) -> NoReturn:
 
 _LATE_RATIO: Final = 0.5
 """Tolerance: the report "an hour ago" may be up to 1.5 hours old."""
-_MAX_DIGITS: Final = 18
+MAX_DIGITS: Final = 18
+"""Longest ID that surely fits SQLite's integers."""
 
 
 def get_report_or_abort(store: Store, parameter: str, text: str) -> ReportRow:
     """Return the report whose ID a parameter holds."""
-    if not text.isascii() or not text.isdigit() or len(text) > _MAX_DIGITS:
+    if not text.isascii() or not text.isdigit() or len(text) > MAX_DIGITS:
         abort(HTTPStatus.BAD_REQUEST, f"{parameter} must be the number of a report, not {text!r:.40}")
     return store.row(int(text)) or abort_unknown_report(text)
 

@@ -112,7 +112,7 @@ def _format_object(subject: ObjectId) -> str:
 def _format_group(group: Sequence[Blocked]) -> str:
     if len(group) == 1:
         return _format_object(group[0].top)
-    counts = Counter(blocked.top.kind for blocked in group)
+    counts = Counter(blocked.top.kind or "object" for blocked in group)
     return " and ".join(f"{count} {kind}{'s' if count > 1 else ''}" for kind, count in counts.most_common())
 
 

@@ -110,7 +110,10 @@ def _answer_lines(answer: _Answer, reader: LineReader) -> Iterator[bytes]:
 
 def _read_table(text: str, reader: LineReader) -> Iterator[bytes]:
     """Yield the samples of a CSV table with a column for each series."""
-    rows = csv.reader(text.splitlines())
+    try:
+        rows = iter(list(csv.reader(text.splitlines())))
+    except csv.Error as error:
+        raise _refuse(reader, f"is a damaged table: {error}") from error
     keys = [_DUMPED.sub(r"\1{", column, count=1) for column in next(rows)[1:]]
     unnamed = next((key for key in keys if parse_series_key(key) is None), None)
     if unnamed is not None or not keys:

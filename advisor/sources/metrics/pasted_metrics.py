@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from datetime import UTC
 from email.utils import parsedate_to_datetime
 from itertools import islice
 from pathlib import Path
@@ -15,6 +14,7 @@ from advisor.errors import InputFormatError
 from advisor.model.inputs.source_data import ReadNote, Selection
 from advisor.sources.metrics.exposition_parser import ExpositionParser, Sample, UnusableExpositionError
 from advisor.sources.metrics.openmetrics_reader import SAMPLE
+from advisor.sources.text.log_time import to_unix_seconds
 from advisor.sources.text.text_stream import LineReader
 from advisor.sources.text.user_text import straighten_quotes
 
@@ -157,6 +157,6 @@ def _sample(line: bytes) -> re.Match[bytes] | None:
 def _unix_time(text: bytes) -> float | None:
     """Parse the time in an HTTP header, None where it is invalid."""
     try:
-        return parsedate_to_datetime(text.decode("ascii", "replace").strip()).replace(tzinfo=UTC).timestamp()
+        return to_unix_seconds(parsedate_to_datetime(text.decode("ascii", "replace").strip()))
     except ValueError:
         return None

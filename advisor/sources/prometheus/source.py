@@ -17,6 +17,7 @@ from advisor.model.signal import Window
 from advisor.model.signals import EpisodeKind
 from advisor.signals.episodes import CutRules, cut_episodes
 from advisor.signals.metrics.controllers import ControllerSeries, controller_series
+from advisor.signals.metrics.process import OPERATOR_CONTAINERS
 from advisor.signals.samples.curves import get_usual_pause
 from advisor.signals.samples.instances import Instances
 from advisor.sources.prometheus.client import PrometheusClient, Result
@@ -335,13 +336,14 @@ def _with_classic_labels(series: Series) -> Series:
 
 
 def _version(samples: Iterable[Series]) -> str | None:
-    """Return the tag of the newest image of the operator's container."""
+    """Return the tag of the newest image of the operator's container; of any, if none has a known name."""
     images = [
-        (series.times[-1], series.labels.get("image", ""))
+        (series.labels.get("container") in OPERATOR_CONTAINERS, series.times[-1], series.labels.get("image", ""))
         for series in samples
         if series.name == POD_INFO and series.times
     ]
-    for _, image in sorted(images, reverse=True):
+    has_operator = any(is_operator for is_operator, _, _ in images)
+    for _, _, image in sorted((row for row in images if row[0] == has_operator), reverse=True):
         tag = image.partition("@")[0].rpartition(":")[2]
         if tag and "/" not in tag and tag != image:
             return tag.removeprefix("v")

@@ -9,12 +9,13 @@ from pathlib import Path
 import pytest
 
 from advisor.analysis import Options, analyse, load_source, make_report, override
+from advisor.model.inputs.source_data import Series
 from advisor.model.report import Report
 from advisor.model.signal import Window
 from advisor.signals.samples.series_names import SELECTION
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.operators import OperatorFilter, find_operator
-from advisor.sources.prometheus.source import PrometheusSource
+from advisor.sources.prometheus.source import PrometheusSource, _version
 from advisor.sources.recordings.recording import RecordingSource
 from tests.messages import Mentions
 from tests.prometheusserver.server import create_tsdb, running, served
@@ -165,3 +166,12 @@ def test_changed_scrape_interval_and_stale_end_are_noted(tool: Tool, tmp_path: P
         Mentions("last sample ... 600 s"),
         Mentions(f"60 s ... {start:.0f} ... 15 s"),
     ]
+
+
+def test_version_is_not_that_of_a_sidecars_image():
+    images = {"kuberay-operator": "a/operator:v1.4.2", "proxy": "z/proxy:v0.15.0"}
+    series = [
+        Series(name="kube_pod_container_info", labels={"container": name, "image": image}, times=[1.0], values=[1.0])
+        for name, image in images.items()
+    ]
+    assert (_version(series), _version(series[1:])) == ("1.4.2", "0.15.0")

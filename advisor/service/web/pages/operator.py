@@ -32,7 +32,7 @@ from advisor.service.web.pages.components import (
     make_health_badge,
 )
 from advisor.service.web.pages.parts.state_timeline import draw_timeline
-from advisor.service.web.request_args import abort_unknown_report, get_status_or_404
+from advisor.service.web.request_args import MAX_DIGITS, abort_unknown_report, get_status_or_404
 
 _CACHED_REPORTS: Final = 256
 """Each takes about 60 kB."""
@@ -171,7 +171,7 @@ def _earlier_reports(service: Service, row: ReportRow | None) -> Iterator[Sectio
 
 
 def _report(service: Service, draw: Draw, number: int) -> View:
-    row = service.store.row(number) or abort_unknown_report(number)
+    row = (number < 10**MAX_DIGITS and service.store.row(number)) or abort_unknown_report(number)
     rendered = draw(row)
     link = element("a", wrap_name(row.operator), href=url_for("pages.operator", name=row.operator))
     title = element("p", "A report of ", link, " as of ", make_time_element(row.time), ".", class_="source")
