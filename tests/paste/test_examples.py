@@ -11,7 +11,7 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from advisor.errors import InputError
+from advisor.errors import InputError, InputFormatError
 from advisor.model.reason import ReasonKind
 from tests.paste.pasting import EXAMPLES, list_kinds, read
 from tests.reasons import examples as live
@@ -93,5 +93,6 @@ def test_any_mix_of_cut_lines_is_read_or_refused(parts):
         assert all(reason.when and reason.next_step.startswith("kubectl ") for reason in reasons)
 
 
-def test_description_without_blanks_after_colons_states_nothing():
-    assert list_kinds("Status:\nName:a\nNamespace:b\n") == []
+def test_description_without_blanks_after_colons_is_refused():
+    with pytest.raises(InputFormatError):
+        list_kinds("Status:\nName:a\nNamespace:b\n")

@@ -240,6 +240,7 @@ def test_unusable_token_file_lets_nobody_in(tmp_path, content):
 
 def test_numbers_beyond_sqlite_are_refused(tmp_path):
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
+        until(lambda: newest(advisor))
         paths = ("/reports/", "/api/v1/reports/", "/api/v1/operators/op0/reports?before=")
         assert [get(advisor, f"{path}{2**63}")[0] for path in paths] == [404, 404, 400]
 
