@@ -224,7 +224,7 @@ lab-older: .venv-test/.stamp ## check verdicts, advice and forecasts on KubeRay 
 	$(LAB).older_releases $(LAB_ARGS)
 
 .PHONY: lab-one-step
-lab-one-step: .venv-test/.stamp ## follow the advice on eight loads and write docs/validation/advice.md (over an hour)
+lab-one-step: .venv-test/.stamp ## follow the advice on eight loads and write the results (about an hour)
 	$(LAB) one-step $(LAB_ARGS)
 
 NODE_TOOLS := containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins buildah:buildah debootstrap:debootstrap \

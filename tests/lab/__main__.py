@@ -153,7 +153,7 @@ def _tried(name: str, run: Callable[[], Sequence[str]]) -> list[str]:
 @click.option("--repeat", default=3, show_default=True, help="Times to run each load.")
 @_out
 def one_step(loads: tuple[str, ...], repeat: int, out: Path) -> None:
-    """Follow the advice from the chart's defaults; for all loads, write docs/validation/advice.md."""
+    """Follow the advice from the chart's defaults; for all loads, write the results."""
     results: dict[str, list[Series]] = {name: [] for name in loads or names(LOADS)}
     with laboratory(toolbox(), _say) as lab:
         for number in range(1, repeat + 1):
@@ -163,7 +163,7 @@ def one_step(loads: tuple[str, ...], repeat: int, out: Path) -> None:
                 repetitions.append(follow_advice(load, out / "one-step" / name, number, partial(run_scenario, lab)))
     click.echo(format_results(results))
     if not loads:
-        rewrite(_DOCUMENT.with_name("advice.md"), format_results(results))
+        rewrite(_DOCUMENT, format_results(results), "one step")
 
 
 @main.command()
