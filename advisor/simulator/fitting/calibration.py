@@ -6,7 +6,7 @@ Parameters without data get a default and wide bounds.
 """
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from statistics import median
 
@@ -428,19 +428,6 @@ class _Fit:
             parameters[1] = fitted if is_saturated else replace(fitted, low=min(fitted.low, likely_work[0]))
         if not self.sees_contention and starters < _MANY_STARTERS:
             parameters[3] = near("pod_starters", starters, _RUN_TO_RUN**4, f"nodes of kwok ({low.name})")
-        shown = "little" if self.burst or self.queueing else "nothing"
-        contention_note = (
-            f"all points have {_workers(low)}, which shows {shown} of how the API server slows down under more: "
-            f"{describe_assumed_capacity(world)}"
-        )
-        notes = [] if self.sees_contention else [contention_note]
-        if is_hidden and is_unknown:
-            notes.append(UNKNOWN_REQUEST_SECONDS)
-        if self.left_out:
-            notes.append(
-                f"not calibrated on {', '.join(point.name for point in self.left_out)}: the client limiter held "
-                "requests up there, and no series shows for how long"
-            )
         is_assumed = not (self.sees_contention or self.burst or self.queueing)
         return Calibration(
             world=world,
@@ -449,11 +436,27 @@ class _Fit:
             fewest_workers=low.settings.concurrency,
             most_workers=high.settings.concurrency,
             look_on_seconds=sum(point.look_on_seconds for point in self.points) / len(self.points),
-            notes=tuple(notes),
+            notes=tuple(self._list_notes()),
             only_settings=low.settings if is_hidden and is_unknown else None,
             is_capacity_assumed=is_assumed,
             fewest_trusted_workers=self._count_parallel_requests() if is_assumed else 0.0,
         )
+
+    def _list_notes(self) -> Iterator[str]:
+        """Yield what the operating points do not show."""
+        if not self.sees_contention:
+            shown = "little" if self.burst or self.queueing else "nothing"
+            yield (
+                f"all points have {_workers(self.low)}, which shows {shown} of how the API server slows down under "
+                f"more: {describe_assumed_capacity(self.world)}"
+            )
+        if self.low.measured.is_limiter_hidden and self.low.measured.write_seconds is None:
+            yield UNKNOWN_REQUEST_SECONDS
+        if self.left_out:
+            yield (
+                f"not calibrated on {', '.join(point.name for point in self.left_out)}: the client limiter held "
+                "requests up there, and no series shows for how long"
+            )
 
 
 def _run_pod_requests(run: Simulation, to_seconds: float | None) -> tuple[int, float]:
