@@ -20,7 +20,7 @@ from advisor.analysis.options import Options
 from advisor.analysis.pipeline import make_report
 from advisor.analysis.recent_state import get_ongoing_severity, get_recent_wait_seconds, list_periods
 from advisor.errors import AdvisorError, InputFormatError, InputNotFoundError, OutputError
-from advisor.model.advice import Direction, KnobAdvice
+from advisor.model.advice import KnobAdvice
 from advisor.model.finding import Severity
 from advisor.model.report import Report
 from advisor.model.results.fleet import (
@@ -142,7 +142,7 @@ def _knob(advice: KnobAdvice) -> FleetKnob:
 
 def _limit(advice: KnobAdvice) -> FleetKnob | None:
     """Summarise the advice on a limit; None if none is known or advised."""
-    moves = advice.direction in (Direction.RAISE, Direction.LOWER)
+    moves = advice.should_change
     return _knob(advice) if moves or advice.current is not None else None
 
 

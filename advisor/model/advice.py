@@ -23,9 +23,14 @@ class Knob(msgspec.Struct, frozen=True, kw_only=True):
     value: float | None
 
     @property
+    def should_change(self) -> bool:
+        """Whether the setting is to be raised or lowered, even if no value can be given."""
+        return self.direction in (Direction.RAISE, Direction.LOWER)
+
+    @property
     def moves(self) -> bool:
         """Whether the setting gets another value."""
-        return self.direction in (Direction.RAISE, Direction.LOWER) and self.value is not None
+        return self.should_change and self.value is not None
 
 
 class KnobAdvice(Knob, frozen=True, kw_only=True):

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from advisor.diagnosis.engine import rule_for
 from advisor.knowledge.profile import KUBERAY_NAME
-from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction
+from advisor.model.advice import Advice, Direction, Prediction
 from advisor.model.finding import Check, Evidence, Finding, FindingCode
 from advisor.model.formatting import (
     describe_quantity,
@@ -127,7 +127,7 @@ def profile_line(report: Report, *, verbose: bool = False) -> str:
 def summarise_advice(report: Report) -> str:
     """Summarise the advice: what to set, what to keep, or which figure would decide."""
     knobs = report.advice.knobs()
-    changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if _changes(knob)]
+    changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if knob.should_change]
     first = report.findings[0]
     if report.advice.upgrade is not None:
         changed = [format_setting_change(name, knob.current, knob.value) for name, knob in knobs if knob.moves]
@@ -153,7 +153,7 @@ def knob_rows(advice: Advice) -> list[KnobRow]:
         KnobRow(
             setting=get_setting_name(name),
             now=format_setting(name, knob.current),
-            to_set=format_setting(name, knob.value) if _changes(knob) else "",
+            to_set=format_setting(name, knob.value) if knob.should_change else "",
             direction=knob.direction,
             reason=knob.reason,
         )
@@ -161,10 +161,6 @@ def knob_rows(advice: Advice) -> list[KnobRow]:
         # Without a known limit and without advice there is no row.
         if knob.current is not None or knob.direction is not Direction.KEEP or name not in _LIMITS
     ]
-
-
-def _changes(knob: KnobAdvice) -> bool:
-    return knob.direction in (Direction.RAISE, Direction.LOWER)
 
 
 def describe_finding(finding: Finding, findings: Sequence[Finding] = ()) -> str:

@@ -9,7 +9,7 @@ from advisor.analysis.comparing.report_pair import LoadComparison, ReportFigures
 from advisor.analysis.options import ComparisonRules
 from advisor.diagnosis.engine import rule_for
 from advisor.diagnosis.rule import Role
-from advisor.model.advice import Advice, Direction, KnobAdvice, Prediction
+from advisor.model.advice import Advice, KnobAdvice, Prediction
 from advisor.model.finding import Severity
 from advisor.model.formatting import format_change, format_value
 from advisor.model.inputs.settings import Setting, Settings
@@ -314,7 +314,6 @@ _FIGURES = {
     "limiter_wait_seconds_mean": "client.limiter_wait_seconds_mean",
 }
 """The figure that each predicted quantity is compared with."""
-_MOVES = (Direction.RAISE, Direction.LOWER)
 
 
 def check_predictions(pair: ReportPair, obstacle: str, *, is_paced: bool = False) -> tuple[PredictionCheck, ...]:
@@ -366,7 +365,7 @@ def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = Fals
         "cpu_cores": settings.cpu_limit_cores,
         "memory_bytes": settings.memory_limit_bytes,
     }
-    advised = [(knob, after[name].value) for name, knob in advice.knobs() if knob.direction in _MOVES]
+    advised = [(knob, after[name].value) for name, knob in advice.knobs() if knob.should_change]
     if advised and all(value is not None and value == knob.current for knob, value in advised):
         yield "nothing of what was advised was set"
     for name, knob in advice.knobs():
@@ -378,7 +377,7 @@ def list_deviations(advice: Advice, settings: Settings, *, is_exact: bool = Fals
 def _describe_deviation(knob: KnobAdvice, setting: Setting, *, is_exact: bool) -> str:
     if knob.value is None:
         return ""
-    moved = knob.direction in _MOVES
+    moved = knob.should_change
     if setting.value is None:
         return f"was to become {knob.value:g} and is not known after" if moved else ""
     bounds = sorted(

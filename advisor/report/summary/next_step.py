@@ -93,7 +93,7 @@ def describe_changes(report: Report) -> str:
         if knob.moves:
             now = "" if knob.current is None else f" from {format_setting(name, knob.current)}"
             values.append(f"{name_setting(report, name)}{now} to {format_setting(name, knob.value)}")
-        elif _changes(knob):
+        elif knob.should_change:
             directions.append(f"{knob.direction.value} {name_setting(report, name)} ({knob.reason})")
     changes = _join([f"set {_join(values)}", *directions] if values else directions)
     return changes if upgrade is None else ", and ".join(filter(None, (upgrade.summary, changes)))
@@ -108,14 +108,10 @@ def _join(parts: list[str]) -> str:
     return " and ".join(filter(None, (", ".join(parts[:-1]), *parts[-1:])))
 
 
-def _changes(knob: KnobAdvice) -> bool:
-    return knob.direction in (Direction.RAISE, Direction.LOWER)
-
-
 def _is_advice_for_first_finding(report: Report) -> bool:
     first, period = report.findings[0], get_measured_period(report)
     rule = rule_for(first.code)
-    if rule.fixed_by is not None and _changes(getattr(report.advice.after_upgrade(), _SETTINGS[rule.fixed_by])):
+    if rule.fixed_by is not None and getattr(report.advice.after_upgrade(), _SETTINGS[rule.fixed_by]).should_change:
         return True
     if first.is_stated or rule.is_about_stuck_objects:
         return False
