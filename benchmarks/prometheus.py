@@ -81,8 +81,8 @@ def main() -> None:
         ("analysis, to the report", [ours for ours, _ in rows]),
         ("plain library, the same series without buckets, fetched only", [plain for _, plain in rows]),
     ):
-        seconds = statistics.median(one.seconds for one in measured)
-        mebibytes = statistics.median(one.mebibytes for one in measured)
+        seconds = statistics.median(measurement.seconds for measurement in measured)
+        mebibytes = statistics.median(measurement.mebibytes for measurement in measured)
         print(f"{name:62} {seconds:5.2f} s CPU  {measured[0].requests:3.0f} requests  {mebibytes:4.0f} MiB")
     print(f"ratio {statistics.median(ours.seconds / plain.seconds for ours, plain in rows):.2f}")
 

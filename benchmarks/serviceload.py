@@ -142,7 +142,7 @@ def cpu_seconds(pid: int) -> float:
 def started(process: "subprocess.Popen[str]") -> int:
     """Wait until a service listens, and return its port."""
     assert process.stderr is not None
-    line = next(one for one in process.stderr if one.startswith("serving "))
+    line = next(text for text in process.stderr if text.startswith("serving "))
     threading.Thread(target=process.stderr.read, daemon=True).start()
     return int(line.partition(";")[0].rstrip("/").rpartition(":")[2])
 
@@ -159,7 +159,7 @@ def main() -> None:
         config.write_text(
             "[schedule]\ninterval = '5s'\n"
             + "".join(
-                f"[[operators]]\nname = '{one}'\nscrape = {{urls = ['{url}'], interval = '1s'}}\n" for one in "ab"
+                f"[[operators]]\nname = '{name}'\nscrape = {{urls = ['{url}'], interval = '1s'}}\n" for name in "ab"
             ),
             encoding="utf-8",
         )
@@ -191,7 +191,7 @@ def report(readers: Readers, memory: list[int], cores: float) -> None:
             f"{title:20s} {len(taken):5d} times, median {cuts[9] * 1e3:6.1f} ms, {cuts[9] / alone:5.1f} x /healthz, "
             f"p95 {cuts[18] * 1e3:6.1f} ms, longest {max(taken) * 1e3:6.1f} ms"
         )
-    every = [one for taken in readers.taken.values() for one in taken]
+    every = [seconds for taken in readers.taken.values() for seconds in taken]
     p95 = statistics.quantiles(every, n=20)[18]
     print(f"all: {len(every)} pages, {readers.errors} errors, p95 {p95 * 1e3:.1f} ms of {BAR_SECONDS * 1e3:.0f} ms")
     settled = memory[int(len(memory) * _SETTLED)]

@@ -65,10 +65,10 @@ def hour(keys: int, *, with_watches: bool) -> Held:
     for second in range(_SECONDS):
         now = _START + second
         found = [choose.choice(names) for _ in range(_EACH_SECOND)]
-        batch = LogBatch(condense_records(record for one in found for record in _reconcile(now, one, choose)))
+        batch = LogBatch(condense_records(record for name in found for record in _reconcile(now, name, choose)))
         data.add_log_batch(batch)
-        for one in found if with_watches else ():
-            _touch(caches, one, second, tell)
+        for cluster in found if with_watches else ():
+            _touch(caches, cluster, second, tell)
         if second % _SCRAPE_SECONDS == 0:
             parser = ExpositionParser(SELECTION, "operator")
             parser.feed(_exposition(second))
@@ -107,8 +107,8 @@ def _caches(names: list[tuple[str, str]], tell: object) -> tuple[InformerCache[O
 def _touch(
     caches: tuple[InformerCache[ObservedObject], ...], name: tuple[str, str], version: int, tell: object
 ) -> None:
-    for cache, one in zip(caches, (_cluster(name, version + 2), _pod(name, version + 2)), strict=True):
-        for change in cache.receive(0, WatchEvent(EventType.MODIFIED, None, one)):
+    for cache, obj in zip(caches, (_cluster(name, version + 2), _pod(name, version + 2)), strict=True):
+        for change in cache.receive(0, WatchEvent(EventType.MODIFIED, None, obj)):
             tell(change)  # type: ignore[operator]
 
 

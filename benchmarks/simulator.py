@@ -113,8 +113,8 @@ def print_growth(runs: int) -> None:
             measured.append(json.loads(done.stdout))
     smallest = statistics.median(row[0] for row in rows[SIZES[0]]) / SIZES[0]
     for clusters, measured in rows.items():
-        seconds = statistics.median(one[0] for one in measured) / clusters
-        mebibytes = statistics.median(one[-1] for one in measured)
+        seconds = statistics.median(measurement[0] for measurement in measured) / clusters
+        mebibytes = statistics.median(measurement[-1] for measurement in measured)
         print(
             f"{clusters:8,} clusters {1000 * seconds:6.2f} ms a cluster  ratio {seconds / smallest:4.2f}  "
             f"peak memory {mebibytes:6.1f} MiB"

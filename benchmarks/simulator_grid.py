@@ -68,7 +68,7 @@ def print_grid(runs: int) -> None:
     begin = time.process_time()
     result, *_ = (forecast(task, Random).result for task in tasks)
     cell = (time.process_time() - begin) / len(tasks)
-    requests = sum(each.requests for each in result.requests)
+    requests = sum(totals.requests for totals in result.requests)
     print(f"{len(tasks)} cells of one hour, {cores()} cores, {runs} runs, medians; results equal bit for bit")
     print(f"all cores {statistics.median(pair[0] for pair in pairs):7.2f} s")
     print(f"one core  {statistics.median(pair[1] for pair in pairs):7.2f} s")

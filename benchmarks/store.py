@@ -66,9 +66,9 @@ def analyses() -> list[tuple[FleetVerdict, bytes]]:
         def series(self, selection: object) -> SeriesStore:
             whole = super().series(SELECTION)
             parts = []
-            for one in whole:
-                most = max(2, int(len(one) * self.share))
-                parts.append(Series(one.name, one.labels, one.times[:most], one.values[:most]))
+            for document in whole:
+                most = max(2, int(len(document) * self.share))
+                parts.append(Series(document.name, document.labels, document.times[:most], document.values[:most]))
             return SeriesStore(parts, origin=whole.origin)
 
     made = []

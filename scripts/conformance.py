@@ -95,16 +95,16 @@ def page() -> str:
     known = _functions()
     by_id: dict[str, list[str]] = {}
     for name, places in known.items():
-        for one in _ids_in(name):
-            by_id.setdefault(one, []).extend(places)
+        for check_id in _ids_in(name):
+            by_id.setdefault(check_id, []).extend(places)
     counts = [_sequences(f"{queue}-queue") for queue in ("priority", "classic")]
     parts = [_HEAD.format(total=sum(counts), priority=counts[0], classic=counts[1])]
     for title, lines in _list().items():
         rows = []
-        for one, line in lines.items():
+        for check_id, line in lines.items():
             named = [place for name in line.by for place in known[name]]
-            checks = [f"`{place}`" for place in sorted({*by_id.get(one, ()), *named})]
-            rows.append(f"| {one} | {line.says} | {'<br>'.join([*checks, *filter(None, [line.note])])} |")
+            checks = [f"`{place}`" for place in sorted({*by_id.get(check_id, ()), *named})]
+            rows.append(f"| {check_id} | {line.says} | {'<br>'.join([*checks, *filter(None, [line.note])])} |")
         head = ("| id | what it does | checked by |", "| --- | --- | --- |")
         parts.append(f"## {title}\n\n" + "\n".join((*head, *rows)))
     return "\n\n".join(parts) + "\n"

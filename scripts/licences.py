@@ -134,7 +134,7 @@ def pins(path: Path) -> Iterator[Pin]:
 
 
 def _pin(found: re.Match[str], digests: list[str], needed_by: list[str]) -> Pin:
-    asking = tuple(sorted(one for one in needed_by if not one.startswith("-c ")))
+    asking = tuple(sorted(requirer for requirer in needed_by if not requirer.startswith("-c ")))
     return Pin(normal(found["name"]), found["version"], found["marker"] or "", tuple(sorted(digests)), asking)
 
 
@@ -146,7 +146,7 @@ def normal(name: str) -> str:
 def installed(folders: list[str] | None = None) -> Installed:
     """Return the distributions of this environment, or of the given folders."""
     found = importlib.metadata.distributions() if folders is None else importlib.metadata.distributions(path=folders)
-    return {normal(one.name): one for one in found}
+    return {normal(package.name): package for package in found}
 
 
 def licence_of(name: str, environment: Installed) -> tuple[str, bool]:
@@ -163,7 +163,11 @@ def _declared(metadata: importlib.metadata.PackageMetadata) -> str:
         text = _WORDS.get(first, first)
         if _is_spdx(text):
             return text
-    named = {_CLASSIFIERS.get(one, "") for one in metadata.get_all("Classifier") or [] if "License ::" in one}
+    named = {
+        _CLASSIFIERS.get(classifier, "")
+        for classifier in metadata.get_all("Classifier") or []
+        if "License ::" in classifier
+    }
     # Several classifiers, or an unknown one, need the licence file.
     return named.pop() if len(named) == 1 else ""
 

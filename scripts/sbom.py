@@ -52,7 +52,7 @@ def bill(locked: Sequence[Pin], environment: Installed, built: Iterable[Path], w
 
 def _is_required(pin: Pin, locked: Sequence[Pin]) -> bool:
     """Return whether the project itself requires a distribution."""
-    return not {one.name for one in locked}.issuperset(pin.needed_by)
+    return not {locked_pin.name for locked_pin in locked}.issuperset(pin.needed_by)
 
 
 def _locked(pin: Pin, environment: Installed) -> Component:

@@ -170,19 +170,19 @@ class _ByHand:
 
     def _note(self, now: int, words: str) -> None:
         queue = self.queue
-        out = [f"`{each.key}` to worker {each.waiter}" for each in queue.handoffs]
+        out = [f"`{handoff.key}` to worker {handoff.waiter}" for handoff in queue.handoffs]
         queue.handoffs.clear()
         ready = sorted(
-            (each for each in queue.pending() if each.place != PLACE_WAITING),
-            key=lambda each: (-each.priority, each.sequence),
+            (item for item in queue.pending() if item.place != PLACE_WAITING),
+            key=lambda item: (-item.priority, item.sequence),
         )
         waiting = [
-            f"`{each.key}` till {each.ready_at_ns // _SECOND_NS} s"
-            for each in queue.pending()
-            if each.place == PLACE_WAITING
+            f"`{item.key}` till {item.ready_at_ns // _SECOND_NS} s"
+            for item in queue.pending()
+            if item.place == PLACE_WAITING
         ]
-        lists = (out, [self._ready_key(each) for each in ready], waiting, [f"`{key}`" for key in queue.started_ns])
-        self.rows.append((f"{now} s", words, *(", ".join(each) for each in lists)))
+        lists = (out, [self._ready_key(item) for item in ready], waiting, [f"`{key}`" for key in queue.started_ns])
+        self.rows.append((f"{now} s", words, *(", ".join(column) for column in lists)))
 
     def _ready_key(self, record: Record) -> str:
         at = f" at {record.priority}" if record.priority else ""
@@ -231,18 +231,18 @@ def _timers_and_priorities() -> str:
 def _events_become_reconciles() -> str:
     """Show how many events the queue merges, by number of workers."""
     results = {workers: _main(_burst(workers)) for workers in _WORKERS}
-    reconciles = [_reconciles(each) for each in results.values()]
+    reconciles = [_reconciles(result) for result in results.values()]
     assert reconciles == sorted(reconciles)
-    assert all(each.deduplicated_adds > 3 * each.adds for each in results.values())
+    assert all(result.deduplicated_adds > 3 * result.adds for result in results.values())
     rows = [
         (
             str(workers),
-            _figure(each.adds + each.deduplicated_adds),
-            _figure(each.deduplicated_adds),
-            _figure(_reconciles(each)),
-            _figure(_reconciles(each) / _CLUSTERS),
+            _figure(result.adds + result.deduplicated_adds),
+            _figure(result.deduplicated_adds),
+            _figure(_reconciles(result)),
+            _figure(_reconciles(result) / _CLUSTERS),
         )
-        for workers, each in results.items()
+        for workers, result in results.items()
     ]
     return _table(("workers", "events, timers and retries", "merged by the queue", "reconciles", "per cluster"), rows)
 
@@ -252,7 +252,7 @@ def _depth_over_time() -> str:
     result = _burst(1)
     first, _, last = _ready(result)
     assert first > 0.75 * last, "the first one is ready late"
-    samples = {round(each.at_seconds, 1): sum(each.depth_by_priority.values()) for each in result.depth_samples}
+    samples = {round(sample.at_seconds, 1): sum(sample.depth_by_priority.values()) for sample in result.depth_samples}
     assert all(depth >= _CLUSTERS - 2 for at, depth in samples.items() if 1.0 <= at < first - 1.0)
     header = ("after", "keys ready for a worker", "clusters ready")
     times = [1, *range(4, int(last), 4), *range(int(first) + 1, int(last) + 2)]
@@ -272,7 +272,7 @@ def _burst_and_pace() -> str:
     assert few < many / 10, "with many workers Pods wait in the client"
     runs = [(f"together, {workers} worker{'s' * (workers > 1)}", _burst(workers)) for workers in _WORKERS]
     runs.append(("one every 250 ms, 1 worker", paced))
-    rows = [(name, *(_seconds(each) for each in _ready(result)), _wait(_main(result))) for name, result in runs]
+    rows = [(name, *(_seconds(seconds) for seconds in _ready(result)), _wait(_main(result))) for name, result in runs]
     return _table(("clusters arrive", "first ready after", "median", "last", "mean wait"), rows)
 
 
@@ -305,10 +305,10 @@ def _conflicts() -> str:
         world = replace(_WORLD, watch_lag_seconds=lag_seconds)
         cases = ((_ALONE, 1), (_AT_ONCE, 1), (_AT_ONCE, 4))
         found = [_run(load, OperatorSettings(concurrency=workers), world) for load, workers in cases]
-        seen.append([each.conflicts for each in found])
-        assert all(_errors(_main(each)) == each.conflicts for each in found), "each is a reconcile that failed"
-        rows.append((_seconds(lag_seconds), *(_figure(each.conflicts) for each in found)))
-    assert [each[1] for each in seen] == [0, 0, 0]
+        seen.append([totals.conflicts for totals in found])
+        assert all(_errors(_main(totals)) == totals.conflicts for totals in found), "each is a reconcile that failed"
+        rows.append((_seconds(lag_seconds), *(_figure(totals.conflicts) for totals in found)))
+    assert [conflicts[1] for conflicts in seen] == [0, 0, 0]
     assert all(few[at] < many[at] for few, many in pairwise(seen) for at in (0, 2))
     return _table(("cache lag", "1 cluster, 1 worker", "100 clusters, 1 worker", "100 clusters, 4 workers"), rows)
 
@@ -326,7 +326,7 @@ def _expectations() -> str:
             expect(0, cluster, group, pod)
             answers.append(expectations.is_satisfied(now_ns, cluster, group, cache_view))
         assert answers == [True, now_ns > CREATE_TIMEOUT_NS, True, False]
-        rows.append((f"{at} s", *("proceeds" if each else "held" for each in answers)))
+        rows.append((f"{at} s", *("proceeds" if proceeds else "held" for proceeds in answers)))
     header = ("after", "created, and seen", "created, never seen", "deleted, and gone", "deleted, still Terminating")
     return _table(header, rows)
 
@@ -335,11 +335,18 @@ def _buckets() -> str:
     """Show the waits in each rate limiter of a throttled client, with one worker and with many."""
     few, many = _throttled(1), _throttled(16)
     rows = []
-    for one, other in zip(few.requests, many.requests, strict=True):
-        assert (one.verb, one.kind) == (other.verb, other.kind)
-        waits = [_seconds(each.limiter_seconds / each.attempts) for each in (one, other)]
-        rows.append((f"{one.verb} {one.kind}", _figure(one.requests), _figure(one.requests / few.run_seconds), *waits))
-    total = sum(each.requests for each in few.requests)
+    for few_totals, many_totals in zip(few.requests, many.requests, strict=True):
+        assert (few_totals.verb, few_totals.kind) == (many_totals.verb, many_totals.kind)
+        waits = [_seconds(totals.limiter_seconds / totals.attempts) for totals in (few_totals, many_totals)]
+        rows.append(
+            (
+                f"{few_totals.verb} {few_totals.kind}",
+                _figure(few_totals.requests),
+                _figure(few_totals.requests / few.run_seconds),
+                *waits,
+            )
+        )
+    total = sum(totals.requests for totals in few.requests)
     assert total / few.run_seconds > 1.5 * few.settings.qps, "all kinds together go beyond QPS"
     rows.append(("all", _figure(total), _figure(total / few.run_seconds), "", ""))
     return _table(("requests", "total", "per second, 1 worker", "mean wait, 1 worker", "mean wait, 16 workers"), rows)
@@ -358,7 +365,7 @@ def _throttled_client() -> str:
         rows.append((str(workers), _seconds(last_free), _seconds(last), reconcile, _seconds(waits), f"{share:.0%}"))
     assert _ready(_throttled(16))[2] > 0.9 * _ready(_throttled(1))[2], "16 workers are hardly faster than one"
     assert _ready(_throttled(16))[2] > 5 * _ready(_burst(16))[2]
-    longest = max(each.limiter_seconds / each.attempts for each in _throttled(1).requests)
+    longest = max(totals.limiter_seconds / totals.attempts for totals in _throttled(1).requests)
     assert longest < 1.0 / _throttled(1).settings.qps, "one worker never waits for more than one token"
     header = (
         "workers",
@@ -374,11 +381,11 @@ def _throttled_client() -> str:
 def _replicas() -> str:
     """Compare the same burst on one, two and three replicas."""
     results = {replicas: _burst(1, replicas=replicas) for replicas in (1, 2, 3)}
-    last = [_ready(each)[2] for each in results.values()]
+    last = [_ready(result)[2] for result in results.values()]
     assert max(last) < 1.01 * min(last)
     rows = [
-        (str(replicas), _seconds(_ready(each)[2]), _figure(_reconciles(_main(each))))
-        for replicas, each in results.items()
+        (str(replicas), _seconds(_ready(result)[2]), _figure(_reconciles(_main(result))))
+        for replicas, result in results.items()
     ]
     return _table(("replicas", "last cluster ready after", "reconciles"), rows)
 
@@ -404,7 +411,7 @@ def _restart_depth() -> str:
     """Show queue depth by priority after a restart."""
     result = _restarted(_PRIORITY)
     low = str(LOW_PRIORITY)
-    depths = {each.at_seconds: each.depth_by_priority for each in result.depth_samples}
+    depths = {sample.at_seconds: sample.depth_by_priority for sample in result.depth_samples}
     assert depths[7].get("0", 0) > 0, "new clusters wait as well"
     assert depths[7][low] - depths[8][low] <= 1, "and hold the list up"
     end = next(at for at in range(_NEW_AT + 1, 60) if not sum(depths[at].values()))
@@ -420,7 +427,7 @@ def _restart_waits() -> str:
         result = _restarted(queue)
         waits = _main(result).queue_wait_seconds_by_priority
         found = (waits.get(str(LOW_PRIORITY)), waits.get("0"), waits.get(""))
-        waited = ("-" if each is None else _seconds(each) for each in found)
+        waited = ("-" if seconds is None else _seconds(seconds) for seconds in found)
         rows.append((name, *waited, _seconds(_ready(result)[2])))
     assert _ready(_restarted(_PRIORITY))[2] < _ready(_restarted(_CLASSIC))[2] / 2
     header = ("queue", f"mean wait at {LOW_PRIORITY}", "at 0", "without priorities", "last new cluster ready after")
@@ -471,7 +478,7 @@ def _retry_bucket() -> str:
             assert len(queue) == failing
             last.append(end_ns / _SECOND_NS)
         assert last[1] >= 10 * last[0] or failing <= OVERALL_BURST
-        rows.append((f"{failing}", *(_seconds(each) for each in last)))
+        rows.append((f"{failing}", *(_seconds(seconds) for seconds in last)))
     return _table(("keys that fail together", "priority: last retry after", "classic: last retry after"), rows)
 
 

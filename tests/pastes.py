@@ -36,7 +36,7 @@ def times_of(path: Path = EXAMPLE) -> list[float]:
 
 def paste(at: float, path: Path = EXAMPLE) -> str:
     """What the operator answered at the last scrape up to a time."""
-    time = max(one for one in times_of(path) if one <= at)
+    time = max(scrape_time for scrape_time in times_of(path) if scrape_time <= at)
     return "".join(f"{line}\n" for line in _scrapes(path)[time])
 
 

@@ -93,8 +93,8 @@ def install(folder: Path, options: str, lock: str) -> tuple[str, dict[str, str]]
     done = subprocess.run(command, cwd=folder, env=environ, capture_output=True, text=True, check=False)
     if done.returncode:
         return done.stderr, {}
-    found = [one["metadata"] for one in json.loads(report.read_text(encoding="utf-8"))["install"]]
-    return "", {one["name"]: one["version"] for one in found}
+    found = [package["metadata"] for package in json.loads(report.read_text(encoding="utf-8"))["install"]]
+    return "", {package["name"]: package["version"] for package in found}
 
 
 def test_each_lock_file_is_installed_somewhere() -> None:
@@ -102,7 +102,7 @@ def test_each_lock_file_is_installed_somewhere() -> None:
     assert {where for where, _, _ in INSTALLS} == {"Makefile", "Dockerfile", "docs/install.md"}
 
 
-@pytest.mark.parametrize(("where", "options", "lock"), INSTALLS, ids=[f"{one[0]}-{one[2]}" for one in INSTALLS])
+@pytest.mark.parametrize(("where", "options", "lock"), INSTALLS, ids=[f"{case[0]}-{case[2]}" for case in INSTALLS])
 @pytest.mark.release
 def test_newer_release_does_not_change_installed_versions(tmp_path: Path, where: str, options: str, lock: str) -> None:
     assert install(tmp_path, options, lock) == ("", read_pins(lock))

@@ -103,12 +103,15 @@ def test_public_names_exist(name: str) -> None:
     module = importlib.import_module(name)
     names = list(getattr(module, "__all__", []))
     assert len(names) == len(set(names))
-    assert [each for each in names if not hasattr(module, each)] == []
+    assert [attribute for attribute in names if not hasattr(module, attribute)] == []
 
 
 def test_each_direct_dependency_is_explained_in_contributing() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    lines = [*project["dependencies"], *(one for extra in project["optional-dependencies"].values() for one in extra)]
+    lines = [
+        *project["dependencies"],
+        *(requirement for extra in project["optional-dependencies"].values() for requirement in extra),
+    ]
     lines += [path.read_text(encoding="utf-8") for path in (ROOT / "requirements").glob("*.in")]
     direct = set(re.findall(r"^\w[\w-]*", "\n".join(lines), re.MULTILINE)) | {name for name, _, _ in packages()}
     table = split_sections((ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8"))["dependencies"]

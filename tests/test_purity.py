@@ -26,7 +26,7 @@ def contract() -> dict[str, Any]:
     """The import-linter contract that names the pure packages and what they may not import."""
     with (ROOT / "pyproject.toml").open("rb") as file:
         contracts = tomllib.load(file)["tool"]["importlinter"]["contracts"]
-    (pure,) = (each for each in contracts if each["id"] == "pure")
+    (pure,) = (candidate for candidate in contracts if candidate["id"] == "pure")
     assert isinstance(pure, dict)
     return pure
 
@@ -45,19 +45,19 @@ def impurities(source: str, forbidden: frozenset[str]) -> Iterator[str]:
     for node in ast.walk(ast.parse(source)):
         match node:
             case ast.Import(names=names):
-                modules = [each.name for each in names]
+                modules = [alias.name for alias in names]
             case ast.ImportFrom(module=str(module), level=0):
                 modules = [module]
             case ast.Call(func=ast.Name(id=name)) if name in BUILTINS:
                 yield f"{node.lineno}: {name}()"
                 continue
             case ast.Call(func=ast.Attribute(attr=name), keywords=keywords) if name in METHODS:
-                if PURE_WITH_KEYWORD.get(name) not in {each.arg for each in keywords}:
+                if PURE_WITH_KEYWORD.get(name) not in {keyword.arg for keyword in keywords}:
                     yield f"{node.lineno}: .{name}()"
                 continue
             case _:
                 continue
-        yield from (f"{node.lineno}: import {each}" for each in modules if each.split(".")[0] in forbidden)
+        yield from (f"{node.lineno}: import {module}" for module in modules if module.split(".")[0] in forbidden)
 
 
 @pytest.mark.parametrize("path", pure_files())
@@ -69,7 +69,7 @@ def test_module_is_pure(path: str) -> None:
 def test_each_core_package_has_modules_to_check() -> None:
     files = pure_files()
     required = [module for module in contract()["source_modules"] if not module.endswith(".**")]
-    missing = [each for each in required if not any(path.startswith(each.replace(".", "/")) for path in files)]
+    missing = [module for module in required if not any(path.startswith(module.replace(".", "/")) for path in files)]
     assert required
     assert missing == []
 

@@ -61,7 +61,7 @@ def test_every_locked_distribution_is_a_component(document: Any) -> None:
 def test_dependency_graph_reaches_every_component(document: Any) -> None:
     needs = {dependency["ref"]: set(dependency.get("dependsOn", ())) for dependency in document["dependencies"]}
     root = document["metadata"]["component"]["bom-ref"]
-    direct = {pin.name for pin in RUNTIME if any("pyproject.toml" in one for one in pin.needed_by)}
+    direct = {pin.name for pin in RUNTIME if any("pyproject.toml" in requirer for requirer in pin.needed_by)}
     assert {need.partition("/")[2].partition("@")[0] for need in needs[root]} == direct | {"uplot"}
     assert set().union(*needs.values()) == {component["bom-ref"] for component in document["components"]}
 

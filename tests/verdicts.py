@@ -37,7 +37,7 @@ class Answer:
         if first not in (self.primary, *self.accepted):
             found.append(f"says {first} first, not {self.primary}")
         wrong = [finding for finding in report.findings if finding.code.value in self.must_not]
-        found += [f"warns of {one.code.value}" for one in wrong if one.severity is not Severity.INFO]
+        found += [f"warns of {finding.code.value}" for finding in wrong if finding.severity is not Severity.INFO]
         for name, knob in report.advice.knobs():
             wanted = self.advice.get(name, "any")
             if self.primary == "over-provisioned" and report.source.window.seconds < Thresholds().lowering_seconds:

@@ -213,7 +213,7 @@ def _at(whole: Shape, path: tuple[str, ...]) -> Shape:
 def _ordered(shape: Any) -> Any:
     """Copy a schema, with the description first."""
     if isinstance(shape, list):
-        return [_ordered(one) for one in shape]
+        return [_ordered(item) for item in shape]
     if not isinstance(shape, dict):
         return shape
     head = {"description": shape["description"]} if isinstance(shape.get("description"), str) else {}

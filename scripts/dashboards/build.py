@@ -31,14 +31,14 @@ _NAME: Final = re.compile(r"\b([a-z][a-z0-9_]*)(?=\{)")
 def threshold_defaults(source: Path = _THRESHOLDS) -> dict[str, float]:
     """Return the defaults of ``Thresholds``, read from its source: the builder's environment lacks the package."""
     (found,) = (
-        one
-        for one in ast.parse(source.read_text(encoding="utf-8")).body
-        if isinstance(one, ast.ClassDef) and one.name == "Thresholds"
+        node
+        for node in ast.parse(source.read_text(encoding="utf-8")).body
+        if isinstance(node, ast.ClassDef) and node.name == "Thresholds"
     )
     return {
-        one.target.id: ast.literal_eval(one.value)
-        for one in found.body
-        if isinstance(one, ast.AnnAssign) and isinstance(one.target, ast.Name) and one.value is not None
+        node.target.id: ast.literal_eval(node.value)
+        for node in found.body
+        if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name) and node.value is not None
     }
 
 
@@ -62,8 +62,8 @@ def files(
                 made[dashboard.name] = complete(
                     built, dashboard.name, shows_cluster=shows_cluster, reads_native=reads_native
                 )
-    for name, one in sorted(made.items()):
-        yield f"{name}.json", json.dumps(one, indent=2, ensure_ascii=False, sort_keys=True) + "\n"
+    for name, board in sorted(made.items()):
+        yield f"{name}.json", json.dumps(board, indent=2, ensure_ascii=False, sort_keys=True) + "\n"
     yield ".lint", lint_file(list(made.values()))
 
 
@@ -159,7 +159,9 @@ def _panels(rows: list[Json]) -> Iterator[Json]:
         top += 1
         if not is_collapsed:
             yield from placed
-            top = max((one["gridPos"]["y"] + one["gridPos"]["h"] for one in placed), default=top)
+            top = max(
+                (placed_panel["gridPos"]["y"] + placed_panel["gridPos"]["h"] for placed_panel in placed), default=top
+            )
 
 
 def _placed(panels: list[Json], number: int, top: int) -> Iterator[Json]:
@@ -191,7 +193,7 @@ def _completed(panel: Json) -> Json:
         panel["links"] = [{"title": f"What it means: {finding}", "url": page, "targetBlank": True}]
         panel["datasource"] = _SOURCE
         panel["targets"] = [
-            _target(one, letter) for one, letter in zip(panel["targets"], string.ascii_uppercase, strict=False)
+            _target(target, letter) for target, letter in zip(panel["targets"], string.ascii_uppercase, strict=False)
         ]
     return panel
 

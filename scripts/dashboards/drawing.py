@@ -129,10 +129,10 @@ def _rows(cells: Sequence[Cell]) -> Iterator[tuple[str, list[Cell]]]:
     at = [place for place, cell in enumerate(cells) if cell.kind == "row"]
     for start, end in pairwise([*at, len(cells)]):
         inside = cells[start + 1 : end]
-        notes = [one for one in inside if one.kind == "text"]
+        notes = [cell for cell in inside if cell.kind == "text"]
         if notes:
             yield cells[start].title, notes
-        yield "" if notes else cells[start].title, [one for one in inside if one.kind != "text"]
+        yield "" if notes else cells[start].title, [cell for cell in inside if cell.kind != "text"]
 
 
 def _cell(cell: Cell, name: str, left: float, top: float, height: float, *, wide: bool) -> Markup:
@@ -194,13 +194,14 @@ def _curves(cell: Cell, name: str) -> Iterator[Markup]:
     values = [[None if value is None else value / size for value in curve.values] for curve in shown]
     if cell.stacked:
         values = [
-            list(each) for each in accumulate(values, lambda a, b: [_plus(x, y) for x, y in zip(a, b, strict=True)])
+            list(curve_values)
+            for curve_values in accumulate(values, lambda a, b: [_plus(x, y) for x, y in zip(a, b, strict=True)])
         ]
     lines = [
-        Line(curve.name, style, each, filled=cell.stacked)
-        for curve, style, each in zip(shown, _STYLES, values, strict=False)
+        Line(curve.name, style, curve_values, filled=cell.stacked)
+        for curve, style, curve_values in zip(shown, _STYLES, values, strict=False)
     ]
-    highest = max(_highest(each) for each in values)
+    highest = max(_highest(curve_values) for curve_values in values)
     marks = [Line(kind, kind, [at / size] * len(values[0])) for kind, at in cell.lines if at / size <= 2.0 * highest]
     # The top of a stack first, so that the others cover its lower part.
     order = lines[::-1] if cell.stacked else lines
@@ -230,13 +231,13 @@ def _heat(cell: Cell) -> Iterator[Markup]:
         now = [value or 0.0 for value in curve.values]
         counts.append([max(0.0, a - b) for a, b in zip(now, below, strict=True)])
         below = now
-    most = max(max(each) for each in counts) or 1.0
+    most = max(max(curve_values) for curve_values in counts) or 1.0
     left, top, width, height = 64.0, 34.0, _COLUMN - 80.0, _CELL_HEIGHT - 60.0
     high, wide = height / len(counts), width / len(below)
-    for row, (curve, each) in enumerate(zip(sorted_curves, counts, strict=True)):
+    for row, (curve, row_counts) in enumerate(zip(sorted_curves, counts, strict=True)):
         y = top + height - (row + 1) * high
         yield element("text", f"{float(curve.name):g}", class_="tick value", x=left - 6.0, y=y + high / 2.0 + 4.0)
-        for column, count in enumerate(each):
+        for column, count in enumerate(row_counts):
             if count > 0.0:
                 x = left + column * wide
                 style = f"fill-opacity:{max(0.12, (count / most) ** 0.5):.2f}"

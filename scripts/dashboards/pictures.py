@@ -59,18 +59,19 @@ class QueryResults:
         found, complaint = ranged(self._client, filled(target["expr"], _INTERVAL, span), self._start, self._end)
         if complaint:
             raise ValueError(f"{target['expr']}: {complaint}")
-        for one in found:
-            at = {round((time - self._start) / _STEP): value for time, value in one["values"]}
+        for series in found:
+            at = {round((time - self._start) / _STEP): value for time, value in series["values"]}
             yield Curve(
-                _named(target.get("legendFormat", ""), one["metric"]), [at.get(step) for step in range(len(self.times))]
+                _named(target.get("legendFormat", ""), series["metric"]),
+                [at.get(step) for step in range(len(self.times))],
             )
 
     def rows(self, target: Json) -> Iterator[tuple[Mapping[str, str], float]]:
         """Yield labels and last value of each series."""
         span = f"{max(1, int(self._end - self._start))}s"
         parameters = {"query": filled(target["expr"], _INTERVAL, span), "time": f"{self._end}"}
-        for one in self._client.post("/api/v1/query", data=parameters).json()["data"]["result"]:
-            yield one["metric"], float(one["value"][1])
+        for series in self._client.post("/api/v1/query", data=parameters).json()["data"]["result"]:
+            yield series["metric"], float(series["value"][1])
 
 
 def _named(legend: str, labels: Mapping[str, str]) -> str:
@@ -129,9 +130,9 @@ def _states(panel: Json, head: str) -> dict[str, str]:
         value: text["text"]
         for override in panel["fieldConfig"]["overrides"]
         if override["matcher"]["options"] == head
-        for each in override["properties"]
-        if each["id"] == "mappings"
-        for mapping in each["value"]
+        for setting in override["properties"]
+        if setting["id"] == "mappings"
+        for mapping in setting["value"]
         for value, text in mapping["options"].items()
     }
 

@@ -90,7 +90,7 @@ def _essential() -> str:
     chosen = [(alert.essential.value, alert) for alert in ALERTS.values() if alert.essential is not None]
     return "".join(
         f"| [`{alert.name}`](#{alert.name.lower()}) | {severity} | {alert.summary} |\n"
-        for severity, alert in sorted(chosen, key=lambda one: one[0])
+        for severity, alert in sorted(chosen, key=lambda pair: pair[0])
     )
 
 

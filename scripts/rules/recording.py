@@ -302,7 +302,8 @@ _CLIENT: Final = (
 
 
 _FORMER: Final = tuple(
-    Record(one.name.replace("kuberay_operator_", ""), one.name, f"Former name of `{one.name}`.") for one in _PROCESS
+    Record(record.name.replace("kuberay_operator_", ""), record.name, f"Former name of `{record.name}`.")
+    for record in _PROCESS
 )
 """Former rule names, kept for users' queries."""
 

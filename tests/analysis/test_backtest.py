@@ -47,7 +47,7 @@ def row(quantity: str = "makespan_seconds", predicted: float = 10.0, measured: f
 
 
 def test_simulator_reproduces_its_calibration_run_within_10_percent() -> None:
-    rows = {one.quantity: one for one in backtest([loaded(EXAMPLE)], [loaded(EXAMPLE)], draws=4)}
+    rows = {entry.quantity: entry for entry in backtest([loaded(EXAMPLE)], [loaded(EXAMPLE)], draws=4)}
     for quantity in ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean"):
         assert abs(rows[quantity].relative_error or 0.0) < 0.1
         assert rows[quantity].holds
@@ -59,7 +59,7 @@ def test_forecast_uses_only_settings_and_demand_of_the_target() -> None:
     task = make_forecast_task(target, calibration, 3)
     assert (task.settings, task.workload.arrivals) == (target.settings, target.workload.arrivals)
     assert task.workload.tail_seconds == calibration.look_on_seconds
-    assert {one.quantity for one in make_rows(target, forecast(task, random.Random))} == {
+    assert {entry.quantity for entry in make_rows(target, forecast(task, random.Random))} == {
         "makespan_seconds",
         "ready_seconds_mean",
         "queue_wait_seconds_mean",
@@ -111,7 +111,7 @@ class TestAgainstTheRealOperator:
 
     def check(self, rows: list[BacktestRow]) -> None:
         """Within 15 % in the median and 30 % at worst."""
-        errors = [abs(one.relative_error or 0.0) for one in rows]
+        errors = [abs(entry.relative_error or 0.0) for entry in rows]
         assert median(errors) <= 0.15
         assert max(errors) <= 0.30
 
@@ -125,13 +125,13 @@ class TestAgainstTheRealOperator:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c16-*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100"], names, draws=10)
         self.check(rows)
-        assert sum(one.holds for one in rows) >= 0.8 * len(rows)
+        assert sum(entry.holds for entry in rows) >= 0.8 * len(rows)
 
     def test_two_recordings_predict_the_whole_grid(self, shared: Path) -> None:
         names = [path.name for path in sorted((shared / "recordings").glob("grid-1.7.0-c*"))]
         rows = self.rows(shared, ["grid-1.7.0-c1-q100", "grid-1.7.0-c16-q100"], names, draws=6)
         self.check(rows)
-        assert sum(one.holds for one in rows) >= 0.8 * len(rows)
+        assert sum(entry.holds for entry in rows) >= 0.8 * len(rows)
 
     @pytest.mark.parametrize(
         ("calibrated_on", "targets"),

@@ -43,7 +43,7 @@ def read(path: Path) -> OperatingPoint:
 def test_higher_qps_is_forecast_within_10_percent(tmp_path: Path, workers: int) -> None:
     throttled, faster = (read(record(tmp_path, workers, *limit)) for limit in ((20.0, 30), (100.0, 200)))
     assert throttled.measured.limiter_wait_seconds_mean is None
-    rows = {one.quantity: one for one in backtest([throttled], [faster], draws=0)}
+    rows = {row.quantity: row for row in backtest([throttled], [faster], draws=0)}
     for quantity in ("makespan_seconds", "ready_seconds_mean"):
         assert abs(rows[quantity].relative_error or 0.0) < 0.1
 
@@ -71,7 +71,7 @@ def test_the_queue_of_the_burst_is_not_counted_twice() -> None:
     throttled = read(REAL / "classic-40x8")
     world = calibrate([throttled], random.Random).world
     assert world.request_seconds["POST"] < throttled.measured.write_seconds / 2
-    assert [one.holds for one in backtest([throttled], [read(REAL / "classic-40x8-c16-q100")], draws=16)] == [True] * 3
+    assert [row.holds for row in backtest([throttled], [read(REAL / "classic-40x8-c16-q100")], draws=16)] == [True] * 3
 
 
 def test_tiny_burst_gets_advice_but_no_forecast(tmp_path: Path) -> None:

@@ -20,7 +20,7 @@ def verdict(before: Report, after: Report) -> Comparison:
 
 def quantity(comparison: Comparison, name: str) -> Quantity:
     """One quantity by its name."""
-    (found,) = (one for one in comparison.quantities if one.name == name)
+    (found,) = (compared for compared in comparison.quantities if compared.name == name)
     return found
 
 
@@ -70,7 +70,7 @@ def test_write_time_uses_a_figure_that_both_sides_have() -> None:
     lean: dict[str, float | None] = {"client.write_api_seconds_mean": None}
     result = verdict(made(lean), made())
     assert quantity(result, "write_seconds_mean").title == Mentions("limiter included")
-    assert "write_api_seconds_mean" not in {one.name for one in result.quantities}
+    assert "write_api_seconds_mean" not in {compared.name for compared in result.quantities}
 
 
 def test_throughput_falls_back_to_pods_per_episode_time() -> None:

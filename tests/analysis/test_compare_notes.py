@@ -169,7 +169,7 @@ def test_predictions_are_checked_when_advice_keeps_everything() -> None:
 def test_loads_differing_by_exactly_the_factor_are_alike() -> None:
     few, many = ({"demand.clusters_created": 72.0, "demand.pods_created": pods} for pods in (240.0, 360.0))
     load = verdict(made(few), made(many)).load
-    assert {one.name: one.alike for one in load if one.alike is not None} == {
+    assert {quantity.name: quantity.alike for quantity in load if quantity.alike is not None} == {
         "clusters_created": True,
         "pods_created": True,
         "pods_per_cluster": True,

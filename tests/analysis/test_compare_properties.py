@@ -66,8 +66,8 @@ def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report
     forth, back = verdict(before, after), verdict(after, before)
     assert back.outcome is SWAPPED.get(forth.outcome, forth.outcome)
     turned = {Trend.BETTER: Trend.WORSE, Trend.WORSE: Trend.BETTER}
-    for one, other in zip(forth.quantities, back.quantities, strict=True):
-        assert other.trend is turned.get(one.trend, one.trend), one.name
+    for forward, backward in zip(forth.quantities, back.quantities, strict=True):
+        assert backward.trend is turned.get(forward.trend, forward.trend), forward.name
 
 
 @given(

@@ -25,7 +25,7 @@ def verdict(before: Report, after: Report) -> Comparison:
 
 def quantity(comparison: Comparison, name: str) -> Quantity:
     """One quantity by its name."""
-    (found,) = (one for one in comparison.quantities if one.name == name)
+    (found,) = (compared for compared in comparison.quantities if compared.name == name)
     return found
 
 

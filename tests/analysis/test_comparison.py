@@ -27,7 +27,7 @@ def verdict(before: Report, after: Report) -> Comparison:
 
 def quantity(comparison: Comparison, name: str) -> Quantity:
     """One quantity by its name."""
-    (found,) = (one for one in comparison.quantities if one.name == name)
+    (found,) = (compared for compared in comparison.quantities if compared.name == name)
     return found
 
 
@@ -184,7 +184,7 @@ def test_few_objects_fall_back_to_reconciles_as_load() -> None:
     few = {"demand.clusters_created": 1.0, "demand.pods_created": 2.0}
     result = verdict(made(few), made({**few, "demand.pods_created": 4.0}))
     assert result.outcome is not Outcome.NOT_COMPARABLE
-    assert [one.name for one in result.load if one.alike is not None] == ["reconciles"]
+    assert [compared.name for compared in result.load if compared.alike is not None] == ["reconciles"]
     assert quantity(result, "wait_seconds_per_reconcile").before == 8.0
 
 
@@ -239,7 +239,7 @@ def test_a_refusal_is_not_comparable() -> None:
     result = verdict(made(code=FindingCode.NOT_LEADER, refuses=True), made())
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert result.reasons == (Mentions("before ... refuses ... not-leader"),)
-    assert {one.trend for one in result.quantities} == {Trend.UNKNOWN}
+    assert {compared.trend for compared in result.quantities} == {Trend.UNKNOWN}
     assert result.costs == ()
 
 
@@ -309,5 +309,5 @@ def test_an_empty_report_is_not_comparable() -> None:
     bare = made(NOTHING_KNOWN, episodes=())
     result = verdict(bare, bare)
     assert result.outcome is Outcome.NOT_COMPARABLE
-    assert {one.trend for one in result.quantities} == {Trend.UNKNOWN}
+    assert {compared.trend for compared in result.quantities} == {Trend.UNKNOWN}
     assert (result.before.episode_seconds, result.before.episode) == (0.0, EpisodeKind.QUIET)

@@ -103,7 +103,7 @@ def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytes
     for name, engine in (("here", Here()), ("local", LocalEngine(2)), ("ray", get_engine("ray"))):
         out = tmp_path / name
         results.append(timeless(analyse_fleet(plan_of(entries, out), engine)))
-        reports.append({one.name: one.read_bytes() for one in out.glob("*.json") if one.name != "fleet.json"})
+        reports.append({path.name: path.read_bytes() for path in out.glob("*.json") if path.name != "fleet.json"})
     assert results[0] == results[1] == results[2]
     assert reports[0] == reports[1] == reports[2]
     assert len(reports[0]) == 4
@@ -365,4 +365,4 @@ def test_sort_is_by_severity_then_lost_time_then_name(tmp_path: Path) -> None:
             ("d", Severity.WARNING, 70.0),
         )
     ]
-    assert [one.name for one in sort_by_severity(made)] == ["c", "d", "e", "b", "a"]
+    assert [member.name for member in sort_by_severity(made)] == ["c", "d", "e", "b", "a"]

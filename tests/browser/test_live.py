@@ -303,8 +303,8 @@ def test_markup_in_report_stays_text(browser: Browser) -> None:
     real = report("one").timeline
     assert real is not None
     series = tuple(
-        msgspec.structs.replace(one, quantity=was.quantity)
-        for one, was in zip(timeline.series, real.series, strict=True)
+        msgspec.structs.replace(curve, quantity=was.quantity)
+        for curve, was in zip(timeline.series, real.series, strict=True)
     )
     bad = msgspec.structs.replace(bad, operator="one", timeline=msgspec.structs.replace(timeline, series=series))
     world = World()

@@ -80,9 +80,15 @@ def filled() -> World:
     ]
     world = World(targets=targets, kind="sidecar")
     busy = (1.0, 9.0, 16.0)
-    kept(world, [keys_view(key("a/rc-1", one), key("b/rc-2", 4.0), rest=one) for one in busy], operator="keyed")
     kept(
-        world, [queue_view(("0", 2, 0.1, 10 * one), ("-100", 9, 15.0 * one, 3)) for one in range(5)], operator="queued"
+        world,
+        [keys_view(key("a/rc-1", busy_seconds), key("b/rc-2", 4.0), rest=busy_seconds) for busy_seconds in busy],
+        operator="keyed",
+    )
+    kept(
+        world,
+        [queue_view(("0", 2, 0.1, 10 * step), ("-100", 9, 15.0 * step, 3)) for step in range(5)],
+        operator="queued",
     )
     for index in range(12):
         waits = float(index % 5)

@@ -93,7 +93,7 @@ def parsed(text: str) -> tuple[Manifest, ...]:
     """The objects of a stream of YAML."""
     # In C where there is one.
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-    return tuple(one for one in yaml.load_all(text, Loader=loader) if one)
+    return tuple(manifest for manifest in yaml.load_all(text, Loader=loader) if manifest)
 
 
 def named(manifests: tuple[Manifest, ...], kind: str, name: str | None = None) -> Manifest:
@@ -101,7 +101,7 @@ def named(manifests: tuple[Manifest, ...], kind: str, name: str | None = None) -
     found = [
         manifest for manifest in manifests if manifest["kind"] == kind and name in (None, manifest["metadata"]["name"])
     ]
-    assert len(found) == 1, [one["metadata"]["name"] for one in found]
+    assert len(found) == 1, [manifest["metadata"]["name"] for manifest in found]
     return found[0]
 
 

@@ -52,7 +52,7 @@ def test_each_value_has_its_comment() -> None:
     values = read_values()
     commented = {value.path for value in values if value.comment}
     for value in values:
-        siblings = {other.path for other in values if other.path[:-1] == value.path[:-1]}
+        siblings = {sibling.path for sibling in values if sibling.path[:-1] == value.path[:-1]}
         inside = any(value.path[:length] in commented for length in range(1, len(value.path)))
         assert value.path in commented or (inside and not siblings & commented), value.name
 
@@ -132,8 +132,8 @@ def test_each_value_is_overridden_in_some_values_set() -> None:
     sets = [yaml.safe_load(values_of(name).read_text(encoding="utf-8")) for name in SETS]
     unseen = []
     for value in documented(read_values()):
-        found = [one for one in (at(values, value.path) for values in sets) if one is not None]
-        if not any(one != value.value for one in found):
+        found = [override for override in (at(values, value.path) for values in sets) if override is not None]
+        if not any(override != value.value for override in found):
             unseen.append(value.name)
     assert unseen == []
 

@@ -40,9 +40,9 @@ def test_rule_values_set_selectors_labels_and_groups(helm: Helm) -> None:
     wanted = groups_of(settings)
     for group in wanted:
         group["rules"] = [rule for rule in group["rules"] if rule.get("alert") != "KubeRayAdviceOpen"]
-        for one in group["rules"]:
-            if "alert" in one:
-                one["labels"] = {"team": "ray", **one["labels"]}
+        for entry in group["rules"]:
+            if "alert" in entry:
+                entry["labels"] = {"team": "ray", **entry["labels"]}
     assert rule["spec"]["groups"][:-1] == wanted
     assert rule["spec"]["groups"][-1]["name"] == "ours"
     assert rule["metadata"]["labels"]["release"] == "monitoring"
@@ -59,17 +59,19 @@ def found_alerts(manifests: tuple[Manifest, ...]) -> dict[str, Manifest]:
 
 def test_stack_value_enables_monitors_alerts_and_dashboards(helm: Helm) -> None:
     made = helm.rendered({STACK: "prom"})
-    monitors = [one for one in made if one["kind"] == "ServiceMonitor"]
+    monitors = [manifest for manifest in made if manifest["kind"] == "ServiceMonitor"]
     assert {monitor["metadata"]["name"].rpartition("-")[2] for monitor in monitors} == {
         "advisor",
         "watcher",
         "operator",
     }
-    assert {one["metadata"]["labels"]["release"] for one in (*monitors, named(made, "PrometheusRule"))} == {"prom"}
+    assert {manifest["metadata"]["labels"]["release"] for manifest in (*monitors, named(made, "PrometheusRule"))} == {
+        "prom"
+    }
     assert {name: alert["labels"]["severity"] for name, alert in found_alerts(made).items()} == {
         name: alert.essential.value for name, alert in ALERTS.items() if alert.essential is not None
     }
-    assert len([one for one in made if "grafana_dashboard" in one["metadata"]["labels"]]) == 4
+    assert len([manifest for manifest in made if "grafana_dashboard" in manifest["metadata"]["labels"]]) == 4
 
 
 @pytest.mark.parametrize(
@@ -81,7 +83,7 @@ def test_stack_value_enables_monitors_alerts_and_dashboards(helm: Helm) -> None:
     ],
 )
 def test_explicit_switches_override_stack_value(helm: Helm, values: dict[str, object], gone: str) -> None:
-    assert gone not in {one["kind"] for one in helm.rendered({STACK: "prom", **values})}
+    assert gone not in {manifest["kind"] for manifest in helm.rendered({STACK: "prom", **values})}
 
 
 def test_explicit_labels_and_set_override_stack_value(helm: Helm) -> None:
@@ -121,7 +123,7 @@ def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], addres
         page = alert["annotations"]["runbook_url"].replace("{{ $labels.code }}", "contention")
         assert page.startswith(f"{address}/")
         assert service.get(page.removeprefix(address)).status_code == 200
-    boards = [one for one in made if "grafana_dashboard" in one["metadata"]["labels"]]
+    boards = [manifest for manifest in made if "grafana_dashboard" in manifest["metadata"]["labels"]]
     assert all(f'"query": "{address}"' in text for board in boards for text in board["data"].values())
 
 
@@ -129,7 +131,7 @@ def test_links_without_an_address_lead_to_the_public_guide(helm: Helm) -> None:
     made = helm.rendered({STACK: "prom"})
     links = {alert["annotations"]["runbook_url"] for alert in found_alerts(made).values()}
     assert links == {GUIDE}
-    text = json.dumps([one["data"] for one in made if "grafana_dashboard" in one["metadata"]["labels"]])
+    text = json.dumps([manifest["data"] for manifest in made if "grafana_dashboard" in manifest["metadata"]["labels"]])
     assert "127.0.0.1" not in re.sub(r"such as http://127[^;]*;", "", text)
     assert "kuberay-advisor.example" not in text
 
@@ -159,7 +161,9 @@ def test_native_histogram_functions_follow_store_and_value(
     assert [plainly(rule["expr"]) for group in groups for rule in group["rules"]] == [
         plainly(rule["expr"]) for group in wanted for rule in group["rules"]
     ]
-    boards = [text for one in found if one["kind"] == "ConfigMap" for text in one.get("data", {}).values()]
+    boards = [
+        text for manifest in found if manifest["kind"] == "ConfigMap" for text in manifest.get("data", {}).values()
+    ]
     exprs = [
         target["expr"]
         for text in boards
@@ -188,15 +192,17 @@ def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:
 
 def test_each_dashboard_is_a_labelled_config_map(helm: Helm) -> None:
     maps = [
-        one for one in helm.rendered({"dashboards.enabled": True}) if "grafana_dashboard" in one["metadata"]["labels"]
+        manifest
+        for manifest in helm.rendered({"dashboards.enabled": True})
+        if "grafana_dashboard" in manifest["metadata"]["labels"]
     ]
     found = {}
-    for one in maps:
-        ((name, text),) = one["data"].items()
+    for config_map in maps:
+        ((name, text),) = config_map["data"].items()
         found[name.removeprefix("kuberay-advisor-")] = text
-        assert one["metadata"]["labels"]["grafana_dashboard"] == "1"
-        assert one["metadata"]["annotations"] == {"grafana_folder": "KubeRay"}
-        assert len(json.dumps(one)) < 1_000_000
+        assert config_map["metadata"]["labels"]["grafana_dashboard"] == "1"
+        assert config_map["metadata"]["annotations"] == {"grafana_folder": "KubeRay"}
+        assert len(json.dumps(config_map)) < 1_000_000
     files = sorted((ROOT / "dashboards").glob("*.json"))
     assert found == {path.name: read(path) for path in files}
 
@@ -208,9 +214,9 @@ def read(path: Path) -> str:
 
 def test_only_the_services_monitor_sends_the_login_token(helm: Helm) -> None:
     monitors = [
-        one
-        for one in helm.rendered({"serviceMonitor.enabled": True, "serve.login.existingSecret": "login"})
-        if one["kind"] == "ServiceMonitor"
+        manifest
+        for manifest in helm.rendered({"serviceMonitor.enabled": True, "serve.login.existingSecret": "login"})
+        if manifest["kind"] == "ServiceMonitor"
     ]
     by_port = {monitor["spec"]["endpoints"][0]["port"]: monitor["spec"]["endpoints"][0] for monitor in monitors}
     assert by_port["http"]["authorization"] == {"type": "Bearer", "credentials": {"name": "login", "key": "token"}}
@@ -223,4 +229,8 @@ def test_watcher_series_are_relabelled_to_the_operators_namespace(helm: Helm) ->
     (relabeling,) = monitor["spec"]["endpoints"][0]["relabelings"]
     assert relabeling == {"targetLabel": "namespace", "replacement": "ray-system", "action": "replace"}
     same = helm.rendered({"serviceMonitor.enabled": True})
-    assert all("relabelings" not in one["spec"]["endpoints"][0] for one in same if one["kind"] == "ServiceMonitor")
+    assert all(
+        "relabelings" not in manifest["spec"]["endpoints"][0]
+        for manifest in same
+        if manifest["kind"] == "ServiceMonitor"
+    )

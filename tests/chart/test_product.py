@@ -42,9 +42,11 @@ def container_of(deployment: Manifest) -> Manifest:
 def environment_of(container: Manifest) -> dict[str, str]:
     """Variables as the kubelet makes them of names and values."""
     found: dict[str, str] = {}
-    for one in container.get("env", []):
-        value = _POD_IPS if one.get("valueFrom") == {"fieldRef": {"fieldPath": "status.podIPs"}} else one["value"]
-        found[one["name"]] = re.sub(r"\$\((\w+)\)", lambda match: found[match[1]], value)
+    for variable in container.get("env", []):
+        value = (
+            _POD_IPS if variable.get("valueFrom") == {"fieldRef": {"fieldPath": "status.podIPs"}} else variable["value"]
+        )
+        found[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda match: found[match[1]], value)
     return found
 
 
@@ -58,12 +60,12 @@ def configuration(manifests: tuple[Manifest, ...], folder: Path) -> tuple[list[s
     texts = named(manifests, "ConfigMap", volume["configMap"]["name"])["data"]
     for name, text in texts.items():
         (folder / name).write_text(text, encoding="utf-8")
-    arguments = [one.replace("/etc/kuberay-advisor", str(folder)) for one in container["args"]]
+    arguments = [argument.replace("/etc/kuberay-advisor", str(folder)) for argument in container["args"]]
     environ = {name: value for name, value in environment_of(container).items() if name.startswith("KUBERAY_ADVISOR_")}
     return arguments, load_config(folder / "config.toml", environ, {})
 
 
-@pytest.mark.parametrize("name", [one for one in SETS if one != "watcher"])
+@pytest.mark.parametrize("name", [name for name in SETS if name != "watcher"])
 def test_service_accepts_its_rendered_configuration(
     helm: Helm, name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -105,7 +107,7 @@ def sidecar_settings(container: Manifest) -> Settings:
     return _settings(dict(context.params))
 
 
-@pytest.mark.parametrize("name", [one for one in SETS if one not in ("prometheus", "sidecar", "other")])
+@pytest.mark.parametrize("name", [name for name in SETS if name not in ("prometheus", "sidecar", "other")])
 def test_watcher_accepts_its_rendered_arguments(helm: Helm, name: str) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
     container = container_of(deployment)
@@ -180,7 +182,7 @@ def test_prometheus_values_reach_the_configuration(helm: Helm, tmp_path: Path) -
     assert (one.user, one.job, one.namespace, one.last) == ("reader", "kuberay-operator", "ray-system", "2h")
 
 
-@pytest.mark.parametrize("name", [one for one in SETS if one != "watcher"])
+@pytest.mark.parametrize("name", [name for name in SETS if name != "watcher"])
 def test_allowed_hosts_include_service_ingress_route_and_pod_addresses(helm: Helm, name: str, tmp_path: Path) -> None:
     manifests = helm.manifests(name)
     _, config = configuration(manifests, tmp_path)

@@ -64,16 +64,16 @@ def test_package_excludes_ci_values(helm: Helm, tmp_path: Path) -> None:
 def test_long_names_stay_valid_and_unique(helm: Helm, name: str) -> None:
     text = helm.text(name, release=LONG, namespace="n" * 63)
     seen = set()
-    for one in yaml.safe_load_all(text):
-        if one is None:
+    for manifest in yaml.safe_load_all(text):
+        if manifest is None:
             continue
-        metadata = one["metadata"]
+        metadata = manifest["metadata"]
         assert len(metadata["name"]) <= 63
         assert re.fullmatch(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?", metadata["name"])
         for value in metadata.get("labels", {}).values():
             assert len(value) <= 63
             assert re.fullmatch(r"([A-Za-z0-9]([-_.A-Za-z0-9]*[A-Za-z0-9])?)?", value)
-        key = (one["kind"], metadata.get("namespace"), metadata["name"])
+        key = (manifest["kind"], metadata.get("namespace"), metadata["name"])
         assert key not in seen
         seen.add(key)
 
@@ -95,7 +95,9 @@ def test_releases_share_no_names_outside_their_namespace(helm: Helm) -> None:
         found = helm.rendered(values, release=release, namespace=namespace)
         found += helm.rendered({}, release=release, namespace=namespace)
         return {
-            (one["kind"], one["metadata"]["name"]) for one in found if one["metadata"].get("namespace") != namespace
+            (manifest["kind"], manifest["metadata"]["name"])
+            for manifest in found
+            if manifest["metadata"].get("namespace") != namespace
         }
 
     first = outside("advisor", "one")

@@ -308,7 +308,9 @@ _SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.r
         ),
         ({"watcher.enabled": False, "serve.prometheus.url": "http://p"}, {}),
     ],
-    ids=lambda value: ",".join(f"{key}={one}" for key, one in value.items())[:60] if isinstance(value, dict) else None,
+    ids=lambda value: (
+        ",".join(f"{key}={setting}" for key, setting in value.items())[:60] if isinstance(value, dict) else None
+    ),
 )
 def test_roles_grant_only_what_the_values_need(
     helm: Helm, values: dict[str, object], wanted: dict[tuple[str, str], list[Any]]
@@ -363,12 +365,12 @@ def test_user_labels_cannot_override_selector_labels(helm: Helm) -> None:
         "serve.service.labels": {label: "mine"},
     }
     manifests = helm.rendered(values)
-    for one in (
+    for manifest in (
         named(manifests, "Deployment", "advisor-kuberay-advisor"),
         named(manifests, "Service", "advisor-kuberay-advisor"),
     ):
-        assert one["metadata"]["labels"][label] == "service"
-        assert one["metadata"]["labels"]["app.kubernetes.io/part-of"] == "platform"
+        assert manifest["metadata"]["labels"][label] == "service"
+        assert manifest["metadata"]["labels"]["app.kubernetes.io/part-of"] == "platform"
     assert (
         named(manifests, "Deployment", "advisor-kuberay-advisor")["spec"]["template"]["metadata"]["labels"][label]
         == "service"

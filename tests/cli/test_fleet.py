@@ -104,7 +104,7 @@ def test_fleet_needs_output_folder_and_summary_format(folder: Path | None, form:
 
 def test_fleet_file_is_analysed_with_set_and_fail_on(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "fleet.yaml"
-    lines = "".join(f"- {{name: {one.name}, facts: {one.facts}}}\n" for one in fleet_of(tmp_path))
+    lines = "".join(f"- {{name: {member.name}, facts: {member.facts}}}\n" for member in fleet_of(tmp_path))
     file.write_text(f"operators:\n{lines}", encoding="utf-8")
     given = ("--fleet", str(file), "--out", str(tmp_path / "out"), "--fail-on", "critical", "--output", "json")
     assert run("analyze", *given, "--set", "policy.target_utilisation=0.3") == 1

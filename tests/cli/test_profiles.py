@@ -213,7 +213,7 @@ class TestOtherCommands:
         )
         out = tmp_path / "out"
         assert run("analyze", "--fleet", str(fleet), "--out", str(out), "--jobs", "1") == 0
-        names = {one: json.loads((out / f"{one}.json").read_text("utf-8"))["profile"]["name"] for one in "abc"}
+        names = {name: json.loads((out / f"{name}.json").read_text("utf-8"))["profile"]["name"] for name in "abc"}
         assert names == {"a": "kueue", "b": "own", "c": "kueue"}
         fleet.write_text(f"operators:\n- {{name: a, recording: '{EXAMPLE}', profile: nope}}\n", encoding="utf-8")
         capsys.readouterr()

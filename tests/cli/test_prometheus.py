@@ -70,7 +70,7 @@ def _without_origins(what: object) -> object:
     if isinstance(what, dict):
         return {key: _without_origins(value) for key, value in what.items() if key != "origin"}
     if isinstance(what, list):
-        return [_without_origins(one) for one in what]
+        return [_without_origins(item) for item in what]
     return what
 
 

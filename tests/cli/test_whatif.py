@@ -61,7 +61,7 @@ def printed(capsys: pytest.CaptureFixture[str]) -> Printed:
 
 def estimate(cell: dict[str, Any], quantity: str) -> float:
     """One predicted value."""
-    (found,) = (one["value"] for one in cell["estimates"] if one["quantity"] == quantity)
+    (found,) = (entry["value"] for entry in cell["estimates"] if entry["quantity"] == quantity)
     assert isinstance(found, float | int)
     return found
 
@@ -75,7 +75,7 @@ def test_two_recordings_calibrate_the_grid(printed: Printed) -> None:
     assert (found["load"]["created"], found["cells_wanted"]) == (50, 4)
     now, more = found["cells"][0], found["cells"][2]
     assert now["is_now"]
-    measured = {one["quantity"]: one["value"] for one in found["measured"]}
+    measured = {entry["quantity"]: entry["value"] for entry in found["measured"]}
     for quantity in ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean"):
         assert estimate(now, quantity) == pytest.approx(measured[quantity], rel=0.25)
         assert estimate(more, quantity) < 0.5 * measured[quantity]
@@ -96,7 +96,7 @@ def test_a_workload_needs_no_recording(printed: Printed) -> None:
     found = printed("--workload", BURST, "--concurrency", "1,100", "--qps", "off", "--draws", "2")
     assert (found["measured"], found["points"]) == ([], [])
     assert not any(cell["is_beyond"] for cell in found["cells"])
-    wait = next(one for one in found["cells"][0]["estimates"] if one["quantity"] == "queue_wait_seconds_mean")
+    wait = next(entry for entry in found["cells"][0]["estimates"] if entry["quantity"] == "queue_wait_seconds_mean")
     assert wait["low"] < wait["value"] < wait["high"]
     assert any("workload file" in note for note in found["notes"])
 
@@ -152,7 +152,7 @@ def test_samples_alone_supply_a_load(printed: Printed) -> None:
     found = printed("--recording", f"{ONE}/metrics.om.gz", "--version", "1.7.0", "--args", "--qps=100", *FEW)
     assert (found["load"]["created"], found["load"]["pods"]) == (50, 450)
     assert "from 4 s, 46 s long" in found["notes"][-1]
-    measured = {one["quantity"]: one["value"] for one in found["measured"]}
+    measured = {entry["quantity"]: entry["value"] for entry in found["measured"]}
     now = found["cells"][0]
     assert now["is_now"]
     for quantity in ("queue_wait_seconds_mean", "utilisation", "cpu_cores"):

@@ -34,7 +34,10 @@ def run_both(folder: Path, *args: str | Path) -> list[dict[str, bytes]]:
 def test_version_says_whether_build_is_compiled(tmp_path: Path) -> None:
     assert simulation.__file__.endswith(".so")
     line = f"kuberay-advisor, version {__version__}"
-    assert [one["printed"].decode() for one in run_both(tmp_path, "--version")] == [f"{line}\n", f"{line} (compiled)\n"]
+    assert [result["printed"].decode() for result in run_both(tmp_path, "--version")] == [
+        f"{line}\n",
+        f"{line} (compiled)\n",
+    ]
 
 
 @pytest.mark.parametrize("text", [WORKLOAD, CLASSIC], ids=["priority", "classic"])

@@ -24,7 +24,7 @@ _WITHOUT_QUERY: Final = frozenset({"row", "text"})
 
 
 def _variables(dashboard: Json, kind: str) -> list[Json]:
-    return [one for one in dashboard["templating"]["list"] if one["type"] == kind]
+    return [variable for variable in dashboard["templating"]["list"] if variable["type"] == kind]
 
 
 def _panels(dashboard: Json) -> Iterator[Json]:
@@ -45,7 +45,7 @@ def _template_datasource(dashboard: Json) -> Iterator[str]:
 
 def _template(name: str) -> Callable[[Json], Iterator[str]]:
     def rule(dashboard: Json) -> Iterator[str]:
-        found = [one for one in dashboard["templating"]["list"] if one["name"] == name]
+        found = [variable for variable in dashboard["templating"]["list"] if variable["name"] == name]
         if len(found) != 1:
             yield f"no variable {name}"
             return
@@ -72,9 +72,9 @@ def _template_on_time_change(dashboard: Json) -> Iterator[str]:
 
 def _panel_datasource(dashboard: Json) -> Iterator[str]:
     for panel in _panels(dashboard):
-        for one in (panel, *panel.get("targets", ())):
-            if one.get("datasource", {}).get("uid") not in _SOURCES:
-                yield f"{panel['title']}: {one.get('datasource')}"
+        for part in (panel, *panel.get("targets", ())):
+            if part.get("datasource", {}).get("uid") not in _SOURCES:
+                yield f"{panel['title']}: {part.get('datasource')}"
 
 
 def _panel_title_description(dashboard: Json) -> Iterator[str]:
@@ -109,26 +109,26 @@ def _target_promql(dashboard: Json) -> Iterator[str]:
 
 def _target_rate_interval(dashboard: Json) -> Iterator[str]:
     for panel, target in _targets(dashboard):
-        for one in selected(target["expr"]):
-            if one.function in {"rate", "irate"} and one.range != "$__rate_interval":
-                yield f"{panel['title']}: {one}"
+        for selector in selected(target["expr"]):
+            if selector.function in {"rate", "irate"} and selector.range != "$__rate_interval":
+                yield f"{panel['title']}: {selector}"
 
 
 def _target_matcher(name: str) -> Callable[[Json], Iterator[str]]:
     def rule(dashboard: Json) -> Iterator[str]:
         for panel, target in _targets(dashboard):
-            for one in selected(target["expr"]):
-                if f'{name}=~"${name}"' not in one.matchers:
-                    yield f"{panel['title']} [{ord(target['refId']) - ord('A')}]: {one.name}"
+            for selector in selected(target["expr"]):
+                if f'{name}=~"${name}"' not in selector.matchers:
+                    yield f"{panel['title']} [{ord(target['refId']) - ord('A')}]: {selector.name}"
 
     return rule
 
 
 def _target_counter_agg(dashboard: Json) -> Iterator[str]:
     for panel, target in _targets(dashboard):
-        for one in selected(target["expr"]):
-            if one.name.endswith("_total") and one.function not in {"rate", "irate", "increase"}:
-                yield f"{panel['title']}: {one}"
+        for selector in selected(target["expr"]):
+            if selector.name.endswith("_total") and selector.function not in {"rate", "irate", "increase"}:
+                yield f"{panel['title']}: {selector}"
 
 
 def _uneditable(dashboard: Json) -> Iterator[str]:

@@ -68,9 +68,9 @@ def filled(expr: str, interval: str = "1m", span: str = "1h") -> str:
     """A query as Grafana sends it with All chosen everywhere."""
     expr = expr.replace("$__rate_interval", interval).replace("$__range", span)
     all_values = {
-        one["name"]: one["allValue"]
+        variable["name"]: variable["allValue"]
         for dashboard in DASHBOARDS.values()
-        for one in dashboard["templating"]["list"]
-        if one["type"] == "query"
+        for variable in dashboard["templating"]["list"]
+        if variable["type"] == "query"
     }
     return _VARIABLE.sub(lambda found: all_values[found[1]], expr)

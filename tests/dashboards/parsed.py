@@ -49,9 +49,9 @@ def selected(expr: str) -> Iterator[Selected]:
     functions: dict[str, str] = {}
     for node in nodes:
         if isinstance(node, promql_parser.Call):
-            for one in node.args:
-                if isinstance(one, promql_parser.MatrixSelector):
-                    functions[str(one)] = node.func.name
+            for argument in node.args:
+                if isinstance(argument, promql_parser.MatrixSelector):
+                    functions[str(argument)] = node.func.name
     ranged: set[str] = set()
     for node in nodes:
         if isinstance(node, promql_parser.MatrixSelector):
@@ -64,8 +64,8 @@ def selected(expr: str) -> Iterator[Selected]:
 
 
 def _selected(one: promql_parser.VectorSelector, function: str, over: str) -> Selected:
-    name = one.name or next(each.value for each in one.matchers.matchers if each.name == "__name__")
-    return Selected(name, tuple(str(each) for each in one.matchers.matchers), function, over)
+    name = one.name or next(matcher.value for matcher in one.matchers.matchers if matcher.name == "__name__")
+    return Selected(name, tuple(str(matcher) for matcher in one.matchers.matchers), function, over)
 
 
 def calls(expr: str) -> Iterator[promql_parser.Call]:

@@ -57,9 +57,12 @@ def built(*panels: dict[str, object]) -> dict[str, object]:
 
 def test_panel_that_does_not_fit_starts_a_new_line() -> None:
     found = script("build").complete(built(panel(6, 4), panel(6, 8), panel(4, 5)), "name")["panels"]
-    places = [(one["gridPos"]["x"], one["gridPos"]["y"], one["gridPos"]["w"], one["gridPos"]["h"]) for one in found]
+    places = [
+        (placed["gridPos"]["x"], placed["gridPos"]["y"], placed["gridPos"]["w"], placed["gridPos"]["h"])
+        for placed in found
+    ]
     assert places == [(0, 0, 24, 1), (0, 1, 12, 4), (12, 1, 12, 8), (0, 9, 8, 5), (0, 14, 24, 1), (0, 15, 24, 2)]
-    assert [one["id"] for one in found] == [1, 2, 3, 4, 5, 6]
+    assert [placed["id"] for placed in found] == [1, 2, 3, 4, 5, 6]
 
 
 def test_panel_gets_query_ids_data_source_and_finding_link() -> None:

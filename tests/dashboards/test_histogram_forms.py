@@ -22,7 +22,7 @@ READING: Final = [query for query in queries() if re.search(r"_(sum|count|bucket
 def address(prometheus_tool: Tool, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """A server that holds one operator three times, each in a cluster named by the form."""
     with running(prometheus_tool, tmp_path_factory.mktemp("tsdb"), flags=FLAGS) as found:
-        write(found, [one for form in FORMS for one in series_of(WHOLE, form, form)])
+        write(found, [series for form in FORMS for series in series_of(WHOLE, form, form)])
         yield found
 
 
@@ -43,10 +43,10 @@ def results(address: str, query: Query, form: str) -> list[dict[str, Any]]:
 def figures(found: list[dict[str, Any]]) -> dict[frozenset[tuple[str, str]], float]:
     """Values by labels, but for those that name the operator."""
     return {
-        frozenset((key, value) for key, value in one["metric"].items() if key not in {"cluster", "namespace"}): float(
-            one["value"][1]
-        )
-        for one in found
+        frozenset(
+            (key, value) for key, value in series["metric"].items() if key not in {"cluster", "namespace"}
+        ): float(series["value"][1])
+        for series in found
     }
 
 
@@ -55,7 +55,7 @@ def test_panel_works_with_classic_native_or_both_histograms(address: str, query:
     classic, native, both = (results(address, query, form) for form in FORMS)
     assert classic
     if query.panel.type == "heatmap":
-        assert all("histogram" in one for one in native)
+        assert all("histogram" in series for series in native)
         assert native
         assert figures(both) == figures(classic)
     elif "histogram_quantile" in query.expr:

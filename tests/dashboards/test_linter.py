@@ -18,12 +18,12 @@ FOREIGN = ("kuberay_advisor_", "container_", "kube_pod_")
 
 def variable(dashboard: Json, name: str) -> Json:
     """One variable."""
-    return next(one for one in dashboard["templating"]["list"] if one["name"] == name)
+    return next(entry for entry in dashboard["templating"]["list"] if entry["name"] == name)
 
 
 def panel(dashboard: Json) -> Json:
     """A panel with a query of a counter of the operator."""
-    return next(one for one in flat_panels(dashboard) if one["title"] == "Reconciles by result")
+    return next(candidate for candidate in flat_panels(dashboard) if candidate["title"] == "Reconciles by result")
 
 
 def target(dashboard: Json) -> Json:
@@ -39,14 +39,14 @@ def put(place: Callable[[Json], Json], key: str, value: Any) -> Callable[[Json],
 
 COUNTER = 'controller_runtime_reconcile_total{job=~"$job", instance=~"$instance"}'
 BREAKS = {
-    "template-datasource-rule": put(lambda one: variable(one, "datasource"), "label", "Prometheus"),
-    "template-job-rule": put(lambda one: variable(one, "job"), "multi", 0),
-    "template-instance-rule": put(lambda one: variable(one, "instance"), "allValue", ".*"),
-    "template-label-promql-rule": put(lambda one: variable(one, "job"), "query", "label_values(up{, job)"),
-    "template-on-time-change-reload-rule": put(lambda one: variable(one, "controller"), "refresh", 1),
+    "template-datasource-rule": put(lambda dashboard: variable(dashboard, "datasource"), "label", "Prometheus"),
+    "template-job-rule": put(lambda dashboard: variable(dashboard, "job"), "multi", 0),
+    "template-instance-rule": put(lambda dashboard: variable(dashboard, "instance"), "allValue", ".*"),
+    "template-label-promql-rule": put(lambda dashboard: variable(dashboard, "job"), "query", "label_values(up{, job)"),
+    "template-on-time-change-reload-rule": put(lambda dashboard: variable(dashboard, "controller"), "refresh", 1),
     "panel-datasource-rule": put(panel, "datasource", {"type": "prometheus", "uid": "P1"}),
     "panel-title-description-rule": put(panel, "description", ""),
-    "panel-units-rule": put(lambda one: panel(one)["fieldConfig"]["defaults"], "unit", "requests"),
+    "panel-units-rule": put(lambda dashboard: panel(dashboard)["fieldConfig"]["defaults"], "unit", "requests"),
     "panel-no-targets-rule": put(panel, "targets", []),
     "target-logql-rule": put(target, "datasource", {"type": "loki", "uid": "$datasource"}),
     "target-logql-auto-rule": put(target, "datasource", {"type": "loki", "uid": "$datasource"}),
@@ -55,7 +55,7 @@ BREAKS = {
     "target-job-rule": put(target, "expr", f"rate({COUNTER.replace('=~', '=')}[$__rate_interval])"),
     "target-instance-rule": put(target, "expr", "rate(up[$__rate_interval])"),
     "target-counter-agg-rule": put(target, "expr", f"deriv({COUNTER}[$__rate_interval])"),
-    "uneditable-dashboard": put(lambda one: one, "editable", None),
+    "uneditable-dashboard": put(lambda dashboard: dashboard, "editable", None),
 }
 
 

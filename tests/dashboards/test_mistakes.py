@@ -45,23 +45,23 @@ def kind_of(name: str) -> str:
 def test_each_series_is_known(query: Query) -> None:
     service = set(SERVICE.findall((ROOT / "docs" / "service.md").read_text(encoding="utf-8")))
     service.add("kuberay_advisor_analysis_failures_in_a_row")
-    for one in selected(query.expr):
-        assert kind_of(one.name) != "service" or one.name in {*service, EMBEDDED_RECORD}, one.name
+    for selector in selected(query.expr):
+        assert kind_of(selector.name) != "service" or selector.name in {*service, EMBEDDED_RECORD}, selector.name
 
 
 @each_query
 def test_rate_and_increase_are_used_exactly_on_counters(query: Query) -> None:
-    for one in selected(query.expr):
-        kind = kind_of(one.name)
+    for selector in selected(query.expr):
+        kind = kind_of(selector.name)
         # A histogram without a suffix is a native one, which counts too.
         counts = kind in {"counter", "histogram"}
-        assert one.function in ({"rate", "increase"} if counts else {"", "deriv"}), one
+        assert selector.function in ({"rate", "increase"} if counts else {"", "deriv"}), selector
 
 
 @each_query
 def test_queries_use_no_fixed_range_or_irate(query: Query) -> None:
     """irate ignores all but two samples."""
-    assert {one.range for one in selected(query.expr)} <= {"", "$__rate_interval", "$__range"}
+    assert {selector.range for selector in selected(query.expr)} <= {"", "$__rate_interval", "$__range"}
     assert "irate" not in {call.func.name for call in calls(query.expr)}
 
 
@@ -83,17 +83,21 @@ def test_depth_is_summed_over_priorities_unless_legend_shows_them(query: Query) 
 def test_no_quantile_is_taken_of_decade_buckets(query: Query) -> None:
     for call in calls(query.expr):
         if call.func.name == "histogram_quantile":
-            for one in selected(str(call)):
-                assert PART.sub("", one.name) not in DECADES or not PART.search(one.name), one.name
+            for selector in selected(str(call)):
+                assert PART.sub("", selector.name) not in DECADES or not PART.search(selector.name), selector.name
     assert {"workqueue_queue_duration_seconds", "workqueue_work_duration_seconds"} <= DECADES
 
 
 @each_query
 def test_buckets_are_used_only_for_heat_maps_quantiles_or_shares(query: Query) -> None:
-    for one in selected(query.expr):
-        if one.name.endswith("_bucket"):
+    for selector in selected(query.expr):
+        if selector.name.endswith("_bucket"):
             quantile = "histogram_quantile" in {call.func.name for call in calls(query.expr)}
-            assert query.panel.type == "heatmap" or quantile or any(each.startswith("le=") for each in one.matchers)
+            assert (
+                query.panel.type == "heatmap"
+                or quantile
+                or any(matcher.startswith("le=") for matcher in selector.matchers)
+            )
 
 
 @each_query
@@ -141,24 +145,24 @@ def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: s
     assert "rows" not in dashboard
     known = {"row", "text", "stat", "table", "timeseries", "heatmap", "state-timeline"}
     every = list(flat_panels(dashboard))
-    assert {one["type"] for one in every} <= known
+    assert {panel["type"] for panel in every} <= known
     # What is in a collapsed row has its place when that is opened.
     for shown in (dashboard["panels"], *(panel["panels"] for panel in dashboard["panels"] if panel.get("collapsed"))):
         cells = Counter(
             (x, y)
-            for one in shown
-            for place in [one["gridPos"]]
+            for panel in shown
+            for place in [panel["gridPos"]]
             for x in range(place["x"], place["x"] + place["w"])
             for y in range(place["y"], place["y"] + place["h"])
         )
         assert max(cells.values()) == 1
         assert max(x for x, _ in cells) == 23
-    numbers = [one["id"] for one in every]
+    numbers = [panel["id"] for panel in every]
     assert len(set(numbers)) == len(numbers)
-    for one in every:
-        letters = [target["refId"] for target in one.get("targets", ())]
+    for entry in every:
+        letters = [target["refId"] for target in entry.get("targets", ())]
         assert len(set(letters)) == len(letters)
-    assert len({one["title"] for one in every}) == len(every)
+    assert len({panel["title"] for panel in every}) == len(every)
 
 
 def test_overview_starts_with_five_stats_that_need_only_the_operator() -> None:
@@ -168,10 +172,10 @@ def test_overview_starts_with_five_stats_that_need_only_the_operator() -> None:
     optional = f"unless on (cluster, controller) {EMBEDDED_RECORD}"
     needed = [target["expr"].replace(optional, "") for figure in figures for target in figure["targets"]]
     assert not any("kuberay_advisor" in expr for expr in needed)
-    assert (first["collapsed"], {one["collapsed"] for one in rest}) == (False, {True})
-    for shown in (figures, *(one["panels"] for one in rest)):
-        area = sum(one["gridPos"]["w"] * one["gridPos"]["h"] for one in shown)
-        ends = [one["gridPos"]["y"] + one["gridPos"]["h"] for one in shown]
+    assert (first["collapsed"], {row["collapsed"] for row in rest}) == (False, {True})
+    for shown in (figures, *(row["panels"] for row in rest)):
+        area = sum(panel["gridPos"]["w"] * panel["gridPos"]["h"] for panel in shown)
+        ends = [panel["gridPos"]["y"] + panel["gridPos"]["h"] for panel in shown]
         assert area == 24 * (max(ends) - shown[0]["gridPos"]["y"])
 
 
@@ -193,11 +197,11 @@ def test_dashboards_link_to_each_other_keeping_variables_and_time() -> None:
 
 @pytest.mark.parametrize("name", sorted(DASHBOARDS))
 def test_variables_are_ordered_and_all_defined(name: str) -> None:
-    variables = {one["name"]: one for one in DASHBOARDS[name]["templating"]["list"]}
+    variables = {variable["name"]: variable for variable in DASHBOARDS[name]["templating"]["list"]}
     assert list(variables)[:6] == ["datasource", "cluster", "namespace", "job", "instance", "controller"]
     assert variables["cluster"]["hide"] == 2
     # Where a store has no such label, all is chosen still.
-    assert {variables[one]["allValue"] for one in ("cluster", "namespace")} == {".*"}
+    assert {variables[label]["allValue"] for label in ("cluster", "namespace")} == {".*"}
     used = set(re.findall(r"\$\{?([a-z_]+)\}?", str(DASHBOARDS[name])))
     assert used - set(variables) <= {"__all", "__rate_interval", "__range", "__value"}
     assert {variable["label"] for variable in variables.values() if not variable["label"]} == set()
@@ -232,7 +236,8 @@ def test_sources_have_no_unexpected_literal_thresholds() -> None:
     written = set()
     for path in (FOLDER / "sources").glob("*.yaml"):
         written |= {
-            float(one) for one in re.findall(r"(?:warn|critical): ([0-9.]+)$", path.read_text("utf-8"), re.MULTILINE)
+            float(threshold)
+            for threshold in re.findall(r"(?:warn|critical): ([0-9.]+)$", path.read_text("utf-8"), re.MULTILINE)
         }
     assert written == {1.0, 3.0, 30.0, 60.0, 900.0, 3600.0}
 

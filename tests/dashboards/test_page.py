@@ -30,8 +30,8 @@ def test_the_page_has_every_panel_and_no_query() -> None:
 
 def test_page_names_every_variable() -> None:
     for dashboard in DASHBOARDS.values():
-        for one in dashboard["templating"]["list"]:
-            assert f"| {one['label']} |" in PAGE
+        for variable in dashboard["templating"]["list"]:
+            assert f"| {variable['label']} |" in PAGE
 
 
 def test_the_data_page_has_every_query() -> None:
@@ -46,7 +46,7 @@ def test_each_picture_shows_every_panel(name: str) -> None:
     assert f"pictures/dashboard-{name}.svg" in PAGE
     assert "prefers-color-scheme: dark" in text
     assert "<script" not in text
-    titles = {one.text for one in ET.fromstring(text).iter(f"{SVG}text") if one.get("class") == "title"}
+    titles = {element.text for element in ET.fromstring(text).iter(f"{SVG}text") if element.get("class") == "title"}
     for panel in panels():
         if panel.dashboard == name:
             assert any(str(title).startswith(panel.title) for title in titles), panel.title

@@ -85,11 +85,13 @@ def played(system_prometheus_of: PrometheusOf, shared: Path, tmp_path_factory: p
 
 @pytest.mark.parametrize("name", [*WITH_SIDECAR, *OPERATOR_ALONE])
 def test_no_query_fails(played: Played, name: str) -> None:
-    assert {query: one.complaint for query, one in played.of(name).items() if one.complaint} == {}
+    assert {query: answer.complaint for query, answer in played.of(name).items() if answer.complaint} == {}
 
 
 def test_each_query_has_data_on_some_recording(played: Played) -> None:
-    seen = {query for name in (*WITH_SIDECAR, *OPERATOR_ALONE) for query, one in played.of(name).items() if one.curves}
+    seen = {
+        query for name in (*WITH_SIDECAR, *OPERATOR_ALONE) for query, answer in played.of(name).items() if answer.curves
+    }
     assert {str(query) for query in queries()} - seen == set(WITHOUT_DATA)
 
 
@@ -181,7 +183,7 @@ def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of
 
 def empty_panels(found: Answers) -> set[str]:
     """Panels none of whose queries has a curve."""
-    full = {_panel(query) for query, one in found.items() if one.curves}
+    full = {_panel(query) for query, answer in found.items() if answer.curves}
     return {_panel(query) for query in found} - full
 
 
@@ -207,10 +209,10 @@ def test_no_query_fails_on_any_recording(shared: Path, tmp_path: Path) -> None:
         with served(tool, source, target=OPERATOR_TARGET, flags=LOOKBACK) as address:
             found[recording.name] = answers(address, recording)
     said = {
-        f"{name}: {query}": one.complaint
+        f"{name}: {query}": answer.complaint
         for name, all_of in found.items()
-        for query, one in all_of.items()
-        if one.complaint
+        for query, answer in all_of.items()
+        if answer.complaint
     }
     assert said == {}
     (ROOT / "docs" / "validation" / "dashboards-data.md").write_text(_page(found, with_log), encoding="utf-8")

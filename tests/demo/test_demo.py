@@ -34,7 +34,7 @@ def running(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]",
 
 def left_in(folder: Path) -> list[str]:
     """What stands in a folder, apart from what measures coverage."""
-    return [one.name for one in folder.iterdir() if not one.name.startswith(".coverage")]
+    return [path.name for path in folder.iterdir() if not path.name.startswith(".coverage")]
 
 
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
@@ -48,14 +48,17 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         metrics = get(port, "/metrics")[1]
         assert 'kuberay_advisor_current{operator="kuberay",setting="concurrency"}' in metrics
         kept = json.loads(get(port, "/api/v1/operators/kuberay/reports?limit=100")[1])["reports"]
-        found = {one["verdict"]["finding"] for one in kept}
+        found = {report["verdict"]["finding"] for report in kept}
         assert {"healthy", "workers-saturated", "client-throttled", "hot-key", "api-server-slow"} <= found
         assert "error-retries" in found
         assert 'state{operator="kuberay-staging",state="critical"} 0.0' in metrics
         changes = json.loads(get(port, "/api/v1/operators/kuberay/changes")[1])["changes"]
         advised = [change for change in changes if change["predicted"]["predictions"]]
-        assert [[move["setting"] for move in one["settings"]] for one in advised] == [["qps", "burst"], ["concurrency"]]
-        assert [one["measured"]["comparison"]["outcome"] for one in advised] == ["better", "better"]
+        assert [[move["setting"] for move in step["settings"]] for step in advised] == [
+            ["qps", "burst"],
+            ["concurrency"],
+        ]
+        assert [step["measured"]["comparison"]["outcome"] for step in advised] == ["better", "better"]
         assert "Predicted and measured" in get(port, "/changes/kuberay")[1]
         keys = get(port, "/keys/kuberay")[1]
         assert "team-a/standing-0" in keys

@@ -96,10 +96,12 @@ def played() -> tuple[Watching, Store]:
 @pytest.mark.parametrize("phase", PHASES)
 def test_each_fault_is_found_within_two_analyses(played: tuple[Watching, Store], phase: float) -> None:
     judged = judge(STORY, played[0].seen[phase])
-    assert [(one.chapter.name, one.found) for one in judged if not one.is_right] == []
-    assert [one.chapter.name for one in judged if one.after_seconds is None] == []
+    assert [(judgement.chapter.name, judgement.found) for judgement in judged if not judgement.is_right] == []
+    assert [judgement.chapter.name for judgement in judged if judgement.after_seconds is None] == []
     assert all(
-        (one.after_seconds or 0.0) <= PERIODS * RHYTHM.analysis_seconds for one in judged if one.chapter.is_fault
+        (judgement.after_seconds or 0.0) <= PERIODS * RHYTHM.analysis_seconds
+        for judgement in judged
+        if judgement.chapter.is_fault
     )
 
 
@@ -114,7 +116,7 @@ def test_demo_applies_the_advice_and_service_records_changes(played: tuple[Watch
         report.verdict for report in store.reports(MAIN) if report.verdict.finding is FindingCode.CLIENT_THROTTLED
     ]
     raised = next(after for setting, before, after in changes if setting == "qps" and before == 5.0)
-    assert raised in {one.qps.value for one in advised}
+    assert raised in {advice.qps.value for advice in advised}
 
 
 def test_stuck_clusters_lead_with_their_reason_while_earlier_faults_are_over(played):
@@ -167,7 +169,10 @@ def test_faults_are_judged_by_first_two_analyses_and_health_by_last() -> None:
             SeenFinding(99.0, wrong),
         ],
     )
-    assert [(one.found, one.after_seconds, one.is_right) for one in named] == [(right, 30.0, True), (wrong, 39.0, True)]
+    assert [(judgement.found, judgement.after_seconds, judgement.is_right) for judgement in named] == [
+        (right, 30.0, True),
+        (wrong, 39.0, True),
+    ]
     late = judge(
         story,
         [
@@ -178,8 +183,8 @@ def test_faults_are_judged_by_first_two_analyses_and_health_by_last() -> None:
             SeenFinding(99.0, right),
         ],
     )
-    assert [(one.after_seconds, one.is_right) for one in late] == [(45.0, False), (10.0, False)]
-    assert [(one.found, one.is_right) for one in judge(story, [])] == [(None, False), (None, False)]
+    assert [(judgement.after_seconds, judgement.is_right) for judgement in late] == [(45.0, False), (10.0, False)]
+    assert [(judgement.found, judgement.is_right) for judgement in judge(story, [])] == [(None, False), (None, False)]
 
 
 def test_replayed_samples_equal_scraped_samples() -> None:

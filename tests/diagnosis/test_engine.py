@@ -225,4 +225,4 @@ def test_harm_grows_with_the_wait() -> None:
     order = [Severity.INFO, Severity.WARNING, Severity.CRITICAL]
     waits = [case(controller(queue_wait_seconds_mean=wait)).harm for wait in (0.1, 2.0, 20.0)]
     assert waits == order
-    assert all(order.index(one) < order.index(other) for one, other in pairwise(waits))
+    assert all(order.index(earlier) < order.index(later) for earlier, later in pairwise(waits))

@@ -113,7 +113,7 @@ def _as_stated(case: dict[str, Any], tool: dict[str, Any]) -> dict[str, Any]:
     """The settings of a case, and the figures that its source gives."""
     for figure in list(tool["figures"](case)):
         dotted = ".".join(figure)
-        given = any(one in (dotted, figure[-1]) or one.startswith(f"{dotted}.") for one in case["stated"])
+        given = any(stated in (dotted, figure[-1]) or stated.startswith(f"{dotted}.") for stated in case["stated"])
         if figure[-1] not in tool["SETTINGS"] and not given:
             case = tool["without"](case, figure)
     return case
@@ -124,7 +124,7 @@ def _dialogue(complete: dict[str, Any], known: dict[str, Any]) -> tuple[Report, 
     facts = {key: value for key, value in known.items() if key in Facts.__struct_fields__}
     report = make_report(load_facts(msgspec.convert(facts, Facts)), Options())
     is_open = report.findings[0].code == "insufficient-data"
-    if is_open and any(_answer(one.figure, complete, known) for one in report.ask):
+    if is_open and any(_answer(question.figure, complete, known) for question in report.ask):
         last, asked = _dialogue(complete, known)
         return last, asked + 1
     return report, 0

@@ -23,9 +23,9 @@ FIGURE: Final = "controllers.raycluster.queue_wait_seconds_mean"
 
 
 def test_every_named_file_exists() -> None:
-    named = [one for one in re.findall(r"`([\w/*]+\.\w+)`", PAGE) if "/" in one and "NAME" not in one]
+    named = [path for path in re.findall(r"`([\w/*]+\.\w+)`", PAGE) if "/" in path and "NAME" not in path]
     assert named
-    assert [one for one in named if not any(PACKAGE.glob(one)) and not any(ROOT.glob(one))] == []
+    assert [path for path in named if not any(PACKAGE.glob(path)) and not any(ROOT.glob(path))] == []
 
 
 def test_every_package_is_listed_once() -> None:
@@ -67,4 +67,4 @@ def test_listed_functions_are_called_in_order() -> None:
     assert FIGURE in PAGE
     assert FIGURE in text.replace("<wbr>", "")
     assert len(steps) <= 12
-    assert [one for one in called if one in steps] == steps
+    assert [function for function in called if function in steps] == steps

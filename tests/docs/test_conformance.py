@@ -8,7 +8,9 @@ from typing import Any, Final
 from tests.support import ROOT
 
 LIST: Final = tomllib.loads((ROOT / "tests" / "queueing" / "conformance.toml").read_text(encoding="utf-8"))
-LINES: Final[dict[str, dict[str, Any]]] = {one: line for section in LIST.values() for one, line in section.items()}
+LINES: Final[dict[str, dict[str, Any]]] = {
+    check_id: line for section in LIST.values() for check_id, line in section.items()
+}
 PAGE: Final = (ROOT / "docs" / "validation" / "conformance.md").read_text(encoding="utf-8")
 ROWS: Final = dict(re.findall(r"^\| ([A-Z]{2}-\w+) \| .* \| (.*) \|$", PAGE, flags=re.MULTILINE))
 # Number of lines of each kind.
@@ -33,9 +35,9 @@ def test_list_has_every_id_and_no_other() -> None:
 
 
 def test_each_row_has_a_sentence_and_only_known_keys() -> None:
-    for one, line in LINES.items():
-        assert line["says"].endswith("."), one
-        assert set(line) <= {"says", "by", "note"}, one
+    for check_id, line in LINES.items():
+        assert line["says"].endswith("."), check_id
+        assert set(line) <= {"says", "by", "note"}, check_id
 
 
 def test_each_row_has_an_existing_test_or_a_reason() -> None:

@@ -51,7 +51,7 @@ def test_example_is_valid_and_has_every_key(tmp_path: Path) -> None:
     path.write_text(EXAMPLE, encoding="utf-8")
     made = read_fleet(path)
     assert len(made) == 8
-    assert [one.name for one in made][:2] == ["prod/eu", "prod/us"]
+    assert [member.name for member in made][:2] == ["prod/eu", "prod/us"]
     kinds: list[type[msgspec.Struct]] = [*SECTIONS.values(), fleet_file.DefaultsSpec]
     for kind in kinds:
         missing = [key for key in keys(kind) if not re.search(rf"\b{key}:", EXAMPLE)]

@@ -26,7 +26,7 @@ MAX_BYTES: Final = 16_000
 def linked(page: Path) -> list[Path]:
     """The pages that a page leads to."""
     found = re.findall(r"\]\(([^)#:]+\.md)", page.read_text(encoding="utf-8"))
-    return [(page.parent / one).resolve() for one in found]
+    return [(page.parent / link).resolve() for link in found]
 
 
 def test_every_page_is_in_the_index_once() -> None:
@@ -83,7 +83,11 @@ def test_every_picture_is_used_with_alt_text() -> None:
 def test_diagram_is_accessible_static_and_small(path: Path) -> None:
     root = ET.fromstring(path.read_text(encoding="utf-8"))
     assert len(path.read_bytes()) < MAX_BYTES
-    named = {one.get("id"): one.text for one in (root.find(f"{SVG}title"), root.find(f"{SVG}desc")) if one is not None}
+    named = {
+        element.get("id"): element.text
+        for element in (root.find(f"{SVG}title"), root.find(f"{SVG}desc"))
+        if element is not None
+    }
     assert root.get("role") == "img"
     assert set((root.get("aria-labelledby") or "").split()) == set(named)
     assert all(named.values())
@@ -91,4 +95,6 @@ def test_diagram_is_accessible_static_and_small(path: Path) -> None:
     background = root.find(f"{SVG}rect")
     assert background is not None
     assert (background.get("width"), background.get("height")) == (width, height)
-    assert {one.tag.removeprefix(SVG) for one in root.iter()}.isdisjoint({"script", "style", "image", "foreignObject"})
+    assert {element.tag.removeprefix(SVG) for element in root.iter()}.isdisjoint(
+        {"script", "style", "image", "foreignObject"}
+    )

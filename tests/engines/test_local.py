@@ -158,7 +158,7 @@ def test_unpicklable_outcome_becomes_a_runtime_error(outcome: TaskOutcome[object
 
 
 def test_forecast_weight_grows_with_draws() -> None:
-    assert [forecast_weight(one) for one in (*tasks(1), *tasks(1, draws=3))] == [2.0, 4.0]
+    assert [forecast_weight(task) for task in (*tasks(1), *tasks(1, draws=3))] == [2.0, 4.0]
 
 
 @pytest.mark.parametrize("workers", [1, 2])

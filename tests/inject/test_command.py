@@ -31,7 +31,7 @@ def test_output_matches_golden_and_remove_restores_input(
 def test_chart_output_is_injected_idempotently_and_reversibly(
     name: str, all_shared: Path, golden: Golden, tmp_path: Path
 ) -> None:
-    source, made, again, back = all_shared / "manifests" / f"{name}.yaml", *(tmp_path / each for each in "mab")
+    source, made, again, back = all_shared / "manifests" / f"{name}.yaml", *(tmp_path / letter for letter in "mab")
     assert run("inject", str(source), "--out", str(made), "--image", "advisor:1", "--quiet") == 0
     before, after = (path.read_text(encoding="utf-8").split("\n") for path in (source, made))
     added, rest = [], iter(before)

@@ -19,9 +19,11 @@ def loaded(text: str) -> list[Any]:
 
 def operator(documents: list[Any]) -> Any:
     """The operator's Deployment."""
-    whole = [item for each in documents if each for item in each.get("items", [each])]
+    whole = [item for document in documents if document for item in document.get("items", [document])]
     (found,) = (
-        each for each in whole if each.get("kind") == "Deployment" and each["metadata"]["name"] == "kuberay-operator"
+        document
+        for document in whole
+        if document.get("kind") == "Deployment" and document["metadata"]["name"] == "kuberay-operator"
     )
     return found
 
@@ -55,11 +57,11 @@ def test_result_differs_only_by_sidecar_and_its_log(text: str) -> None:
     template = operator(documents)["spec"]["template"]
     pod, metadata = template["spec"], template["metadata"]
     sidecar = pod["containers"].pop()
-    (container,) = (each for each in pod["containers"] if each["name"] == "kuberay-operator")
+    (container,) = (candidate for candidate in pod["containers"] if candidate["name"] == "kuberay-operator")
     (mount,) = sidecar["volumeMounts"]
     assert sidecar["name"] == SIDECAR_NAME
     assert mount["readOnly"] is True
-    assert mount["name"] in {each["name"] for each in container["volumeMounts"]}
+    assert mount["name"] in {volume_mount["name"] for volume_mount in container["volumeMounts"]}
     assert metadata["annotations"].pop(ANNOTATION).startswith('{"version":1,')
     if mount["name"] == "kuberay-logs":
         assert container["volumeMounts"].pop() == {"name": "kuberay-logs", "mountPath": mount["mountPath"]}

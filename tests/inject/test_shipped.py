@@ -24,9 +24,9 @@ OPTIONS: Final = Options(image=f"kuberay-advisor:{__version__}")
 def operator(text: str) -> dict[str, Any]:
     """The operator's Deployment in a stream, each list of things with names in the order of those."""
     (found,) = (
-        each
-        for each in yaml.safe_load_all(text)
-        if each and each["kind"] == "Deployment" and each["metadata"]["name"] == "kuberay-operator"
+        document
+        for document in yaml.safe_load_all(text)
+        if document and document["kind"] == "Deployment" and document["metadata"]["name"] == "kuberay-operator"
     )
     assert isinstance(found, dict)
     return found
@@ -76,7 +76,7 @@ class TestGitOps:
 
     def test_flux_example_matches_the_command(self, shared: Path, tmp_path: Path) -> None:
         text = (HELM / "gitops" / "flux" / "helmrelease.yaml").read_text(encoding="utf-8")
-        (release,) = [one for one in yaml.safe_load_all(text) if one["kind"] == "HelmRelease"]
+        (release,) = [document for document in yaml.safe_load_all(text) if document["kind"] == "HelmRelease"]
         assert release["spec"]["values"] == self.VALUES
         (renderer,) = release["spec"]["postRenderers"]
         source = shared / "manifests" / "logging.yaml"

@@ -209,7 +209,11 @@ class TestByHand:
         outcome = inject(BY_HAND, OPTIONS)
         (after,) = yaml.safe_load_all(outcome.text)
         pod = after["spec"]["template"]["spec"]
-        assert [each["name"] for each in pod["containers"]] == ["proxy", "kuberay-operator", "kuberay-advisor-sidecar"]
+        assert [container["name"] for container in pod["containers"]] == [
+            "proxy",
+            "kuberay-operator",
+            "kuberay-advisor-sidecar",
+        ]
         assert pod["containers"][0]["args"] == ["a\tb\n\nc\n"]
         assert pod["containers"][1]["args"] == [f"--log-file-path={OPTIONS.log_path}", "--qps=100", "--burst=200"]
         assert {"                env:", "            # that was all"} <= set(outcome.text.splitlines())
@@ -313,7 +317,7 @@ class TestSidecar:
 
     def test_native_sidecar_is_a_restartable_init_container(self) -> None:
         _, pod = injected(Options(image="a:1", native=True), pod={"initContainers": [{"name": "i"}]})
-        assert [each.get("restartPolicy") for each in pod["initContainers"]] == [None, "Always"]
+        assert [container.get("restartPolicy") for container in pod["initContainers"]] == [None, "Always"]
         assert len(pod["containers"]) == 1
 
     def test_sidecar_has_no_probes_and_requests_equal_limits(self) -> None:

@@ -111,7 +111,7 @@ class ApiServer:
     @property
     def verbs(self) -> set[str]:
         """The methods that have been used."""
-        return {one.method for one in self.asked}
+        return {request.method for request in self.asked}
 
     def now(self) -> float:
         """Unix time by the server's clock."""
@@ -221,10 +221,10 @@ class ApiServer:
                 if not told and not is_over:
                     self.changed.wait(0.05)
                     continue
-            for one in told:
-                version = one.version
-                if one.type == "BOOKMARK" or _matches(one.body, asked, namespace):
-                    yield json.dumps({"type": one.type, "object": _shown(one.body, asked)}).encode() + b"\n"
+            for change in told:
+                version = change.version
+                if change.type == "BOOKMARK" or _matches(change.body, asked, namespace):
+                    yield json.dumps({"type": change.type, "object": _shown(change.body, asked)}).encode() + b"\n"
             if is_over:
                 return
 

@@ -91,7 +91,7 @@ def api() -> ApiServer:
 
 def watches(api: ApiServer) -> list[Asked]:
     """The watches that were begun."""
-    return [one for one in api.asked if one.query.get("watch")]
+    return [request for request in api.asked if request.query.get("watch")]
 
 
 def test_watch_continues_from_the_version_of_the_paged_list(api: ApiServer, tmp_path: Path) -> None:

@@ -69,11 +69,11 @@ MODULES: Final = (
     Module("faultproxy", {"faultproxy": "."}, {}),
     *(
         Module(
-            f"operator-{one}",
-            {f"operator-{one}": _RAY_OPERATOR},
-            {f"crds-{one}": (_RAY_OPERATOR, "config/crd/bases/*.yaml")},
+            f"operator-{version}",
+            {f"operator-{version}": _RAY_OPERATOR},
+            {f"crds-{version}": (_RAY_OPERATOR, "config/crd/bases/*.yaml")},
         )
-        for one in KUBERAY_RELEASES
+        for version in KUBERAY_RELEASES
     ),
     Module(
         "controlplane",
@@ -292,9 +292,9 @@ def versions() -> Iterator[tuple[str, str]]:
     ):
         yield name, _ask_version(tools.places.get(program)) or release("controlplane", path)
     yield "kwok", release("kwok", "sigs.k8s.io/kwok")
-    for one in reversed(KUBERAY_RELEASES):
-        runtime = release(f"operator-{one}", "sigs.k8s.io/controller-runtime")
-        yield f"KubeRay {one} with controller-runtime", runtime
+    for version in reversed(KUBERAY_RELEASES):
+        runtime = release(f"operator-{version}", "sigs.k8s.io/controller-runtime")
+        yield f"KubeRay {version} with controller-runtime", runtime
 
 
 def _ask_version(program: Path | None) -> str:

@@ -144,9 +144,9 @@ class Cluster:
     def wipe(self) -> None:
         """Remove all Ray objects and whatever belongs to them; the operator must not run."""
         for plural in reversed(PLURALS.values()):
-            for one in self.items(f"{_RAY}/{plural}"):
-                path = f"{_RAY}/namespaces/{one['metadata']['namespace']}/{plural}/{one['metadata']['name']}"
-                self._release(path, one)
+            for item in self.items(f"{_RAY}/{plural}"):
+                path = f"{_RAY}/namespaces/{item['metadata']['namespace']}/{plural}/{item['metadata']['name']}"
+                self._release(path, item)
             for namespace in NAMESPACES:
                 self.delete(f"{_RAY}/namespaces/{namespace}/{plural}", propagationPolicy="Background")
         for namespace in NAMESPACES:

@@ -62,17 +62,21 @@ class Containers:
     def behind(self, namespace: str, service: str, port: int | str) -> tuple[dict[str, Any], int]:
         """The Pod and its port behind a Service's port, given by number or name, as the cluster's own endpoints say."""
         spec = self._lab.cluster.get(f"/api/v1/namespaces/{namespace}/services/{service}")["spec"]
-        (name,) = [one.get("name", "") for one in spec["ports"] if port in (one["port"], one.get("name"))]
+        (name,) = [
+            service_port.get("name", "")
+            for service_port in spec["ports"]
+            if port in (service_port["port"], service_port.get("name"))
+        ]
         path = f"/api/v1/namespaces/{namespace}/endpoints/{service}"
         found: list[tuple[str, int]] = []
 
         def has_one() -> bool:
             found[:] = [
-                (address["targetRef"]["name"], each["port"])
+                (address["targetRef"]["name"], endpoint_port["port"])
                 for subset in self._lab.cluster.get(path).get("subsets") or []
                 for address in subset.get("addresses") or []
-                for each in subset["ports"]
-                if each.get("name", "") == name
+                for endpoint_port in subset["ports"]
+                if endpoint_port.get("name", "") == name
             ]
             return len(found) == 1
 
@@ -89,7 +93,11 @@ class Containers:
             files: folders that stand for mounts, by volume; others are made.
         """
         spec = pod["spec"]
-        (container,) = [one for one in (*spec["containers"], *spec.get("initContainers", ())) if one["name"] == name]
+        (container,) = [
+            candidate
+            for candidate in (*spec["containers"], *spec.get("initContainers", ()))
+            if candidate["name"] == name
+        ]
         assert "command" not in container, "the image's entry point is the program"
         mounts = self._mounted(pod, container, files or {})
         environ = self._environ(pod, container, mounts)
@@ -149,9 +157,9 @@ class Containers:
             "metadata.name": pod["metadata"]["name"],
         }
         environ: dict[str, str] = {}
-        for one in container.get("env", ()):
-            value = one["value"] if "value" in one else fields[one["valueFrom"]["fieldRef"]["fieldPath"]]
-            environ[one["name"]] = self._here(pod, value, mounts, environ)
+        for variable in container.get("env", ()):
+            value = variable["value"] if "value" in variable else fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
+            environ[variable["name"]] = self._here(pod, value, mounts, environ)
         spec = pod["spec"]
         folder = self._lab.folder / "accounts"
         folder.mkdir(exist_ok=True)

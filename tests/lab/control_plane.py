@@ -34,12 +34,12 @@ def free_ports(count: int) -> list[int]:
     """Ports of loopback that nobody listens on now."""
     sockets = [socket.socket() for _ in range(count)]
     try:
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in sockets]
+        for listener in sockets:
+            listener.bind(("127.0.0.1", 0))
+        return [sock.getsockname()[1] for sock in sockets]
     finally:
-        for one in sockets:
-            one.close()
+        for listener in sockets:
+            listener.close()
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,8 +140,8 @@ class ControlPlane:
         if release == self._kinds:
             return
         for path in sorted(self._tools.path(f"crds-{release}").glob("*.yaml")):
-            for one in yaml.load_all(path.read_text(encoding="utf-8"), yaml.CSafeLoader):
-                self.cluster.apply(f"{_DEFINITIONS}/{one['metadata']['name']}", one)
+            for document in yaml.load_all(path.read_text(encoding="utf-8"), yaml.CSafeLoader):
+                self.cluster.apply(f"{_DEFINITIONS}/{document['metadata']['name']}", document)
         self._kinds = release
         self._wait("the Ray kinds", self._kinds_are_served)
 

@@ -179,7 +179,7 @@ class _Story:
         wait_until("the kinds of Prometheus Operator", lambda: self._objects.knows(monitors), _WAIT_SECONDS)
         self._run("helm upgrade")
         found = self._lab.cluster.items(self._objects.collection(monitors))
-        self._seen.jobs = [job for one in found for job in self._jobs(one)]
+        self._seen.jobs = [job for monitor in found for job in self._jobs(monitor)]
         address = run_prometheus(self._lab, self._tools, self._seen.jobs, _INTERVAL)
         names = {
             job["job_name"]: f'{{job="{job["job_name"]}",__name__=~"(kuberay|workqueue)_.+"}}'
@@ -257,7 +257,7 @@ class _Story:
 
         def is_replaced() -> bool:
             pods = self._lab.cluster.items(path, labelSelector="app.kubernetes.io/name=kuberay-operator")
-            return len(pods) == 1 and any(one["name"] == container for one in pods[0]["spec"]["containers"])
+            return len(pods) == 1 and any(entry["name"] == container for entry in pods[0]["spec"]["containers"])
 
         wait_until("the operator's Pod", is_replaced, _WAIT_SECONDS)
         pod = self._containers.pod(OPERATOR_NAMESPACE, _OPERATOR)
@@ -386,4 +386,4 @@ def _names(address: str, selector: str) -> set[str]:
         answer = httpx.get(f"{address}/api/v1/query", params={"query": selector}, trust_env=False, timeout=10.0)
     except httpx.HTTPError:
         return set()
-    return {one["metric"]["__name__"] for one in answer.json().get("data", {}).get("result", ())}
+    return {series["metric"]["__name__"] for series in answer.json().get("data", {}).get("result", ())}

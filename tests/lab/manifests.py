@@ -31,7 +31,7 @@ def modes() -> list[Path]:
 
 def read_all(text: str) -> Manifests:
     """The objects of a manifest; those that are no object, since nothing was rendered, are left out."""
-    return [one for one in yaml.load_all(text, yaml.CSafeLoader) if one]
+    return [manifest for manifest in yaml.load_all(text, yaml.CSafeLoader) if manifest]
 
 
 def rendered(tools: Toolbox, *arguments: str | Path, namespace: str, release: str = "advisor") -> Manifests:
@@ -96,7 +96,7 @@ class Objects:
         ordered = sorted(
             manifests, key=lambda manifest: _CLUSTER_FIRST.index(manifest["kind"]) if _is_first(manifest) else 99
         )
-        return [self._cluster.apply(self.path(one), one, is_trial=is_trial) for one in ordered]
+        return [self._cluster.apply(self.path(manifest), manifest, is_trial=is_trial) for manifest in ordered]
 
     def remove(self, manifests: Sequence[dict[str, Any]]) -> None:
         """Remove all, and wait until they are gone. Finalizers go too: who would see to them may not run."""
@@ -139,7 +139,7 @@ class Objects:
 
     def _resource(self, one: Mapping[str, Any]) -> dict[str, Any] | None:
         version = one["apiVersion"]
-        served = {each["groupVersion"] for group in self._groups() for each in group["versions"]}
+        served = {group_version["groupVersion"] for group in self._groups() for group_version in group["versions"]}
         if version != "v1" and version not in served:
             return None
         try:
@@ -147,7 +147,9 @@ class Objects:
         except LabError:
             # A definition that comes or goes is in the list of groups a moment before or after.
             return None
-        return next((each for each in found if each["kind"] == one["kind"] and "/" not in each["name"]), None)
+        return next(
+            (resource for resource in found if resource["kind"] == one["kind"] and "/" not in resource["name"]), None
+        )
 
     def _items(self, path: str) -> list[dict[str, Any]]:
         found: list[dict[str, Any]] = []

@@ -290,9 +290,9 @@ class ApiServer(ThreadingHTTPServer):
                             return
                         self._changed.wait(1.0)
                         continue
-                for one in fresh:
-                    send({"type": one.event, "object": one.body})
-                    version = one.version
+                for item in fresh:
+                    send({"type": item.event, "object": item.body})
+                    version = item.version
                 if given:
                     yield given[0]
                     return

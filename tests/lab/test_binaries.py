@@ -305,7 +305,7 @@ class TestShipped:
 
     def test_each_component_has_a_version(self) -> None:
         found = dict(versions())
-        runtimes = {f"KubeRay {one} with controller-runtime" for one in KUBERAY_RELEASES}
+        runtimes = {f"KubeRay {tag} with controller-runtime" for tag in KUBERAY_RELEASES}
         assert set(found) == {"Kubernetes", "etcd", "kwok"} | runtimes
         for version in found.values():
             major, minor, patch = version.removeprefix("v").split(".")

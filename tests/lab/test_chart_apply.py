@@ -35,13 +35,13 @@ def foreign_kinds(plane: ApiOnly, objects: Objects) -> Iterator[None]:
     objects.apply(made)
 
     def served() -> list[bool]:
-        kinds = [(f"{one['spec']['group']}/v1", one["spec"]["names"]["kind"]) for one in made]
+        kinds = [(f"{definition['spec']['group']}/v1", definition["spec"]["names"]["kind"]) for definition in made]
         return [objects.knows({"apiVersion": version, "kind": kind}) for version, kind in kinds]
 
     wait_until("the kinds of other products", lambda: all(served()), 30.0)
     yield
-    for one in made:
-        plane.cluster.delete(objects.path(one))
+    for crd in made:
+        plane.cluster.delete(objects.path(crd))
     wait_until("their end", lambda: not any(served()), 30.0)
 
 
@@ -86,7 +86,7 @@ class TestEachMode:
             done = subprocess.run([*command, *more], capture_output=True, text=True, check=False)
             assert done.returncode == 0, done.stderr
             made = done.stdout.partition("MANIFEST:\n")[2].partition("\nNOTES:\n")[0]
-            return {one["metadata"]["name"] for one in read_all(made) if one["kind"] == "ServiceMonitor"}
+            return {manifest["metadata"]["name"] for manifest in read_all(made) if manifest["kind"] == "ServiceMonitor"}
 
         own = "advisor-kuberay-advisor-operator"
         assert own in monitors()

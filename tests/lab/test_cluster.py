@@ -120,7 +120,7 @@ def test_lists_take_selectors(server: ApiServer, cluster: Cluster) -> None:
     server.put(PODS, pod("team-a", "worker", node_type="worker"))
     server.put(PODS, pod("team-b", "worker", node_type="worker"))
     found = cluster.items("/api/v1/namespaces/team-a/pods", labelSelector="ray.io/node-type=worker")
-    assert [one["metadata"]["name"] for one in found] == ["worker"]
+    assert [item["metadata"]["name"] for item in found] == ["worker"]
     assert len(cluster.items("/api/v1/pods", limit=1)) == 1
     assert cluster.items("/api/v1/namespaces/team-c/pods") == []
     server.refuse("GET", "/services", 200, '{"items": null}')
@@ -167,8 +167,8 @@ class TestWipe:
             for kind in ("RayCluster", "RayJob", "RayService"):
                 held = ray_object(kind, namespace, f"held-{kind.lower()}", 1)
                 held["metadata"]["finalizers"] = ["ray.io/gcs"]
-                for one in (held, ray_object(kind, namespace, "plain", 1)):
-                    cluster.create_ray(one)
+                for manifest in (held, ray_object(kind, namespace, "plain", 1)):
+                    cluster.create_ray(manifest)
             stuck = pod(namespace, "stuck")
             stuck["metadata"] |= {"finalizers": ["lab.example.com/hold"], "deletionTimestamp": "2026-01-01T00:00:00Z"}
             server.put(PODS, stuck)
@@ -184,7 +184,7 @@ class TestWipe:
     def test_owners_are_deleted_first(self, server: ApiServer, cluster: Cluster) -> None:
         """A RayService or RayJob would recreate its deleted RayCluster."""
         cluster.wipe()
-        plurals = [one.path.rpartition("/")[2] for one in server.sent("DELETE")]
+        plurals = [request.path.rpartition("/")[2] for request in server.sent("DELETE")]
         assert list(dict.fromkeys(plurals)) == ["rayservices", "rayjobs", "rayclusters", "pods"]
 
     def test_wipe_waits_for_terminating_objects(self, server: ApiServer, cluster: Cluster) -> None:

@@ -75,9 +75,9 @@ class Installed:
     def objects(self, version: str) -> list[dict[str, Any]]:
         """The operator's Deployment as a release of the chart renders it."""
         (one,) = (
-            each
-            for each in yaml.safe_load_all(self.manifests.read_text(encoding="utf-8"))
-            if each and each["kind"] == "Deployment"
+            document
+            for document in yaml.safe_load_all(self.manifests.read_text(encoding="utf-8"))
+            if document and document["kind"] == "Deployment"
         )
         one["metadata"]["namespace"] = self.namespace
         one["spec"]["template"]["spec"]["containers"][0]["image"] = f"quay.io/kuberay/operator:v{version}"
@@ -104,7 +104,7 @@ class Installed:
         """The operator's release, whether it writes its log to a file, and whether the sidecar is there."""
         found = self.run("kubectl", f"--namespace={self.namespace}", "get", "deployment", "--output=json")
         (one,) = json.loads(found.stdout)["items"]
-        containers = {each["name"]: each for each in one["spec"]["template"]["spec"]["containers"]}
+        containers = {container["name"]: container for container in one["spec"]["template"]["spec"]["containers"]}
         operator = containers["kuberay-operator"]
         writes = any(argument.startswith(_LOG) for argument in operator["args"])
         return operator["image"].rpartition(":v")[2], writes, _SIDECAR in containers
@@ -134,7 +134,9 @@ def by_flux(installed: Installed, verb: str, version: str) -> subprocess.Complet
     if verb == "upgrade":
         path = f"/apis/apps/v1/namespaces/{installed.namespace}/deployments/kuberay-operator"
         managers = installed.plane.cluster.get(path)["metadata"]["managedFields"]
-        taken = [one | {"manager": manager, "operation": "Apply"} for one in managers if "kubectl" in one["manager"]]
+        taken = [
+            entry | {"manager": manager, "operation": "Apply"} for entry in managers if "kubectl" in entry["manager"]
+        ]
         installed.plane.cluster.patch(path, {"metadata": {"managedFields": taken}})
     return installed.apply(
         installed.objects(version), "--server-side", "--force-conflicts", f"--field-manager={manager}"

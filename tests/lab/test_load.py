@@ -71,7 +71,7 @@ class TestCreate:
         take(lab, create={"count": 5, "workers": 4})
         assert names(server) == ["team-a/rc-000", "team-a/rc-003", "team-b/rc-001", "team-b/rc-004", "team-c/rc-002"]
         assert workers(server) == [4] * 5
-        created = [one.body["metadata"]["name"] for one in server.sent("POST")]
+        created = [request.body["metadata"]["name"] for request in server.sent("POST")]
         assert created == [f"rc-{number:03d}" for number in range(5)]
 
     def test_kind_prefix_and_namespaces_are_configurable(self, lab: Laboratory, server: ApiServer) -> None:
@@ -173,10 +173,10 @@ class TestWrite:
     def test_several_writers_write_labels_of_existing_clusters(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 4)
         take(lab, write={"field": "labels", "per_second": 200.0, "writers": 2, "seconds": 0.3})
-        numbers = [int(one.body["metadata"]["labels"]["example.com/heartbeat"]) for one in self.of(server)]
+        numbers = [int(request.body["metadata"]["labels"]["example.com/heartbeat"]) for request in self.of(server)]
         assert sorted(set(numbers)) == list(range(1, max(numbers) + 1))
         assert max(numbers.count(number) for number in numbers) <= 2
-        assert {one.path for one in self.of(server)} <= {lab.cluster.ray_path(name) for name in names(server)}
+        assert {request.path for request in self.of(server)} <= {lab.cluster.ray_path(name) for name in names(server)}
 
     def test_conflict_or_missing_cluster_is_no_error(self, lab: Laboratory, server: ApiServer) -> None:
         server.put(RAYCLUSTERS, raycluster("team-a", "rc-000"))
@@ -185,7 +185,7 @@ class TestWrite:
         take(lab, write={"field": "labels", "clusters": given, "per_second": 100.0, "seconds": 0.2})
         server.remove(RAYCLUSTERS, "team-a", "rc-000")
         take(lab, write={"field": "labels", "clusters": given, "per_second": 100.0, "seconds": 0.1})
-        assert {one.path for one in self.of(server)} == {lab.cluster.ray_path(given[0])}
+        assert {request.path for request in self.of(server)} == {lab.cluster.ray_path(given[0])}
 
     def test_other_refusal_fails_the_step(self, lab: Laboratory, server: ApiServer) -> None:
         fill(server, 1)

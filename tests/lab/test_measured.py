@@ -49,7 +49,7 @@ def samples(key: str, *points: tuple[float, float]) -> str:
 class TestReadyTimes:
     def test_makespan_and_percentiles_follow_from_ready_times(self, tmp_path: Path) -> None:
         lives = [life(f"rc-{number:03d}", START + number, START + 2 * number + 1) for number in range(20)]
-        changes = sorted(itertools.chain(*lives), key=lambda one: one["t"])
+        changes = sorted(itertools.chain(*lives), key=lambda change: change["t"])
         assert measure(record(tmp_path, changes=changes), START, END) == {
             "load_start": START,
             "clusters_created": 20,
@@ -106,7 +106,9 @@ class TestReadyTimes:
         assert "makespan_seconds" not in found
 
     def test_other_kinds_are_ignored(self, tmp_path: Path) -> None:
-        changes = [{**one, "kind": kind} for kind in ("Pod", "RayJob") for one in life("rc-000", START, START + 3.0)]
+        changes = [
+            {**change, "kind": kind} for kind in ("Pod", "RayJob") for change in life("rc-000", START, START + 3.0)
+        ]
         found = measure(record(tmp_path, changes=changes), START, END)
         assert found == {"load_start": START, "clusters_created": 0, "clusters_ready": 0, "cpu_seconds": 0}
 
@@ -192,7 +194,7 @@ class TestCounters:
             for name, count in (("raycluster", 1), ("rayjob", 2), ("rayservice", 3), ("networkpolicy", 4))
         )
         found = measure(record(tmp_path, samples=text), START, END)
-        reconciles = {name: one["reconciles"] for name, one in found.items() if isinstance(one, dict)}
+        reconciles = {name: totals["reconciles"] for name, totals in found.items() if isinstance(totals, dict)}
         assert reconciles == {"raycluster": 1.0, "rayjob": 2.0, "rayservice": 3.0}
 
     def test_untimed_lines_are_skipped_and_quoted_labels_parsed(self, tmp_path: Path) -> None:

@@ -84,7 +84,7 @@ class TestShipped:
         acted = [(step.part.name, step.part.do) for step in scenario.load if step.part is not None]
         assert {*scenario.paused, *(part for part, _ in acted)} <= PARTS
         for part in {part for part, _ in acted}:
-            last = [do for other, do in acted if other == part][-1]
+            last = [do for actor, do in acted if actor == part][-1]
             assert last in ("resume", "restart")
 
     @pytest.mark.parametrize("name", names())

@@ -44,8 +44,8 @@ def test_contradiction_is_reported_and_keeps_given_figure() -> None:
     ranges = exactly(width=2.0, height=3.0, area=12.0)
     found = narrow(ranges, (AREA,))
     assert ranges["area"] == (12.0, 12.0)
-    assert {one.name for one in found} == {"area", "width", "height"}
-    assert {one.text for one in found} == {AREA.text}
+    assert {bound.name for bound in found} == {"area", "width", "height"}
+    assert {bound.text for bound in found} == {AREA.text}
     assert narrow(exactly(width=2.0, height=3.0, area=6.6), (AREA,)) == ()
 
 

@@ -78,7 +78,7 @@ def test_contradicting_figure_is_named_in_a_note() -> None:
 def test_scaling_time_scales_waits_and_keeps_ratios(kind: str) -> None:
     facts = KINDS[kind].make(Random(7))
     slower = {part: _slower(group) for part, group in facts.items()}
-    before, after = (derive_ranges(signals(one))[0] for one in (facts, slower))
+    before, after = (derive_ranges(signals(variant))[0] for variant in (facts, slower))
     for name, factor in (("utilisation", 1.0), ("backlog_mean", 1.0), ("queue_wait_seconds_mean", 3.0)):
         known, scaled = (ranges[f"controllers.thing.{name}"] for ranges in (before, after))
         assert (scaled.low, scaled.high) == pytest.approx((known.low * factor, known.high * factor)), name

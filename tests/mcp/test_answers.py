@@ -33,7 +33,9 @@ def saturated():
 
 
 def test_one_call_gives_finding_and_setting_for_each_verdict(shared):
-    folders = sorted(shared.glob("recordings/*/"), key=lambda one: -sum(file.stat().st_size for file in one.iterdir()))
+    folders = sorted(
+        shared.glob("recordings/*/"), key=lambda recording: -sum(file.stat().st_size for file in recording.iterdir())
+    )
     keys = {folder: json.loads((folder / "expected.json").read_text()) for folder in folders}
     # Its three workers fill the API server: on that one, ten got only 1.6 times the throughput of one.
     keys[shared / "recordings" / "verbose-log"]["advice"]["concurrency"] = "keep"

@@ -76,7 +76,9 @@ def run_tool(name, given, folder, code=0):
     assert set(re.findall(r"{{ (\w+) }}", tool["command"])) == set(tool["parameters"])
     assert set(tool["parameters"]) == set(TOOLS[name].__struct_fields__) - {"refresh"}
     command = tool["command"].replace("$KUBERAY_ADVISOR_INPUT", shlex.join(["--recording", str(SATURATED)]))
-    return run_shell(Template(command).render({key: shlex.quote(str(one)) for key, one in given.items()}), folder, code)
+    return run_shell(
+        Template(command).render({key: shlex.quote(str(value)) for key, value in given.items()}), folder, code
+    )
 
 
 CALLS = {

@@ -71,7 +71,7 @@ def test_a_change_between_two_calls_is_compared():
 
 
 def test_a_prometheus_is_compared_before_and_after_a_time(system_prometheus_of, capsys):
-    folders = sorted((SATURATED, RECORDINGS / "grid-c16-q100"), key=lambda one: load(one).info.window.start)
+    folders = sorted((SATURATED, RECORDINGS / "grid-c16-q100"), key=lambda folder: load(folder).info.window.start)
     first, second = (load(folder).info.window for folder in folders)
     url = system_prometheus_of([folder / "metrics.om.gz" for folder in folders])
     command = ("mcp", "--prometheus", url, "--until", str(second.end), "--call", "check_change", "--with")

@@ -83,9 +83,9 @@ def items_of(kind: inspect.Type) -> Iterator[tuple[str, inspect.Type]]:
     """What is in a type that has no keys of its own, with the step that leads there."""
     match kind:
         case inspect.UnionType(types=types):
-            yield from (("", one) for one in types)
+            yield from (("", item_type) for item_type in types)
         case inspect.TupleType(item_types=types):
-            yield from (("[]", one) for one in types)
+            yield from (("[]", item_type) for item_type in types)
         case inspect.CollectionType(item_type=item):
             yield "[]", item
         case inspect.DictType(key_type=key, value_type=value):
@@ -95,7 +95,7 @@ def items_of(kind: inspect.Type) -> Iterator[tuple[str, inspect.Type]]:
 def names_at(kind: inspect.Type) -> list[str]:
     """Keys or values of a type, as they are pinned."""
     if isinstance(kind, inspect.EnumType):
-        return [f"={one.value}" for one in kind.cls]
+        return [f"={member.value}" for member in kind.cls]
     if isinstance(kind, inspect.LiteralType):
         return [f"={value}" for value in kind.values]
     return [name if required else f"{name}?" for name, (_, required) in fields_of(kind).items()]
@@ -165,11 +165,13 @@ def pinned() -> dict[str, Names]:
         for place, names in present().items():
             for path, found in names.items():
                 before = known.setdefault(place, {}).setdefault(path, [])
-                plain = {one.removesuffix("?") for one in before}
+                plain = {field.removesuffix("?") for field in before}
                 is_read = bool(before) and place not in WRITTEN_ONLY and not before[0].startswith("=")
                 # What data of today lack needs a default for ever.
-                new = [one.removesuffix("?") for one in found if one.removesuffix("?") not in plain]
-                before += [f"{one}?" for one in new] if is_read else [one for one in found if one.strip("?") in new]
+                new = [field.removesuffix("?") for field in found if field.removesuffix("?") not in plain]
+                before += (
+                    [f"{field}?" for field in new] if is_read else [field for field in found if field.strip("?") in new]
+                )
         PINNED.write_bytes(msgspec.json.format(msgspec.json.encode(known), indent=1) + b"\n")
     return known
 
@@ -187,7 +189,7 @@ def test_new_names_are_pinned() -> None:
         for place, names in present().items()
         for path, found in names.items()
         for name in found
-        if name.removesuffix("?") not in {one.removesuffix("?") for one in known.get(place, {}).get(path, [])}
+        if name.removesuffix("?") not in {field.removesuffix("?") for field in known.get(place, {}).get(path, [])}
     ]
     assert new == [], f"run this test with UPDATE_GOLDEN=1 to add them to {PINNED.name}"
 
@@ -220,4 +222,4 @@ def test_check_detects_renames_and_missing_defaults() -> None:
     renamed = "\n".join(broken("x", inspect.type_info(_Renamed), names))
     assert "msgspec.field(name='first')" in renamed
     assert "'other' needs a default" in renamed
-    assert [one.count("needs a default") for one in broken("x", inspect.type_info(_Grown), names)] == [1, 1]
+    assert [problem.count("needs a default") for problem in broken("x", inspect.type_info(_Grown), names)] == [1, 1]

@@ -316,15 +316,15 @@ BASES = (Figures, Knob)
 def structs() -> list[type[msgspec.Struct]]:
     """Every struct that the model defines."""
     found = {
-        each
+        struct
         for module in pkgutil.walk_packages(advisor.model.__path__, "advisor.model.")
-        for _, each in inspect.getmembers(importlib.import_module(module.name), inspect.isclass)
-        if issubclass(each, msgspec.Struct)
-        and each.__module__.startswith("advisor.model.")
-        and not each.__name__.startswith("_")
-        and each not in BASES
+        for _, struct in inspect.getmembers(importlib.import_module(module.name), inspect.isclass)
+        if issubclass(struct, msgspec.Struct)
+        and struct.__module__.startswith("advisor.model.")
+        and not struct.__name__.startswith("_")
+        and struct not in BASES
     }
-    return sorted(found, key=lambda each: each.__qualname__)
+    return sorted(found, key=lambda struct: struct.__qualname__)
 
 
 def held(value: object) -> Iterator[msgspec.Struct]:
@@ -334,21 +334,21 @@ def held(value: object) -> Iterator[msgspec.Struct]:
         for name in value.__struct_fields__:
             yield from held(getattr(value, name))
     elif isinstance(value, dict):
-        for each in value.values():
-            yield from held(each)
+        for item in value.values():
+            yield from held(item)
     elif isinstance(value, tuple):
-        for each in value:
-            yield from held(each)
+        for item in value:
+            yield from held(item)
 
 
 def test_every_struct_has_an_example() -> None:
-    found = {type(each) for example in EXAMPLES for each in held(example)}
-    assert {each for each in found if each.__module__.startswith(advisor.model.__name__)} == set(structs())
+    found = {type(value) for example in EXAMPLES for value in held(example)}
+    assert {cls for cls in found if cls.__module__.startswith(advisor.model.__name__)} == set(structs())
 
 
 @pytest.mark.parametrize("struct", structs(), ids=lambda struct: struct.__qualname__)
 def test_is_frozen_and_slotted(struct: type[msgspec.Struct]) -> None:
-    example = next(each for example in EXAMPLES for each in held(example) if type(each) is struct)
+    example = next(value for example in EXAMPLES for value in held(example) if type(value) is struct)
     assert struct.__struct_config__.frozen
     assert not hasattr(example, "__dict__")
     field = struct.__struct_fields__[0]

@@ -78,8 +78,8 @@ class Servers:
     def close(self) -> None:
         """End all."""
         with ExitStack() as stack:
-            for _, one in self._running.values():
-                stack.push(one)
+            for _, server in self._running.values():
+                stack.push(server)
             self._running.clear()
 
 

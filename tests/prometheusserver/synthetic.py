@@ -236,7 +236,9 @@ class _Metric:
 
 
 def _heads(name: str, labels: Sequence[Mapping[str, str]]) -> tuple[str, ...]:
-    return tuple(name + "{" + "".join(f'{label}="{value}",' for label, value in one.items()) for one in labels)
+    return tuple(
+        name + "{" + "".join(f'{label}="{value}",' for label, value in label_set.items()) for label_set in labels
+    )
 
 
 def _plain(
@@ -262,7 +264,7 @@ def _histogram(
         "histogram",
         tuple(heads),
         "operator",
-        lambda operator: [value for one in of(operator) for value in one.read()],
+        lambda operator: [value for part in of(operator) for value in part.read()],
     )
 
 
@@ -279,11 +281,11 @@ def _controller_metrics(busy: Sequence[str]) -> Iterator[_Metric]:
     def counter(name: str, labels: Sequence[Mapping[str, str]], read: Callable[[_Controller], float]) -> _Metric:
         return _plain(name, "counter", labels, of(read))
 
-    yield gauge("controller_runtime_active_workers", each, lambda one: one.active)
-    yield gauge("controller_runtime_max_concurrent_reconciles", each, lambda one: one.workers)
-    yield counter("controller_runtime_reconcile_errors_total", each, lambda one: one.errors.read())
+    yield gauge("controller_runtime_active_workers", each, lambda controller: controller.active)
+    yield gauge("controller_runtime_max_concurrent_reconciles", each, lambda controller: controller.workers)
+    yield counter("controller_runtime_reconcile_errors_total", each, lambda controller: controller.errors.read())
     for name in ("reconcile_panics", "reconcile_timeouts", "terminal_reconcile_errors"):
-        yield counter(f"controller_runtime_{name}_total", each, lambda one: 0)
+        yield counter(f"controller_runtime_{name}_total", each, lambda controller: 0)
     yield _histogram(
         "controller_runtime_reconcile_time_seconds",
         _RECONCILE_BOUNDS,
@@ -297,11 +299,13 @@ def _controller_metrics(busy: Sequence[str]) -> Iterator[_Metric]:
         [{"controller": name, "result": result} for name in _CONTROLLERS for result in results],
         lambda operator: [value for controller in operator.controllers.values() for value in controller.results()],
     )
-    yield counter("workqueue_adds_total", queues, lambda one: one.adds.read())
-    yield gauge("workqueue_depth", [{**queue, "priority": "0"} for queue in queues], lambda one: int(one.backlog))
-    yield gauge("workqueue_longest_running_processor_seconds", queues, lambda one: one.oldest)
-    yield counter("workqueue_retries_total", queues, lambda one: one.errors.read())
-    yield gauge("workqueue_unfinished_work_seconds", queues, lambda one: one.oldest * one.active)
+    yield counter("workqueue_adds_total", queues, lambda controller: controller.adds.read())
+    yield gauge(
+        "workqueue_depth", [{**queue, "priority": "0"} for queue in queues], lambda controller: int(controller.backlog)
+    )
+    yield gauge("workqueue_longest_running_processor_seconds", queues, lambda controller: controller.oldest)
+    yield counter("workqueue_retries_total", queues, lambda controller: controller.errors.read())
+    yield gauge("workqueue_unfinished_work_seconds", queues, lambda controller: controller.oldest * controller.active)
     yield _histogram(
         "workqueue_queue_duration_seconds",
         _QUEUE_BOUNDS,
@@ -323,11 +327,11 @@ def _client_metrics(verbs: Sequence[str]) -> Iterator[_Metric]:
     def each(read: Callable[[_Verb], _Histogram]) -> Callable[[_Operator], list[_Histogram]]:
         return lambda operator: [read(verb) for verb in operator.verbs.values()]
 
-    limiter, request = each(lambda one: one.limiter), each(lambda one: one.request)
+    limiter, request = each(lambda traffic: traffic.limiter), each(lambda traffic: traffic.request)
     yield _histogram("rest_client_rate_limiter_duration_seconds", _CLIENT_BOUNDS, labels, limiter)
     yield _histogram("rest_client_request_duration_seconds", _CLIENT_BOUNDS, labels, request)
-    yield _histogram("rest_client_request_size_bytes", _SIZE_BOUNDS, labels, each(lambda one: one.sent))
-    yield _histogram("rest_client_response_size_bytes", _SIZE_BOUNDS, labels, each(lambda one: one.received))
+    yield _histogram("rest_client_request_size_bytes", _SIZE_BOUNDS, labels, each(lambda traffic: traffic.sent))
+    yield _histogram("rest_client_response_size_bytes", _SIZE_BOUNDS, labels, each(lambda traffic: traffic.received))
     codes = [{"code": "201" if verb == "POST" else "200", **host, "method": verb} for verb in verbs]
     yield _plain(
         "rest_client_requests_total",
@@ -377,7 +381,7 @@ def _object_metrics(clusters: int) -> Iterator[_Metric]:
         }
         for number in range(clusters)
     ]
-    conditions = [{"condition": value, **one} for value in ("false", "true") for one in own]
+    conditions = [{"condition": value, **label_set} for value in ("false", "true") for label_set in own]
     # The operator's label is honoured, so the target's namespace is not there.
     yield _plain(
         "kuberay_cluster_condition_provisioned",
@@ -386,7 +390,7 @@ def _object_metrics(clusters: int) -> Iterator[_Metric]:
         lambda it: [0] * clusters + [1] * clusters,
         place="objects",
     )
-    info = [{**one, "owner_kind": "None"} for one in own]
+    info = [{**label_set, "owner_kind": "None"} for label_set in own]
     yield _plain("kuberay_cluster_info", "gauge", info, lambda it: [1] * clusters, place="objects")
     yield _plain(
         "kuberay_cluster_provisioned_duration_seconds",

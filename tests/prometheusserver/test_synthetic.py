@@ -226,4 +226,4 @@ def test_real_prometheus_lists_every_cluster_of_a_fleet(prometheus_tool: Tool, t
     create_tsdb(prometheus_tool, fleet.texts(), tmp_path)
     with running(prometheus_tool, tmp_path) as address:
         found = instant(address, "count by (cluster) (up == 1)", fleet.end)
-    assert sorted(one["metric"]["cluster"] for one in found) == fleet.clusters
+    assert sorted(entry["metric"]["cluster"] for entry in found) == fleet.clusters

@@ -20,4 +20,4 @@ def samples(address: str, start: float, end: float, selector: str = '{__name__!=
     """All stored samples by series, each a time and a text, from one time to another, both included."""
     # The beginning is left out by newer releases.
     found = instant(address, f"{selector}[{round((end - start + 1) * 1000)}ms]", end)
-    return {frozenset(one["metric"].items()): one["values"] for one in found}
+    return {frozenset(series["metric"].items()): series["values"] for series in found}

@@ -140,7 +140,7 @@ class FixedLimiter:
 
     def forget(self, key: str) -> None:
         """Forget the key's questions."""
-        self.asked = [each for each in self.asked if each[1] != key]
+        self.asked = [request for request in self.asked if request[1] != key]
 
     def num_requeues(self, key: str) -> int:
         """How often the key was asked for."""
@@ -169,8 +169,8 @@ def _check_ready(order: ReadyOrder, ready: list[Record]) -> None:
     assert sorted(order._lanes) == [-negated for negated in reversed(order._negated_priorities)]
     found: list[Record] = []
     for priority, lane in order._lanes.items():
-        line = [each for each in lane.line if each.place == PLACE_READY and each.priority == priority]
-        early = [each for _, each in lane.early if each.place == PLACE_READY and each.priority == priority]
+        line = [item for item in lane.line if item.place == PLACE_READY and item.priority == priority]
+        early = [item for _, item in lane.early if item.place == PLACE_READY and item.priority == priority]
         sequences = [record.sequence for record in line]
         assert sequences == sorted(sequences)
         assert lane.live == len(line) + len(early)

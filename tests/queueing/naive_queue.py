@@ -78,7 +78,7 @@ class NaiveQueue:
     def done(self, now: int, key: str) -> None:
         """Unlock a key."""
         self.metrics.work_durations += [now - began for locked, began in self.locked if locked == key]
-        self.locked = [each for each in self.locked if each[0] != key]
+        self.locked = [entry for entry in self.locked if entry[0] != key]
         if not self.ended:
             self.settle(now)
 
@@ -89,7 +89,7 @@ class NaiveQueue:
 
     def forget(self, key: str) -> None:
         """Forget a key's failures."""
-        self.failures = [each for each in self.failures if each != key]
+        self.failures = [failed_key for failed_key in self.failures if failed_key != key]
 
     def shut_down(self) -> None:
         """Tell all waiters to stop."""
@@ -112,7 +112,7 @@ class NaiveQueue:
     def settle(self, now: int, *adds: tuple[AddOptions, tuple[str, ...]]) -> None:
         """Let delays end, apply adds, hand out."""
         waiting = [(i.ready_at, -i.priority, i.number, i) for i in self.items if i.ready_at is not None]
-        for ready_at, _, _, item in sorted(waiting, key=lambda each: each[:3]):
+        for ready_at, _, _, item in sorted(waiting, key=lambda entry: entry[:3]):
             if ready_at - now <= 0:
                 item.number = self.next_number()
                 self.become_ready(now, item)

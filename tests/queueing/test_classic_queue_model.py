@@ -28,7 +28,7 @@ class NaiveQueue:
             return
         self.adds += 1
         self.since.append((key, now_ns))
-        (self.aside if key in [each for each, _ in self.in_work] else self.queued).append(key)
+        (self.aside if key in [busy_key for busy_key, _ in self.in_work] else self.queued).append(key)
 
     def later(self, now_ns: int, delay_ns: int, key: str) -> None:
         """Add a key after a delay, or move its delay to an earlier end."""
@@ -38,7 +38,7 @@ class NaiveQueue:
         if delay_ns <= 0:
             self.ready(now_ns, key)
             return
-        mine = [due_ns for due_ns, each in self.delays if each == key]
+        mine = [due_ns for due_ns, delayed_key in self.delays if delayed_key == key]
         self.delays = [delay for delay in self.delays if delay[1] != key]
         self.delays.append((min([now_ns + delay_ns, *mine]), key))
 
@@ -57,17 +57,17 @@ class NaiveQueue:
                 self.answers.append(Handoff(self.waiters.pop(0), None, 0))
                 continue
             key = self.queued.pop(0)
-            self.queue_ns += sum(now_ns - since_ns for each, since_ns in self.since if each == key)
-            self.since = [one for one in self.since if one[0] != key]
+            self.queue_ns += sum(now_ns - since_ns for queued_key, since_ns in self.since if queued_key == key)
+            self.since = [entry for entry in self.since if entry[0] != key]
             self.in_work.append((key, now_ns))
             self.answers.append(Handoff(self.waiters.pop(0), key, 0))
 
     def done(self, now_ns: int, key: str) -> None:
         """Give back a key."""
-        if key not in [each for each, _ in self.in_work]:
+        if key not in [busy_key for busy_key, _ in self.in_work]:
             return
-        self.work_ns += sum(now_ns - began_ns for each, began_ns in self.in_work if each == key)
-        self.in_work = [one for one in self.in_work if one[0] != key]
+        self.work_ns += sum(now_ns - began_ns for busy_key, began_ns in self.in_work if busy_key == key)
+        self.in_work = [entry for entry in self.in_work if entry[0] != key]
         if key in self.aside:
             self.aside.remove(key)
             self.queued.append(key)

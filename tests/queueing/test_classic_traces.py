@@ -77,7 +77,10 @@ class Player:
 
     def handed_out(self) -> list[str]:
         """What waiters were told since last asked, in the words of the traces."""
-        found = ["shut_down" if each.key is None else f"{each.key}@{each.priority}" for each in self.queue.handoffs]
+        found = [
+            "shut_down" if handoff.key is None else f"{handoff.key}@{handoff.priority}"
+            for handoff in self.queue.handoffs
+        ]
         self.queue.handoffs.clear()
         return found
 

@@ -102,7 +102,7 @@ class TestUnmet:
             UnmetExpectation(CLUSTER, GROUP, "ns/p", ScaleAction.CREATE, 3 * SECOND),
             UnmetExpectation("ns/d", GROUP, "ns/q", ScaleAction.DELETE, 2 * SECOND),
         ]
-        assert [one.pod for one in expectations.unmet(5 * SECOND, ())] == ["ns/h", "ns/p"]
+        assert [expectation.pod for expectation in expectations.unmet(5 * SECOND, ())] == ["ns/h", "ns/p"]
 
     @given(
         st.lists(st.tuples(st.sampled_from(ScaleAction), st.sampled_from("abcd"), st.integers(0, 50)), max_size=8),

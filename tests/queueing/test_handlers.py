@@ -71,7 +71,7 @@ KINDS: Final[list[tuple[str, EventHandler, AddOptions]]] = [
     ("owner", OwnerHandler("Pod", controller_only=False), IMMEDIATE),
     ("controlling owner", OwnerHandler("Pod"), IMMEDIATE),
     ("function set", FunctionHandler(create=Adds().handle, update=Adds().handle), IMMEDIATE),
-    ("map function", MapHandler(lambda one: [one.key]), IMMEDIATE),
+    ("map function", MapHandler(lambda obj: [obj.key]), IMMEDIATE),
     (
         "wrapper around a function set",
         with_low_priority_when_unchanged(FunctionHandler(create=Adds().handle, update=Adds().handle)),
@@ -163,7 +163,7 @@ class TestPriorities:
         [
             ObjectHandler(),
             OwnerHandler("Pod"),
-            MapHandler(lambda one: [one.key]),
+            MapHandler(lambda obj: [obj.key]),
             with_low_priority_when_unchanged(Adds()),
         ],
         ids=["object", "owner", "map function", "wrapper"],
@@ -184,14 +184,14 @@ class TestPriorities:
 
 
 class TestObjects:
-    @pytest.mark.parametrize("change", [create(), update(NEWER), delete(), generic()], ids=lambda one: one.type)
+    @pytest.mark.parametrize("change", [create(), update(NEWER), delete(), generic()], ids=lambda change: change.type)
     def test_each_change_adds_the_object_once(self, change: AnyChange) -> None:
         assert added(ObjectHandler(), change) == IMMEDIATE
 
     @pytest.mark.parametrize("kind", ChangeType)
     @pytest.mark.parametrize(
         "handler",
-        [ObjectHandler(), OwnerHandler("Pod"), MapHandler(lambda one: [one.key])],
+        [ObjectHandler(), OwnerHandler("Pod"), MapHandler(lambda obj: [obj.key])],
         ids=["object", "owner", "map function"],
     )
     def test_an_event_without_an_object_adds_nothing(self, handler: EventHandler, kind: ChangeType) -> None:
@@ -261,7 +261,7 @@ class TestMapFunctions:
 
 
 class TestFunctionSets:
-    @pytest.mark.parametrize("change", [create(), update(NEWER), delete(), generic()], ids=lambda one: one.type)
+    @pytest.mark.parametrize("change", [create(), update(NEWER), delete(), generic()], ids=lambda change: change.type)
     def test_only_function_for_the_change_type_is_called(self, change: AnyChange) -> None:
         mine = FunctionHandler(**{change.type.value: Adds().handle})
         others = FunctionHandler(**{kind.value: Adds().handle for kind in ChangeType if kind is not change.type})

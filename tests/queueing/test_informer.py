@@ -181,7 +181,7 @@ class StoreAndCaches(RuleBasedStateMachine):
     def finish(self, old: KubeObject) -> None:
         """Delete an object and take off its finalizers."""
         self.took(self.store.delete(0, "Pod", old.key))
-        self.took(self.store.patch("Pod", old.key, lambda one: dataclasses.replace(one, finalizers=())))
+        self.took(self.store.patch("Pod", old.key, lambda obj: dataclasses.replace(obj, finalizers=())))
         assert self.store.get("Pod", old.key) is None
 
     @rule()

@@ -110,6 +110,6 @@ def test_at_most_one_replica_leads(tries: list[tuple[bool, bool, bool, list[int]
     lease = Lease()
     electors = [Elector(f"r{number}") for number in range(3)]
     for number, (*reachable, order) in enumerate(tries):
-        for one in order:
-            electors[one].tick(2 * number * SECOND, lease, reachable=reachable[one])
+        for candidate in order:
+            electors[candidate].tick(2 * number * SECOND, lease, reachable=reachable[candidate])
             assert sum(elector.role is Role.LEADER for elector in electors) <= 1

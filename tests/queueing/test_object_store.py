@@ -63,8 +63,8 @@ class TestCreate:
             made(store.create(0, KubeObject(kind, namespace, "a")))
             for kind, namespace in [("RayCluster", "x"), ("RayCluster", "y"), ("RayJob", "x")]
         ]
-        assert [one.resource_version for one in found] == [1, 2, 3]
-        assert len({one.uid for one in found}) == 3
+        assert [obj.resource_version for obj in found] == [1, 2, 3]
+        assert len({obj.uid for obj in found}) == 3
         assert store.objects("RayCluster") == tuple(found[:2])
         assert store.objects("RayCluster", {"y"}) == (found[1],)
         assert store.objects("Pod") == ()
@@ -92,7 +92,7 @@ class TestGeneration:
     @pytest.mark.parametrize("field", ["labels", "annotations"])
     def test_metadata_change_keeps_generation(self, field: str) -> None:
         store = ObjectStore()
-        changed = made(store.patch("RayCluster", cluster(store).key, lambda one: relabelled(one, field)))
+        changed = made(store.patch("RayCluster", cluster(store).key, lambda obj: relabelled(obj, field)))
         assert getattr(changed, field) == {"a": "b"}
         assert (changed.generation, changed.resource_version) == (1, 2)
 
@@ -131,7 +131,7 @@ class TestWrites:
         "write",
         [
             lambda store, gone: store.update(gone),
-            lambda store, gone: store.patch(gone.kind, gone.key, lambda one: one),
+            lambda store, gone: store.patch(gone.kind, gone.key, lambda obj: obj),
             lambda store, gone: store.delete(0, gone.kind, gone.key),
         ],
         ids=["update", "patch", "delete"],
@@ -146,8 +146,8 @@ class TestWrites:
     @pytest.mark.parametrize(
         "write",
         [
-            lambda store, one: store.update(one),
-            lambda store, one: store.patch(one.kind, one.key, lambda newest: newest),
+            lambda store, obj: store.update(obj),
+            lambda store, obj: store.patch(obj.kind, obj.key, lambda newest: newest),
         ],
         ids=["update", "patch"],
     )
@@ -163,7 +163,7 @@ class TestWrites:
         store = ObjectStore()
         store.update(dataclasses.replace(cluster(store), spec=2))
         old = store.get("RayCluster", "ns/a")
-        answer = store.patch("RayCluster", "ns/a", lambda one: dataclasses.replace(one, labels={"a": "b"}))
+        answer = store.patch("RayCluster", "ns/a", lambda obj: dataclasses.replace(obj, labels={"a": "b"}))
         assert (made(answer).spec, made(answer).labels) == (2, {"a": "b"})
         assert answer.event == WatchEvent(EventType.MODIFIED, old, answer.object)
 

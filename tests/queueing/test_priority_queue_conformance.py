@@ -135,7 +135,7 @@ class TestPriority:
             for priority in priorities:
                 queue.add(f"{name}{number}@{priority}", after=delay, priority=priority)
         queue.pass_time(1)
-        wanted = [(f"{name}{number}@{each}", each) for each in reversed(priorities) for number in range(1000)]
+        wanted = [(f"{name}{number}@{level}", level) for level in reversed(priorities) for number in range(1000)]
         assert queue.drain() == wanted
         assert queue.depth == dict.fromkeys(priorities, 0)
         assert queue.counted == (5000, retries)

@@ -29,7 +29,7 @@ def options(priorities: st.SearchStrategy[int | None]) -> st.SearchStrategy[AddO
 def histogram(durations: list[int]) -> tuple[list[int], int]:
     """Counts per bucket and the sum of durations."""
     bounds = (-1, *DURATION_BOUNDS_NS, 10**30)
-    buckets = [sum(low < each <= high for each in durations) for low, high in pairwise(bounds)]
+    buckets = [sum(low < duration <= high for duration in durations) for low, high in pairwise(bounds)]
     return buckets, sum(durations)
 
 
@@ -87,7 +87,7 @@ class Comparison(RuleBasedStateMachine):
     @rule(key=st.sampled_from("abxy"))
     def done_of_any(self, key: str) -> None:
         """Give back a key that may not be in work."""
-        self.in_work = [each for each in self.in_work if each != key]
+        self.in_work = [busy_key for busy_key in self.in_work if busy_key != key]
         self.queue.done(self.now_ns, key)
         self.naive.done(self.now_ns, key)
 

@@ -45,7 +45,7 @@ def test_queue_matches_traces_with_sorted_handoffs(shared: Path) -> None:
 
 def test_altered_trace_is_reported_as_different(data: Path) -> None:
     for name, change in (("len", 99), ("out", ["k0@77"]), ("requeues", 99)):
-        trace = next(each for each in read_traces(data / FILE) if any(name in op for op in each["ops"]))
+        trace = next(candidate for candidate in read_traces(data / FILE) if any(name in op for op in candidate["ops"]))
         next(op for op in trace["ops"] if name in op)[name] = change
         assert f"'{name}': " in (difference(trace) or "")
     trace = next(read_traces(data / FILE))

@@ -114,7 +114,7 @@ class TestDrop:
         (record, _) = queue.pending()
         queue.drop(record)
         queue.tick(6 * SECOND)
-        assert [one.key for one in queue.ready()] == ["b"]
+        assert [item.key for item in queue.ready()] == ["b"]
         assert queue.metrics.depth == {0: 1}
         check_structure(queue)
 

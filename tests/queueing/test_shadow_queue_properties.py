@@ -20,8 +20,8 @@ DELAYS_MS: Final = (0, 0, 1, 2, 3, 5, 8, 40, -1)
 def held(queue: PriorityQueue) -> dict[str, tuple[int, int, int]]:
     """Pending keys: where each stands, its priority, and since or until when."""
     return {
-        one.key: (one.place, one.priority, one.ready_at_ns if one.place == PLACE_WAITING else one.ready_since_ns)
-        for one in queue.pending()
+        item.key: (item.place, item.priority, item.ready_at_ns if item.place == PLACE_WAITING else item.ready_since_ns)
+        for item in queue.pending()
     }
 
 
@@ -86,10 +86,10 @@ class Shadowing(RuleBasedStateMachine):
     def done(self, which: int, is_success: bool) -> None:
         """Give back a key."""
         key = self.in_work.pop(which % len(self.in_work))
-        for one in (self.queue, self.shadow):
+        for queue in (self.queue, self.shadow):
             if is_success:
-                one.forget(key)
-            one.done(self.now_ns, key)
+                queue.forget(key)
+            queue.done(self.now_ns, key)
         self.tell()
 
     @rule(milliseconds=st.sampled_from((0, 1, 2, 5, 20)))
@@ -116,7 +116,7 @@ class Shadowing(RuleBasedStateMachine):
     @invariant()
     def tells_what_it_holds(self) -> None:
         """What is ready, and what waits until when, is told as it is."""
-        ready = {one.key: one.priority for one in self.shadow.ready()}
+        ready = {item.key: item.priority for item in self.shadow.ready()}
         for key in "abcdefg":
             place, priority, time_ns = held(self.queue).get(key, (None, None, None))
             assert self.shadow.pending_priority(key) == priority
@@ -177,7 +177,7 @@ class Losing(Shadowing):
     @invariant()
     def tells_what_it_holds(self) -> None:
         """No key is ready that is not pending."""
-        assert {one.key for one in self.shadow.ready()} <= {one.key for one in self.shadow.pending()}
+        assert {item.key for item in self.shadow.ready()} <= {item.key for item in self.shadow.pending()}
 
 
 TestShadowing = Shadowing.TestCase

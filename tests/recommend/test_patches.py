@@ -47,9 +47,9 @@ SETTINGS: Final = advice(concurrency=4.0, qps=100.0, burst=200.0)
 def patches(given: Advice, version: str | None, args: tuple[str, ...] = COMMAND) -> dict[str, Patch]:
     """Patches by kind."""
     made = render_patches(given, version, args)
-    assert len({one.kind for one in made}) == len(made)
-    assert all(one.title and one.text.endswith("\n") for one in made)
-    return {one.kind: one for one in made}
+    assert len({patch.kind for patch in made}) == len(made)
+    assert all(patch.title and patch.text.endswith("\n") for patch in made)
+    return {patch.kind: patch for patch in made}
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def test_patches_match_golden(
     golden: Golden, name: str, given: Advice, version: str | None, args: tuple[str, ...]
 ) -> None:
     made = render_patches(given, version, args)
-    text = "".join(f"# {one.kind}: {one.title}\n{one.text}" for one in made)
+    text = "".join(f"# {patch.kind}: {patch.title}\n{patch.text}" for patch in made)
     golden.check(f"patches/{name}.txt", text)
 
 
@@ -199,7 +199,11 @@ def values_in_force(args: list[str]) -> dict[str, str]:
 
 def deployment(path: Path) -> Json:
     """The operator's Deployment in a rendered chart."""
-    return next(one for one in yaml.safe_load_all(path.read_text(encoding="utf-8")) if one["kind"] == "Deployment")
+    return next(
+        document
+        for document in yaml.safe_load_all(path.read_text(encoding="utf-8"))
+        if document["kind"] == "Deployment"
+    )
 
 
 def container(document: Json) -> Json:
@@ -268,8 +272,8 @@ def merge(target: Json, patch: Json) -> Json:
             merged[name] = merge(merged.get(name), value)
         return merged
     if isinstance(patch, list):
-        by_name = {one["name"]: one for one in target}
-        return [*(by_name | {one["name"]: merge(by_name.get(one["name"]), one) for one in patch}).values()]
+        by_name = {item["name"]: item for item in target}
+        return [*(by_name | {item["name"]: merge(by_name.get(item["name"]), item) for item in patch}).values()]
     return patch
 
 
@@ -290,7 +294,7 @@ def test_the_kustomization_holds_both_patches(shared: Path) -> None:
     args = tuple(container(deployment(shared / "manifests" / "default.yaml"))["args"])
     made = patches(ALL, "1.7.0", args)
     listed = yaml.safe_load(made["kustomize"].text)["patches"]
-    assert [one["target"]["name"] for one in listed] == ["kuberay-operator", "kuberay-operator"]
+    assert [entry["target"]["name"] for entry in listed] == ["kuberay-operator", "kuberay-operator"]
     assert json.loads(listed[0]["patch"]) == json.loads(made["deployment-args"].text)
     assert yaml.safe_load(listed[1]["patch"]) == yaml.safe_load(made["deployment-resources"].text)
 

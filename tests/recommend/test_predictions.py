@@ -29,12 +29,12 @@ def predicted(*parts: object, concurrency: KnobAdvice = KEPT, qps: KnobAdvice = 
     """Predictions by quantity; each interval holds what is and what is expected."""
     advice = Advice(concurrency=concurrency, qps=qps, burst=UNKNOWN, cpu_cores=UNKNOWN, memory_bytes=UNKNOWN)
     made = predict(diagnosis_of(SATURATED, of=case(*parts)), advice)
-    for one in made:
-        assert one.low <= one.then <= one.high
-        assert one.low <= one.now <= one.high
-        assert one.method
-        assert one.unit
-    return {one.quantity: one for one in made}
+    for prediction in made:
+        assert prediction.low <= prediction.then <= prediction.high
+        assert prediction.low <= prediction.now <= prediction.high
+        assert prediction.method
+        assert prediction.unit
+    return {entry.quantity: entry for entry in made}
 
 
 def test_no_change_gives_no_prediction() -> None:

@@ -49,7 +49,7 @@ def named(name: str) -> Profile:
 
 def text_of(made: tuple[Patch, ...]) -> str:
     """All of them, whole."""
-    return "".join(f"# {one.kind}: {one.title}\n{one.text}" for one in made)
+    return "".join(f"# {patch.kind}: {patch.title}\n{patch.text}" for patch in made)
 
 
 @pytest.mark.parametrize("name", ["flux", "argo-workflows", "generic"])
@@ -80,7 +80,9 @@ def test_arguments_are_replaced_in_place_or_prepended(
     made = {patch.kind: patch for patch in profile_patches(advice(concurrency=4.0), OWN, args, "")}
     first, *rest = json.loads(made["deployment-args"].text)
     assert first == {"op": "test", "path": "/spec/template/spec/containers/0/name", "value": "manager"}
-    assert [(one["op"], one["path"].rpartition("/")[2], one["value"]) for one in rest] == operations
+    assert [
+        (operation["op"], operation["path"].rpartition("/")[2], operation["value"]) for operation in rest
+    ] == operations
 
 
 def test_controller_specific_flag_is_used() -> None:

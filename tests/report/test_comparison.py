@@ -132,9 +132,9 @@ def test_markdown_escapes_input_text(worked: Comparison) -> None:
 
 def test_json_matches_schema_and_round_trips(worked: Comparison, refused: Comparison) -> None:
     schema = json.loads(SCHEMA.read_text(encoding="utf-8"))
-    for one in (worked, refused):
-        jsonschema.validate(json.loads(format_json(one)), schema)
-        assert msgspec.json.decode(format_json(one), type=Comparison) == one
+    for comparison in (worked, refused):
+        jsonschema.validate(json.loads(format_json(comparison)), schema)
+        assert msgspec.json.decode(format_json(comparison), type=Comparison) == comparison
 
 
 def test_published_schema_matches_the_code() -> None:

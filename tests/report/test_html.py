@@ -106,7 +106,7 @@ def test_content_security_policy_allows_only_own_style(example: Report) -> None:
     html = render_html(example)
     style = html.partition("<style>")[2].partition("</style>")[0]
     digest = base64.b64encode(hashlib.sha256(style.encode()).digest()).decode()
-    (policy,) = (one["content"] for one in Document(html).all("meta") if one.get("http-equiv"))
+    (policy,) = (element["content"] for element in Document(html).all("meta") if element.get("http-equiv"))
     assert policy == f"default-src 'none'; style-src 'sha256-{digest}'; base-uri 'none'; form-action 'none'"
     assert "url(" not in style
     assert "@import" not in style
@@ -116,12 +116,12 @@ def test_html_has_landmarks_table_heads_and_chart_descriptions(document: Documen
     for tag in ("header", "nav", "main", "footer", "h1"):
         assert len(document.all(tag)) == 1
     assert document.all("html") == [{"lang": "en"}]
-    assert all(one.get("scope") in ("col", "row") for one in document.all("th"))
-    assert len([one for one in document.all("div") if one.get("role") == "group" and one["aria-label"]]) == len(
-        document.all("table")
-    )
-    for one in document.all("svg"):
-        assert one.get("role") == "img" or one.get("aria-hidden") == "true"
+    assert all(element.get("scope") in ("col", "row") for element in document.all("th"))
+    assert len(
+        [element for element in document.all("div") if element.get("role") == "group" and element["aria-label"]]
+    ) == len(document.all("table"))
+    for svg in document.all("svg"):
+        assert svg.get("role") == "img" or svg.get("aria-hidden") == "true"
 
 
 def test_hostile_text_is_shown_as_text(example: Report) -> None:
@@ -144,7 +144,7 @@ def test_report_without_timeline_has_no_charts(example: Report) -> None:
     )
     document = Document(render_html(bare))
     assert document.all("svg") == []
-    assert [one["id"] for one in document.all("section")] == ["advice", "findings", "settings"]
+    assert [element["id"] for element in document.all("section")] == ["advice", "findings", "settings"]
 
 
 def test_only_three_busiest_controllers_get_charts(example: Report) -> None:
@@ -152,9 +152,9 @@ def test_only_three_busiest_controllers_get_charts(example: Report) -> None:
     template = {series.quantity: series for series in example.timeline.series if series.controller == "raycluster"}
     busy = {"a": 1.0, "b": 4.0, "c": 0.01, "d": 2.0, "e": 3.0}
     series = tuple(
-        msgspec.structs.replace(one, controller=name, values=(level,) * len(one.values))
+        msgspec.structs.replace(value, controller=name, values=(level,) * len(value.values))
         for name, level in busy.items()
-        for one in template.values()
+        for value in template.values()
     )
     timeline = msgspec.structs.replace(example.timeline, series=series)
     html = render_html(msgspec.structs.replace(example, timeline=timeline))

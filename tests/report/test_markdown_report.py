@@ -98,7 +98,7 @@ def test_backticks_in_patch_do_not_end_the_fence(example: Report) -> None:
 
 
 def test_code_with_backticks_stays_code(example: Report) -> None:
-    keys = tuple(msgspec.structs.replace(one, name=name) for one, name in zip(example.keys, ("a``b", ""), strict=False))
+    keys = tuple(msgspec.structs.replace(key, name=name) for key, name in zip(example.keys, ("a``b", ""), strict=False))
     text = render_markdown_report(msgspec.structs.replace(example, keys=keys, namespaces=()))
     codes = [token.content for token in tokens(text) if token.type == "code_inline"]
     assert f"raycluster {keys[0].namespace}/a``b" in codes

@@ -36,7 +36,7 @@ def test_advice_for_other_operators_has_no_kuberay_terms(shared: Path) -> None:
         document = json.loads(render_json(report))
         said = {text for part in (document["findings"], document["advice"]["actions"]) for text in texts(part)}
         text = plain_report(report, width=10_000, verbose=True)
-        for one in sorted(said, key=len, reverse=True):
-            text = text.replace(one, "")
+        for phrase in sorted(said, key=len, reverse=True):
+            text = text.replace(phrase, "")
         assert OF_KUBERAY.findall(text) == [], path.name
     assert seen

@@ -141,7 +141,7 @@ def test_upgrade_is_the_next_step_and_says_what_it_needs():
 @pytest.mark.parametrize("direction", [Direction.RAISE, Direction.KEEP, Direction.NO_NUMBER])
 def test_setting_without_a_value_has_its_reason(direction):
     advice, knob = example().advice, KnobAdvice(direction=direction, current=None, value=None, reason="the reason")
-    kept = {name: replace(other, direction=Direction.KEEP) for name, other in advice.knobs()}
+    kept = {name: replace(other_knob, direction=Direction.KEEP) for name, other_knob in advice.knobs()}
     step = make_summary(replace(example(), advice=replace(advice, **kept | {"concurrency": knob}))).next_step
     assert "--reconcile-concurrency" in step
     assert "the reason" in step

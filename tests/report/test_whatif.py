@@ -119,7 +119,7 @@ def test_cpu_limit_column_appears_only_when_used() -> None:
 
 def pictures(result: WhatIf) -> list[ET.Element]:
     """The pictures of a result, read as XML."""
-    return [ET.fromstring(str(one)) for one in draw_heat_maps(result)]
+    return [ET.fromstring(str(heat_map)) for heat_map in draw_heat_maps(result)]
 
 
 def test_heat_map_describes_every_cell() -> None:
@@ -132,7 +132,7 @@ def test_heat_map_describes_every_cell() -> None:
     assert "64 workers, QPS 20: 5.9 s (guess, unfinished)." in described
     assert described.count("worker") == 9
     assert (svg.get("aria-labelledby") or "").split() == ["heat-0-title", "heat-0-desc"]
-    levels = [(one.get("class") or "").split()[1] for one in svg.findall("rect")]
+    levels = [(rect.get("class") or "").split()[1] for rect in svg.findall("rect")]
     assert (levels[0], levels[-1]) == ("level-5", "level-0")
 
 
@@ -152,7 +152,7 @@ def test_each_burst_and_limit_has_its_own_heat_map() -> None:
 
 
 def test_result_without_waits_has_no_heat_map() -> None:
-    bare = tuple(msgspec.structs.replace(one, estimates=()) for one in example().cells)
+    bare = tuple(msgspec.structs.replace(grid_cell, estimates=()) for grid_cell in example().cells)
     result = changed(cells=bare, best=(BestSettings(quantity="makespan_seconds", cell=0),))
     assert list(draw_heat_maps(result)) == []
     assert 'id="wait"' not in render_whatif_html(result)

@@ -69,5 +69,5 @@ def walk(node: Any, above: tuple[Any, ...] = ()) -> Iterator[tuple[Any, tuple[An
             below = [node.vector_selector]
         case _:
             pass
-    for one in below:
-        yield from walk(one, (*above, node))
+    for child in below:
+        yield from walk(child, (*above, node))

@@ -80,7 +80,7 @@ def fired(address: str, rules: Rules, start: float, end: float) -> list[Firing]:
                 if since is not None:
                     labels = {key: value for key, value in series["metric"].items() if key != "__name__"}
                     found.append(Firing(name, labels, since))
-    return sorted(found, key=lambda one: one.since)
+    return sorted(found, key=lambda firing: firing.since)
 
 
 def _held(times: list[float], hold: float, step: float) -> float | None:

@@ -34,7 +34,12 @@ def address(prometheus_tool: Tool, tmp_path_factory: pytest.TempPathFactory) -> 
         cases = {**READING, "whole": WHOLE}
         write(
             found,
-            [one for name, case in cases.items() for form in FORMS for one in series_of(case, f"{name}-{form}", form)],
+            [
+                series
+                for name, case in cases.items()
+                for form in FORMS
+                for series in series_of(case, f"{name}-{form}", form)
+            ],
         )
         yield found
 
@@ -47,8 +52,8 @@ def rules() -> tuple[str, str]:
 
 def test_alerts_fire_in_the_same_minute_in_every_form(address: str) -> None:
     found: dict[tuple[str, str], float] = {}
-    for one in fired(address, Rules.of(*rules()), START, START + 60 * (MINUTES - 1)):
-        found.setdefault((one.alert, one.labels.get("cluster", "")), (one.since - START) / 60 - BAD)
+    for firing in fired(address, Rules.of(*rules()), START, START + 60 * (MINUTES - 1)):
+        found.setdefault((firing.alert, firing.labels.get("cluster", "")), (firing.since - START) / 60 - BAD)
     assert "KubeRayWorkersSaturated" in READING
     for name, case in READING.items():
         minutes = {form: found.get((name, f"{name}-{form}")) for form in FORMS}
@@ -68,11 +73,11 @@ def recorded() -> Mapping[str, str]:
 def test_recorded_figures_are_the_same_in_every_form(address: str, name: str) -> None:
     figures = {
         form: {
-            frozenset(one["metric"].items()) - {("cluster", f"whole-{form}"), ("namespace", f"whole-{form}")}: float(
-                one["value"][1]
+            frozenset(series["metric"].items()) - {("cluster", f"whole-{form}"), ("namespace", f"whole-{form}")}: float(
+                series["value"][1]
             )
-            for one in instant(address, recorded()[name], START + 60 * (BAD + 20))
-            if one["metric"]["cluster"] == f"whole-{form}"
+            for series in instant(address, recorded()[name], START + 60 * (BAD + 20))
+            if series["metric"]["cluster"] == f"whole-{form}"
         }
         for form in FORMS
     }

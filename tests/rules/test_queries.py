@@ -78,9 +78,9 @@ def test_selectors_match_only_the_operators_series(rule: Record | Alert) -> None
             assert "job" in matchers or "container" in matchers
             if node.name.startswith(("workqueue_", "controller_runtime_")):
                 assert any(
-                    is_a(one, promql.BinaryExpr)
-                    and (str(one.op), getattr(one.rhs, "name", "")) == ("unless", EMBEDDED_RECORD)
-                    for one in above
+                    is_a(ancestor, promql.BinaryExpr)
+                    and (str(ancestor.op), getattr(ancestor.rhs, "name", "")) == ("unless", EMBEDDED_RECORD)
+                    for ancestor in above
                 )
 
 
@@ -95,7 +95,7 @@ def test_functions_and_ranges_fit_the_metric_type(rule: Record | Alert) -> None:
             if kind == "histogram":
                 assert above[-2].func.name.startswith("histogram_")
         elif is_a(node, promql.VectorSelector) and not RECORDED.fullmatch(node.name):
-            is_ranged = any(is_a(one, promql.MatrixSelector) for one in above)
+            is_ranged = any(is_a(ancestor, promql.MatrixSelector) for ancestor in above)
             assert is_ranged or metric_of(node.name, FAMILIES).type == "gauge", node.name
 
 
@@ -127,7 +127,7 @@ def test_divisions_are_guarded_and_outside_aggregations(rule: Record | Alert) ->
     """One 0/0 inside a sum makes the whole sum NaN."""
     for node, above in nodes(rule):
         if is_a(node, promql.BinaryExpr) and str(node.op) == "/":
-            assert not any(is_a(one, promql.AggregateExpr) for one in above)
+            assert not any(is_a(ancestor, promql.AggregateExpr) for ancestor in above)
             if not is_a(node.rhs, promql.NumberLiteral):
                 assert is_a(node.rhs, promql.ParenExpr)
                 assert str(node.rhs.expr.op) == ">"
@@ -149,7 +149,7 @@ def test_depth_is_summed_over_priorities(rule: Record | Alert) -> None:
     """KubeRay 1.7 has two series where older releases have one."""
     for node, above in nodes(rule):
         if is_a(node, promql.VectorSelector) and node.name == "workqueue_depth":
-            sums = [one for one in above if is_a(one, promql.AggregateExpr)]
+            sums = [ancestor for ancestor in above if is_a(ancestor, promql.AggregateExpr)]
             assert sums
             assert "priority" not in sums[-1].modifier.labels
 

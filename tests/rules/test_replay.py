@@ -60,8 +60,8 @@ def test_recording_fires_the_alert_of_its_expected_finding(name: str, tool: Tool
     found = firings(tool, folder, RECORDED_SCALE, sidecar=has_sidecar(folder))
     answer = expected(folder)
     assert row(name, answer.get("primary", ""), found=found) in PAGE
-    codes = {code.value for one in found for code in ALERTS[one.alert].findings}
-    loud = {one.alert for one in found if ALERTS[one.alert].severity is not Severity.INFO}
+    codes = {code.value for firing in found for code in ALERTS[firing.alert].findings}
+    loud = {firing.alert for firing in found if ALERTS[firing.alert].severity is not Severity.INFO}
     wrong = {alert for alert in loud for code in ALERTS[alert].findings if code.value in answer.get("must_not", ())}
     assert wrong == set()
     if answer.get("primary") == "healthy":

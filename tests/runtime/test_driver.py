@@ -50,7 +50,7 @@ def running(driver: Driver) -> Iterator[Driver]:
 @pytest.fixture(autouse=True)
 def _no_thread_is_left() -> Iterator[None]:
     yield
-    assert not [one for one in threading.enumerate() if one.name.startswith("x-")]
+    assert not [thread for thread in threading.enumerate() if thread.name.startswith("x-")]
 
 
 def test_ct_19_21_26_keys_of_any_thread_are_reconciled() -> None:

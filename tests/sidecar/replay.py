@@ -122,7 +122,10 @@ def replay(
     # The recorder lists what exists one kind after the other; until it is through, what exists is not known.
     listed = max((time for time, change in received if change.is_initial_list), default=float("-inf"))
     streams: tuple[Iterable[tuple[float, Action]], ...] = (
-        ((one.time, _call(EventCorrelator.record, one)) for one in _distinct(source.log() if log is None else log)),
+        (
+            (record.time, _call(EventCorrelator.record, record))
+            for record in _distinct(source.log() if log is None else log)
+        ),
         ((time, _call(EventCorrelator.change, time, change)) for time, change in received),
         ((listed, _call(EventCorrelator.mark_listed, kind)) for kind in sorted(_KINDS)),
         ((time, _ignoring(scraped, time, gauges)) for time, gauges in scrapes(store)),

@@ -31,8 +31,8 @@ _MILLISECOND = 1_000_000
 def durations(*milliseconds: int) -> HistogramSnapshot:
     """A histogram of these."""
     histogram = DurationHistogram(DURATION_BOUNDS_NS)
-    for each in milliseconds:
-        histogram.observe(each * _MILLISECOND)
+    for duration in milliseconds:
+        histogram.observe(duration * _MILLISECOND)
     return HistogramSnapshot.from_histogram(histogram)
 
 

@@ -19,7 +19,7 @@ class Cluster:
         self.world = World(KeyState(since))
 
     def examine(self, now: float, found: ObservedObject | None = CLUSTER) -> float | None:
-        world = self.world.has(now, *(pod(str(number), pod_start=one) for number, one in enumerate(self.pods)))
+        world = self.world.has(now, *(pod(str(number), pod_start=start) for number, start in enumerate(self.pods)))
         (world.has if found else world.lacks)(now, found or CLUSTER)
         return world.state.reconcile(now, "raycluster", CLUSTER.key, world.operator)
 
@@ -27,7 +27,7 @@ class Cluster:
         return {phase: count for phase, count in self.world.state.view(0.0).starting.items() if count}
 
     def seconds(self) -> dict[StartPhase, float]:
-        return {phase: one.sum_ns / 1e9 for phase, one in self.world.state.view(0.0).start_seconds.items()}
+        return {phase: histogram.sum_ns / 1e9 for phase, histogram in self.world.state.view(0.0).start_seconds.items()}
 
 
 def test_start_is_tracked_by_phase_and_counted_once() -> None:

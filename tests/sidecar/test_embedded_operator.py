@@ -99,12 +99,12 @@ def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path
             "Service": 1,
             "Job": 0,
         }
-        assert all(one.has_synced and not one.members[""]._failure for one in operator.informers.values())
+        assert all(cache.has_synced and not cache.members[""]._failure for cache in operator.informers.values())
     found = next(call for controller, _, call in looked.calls if controller == "raycluster")
     assert found is not None
     assert found.uid == "uid-one"
     assert api.verbs == {"GET"}
-    assert not any("secrets" in one.path for one in api.asked)
+    assert not any("secrets" in request.path for request in api.asked)
 
 
 def test_changes_come_at_priority_zero(api: ApiServer, tmp_path: Path) -> None:
@@ -181,7 +181,7 @@ def test_unreachable_server_is_retried_and_stop_is_quick(api: ApiServer, tmp_pat
     with connected("http://127.0.0.1:9", tmp_path) as (client, _):
         operator = EmbeddedOperator(client, looked)
         operator.start()
-        until(lambda: all(one.members[""]._failure for one in operator.informers.values()))
+        until(lambda: all(cache.members[""]._failure for cache in operator.informers.values()))
         assert operator.stop()
     assert looked.calls == []
 
@@ -226,8 +226,14 @@ def test_pulling_event_gives_the_sandbox_time(
     put_pulled_pod(api, 100.0)
     api.refuse = lambda asked: status if asked.path.endswith("/events") else None
     with operating(api, tmp_path, Looked()) as operator:
-        until(lambda: [operator.get_start(one).sandbox for one in operator.list_pods("team-a/one")] == [sandbox])
-    assert {one.query["fieldSelector"] for one in api.asked if one.path.endswith("/events")} == {"reason=Pulling"}
+        until(
+            lambda: (
+                [operator.get_start(listed_pod).sandbox for listed_pod in operator.list_pods("team-a/one")] == [sandbox]
+            )
+        )
+    assert {request.query["fieldSelector"] for request in api.asked if request.path.endswith("/events")} == {
+        "reason=Pulling"
+    }
 
 
 def test_controllers_have_the_advisor_prefix(api: ApiServer, tmp_path: Path) -> None:

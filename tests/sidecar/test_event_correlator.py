@@ -140,7 +140,7 @@ class TestStart:
         world.correlator.change(2.0, Change(ChangeType.DELETE, cluster("a"), None))
         world.correlator.change(2.0, Change(ChangeType.DELETE, cluster("never seen"), None))
         world.starts(5.0)
-        assert [one.key for one in world.correlator.controller(CLUSTERS)._queue.ready()] == ["ns/b"]
+        assert [item.key for item in world.correlator.controller(CLUSTERS)._queue.ready()] == ["ns/b"]
 
     def test_source_lines_close_in_time_are_one_start(self, world: World) -> None:
         world.has(1.0, cluster("a"), is_initial_list=True)

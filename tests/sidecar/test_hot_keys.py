@@ -18,7 +18,7 @@ def look(
     keys: HotKeys, at: float, running: Iterable[RunningReconcile] = (), waiting: Mapping[str, int] | None = NOBODY
 ) -> list[str]:
     """The hot keys at a time."""
-    return [one.key for one in keys.view(START + at, running, waiting)]
+    return [hot_key.key for hot_key in keys.view(START + at, running, waiting)]
 
 
 def only(keys: HotKeys, at: float, running: Iterable[RunningReconcile] = ()) -> HotKey:
@@ -132,7 +132,7 @@ class TestHysteresis:
         for number in range(40 * 40):
             ran(keys, "a/hot", number / 40, 0.0025)
             if number % 40 == 39:
-                since |= {one.since for one in keys.view(START + (number + 1) / 40, (), NOBODY)}
+                since |= {hot_key.since for hot_key in keys.view(START + (number + 1) / 40, (), NOBODY)}
         assert len(since) == 1
         assert 5.0 <= since.pop() - START <= 12.0
 
@@ -144,7 +144,9 @@ class TestWhatIsTold:
             ran(keys, "a/hot", number / 10, 0.09)
             ran(keys, f"a/job-{number % 50}", number / 10, 0.09, controller="rayjob")
         found = keys.view(START + 20.0, (), {"raycluster": 0, "rayjob": 0})
-        assert [(one.controller, one.key, one.busy_share) for one in found] == [("raycluster", "a/hot", 1.0)]
+        assert [(hot_key.controller, hot_key.key, hot_key.busy_share) for hot_key in found] == [
+            ("raycluster", "a/hot", 1.0)
+        ]
 
 
 def hot_and_written(keys: HotKeys) -> None:

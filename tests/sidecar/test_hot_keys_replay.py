@@ -60,8 +60,8 @@ class Player:
     def look(self, now: float) -> tuple[HotKey, ...]:
         """The verdict."""
         running = [
-            RunningReconcile(one.controller, one.key, one.time, now if one.exact else last)
-            for one, last in self.correlator.tracker.in_progress()
+            RunningReconcile(reconcile.controller, reconcile.key, reconcile.time, now if reconcile.exact else last)
+            for reconcile, last in self.correlator.tracker.in_progress()
         ]
         controllers = self.correlator.controllers.items()
         waiting = {
@@ -132,31 +132,31 @@ def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
         found += 1
         measured = expected["measured"]
         received = verdicts(folder)
-        named = [(time, one) for time, hot in received for one in hot]
+        named = [(time, entry) for time, hot in received for entry in hot]
         assert named, folder.name
         first_time, first = named[0]
         hot_key = measured.get("hot_key", first.key)  # not every recording names it
         assert (first.controller, first.key) == ("raycluster", hot_key), folder.name
         assert 0.0 <= first_time - measured["load_start"] <= SOON_SECONDS, folder.name
-        assert {one.key for _, one in named} == {hot_key}, folder.name
-        assert len({one.since for _, one in named}) == 1, f"{folder.name}: it went and came again"
+        assert {entry.key for _, entry in named} == {hot_key}, folder.name
+        assert len({entry.since for _, entry in named}) == 1, f"{folder.name}: it went and came again"
         assert named[-1][0] < received[-1][0], f"{folder.name}: it is still hot a minute after the end"
     assert found >= 2
 
 
 def test_no_key_is_hot_in_other_recordings(shared: Path) -> None:
     wrong = {
-        f"{folder.name}: {one.controller} {one.key}"
+        f"{folder.name}: {hot_key.controller} {hot_key.key}"
         for folder, expected in recordings(shared)
         if not is_hot(expected)
         for _, hot in verdicts(folder)
-        for one in hot
+        for hot_key in hot
     }
     assert not wrong
 
 
 @pytest.mark.parametrize("name", ["hot-key-annotation-writer", "hot-key-big-scale-up"])
 def test_recorded_hot_key_has_high_share_and_no_writer(shared: Path, name: str) -> None:
-    hot = [one for _, found in verdicts(shared / "recordings" / name) for one in found]
-    assert all(one.busy_share > 0.4 and one.writer == "" for one in hot)
-    assert max(one.busy_share for one in hot) > 0.9
+    hot = [hot_key for _, found in verdicts(shared / "recordings" / name) for hot_key in found]
+    assert all(hot_key.busy_share > 0.4 and hot_key.writer == "" for hot_key in hot)
+    assert max(hot_key.busy_share for hot_key in hot) > 0.9

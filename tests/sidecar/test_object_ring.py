@@ -52,7 +52,7 @@ def test_change_type_maps_to_event() -> None:
             Change(ChangeType.UPDATE, None, None),
         )
     ]
-    assert [None if one is None else one.event for one in found] == ["ADDED", "DELETED", None]
+    assert [None if change is None else change.event for change in found] == ["ADDED", "DELETED", None]
 
 
 def test_ring_keeps_the_newest_relevant_changes() -> None:

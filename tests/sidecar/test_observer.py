@@ -249,9 +249,9 @@ class TestHotKeys:
 def pieces(folder: Path) -> Iterator[tuple[float, int, object]]:
     """What a recording has, in the order of time."""
     source = RecordingSource(folder)
-    records = ((one.time, number, one) for number, one in enumerate(source.log()))
+    records = ((log_record.time, number, log_record) for number, log_record in enumerate(source.log()))
     events = ((time, number, change) for number, (time, change) in enumerate(changes(source)))
-    yield from heapq.merge(records, events, key=lambda one: one[:1])
+    yield from heapq.merge(records, events, key=lambda entry: entry[:1])
 
 
 class TestRecording:

@@ -132,7 +132,7 @@ class TestLifeOfTheProcess:
         clock = HandClock()
         life = Lifecycle(GIB, clock)
         settings = Settings(log_file=tmp_path / "operator.log", watch=False, host="127.0.0.1", port=0)
-        parts = [one for one in assemble_sidecar(settings, life) if one.name in {"log", "server"}]
+        parts = [part for part in assemble_sidecar(settings, life) if part.name in {"log", "server"}]
         (port,) = [part.port for part in parts if isinstance(part, Server)]
         supervisors = [Supervisor(part, life.stop) for part in parts]
         for supervisor in supervisors:
@@ -277,7 +277,7 @@ class TestLife:
         for _ in range(4):
             life.tick()
             clock.pause(life.stop, 1.0)
-        assert [round(one) for one in received] == [-3600]
+        assert [round(offset) for offset in received] == [-3600]
         assert life.self_view().clock_jumps == 1
         assert caplog.messages == [Mentions("clock ... -3600.0 s")]
 

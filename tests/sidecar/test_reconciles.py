@@ -178,17 +178,17 @@ class TestInfoLevel:
     def test_significant_line_after_last_line_keeps_it_open(self, world: World) -> None:
         world.take(last_line(1.0, "a", "1"), line(1.1, "a", "1", Subject.POD_CREATED), last_line(1.0, "b", "2"))
         world.take(line(1.1, "b", "2"))
-        assert [one.began.key for one in world.tick(3.0)] == ["ns/b"]
+        assert [reconcile.began.key for reconcile in world.tick(3.0)] == ["ns/b"]
 
     def test_30_seconds_of_silence_end_any_reconcile(self, world: World) -> None:
         world.take(line(1.0, "a", "1"))
         assert world.tick(31.0) == []
-        assert [one.time for one in world.tick(31.1)] == [1.0]
+        assert [reconcile.time for reconcile in world.tick(31.1)] == [1.0]
 
     def test_next_reconcile_of_a_key_ends_the_previous(self, world: World) -> None:
         (found,) = world.take(line(1.0, "a", "1"), line(1.5, "a", "1"), line(3.0, "a", "2"))
         assert (found.time, found.likely_time) == (1.5, 1.5)
-        assert [one.time for one in world.began] == [1.0, 3.0]
+        assert [reconcile.time for reconcile in world.began] == [1.0, 3.0]
 
     @pytest.mark.parametrize(("controller", "seconds"), [("rayjob", 3.0), ("rayservice", 2.0), (CLUSTERS, None)])
     def test_polled_kinds_requeue_without_a_log_line(
@@ -215,7 +215,10 @@ class TestWorkers:
         world.take(line(1.0, "a", "1"), last_line(1.1, "b", "2"))
         (found,) = world.take(line(4.0, "c", "3"))
         assert (found.began.key, found.time, found.likely_time) == ("ns/b", 1.1, 4.0)
-        assert [(one.key, last) for one, last in world.tracker.in_progress()] == [("ns/a", 1.0), ("ns/c", 4.0)]
+        assert [(reconcile.key, last) for reconcile, last in world.tracker.in_progress()] == [
+            ("ns/a", 1.0),
+            ("ns/c", 4.0),
+        ]
 
     def test_worker_limit_otherwise_ends_the_longest_silent(self, world: World) -> None:
         world.tracker.set_workers(CLUSTERS, 2)
@@ -230,7 +233,7 @@ class TestWorkers:
     def test_scrape_with_fewer_busy_ends_the_longest_silent(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), line(1.1, "b", "2"), line(1.2, "c", "3"))
         found = world.add_scrape(1.3, 1.0)
-        assert [one.began.key for one in found] == ["ns/a", "ns/b"]
+        assert [reconcile.began.key for reconcile in found] == ["ns/a", "ns/b"]
         assert world.active(CLUSTERS) == 1
 
     def test_scrape_does_not_end_a_reconcile_with_later_lines(self, world: World) -> None:
@@ -239,13 +242,13 @@ class TestWorkers:
 
     def test_scrape_does_not_end_exact_reconciles(self, world: World) -> None:
         world.take(start(1.0, "a", "1"), line(1.1, "b", "2"))
-        assert [one.began.key for one in world.add_scrape(2.0, 0.0)] == ["ns/b"]
+        assert [reconcile.began.key for reconcile in world.add_scrape(2.0, 0.0)] == ["ns/b"]
 
     def test_recent_scrape_keeps_silent_reconciles_open(self, world: World) -> None:
         world.take(line(1.0, "a", "1"), last_line(1.0, "b", "2"))
         world.add_scrape(30.0, 2.0)
         assert world.tick(44.0) == []
-        assert {one.began.key for one in world.tick(45.1)} == {"ns/a", "ns/b"}
+        assert {reconcile.began.key for reconcile in world.tick(45.1)} == {"ns/a", "ns/b"}
 
     def test_scrape_of_idle_controller_changes_nothing(self, world: World) -> None:
         assert world.add_scrape(1.0, 0.0, "rayservice") == []
@@ -272,7 +275,7 @@ class TestLateWords:
         world.take(last_line(1.0, "a", "1"))
         world.tick(2.5)
         world.take(line(3.0, "a", "2"), line(3.1, "a", "2", Subject.END, delay=1.0), line(4.0, "a", "3"))
-        assert [one.time for one in world.began] == [1.0, 3.0, 4.0]
+        assert [reconcile.time for reconcile in world.began] == [1.0, 3.0, 4.0]
 
     def test_closed_reconciles_are_forgotten(self, world: World) -> None:
         for number in range(100):
@@ -288,7 +291,7 @@ class TestRestart:
         world.tracker.set_workers(CLUSTERS, 1)
         world.take(line(1.0, "a", "1"), line(1.0, "a", "2", controller="rayjob"))
         world.tracker.restart(CLUSTERS)
-        assert [one.controller for one, _ in world.tracker.in_progress()] == ["rayjob"]
+        assert [reconcile.controller for reconcile, _ in world.tracker.in_progress()] == ["rayjob"]
         assert world.take(line(2.0, "a", "3"), line(2.0, "b", "4")) == []
 
     def test_restart_without_name_resets_all_controllers(self, world: World) -> None:
@@ -335,5 +338,5 @@ class TestAlways:
                 assert event.began.time <= event.time <= event.likely_time <= now
                 if not event.late:
                     assert in_work.pop(event.began.key) == event.began
-            assert {one.key for one, _ in world.tracker.in_progress()} == in_work.keys()
+            assert {reconcile.key for reconcile, _ in world.tracker.in_progress()} == in_work.keys()
             assert world.active(CLUSTERS) == len(in_work) <= (workers or 4)

@@ -73,8 +73,8 @@ def depth_errors(seen: Replay) -> dict[tuple[str, str], tuple[float, float]]:
     for row in seen.depths:
         rows[row.controller, row.priority].append(row)
     found = {
-        which: (max(one.own for one in each), sum(abs(one.own - one.shadow) for one in each) / len(each))
-        for which, each in rows.items()
+        which: (max(pair.own for pair in depths), sum(abs(pair.own - pair.shadow) for pair in depths) / len(depths))
+        for which, depths in rows.items()
     }
     return {which: (peak, error) for which, (peak, error) in found.items() if peak >= QUEUE}
 
@@ -290,13 +290,13 @@ class TestQueueContent:
 
         offsets = (-NEAR_SECONDS, 0.0, NEAR_SECONDS)
         looks = [
-            (one.time + offset, partial(look, number)) for offset in offsets for number, one in enumerate(received)
+            (dump.time + offset, partial(look, number)) for offset in offsets for number, dump in enumerate(received)
         ]
         replay(verbose, looks=sorted(looks, key=itemgetter(0)))
-        assert [len(each) for each in around.values()] == [3] * len(received)
-        assert max(sum(item.ready_at is None for item in one.items) for one in received) > 50
-        for number, one in enumerate(received):
-            wanted = {item.key: item.priority for item in one.items if item.ready_at is None}
+        assert [len(views) for views in around.values()] == [3] * len(received)
+        assert max(sum(item.ready_at is None for item in dump.items) for dump in received) > 50
+        for number, queue_dump in enumerate(received):
+            wanted = {item.key: item.priority for item in queue_dump.items if item.ready_at is None}
             for key in {key for ready in around[number] for key in ready} | wanted.keys():
                 assert wanted.get(key) in [ready.get(key) for ready in around[number]], key
 
@@ -315,7 +315,7 @@ class TestQueueContent:
                     assert due_ns / 1e9 == pytest.approx(item.ready_at, abs=0.005)
                     assert queue.pending_priority(item.key) == item.priority
 
-        replay(verbose, looks=[(one.time, partial(look, one)) for one in received])
+        replay(verbose, looks=[(dump.time, partial(look, dump)) for dump in received])
         assert found == 8
 
     def test_shadow_equals_the_dump_after_taking_it_over(self, verbose: Path) -> None:

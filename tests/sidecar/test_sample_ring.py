@@ -74,7 +74,7 @@ class TestRing:
     def test_changing_labels_stay_within_the_byte_bound(self) -> None:
         ring = Ring(RingBounds(most_bytes=100_000))
         for time in range(1000):
-            ring.take(float(time), exposition(*(("up", {"pod": f"{time}-{one}"}, 1.0) for one in range(10))))
+            ring.take(float(time), exposition(*(("up", {"pod": f"{time}-{number}"}, 1.0) for number in range(10))))
         assert ring.size_bytes <= 100_000
         assert len(ring.series()) < 200
 

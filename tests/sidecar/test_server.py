@@ -257,14 +257,14 @@ class TestRecording:
         with serving(State(held=HeldData(log=log))) as server:
             path = "/v1/recording/log.jsonl"
             first = [threading.Thread(target=ask, args=(server.port, path)) for _ in range(2)]
-            for one in first:
-                one.start()
+            for connection in first:
+                connection.start()
                 began.acquire()
             assert ask(server.port, path).status == 503
             assert ask(server.port, "/healthz").status == 200
             go_on.set()
-            for one in first:
-                one.join()
+            for connection in first:
+                connection.join()
             assert ask(server.port, path).status == 200
 
 

@@ -290,7 +290,7 @@ class TestScraped:
         world.add(0.0, "old", "older")
         world.add(9.5, "new")
         world.shadow.add_scrape(10.0, {"0": 0.0})
-        assert [one.key for one in world.shadow._queue.ready()] == ["new"]
+        assert [item.key for item in world.shadow._queue.ready()] == ["new"]
         assert world.shadow.unseen == 2
 
     def test_a_priority_without_a_series_is_empty(self, world: World) -> None:
@@ -311,7 +311,7 @@ class TestScraped:
         world.begin(6.0, "next")
         world.shadow.tick(8.0)
         world.shadow.add_scrape(8.0, {"0": 1.0})
-        assert [one.key for one in world.shadow._queue.ready()] == ["after"]
+        assert [item.key for item in world.shadow._queue.ready()] == ["after"]
         assert world.shadow.unseen == 1
 
     def test_only_the_surplus_is_dropped_oldest_first(self, world: World) -> None:
@@ -321,7 +321,7 @@ class TestScraped:
         world.begin(6.0, "next")
         world.shadow.tick(8.0)
         world.shadow.add_scrape(8.0, {"0": 1.0})
-        assert [one.key for one in world.shadow._queue.ready()] == ["b"]
+        assert [item.key for item in world.shadow._queue.ready()] == ["b"]
 
     def test_keys_not_overtaken_are_kept(self, world: World) -> None:
         world.add(0.0, "first")
@@ -329,7 +329,7 @@ class TestScraped:
         world.begin(6.0, "first")
         world.shadow.tick(8.0)
         world.shadow.add_scrape(8.0, {"0": 1.0})
-        assert {one.key for one in world.shadow._queue.ready()} == {"second", "third"}
+        assert {item.key for item in world.shadow._queue.ready()} == {"second", "third"}
 
     def test_key_added_at_nearly_the_same_time_is_not_overtaken(self, world: World) -> None:
         world.add(4.5, "near")
@@ -337,7 +337,7 @@ class TestScraped:
         world.begin(6.0, "next")
         world.shadow.tick(8.0)
         world.shadow.add_scrape(8.0, {"0": 1.0})
-        assert {one.key for one in world.shadow._queue.ready()} == {"near", "after"}
+        assert {item.key for item in world.shadow._queue.ready()} == {"near", "after"}
 
     def test_unexplained_start_overtakes_no_key(self, world: World) -> None:
         world.add(0.0, "first", "second")
@@ -346,7 +346,7 @@ class TestScraped:
         world.begin(6.2, "due")
         world.shadow.tick(8.0)
         world.shadow.add_scrape(8.0, {"0": 1.0})
-        assert {one.key for one in world.shadow._queue.ready()} == {"first", "second"}
+        assert {item.key for item in world.shadow._queue.ready()} == {"first", "second"}
 
     def test_low_priority_start_overtakes_older_high_priority_keys(self, world: World) -> None:
         world.add(0.0, "low", options=LOW)
@@ -355,7 +355,7 @@ class TestScraped:
         world.begin(7.0, "low")
         world.shadow.tick(9.0)
         world.shadow.add_scrape(9.0, {"0": 1.0})
-        assert [one.key for one in world.shadow._queue.ready()] == ["newest"]
+        assert [item.key for item in world.shadow._queue.ready()] == ["newest"]
 
     def test_high_priority_start_does_not_overtake_low_priority(self, world: World) -> None:
         world.add(0.0, "low", "lower", options=LOW)
@@ -373,7 +373,7 @@ class TestScraped:
         world.begin(7.0, "next")
         world.shadow.tick(9.0)
         world.shadow.add_scrape(9.0, {"0": 1.0})
-        assert {one.key for one in world.shadow._queue.ready()} == {"raised", "other"}
+        assert {item.key for item in world.shadow._queue.ready()} == {"raised", "other"}
 
     def test_a_raise_counts_for_one_turn_only(self, world: World) -> None:
         world.add(0.0, "a", options=LOW)
@@ -394,7 +394,7 @@ class TestScraped:
         world.begin(6.0, "next")
         world.shadow.tick(8.0)
         world.shadow.add_scrape(8.0, {"0": 1.0})
-        assert {one.key for one in world.shadow._queue.ready()} == {"busy", "after"}
+        assert {item.key for item in world.shadow._queue.ready()} == {"busy", "after"}
 
 
 class TestContent:
@@ -468,7 +468,7 @@ class TestContent:
         items = [QueueItem(key, priority, due) for key, (priority, due) in theirs.items()]
         world.shadow.content(20.0, items)
         queue = world.shadow._queue
-        found = {one.key: (one.priority, queue.waits_until_ns(one.key)) for one in queue.pending()}
+        found = {item.key: (item.priority, queue.waits_until_ns(item.key)) for item in queue.pending()}
         assert found.keys() == theirs.keys()
         for key, (priority, due) in theirs.items():
             assert found[key][0] == priority
@@ -516,8 +516,8 @@ class TestViews:
         world.add(3.0, "b")
         found = world.shadow.views(5.0)
         assert list(found) == ["0", "-100"]
-        assert [one.oldest_ready_seconds for one in found.values()] == [4.0, 5.0]
-        assert [one.depth for one in found.values()] == [2, 1]
+        assert [view.oldest_ready_seconds for view in found.values()] == [4.0, 5.0]
+        assert [view.depth for view in found.values()] == [2, 1]
 
     def test_unserved_priority_has_empty_histograms(self, world: World) -> None:
         world.add(0.0, "a")

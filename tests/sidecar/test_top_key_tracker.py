@@ -29,7 +29,7 @@ def reconcile(
 
 def whole(view: KeysView, controller: str) -> tuple[float, ...]:
     """Sums of all measures over a controller's keys and its rest."""
-    parts = [one for one in (*view.totals, *view.rest) if one.controller == controller]
+    parts = [totals for totals in (*view.totals, *view.rest) if totals.controller == controller]
     return tuple(sum(getattr(part, measure) for part in parts) for measure in MEASURES)
 
 
@@ -56,7 +56,7 @@ class TestFewKeys:
             ),
             KeyTotal(controller="rayjob", key="b/two", busy_seconds=0.5, reconciles=1, errors=0, conflicts=0),
         )
-        assert [(one.controller, one.key, one.reconciles) for one in view.rest] == [
+        assert [(totals.controller, totals.key, totals.reconciles) for totals in view.rest] == [
             ("raycluster", "", 0),
             ("rayjob", "", 0),
         ]
@@ -161,7 +161,7 @@ def test_totals_are_conserved_and_never_fall(
         sums.setdefault(controller, Counter()).update(added)
         view = tracker.view(now)
         assert len(view.totals) <= places
-        after = {**shown(view), **{(one.controller, ""): one for one in view.rest}}
+        after = {**shown(view), **{(totals.controller, ""): totals for totals in view.rest}}
         for identity in before.keys() & after.keys():
             for measure in MEASURES:
                 assert getattr(after[identity], measure) >= getattr(before[identity], measure)

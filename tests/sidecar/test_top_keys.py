@@ -69,7 +69,7 @@ def test_estimates_equal_plain_space_saving(updates: list[tuple[str, int]], capa
         if key not in plain and len(plain) == capacity:
             smallest = min(plain.values())
             kept = {load.key for load in top}
-            gone = next(each for each in plain if plain[each] == smallest and each not in kept)
+            gone = next(candidate for candidate in plain if plain[candidate] == smallest and candidate not in kept)
             plain[key] = plain.pop(gone)
         plain[key] = plain.get(key, 0) + weight
         assert {load.key: load.weight + load.error for load in top} == plain

@@ -143,8 +143,8 @@ def record(
 def digest(*records: LogRecord) -> LogDigest:
     """The condensed log of these records."""
     result = LogDigest()
-    for one in records:
-        result.add(one)
+    for log_record in records:
+        result.add(log_record)
     return result
 
 
@@ -209,14 +209,14 @@ def signals_in(value: object, path: str = "") -> dict[str, Signal]:
     if isinstance(value, msgspec.Struct):
         items: Iterable[tuple[str, object]] = [(name, getattr(value, name)) for name in value.__struct_fields__]
     elif isinstance(value, dict):
-        items = [(str(key), each) for key, each in value.items()]
+        items = [(str(key), item) for key, item in value.items()]
     elif isinstance(value, tuple):
-        items = [(str(index), each) for index, each in enumerate(value)]
+        items = [(str(index), item) for index, item in enumerate(value)]
     else:
         return {}
     found: dict[str, Signal] = {}
-    for name, each in items:
-        found.update(signals_in(each, f"{path}.{name}" if path else name))
+    for name, child in items:
+        found.update(signals_in(child, f"{path}.{name}" if path else name))
     return found
 
 

@@ -14,7 +14,7 @@ NOBODY = LogShare(None, None, None)
 def of(*found: Series, name: str = "raycluster") -> ControllerSeries:
     """The controller of that name."""
     samples = store(*found)
-    (one,) = (each for each in controller_series(samples, Instances(samples))[0] if each.name == name)
+    (one,) = (candidate for candidate in controller_series(samples, Instances(samples))[0] if candidate.name == name)
     return one
 
 
@@ -331,7 +331,7 @@ class TestControllers:
             series("workqueue_retries_total", {"controller": "retries-only"}, {0: 1}),
             series("workqueue_adds_total", {}, {0: 1}),
         )
-        assert [one.name for one in controller_series(samples, Instances(samples))[0]] == [
+        assert [candidate.name for candidate in controller_series(samples, Instances(samples))[0]] == [
             "raycluster",
             "rayjob",
             "rayservice",

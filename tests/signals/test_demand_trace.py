@@ -51,7 +51,7 @@ class TestClusters:
             cluster(5, "ADDED", "early"),
             cluster(20, "ADDED", "new"),
         )
-        assert [(one.key, one.created_seconds) for one in found.clusters] == [
+        assert [(entry.key, entry.created_seconds) for entry in found.clusters] == [
             ("team/early", None),
             ("team/old", None),
             ("team/new", 10.0),
@@ -78,7 +78,10 @@ class TestClusters:
 
     def test_recreated_cluster_is_a_second_arrival(self) -> None:
         found = traced(cluster(12, "ADDED"), cluster(20, "DELETED"), cluster(30, "ADDED"))
-        assert [(one.created_seconds, one.deleted_seconds) for one in found.clusters] == [(2.0, 10.0), (20.0, None)]
+        assert [(entry.created_seconds, entry.deleted_seconds) for entry in found.clusters] == [
+            (2.0, 10.0),
+            (20.0, None),
+        ]
 
     def test_jobs_and_services_are_listed(self) -> None:
         found = traced(other(20, "RayJob", "j"), other(5, "RayJob", "before"), other(30, "RayService", "s"))

@@ -185,8 +185,8 @@ class TestProperties:
     def test_episodes_cover_all_in_order_without_gaps(self, found: list[Series]) -> None:
         result = episodes(*found)
         scrapes = observations(found).scrapes
-        borders = [result[0].window.start, *(one.window.end for one in result)]
-        assert borders == [scrapes[0], *(one.window.start for one in result[1:]), scrapes[-1]]
+        borders = [result[0].window.start, *(episode.window.end for episode in result)]
+        assert borders == [scrapes[0], *(episode.window.start for episode in result[1:]), scrapes[-1]]
         assert borders == sorted(set(borders))
         assert set(borders) <= set(scrapes)
 

@@ -78,7 +78,7 @@ def test_empty_facts_give_only_missing_signals() -> None:
     assert (made.controllers, made.keys, made.namespaces, made.absent_series, made.queue) == ((), (), (), (), "unknown")
     for group in (made.client, made.process, made.demand, made.external, made.log):
         found = [getattr(group, name) for name in group.__struct_fields__]
-        reasons = {one.missing for one in found if isinstance(one, Signal)}
+        reasons = {field.missing for field in found if isinstance(field, Signal)}
         assert all(reason in (UNTOLD, Mentions("no write")) for reason in reasons)
     unknown = Setting(None, SettingSource.UNKNOWN, UNTOLD)
     assert (made.settings.qps, made.settings.burst) == (unknown, unknown)
@@ -153,7 +153,9 @@ def test_controller_facts_become_stated_and_derived_signals() -> None:
         "api_calls_per_reconcile": 3.0,
     }
     assert made.scaling == points
-    assert [(one.priority, one.mean.value, one.peak.value, one.peak.quality) for one in made.depth_by_priority] == [
+    assert [
+        (depth.priority, depth.mean.value, depth.peak.value, depth.peak.quality) for depth in made.depth_by_priority
+    ] == [
         ("0", 3.0, 3.0, Quality.LOWER_BOUND),
         ("-100", 7.0, 7.0, Quality.LOWER_BOUND),
     ]
@@ -298,7 +300,7 @@ def test_client_facts_become_stated_and_derived_signals() -> None:
         "server_error_ratio": 0.025,
         "refused_ratio": 0.025,
     }
-    assert {code: one.value for code, one in made.requests_per_second_by_code.items()}["429"] == 2.0
+    assert {code: signal.value for code, signal in made.requests_per_second_by_code.items()}["429"] == 2.0
 
 
 @pytest.mark.parametrize(
@@ -531,7 +533,7 @@ def parts(kind: type[msgspec.Struct]) -> st.SearchStrategy[dict[str, object]]:
     optional: dict[str, st.SearchStrategy[object]] = {}
     for field in msgspec.inspect.type_info(kind).fields:
         types = getattr(field.type, "types", (field.type,))
-        found = next(one for one in types if not isinstance(one, msgspec.inspect.NoneType))
+        found = next(member for member in types if not isinstance(member, msgspec.inspect.NoneType))
         match found:
             case msgspec.inspect.FloatType():
                 optional[field.encode_name] = NUMBERS.filter(partial(_in_range, found))

@@ -15,8 +15,8 @@ WINDOW = Window(0, 10)
 def read(*found: Series) -> Histogram:
     """A histogram of all series given, sorted by their suffix."""
     by_suffix: dict[str, list[Series]] = {"bucket": [], "sum": [], "count": []}
-    for one in found:
-        by_suffix[one.name.rpartition("_")[2]].append(one)
+    for series in found:
+        by_suffix[series.name.rpartition("_")[2]].append(series)
     return Histogram.read(by_suffix["bucket"], by_suffix["sum"], by_suffix["count"], instances(*found))
 
 

@@ -79,7 +79,10 @@ class TestCurve:
         of_a = series(ADDS, {"instance": "a"}, every(10, 5, 50))
         of_b = series(ADDS, {"instance": "b"}, every(10, 5, 50))
         found = instances(of_a, of_b, start_time(every(10, -9, 4), instance="a"), start_time({0: 1}, instance="b"))
-        assert [found.curve(one).increase(Window(0, 10)) for one in (of_a, of_b)] == [50.0, 45.0]
+        assert [found.curve(instance_series).increase(Window(0, 10)) for instance_series in (of_a, of_b)] == [
+            50.0,
+            45.0,
+        ]
 
     def test_a_series_that_appears_later_began_at_zero(self) -> None:
         rare = series("rest_client_requests_total", {"instance": "a", "code": "409"}, {20: 3, 30: 4})

@@ -42,7 +42,7 @@ def made(*found: Series, most: int = 200) -> KeyHistory:
 
 def one(history: KeyHistory, name: str = "a") -> KeyPast:
     """The key of a name."""
-    return next(each for each in history.keys if each.name == name)
+    return next(key for key in history.keys if key.name == name)
 
 
 class TestCosts:
@@ -53,7 +53,7 @@ class TestCosts:
             counter("team/c", 0.0, 0.0, 8.0, controller="rayjob"),
             counter("other", 50.0, 52.0, 54.0),
         )
-        assert [(each.name, each.busy_seconds) for each in history.keys] == [("c", 8.0), ("a", 6.0), ("b", 2.0)]
+        assert [(key.name, key.busy_seconds) for key in history.keys] == [("c", 8.0), ("a", 6.0), ("b", 2.0)]
         assert history.busy_seconds == 20.0
         assert one(history).busy_share == 0.3
         (rest,) = history.others
@@ -118,18 +118,18 @@ class TestCosts:
         history = made(
             counter("x/a", 0.0, 1.0), counter("y/b", 0.0, 2.0), counter("x/c", 0.0, 3.0), counter("z/idle", 4.0, 4.0)
         )
-        found = [(each.namespace, each.keys, each.busy_seconds) for each in history.namespaces]
+        found = [(namespace.namespace, namespace.keys, namespace.busy_seconds) for namespace in history.namespaces]
         assert found == [("x", 2, 4.0), ("y", 1, 2.0)]
 
     def test_unlisted_keys_are_counted_and_summed(self) -> None:
         history = made(*(counter(f"n/{number}", 0.0, 1.0 + number) for number in range(5)), most=2)
-        assert [each.name for each in history.keys] == ["4", "3"]
+        assert [key.name for key in history.keys] == ["4", "3"]
         assert history.keys_left_out == 3
         assert history.namespaces[0].busy_seconds == history.busy_seconds == 15.0
 
     def test_key_named_other_is_not_the_rest(self) -> None:
         history = made(counter("team/other", 0.0, 1.0), counter("other", 0.0, 2.0))
-        assert [(each.namespace, each.name) for each in history.keys] == [("team", "other")]
+        assert [(key.namespace, key.name) for key in history.keys] == [("team", "other")]
 
 
 class TestWhatIsKnown:

@@ -226,7 +226,9 @@ def test_start_ending_after_the_window_is_complete() -> None:
         pod(30, "MODIFIED", "a1", ready=True),
         cluster(31, "MODIFIED", "a", state="ready"),
     ).starts(Window(0, 5))
-    assert [(one.seconds, one.is_ready, one.phases[StartPhase.POD_PENDING]) for one in found] == [(30.0, True, 28.0)]
+    assert [(start.seconds, start.is_ready, start.phases[StartPhase.POD_PENDING]) for start in found] == [
+        (30.0, True, 28.0)
+    ]
 
 
 def test_start_before_the_observation_counts_from_creation() -> None:

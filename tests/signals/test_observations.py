@@ -149,7 +149,7 @@ class TestOrigins:
             log=[record(1), record(4, Subject.THROTTLED, delay_seconds=1.5)],
             changes=[cluster(2, "ADDED"), pod(3, "ADDED", "p")],
         ).signals(WINDOW)
-        known = {name: one for name, one in signals_in(found).items() if one.known}
+        known = {name: signal for name, signal in signals_in(found).items() if signal.known}
         endings = {
             "controllers": f"[{ORIGIN}]",
             "client": f"[{ORIGIN}]",
@@ -162,11 +162,11 @@ class TestOrigins:
         assert len(known) > 60
         assert [
             name
-            for name, one in known.items()
-            if name not in derived and not one.origin.endswith(endings[name.partition(".")[0]])
+            for name, signal in known.items()
+            if name not in derived and not signal.origin.endswith(endings[name.partition(".")[0]])
         ] == []
-        assert all(one.origin for one in known.values())
-        assert {one.window for one in signals_in(found).values()} == {WINDOW}
+        assert all(signal.origin for signal in known.values())
+        assert {signal.window for signal in signals_in(found).values()} == {WINDOW}
 
     def test_file_name_changes_only_the_origin(self) -> None:
         one, other = (
@@ -199,5 +199,7 @@ class TestConfiguredConcurrency:
 
     def test_unapplied_concurrency_argument_holds_in_every_window(self) -> None:
         found = observations(controller(workers=(1, 1, 1)), setup=Setup(args=("--reconcile-concurrency=8",)))
-        workers = [found.signals(one).controllers[0].configured_concurrency.value for one in (Window(0, 10), WINDOW)]
+        workers = [
+            found.signals(window).controllers[0].configured_concurrency.value for window in (Window(0, 10), WINDOW)
+        ]
         assert workers == [8.0, 8.0]

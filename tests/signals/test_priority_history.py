@@ -113,7 +113,7 @@ class TestSidecar:
 
     def test_many_priorities_keep_the_highest_and_lowest(self) -> None:
         labels = [str(number) for number in range(-10, 10)] + ["odd"]
-        found = store(*(each for label in labels for each in shadow(label, depth=(1.0, 1.0))))
+        found = store(*(item for label in labels for item in shadow(label, depth=(1.0, 1.0))))
         order = [priority.priority for priority in only(history_of(found)).priorities]
         assert order == ["9", "8", "7", "6", "5", "-7", "-8", "-9", "-10", "odd"]
 

@@ -201,5 +201,5 @@ class TestOtherOperators:
     def test_generic_profile_assumes_no_flags(self) -> None:
         setup = Setup(version="1.7.0", args=("--qps=33", "--reconcile-concurrency=4"))
         found = resolve_settings(setup, profile=GENERIC, workers=None, cpu_limit=None, memory_limit=None)
-        assert [one.known for one in (found.qps, found.burst, found.concurrency)] == [False] * 3
+        assert [setting.known for setting in (found.qps, found.burst, found.concurrency)] == [False] * 3
         assert found.qps.detail == Mentions("qps ... no flag ... controller-runtime")

@@ -145,5 +145,5 @@ def test_interval_busy_times_add_up_to_the_whole() -> None:
     assert timeline is not None
     parts = zip(values(timeline, "busy_workers_mean"), pairwise(timeline.bounds), strict=True)
     total = sum((value or 0.0) * (end - start) for value, (start, end) in parts)
-    (busy,) = (one.busy_seconds(Window(0.0, 20.0)) for one in observed.controllers)
+    (busy,) = (entry.busy_seconds(Window(0.0, 20.0)) for entry in observed.controllers)
     assert total == pytest.approx(busy, rel=1e-3)

@@ -190,6 +190,6 @@ def test_reading_14_the_peak_after_a_start_is_the_number_of_objects() -> None:
     )
     startup, *rest = found.episodes(CutRules())
     assert (startup.kind, startup.window) == (EpisodeKind.STARTUP, Window(0, 10))
-    peaks = [found.signals(one.window).controllers[0].depth_peak.value for one in (startup, *rest)]
-    assert [one.kind for one in rest] == [EpisodeKind.QUIET, EpisodeKind.LOAD, EpisodeKind.QUIET]
+    peaks = [found.signals(episode.window).controllers[0].depth_peak.value for episode in (startup, *rest)]
+    assert [episode.kind for episode in rest] == [EpisodeKind.QUIET, EpisodeKind.LOAD, EpisodeKind.QUIET]
     assert peaks == [500.0, 0.0, 2.0, 2.0]

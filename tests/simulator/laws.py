@@ -37,8 +37,8 @@ class DepthWatcher:
                 self._areas_ns[controller] += sum(controller.queue.metrics.depth.values()) * (next_ns - engine.now_ns)
             engine.run(next_ns)
         if simulation.operator.is_up:
-            for one in simulation.controllers.values():
-                assert self._areas_ns[one] == _waits_ns(one, until_ns)
+            for running in simulation.controllers.values():
+                assert self._areas_ns[running] == _waits_ns(running, until_ns)
 
 
 def check_laws(simulation: Simulation) -> None:
@@ -219,7 +219,9 @@ def _under_way(simulation: Simulation) -> tuple[int, int, int]:
 
 
 def _waits_ns(controller: SimulatedController, now_ns: int) -> int:
-    return controller.queue.metrics.queue_duration.sum_ns + sum(now_ns - one for one in _ready_since_ns(controller))
+    return controller.queue.metrics.queue_duration.sum_ns + sum(
+        now_ns - since_ns for since_ns in _ready_since_ns(controller)
+    )
 
 
 def _ready_since_ns(controller: SimulatedController) -> list[int]:

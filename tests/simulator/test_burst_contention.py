@@ -36,9 +36,9 @@ def find_in_arrivals(
         now += QUIET_REQUEST * draw(0.8, 1.2) + is_early * request_queue
         bound = now + binding * draw(0.5, 1.5) + is_early * binding_queue
         started.append((now, bound, bound + 20.0))
-    created = tuple((f"a/{index // 5}", one[0]) for index, one in enumerate(started))
+    created = tuple((f"a/{index // 5}", start[0]) for index, start in enumerate(started))
     times = PodTimes(pods, None, None, 0.0, None, created=created, started=tuple(started))
-    return find_arrival_contention(times, [one[0] for one in started[:early]])
+    return find_arrival_contention(times, [start[0] for start in started[:early]])
 
 
 @pytest.mark.parametrize(("start", "starters"), [(QUIET_BINDING, 4), (2.0, None)])

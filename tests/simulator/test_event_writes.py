@@ -42,7 +42,7 @@ def test_restart_begins_new_event_series(settings: OperatorSettings) -> None:
 
 def test_watch_events_use_cpu_without_holding_a_worker() -> None:
     workload = Workload(arrivals=arrivals(10, 5))
-    free, costly = (run(workload, parameters=replace(world(), event_cpu_seconds=each)) for each in (0.0, 0.001))
+    free, costly = (run(workload, parameters=replace(world(), event_cpu_seconds=seconds)) for seconds in (0.0, 0.001))
     assert costly.cpu_seconds > free.cpu_seconds + 0.1
     assert controller(costly).budget_seconds["cpu"] == pytest.approx(controller(free).budget_seconds["cpu"], rel=0.2)
     limited = run(workload, replace(SETTINGS, cpu_limit_cores=0.05), replace(world(), event_cpu_seconds=0.001))

@@ -29,13 +29,13 @@ def cron(*, workers: int = 1, makes_job: bool = False, is_shut_down: bool = Fals
 def test_cron_job_without_gate_changes_nothing() -> None:
     workload = Workload(arrivals=arrivals(6, 2), duration_seconds=30.0)
     assert run(replace(workload, cron_jobs=cron().cron_jobs)) == run(workload)
-    assert [one.controller for one in run(workload).controllers] == ["raycluster"]
+    assert [totals.controller for totals in run(workload).controllers] == ["raycluster"]
 
 
 @pytest.mark.parametrize("gate", GATES)
 def test_each_gate_adds_its_controller(gate: str) -> None:
     result = run(Workload(arrivals=arrivals(3, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0), on(gate))
-    assert gate in [one.controller for one in result.controllers]
+    assert gate in [totals.controller for totals in result.controllers]
     assert len(result.ready_seconds) == 3
     assert result == run(Workload(arrivals=arrivals(3, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0), on(gate))
 
@@ -121,7 +121,9 @@ class TestNetworkPolicy:
         settings = on("networkpolicy", "raycluster-mtls", settings=replace(SETTINGS, concurrency=4))
         simulation = started(Workload(arrivals=arrivals(2, 1)), settings)
         simulation.advance(1.0)
-        workers = {name: one.loop.metrics.max_concurrent_reconciles for name, one in simulation.controllers.items()}
+        workers = {
+            name: totals.loop.metrics.max_concurrent_reconciles for name, totals in simulation.controllers.items()
+        }
         assert workers == {"raycluster": 4, "networkpolicy": 4, "raycluster-mtls": 1}
 
 
@@ -147,13 +149,13 @@ class TestMtls:
         workload = Workload(arrivals=arrivals(40, 1), duration_seconds=60.0)
         few, many = (
             controller(
-                run(workload, on("raycluster-mtls", settings=replace(SETTINGS, concurrency=each))), "raycluster-mtls"
+                run(workload, on("raycluster-mtls", settings=replace(SETTINGS, concurrency=workers))), "raycluster-mtls"
             )
-            for each in (1, 8)
+            for workers in (1, 8)
         )
-        for one in (few, many):
-            assert one.queue_wait_seconds_mean is not None
-            assert one.queue_wait_seconds_mean > 0.3
+        for result in (few, many):
+            assert result.queue_wait_seconds_mean is not None
+            assert result.queue_wait_seconds_mean > 0.3
 
     def test_idle_clusters_requeue_every_minute_without_certificate_writes(self) -> None:
         result = run(Workload(existing=existing(6, 2), duration_seconds=120.0), on("raycluster-mtls"))
@@ -224,7 +226,7 @@ def test_recording_shows_gated_controllers_and_post_409_is_no_conflict(
     record_simulation(file, folder, RecordingPlan())
     loaded = load_source(RecordingSource(folder))
     signals = loaded.observed.signals(loaded.info.window)
-    assert {one.controller for one in signals.controllers} == {"raycluster", "rayjob", "rayservice", *GATES}
+    assert {entry.controller for entry in signals.controllers} == {"raycluster", "rayjob", "rayservice", *GATES}
     main = signals.controller("raycluster")
     assert main is not None
     assert main.error_ratio.or_else(0.0) > 0.3

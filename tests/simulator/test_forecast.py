@@ -54,13 +54,13 @@ def test_forecast_near_calibrated_points_is_within_15_percent(
 
 
 def test_interval_contains_the_value(two_points: Calibration) -> None:
-    for one in made(two_points, replace(ONE, concurrency=4)).estimates:
-        assert one.quantity in QUANTITIES
-        assert one.low <= one.value <= one.high
+    for estimated in made(two_points, replace(ONE, concurrency=4)).estimates:
+        assert estimated.quantity in QUANTITIES
+        assert estimated.low <= estimated.value <= estimated.high
 
 
 def test_one_point_gives_wider_interval_for_more_workers(one_point: Calibration, two_points: Calibration) -> None:
-    narrow, wide = (estimate(made(one, MANY, draws=16), "makespan_seconds") for one in (two_points, one_point))
+    narrow, wide = (estimate(made(fitted, MANY, draws=16), "makespan_seconds") for fitted in (two_points, one_point))
     assert wide.high - wide.low > 1.5 * (narrow.high - narrow.low)
     assert wide.low <= (result_of(MANY).makespan_seconds or 0.0) <= wide.high
 
@@ -68,7 +68,7 @@ def test_one_point_gives_wider_interval_for_more_workers(one_point: Calibration,
 def test_interval_is_narrow_when_limiter_sets_the_pace(two_points: Calibration) -> None:
     """Response times differ between runs; a token bucket does not."""
     limited, free = (
-        estimate(made(two_points, one), "makespan_seconds") for one in (replace(MANY, qps=5.0, burst=5), ONE)
+        estimate(made(two_points, settings), "makespan_seconds") for settings in (replace(MANY, qps=5.0, burst=5), ONE)
     )
     assert limited.high / limited.low < 1.06 < 1.12 < free.high / free.low
 

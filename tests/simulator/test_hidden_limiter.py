@@ -23,7 +23,7 @@ def created(workers: int, qps: float, burst: int, used: int = 0, slow_seconds: f
             seconds = REQUEST_SECONDS * (2 if free[worker] < slow_seconds * 1e9 else 1)
             free[worker] = bucket.reserve(free[worker]) + round(seconds * 1e9)
             found.append((f"a/{cluster}", free[worker] / 1e9))
-    return sorted(found, key=lambda one: one[1])
+    return sorted(found, key=lambda pair: pair[1])
 
 
 @pytest.mark.parametrize(("qps", "burst"), [(20.0, 30), (10.0, 20)])

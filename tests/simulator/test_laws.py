@@ -36,7 +36,7 @@ def workloads(draw: st.DrawFn) -> Workload:
     if draw(st.booleans()):
         existing = tuple(Existing(f"ns/e{i}", draw(workers), draw(groups), draw(kinds)) for i in range(draw(workers)))
         every: list[Arrival | Existing] = [*arrivals, *existing]
-        keys = [one.key for one in every if one.kind == "RayCluster"]
+        keys = [obj.key for obj in every if obj.kind == "RayCluster"]
         if keys:
             clusters = st.sampled_from(keys)
             changes = st.lists(st.tuples(times, clusters, workers), max_size=3)

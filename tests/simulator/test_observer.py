@@ -220,8 +220,8 @@ class TestLog:
         assert set(totals) == {Key("raycluster", *arrival.key.split("/")) for arrival in WORKLOAD.arrivals}
         main = seen.controller("raycluster")
         assert main is not None
-        assert sum(one.reconciles for one in totals.values()) == sum(main.reconciles.values())
-        assert {one.pods_created for one in totals.values()} == {5}
+        assert sum(key_totals.reconciles for key_totals in totals.values()) == sum(main.reconciles.values())
+        assert {key_totals.pods_created for key_totals in totals.values()} == {5}
 
     def test_lines_are_in_time_order(self) -> None:
         operator, seen = run(settings=THROTTLED)
@@ -420,7 +420,7 @@ class TestObjects:
                 pods.setdefault(change.name, []).append(change)
         assert sorted(group[0].node_type or "" for group in pods.values()) == ["head", "worker", "worker"]
         for name, group in pods.items():
-            assert [(one.event, one.phase, one.ready) for one in group] == [
+            assert [(entry.event, entry.phase, entry.ready) for entry in group] == [
                 ("ADDED", "Pending", False),
                 ("MODIFIED", "Pending", False),
                 ("MODIFIED", "Running", True),
@@ -449,7 +449,11 @@ class TestObjects:
         assert total(operator, "kuberay_job_deployment_status", deployment_status="Running") == 1.0
         operator.advance(4 * SECOND_NS)
         later = [msgspec.json.decode(line, type=ObjectChange) for line in operator.watcher.objects.lines]
-        look = [(one.generation, one.observed, one.desired, one.ready_workers) for one in later if one.name == "b"]
+        look = [
+            (change.generation, change.observed, change.desired, change.ready_workers)
+            for change in later
+            if change.name == "b"
+        ]
         assert look[:2] == [(1, 1, 2, 2), (2, 1, 2, 2)]
         assert look[-1] == (2, 2, 4, 4)
         operator.advance(10 * SECOND_NS)
@@ -485,4 +489,4 @@ class TestObjects:
         ids = {reconcile_id(number) for number in numbers} | {object_uid(number) for number in numbers}
         assert len(ids) == 2 * len(numbers)
         form = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-a[0-9a-f]{3}-[0-9a-f]{12}")
-        assert all(form.fullmatch(one) for one in list(ids)[:100])
+        assert all(form.fullmatch(identifier) for identifier in list(ids)[:100])

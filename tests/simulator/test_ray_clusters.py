@@ -147,7 +147,7 @@ class TestWriters:
             existing=existing(5, 3), writers=(Writer(("old/001",), 50.0, 0.0, 10.0),), duration_seconds=10.0
         )
         slow = world(reconcile_seconds=0.05)
-        one, many = (controller(run(workload, replace(SETTINGS, concurrency=each), slow)) for each in (1, 8))
+        one, many = (controller(run(workload, replace(SETTINGS, concurrency=workers), slow)) for workers in (1, 8))
         assert sum(many.reconciles.values()) <= sum(one.reconciles.values()) + 1
         assert many.queue_wait_seconds_mean == pytest.approx(one.queue_wait_seconds_mean, rel=0.05)
         assert many.utilisation == pytest.approx(one.utilisation / 8, rel=0.05)
@@ -233,8 +233,9 @@ def test_more_workers_help_until_api_server_saturates() -> None:
     parameters = world(request_seconds=0.05, server_work_seconds=0.01)
     settings = OperatorSettings(qps=-1.0, burst=1)
     spans = [
-        run(Workload(arrivals=arrivals(30, 5)), replace(settings, concurrency=each), parameters).makespan_seconds or 0.0
-        for each in (1, 3, 16, 32)
+        run(Workload(arrivals=arrivals(30, 5)), replace(settings, concurrency=workers), parameters).makespan_seconds
+        or 0.0
+        for workers in (1, 3, 16, 32)
     ]
     assert spans[0] > 2 * spans[1] > 2 * spans[2] * 1.2
     assert spans[3] > 0.8 * spans[2]

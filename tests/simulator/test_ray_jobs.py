@@ -43,7 +43,9 @@ def test_submitter_job_is_created_and_cluster_deleted_on_shutdown() -> None:
 def test_slow_dashboards_saturate_workers_and_more_workers_help() -> None:
     workload = Workload(arrivals=arrivals(20, 1, kind="RayJob"), duration_seconds=60.0)
     slow = replace(world(), dashboard_seconds=1.0)
-    one, four = (controller(run(workload, replace(SETTINGS, concurrency=each), slow), "rayjob") for each in (1, 4))
+    one, four = (
+        controller(run(workload, replace(SETTINGS, concurrency=workers), slow), "rayjob") for workers in (1, 4)
+    )
     assert one.utilisation > 0.95
     assert one.budget_seconds["external"] > 20 * one.budget_seconds["api_server"]
     assert four.queue_wait_seconds_mean is not None

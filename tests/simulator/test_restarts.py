@@ -117,7 +117,7 @@ def test_objects_created_during_downtime_get_ready() -> None:
 
 def test_standby_adds_only_lease_requests() -> None:
     workload = Workload(arrivals=arrivals(10, 3))
-    alone, with_standby = (run(workload, replace(SETTINGS, replicas=each)) for each in (1, 3))
+    alone, with_standby = (run(workload, replace(SETTINGS, replicas=replicas)) for replicas in (1, 3))
     assert with_standby.makespan_seconds == pytest.approx(alone.makespan_seconds, rel=0.001)
     assert controller(with_standby).reconciles == controller(alone).reconciles
     assert with_standby.server_requests > alone.server_requests
@@ -129,7 +129,7 @@ def test_queue_is_empty_during_downtime() -> None:
     simulation.advance(None)
     down = [sample for sample in simulation.result().depth_samples if 1.0 < sample.at_seconds < 3.0]
     assert len(down) == 3
-    assert all(one.depth_by_priority == {} and one.active_workers == 0 for one in down)
+    assert all(sample.depth_by_priority == {} and sample.active_workers == 0 for sample in down)
 
 
 def test_restart_changes_only_concurrency_qps_and_burst() -> None:
@@ -152,7 +152,7 @@ def test_workload_can_be_extended_during_a_run() -> None:
     simulation.plan(later)
     simulation.advance(19.0)
     assert len(simulation.clusters.by_key) == 2 + 3
-    assert all(one.was_ready for one in simulation.clusters.by_key.values())
+    assert all(cluster.was_ready for cluster in simulation.clusters.by_key.values())
     assert simulation.operator.is_up
     simulation.advance(20.5)
     assert not simulation.operator.is_up

@@ -96,7 +96,7 @@ def test_tasks_share_seed_draws_and_load() -> None:
         (3, 9, id(tasks[0].workload), id(CALIBRATION))
     }
     apart = grid_tasks(GridAxes((2,), (100.0,)), burst(), NOW, CALIBRATION)
-    assert [one.settings.concurrency for one in apart] == [1, 2]
+    assert [result.settings.concurrency for result in apart] == [1, 2]
 
 
 @given(st.permutations(range(6)))

@@ -141,7 +141,7 @@ def quoted(line: str) -> str:
 )
 def test_wrapped_and_split_log_lines_are_read(text: str, shared: Path, tmp_path: Path) -> None:
     source = RecordingSource(folder_with(tmp_path, text.encode(), shared))
-    assert [one.reconcile_id for one in source.log()] == ["r1", "r2", "r3"]
+    assert [record.reconcile_id for record in source.log()] == ["r1", "r2", "r3"]
 
 
 @pytest.mark.parametrize("before", ["2026-01-01T00:00:09Z ", "[pod/a/b] 2026-01-01T00:00:09Z ", "[pod/a/b] "])
@@ -223,7 +223,7 @@ def test_kubectl_output_is_read_as_object_changes(
     content = text.encode() if sample is None else sample.read_bytes()
     source = RecordingSource(folder_with(tmp_path, content, shared, "objects.jsonl"))
     found = list(source.changes())
-    assert [(one.event, one.name, one.t - 1767225600) for one in found] == changes
+    assert [(change.event, change.name, change.t - 1767225600) for change in found] == changes
     assert not any("skipped" in note.message for note in source.notes)
     if found[-1].kind == "Pod":
         assert (found[-1].cluster, found[-1].node_type, found[-1].ready) == ("a", "head", found[-1].event != "ADDED")
@@ -235,8 +235,8 @@ def test_nanosecond_timestamps_are_detected_and_noted(shared: Path) -> None:
     files = shared / "files"
     expected, _ = read_openmetrics(files / "metrics.om", SELECTION)
     found, notes = read_openmetrics(files / "nanoseconds.om", SELECTION)
-    assert [(one.name, one.times, one.values) for one in found] == [
-        (one.name, one.times, one.values) for one in expected
+    assert [(series.name, series.times, series.values) for series in found] == [
+        (series.name, series.times, series.values) for series in expected
     ]
     assert any("nanoseconds" in note.message for note in notes)
 
@@ -244,28 +244,28 @@ def test_nanosecond_timestamps_are_detected_and_noted(shared: Path) -> None:
 def exported(series: Iterable[Series], form: str) -> str:
     """What a program saves of the series."""
     every = list(series)
-    samples = [(one, time, value) for one in every for time, value in zip(one.times, one.values, strict=True)]
+    samples = [(item, time, value) for item in every for time, value in zip(item.times, item.values, strict=True)]
     if form == "dump":
-        names = {one.name: "".join(f', {key}="{text}"' for key, text in one.labels.items()) for one in every}
+        names = {item.name: "".join(f', {key}="{text}"' for key, text in item.labels.items()) for item in every}
         return "".join(
             f'{{__name__="{sample.name}"{names[sample.name]}}} {value} {time * 1000:.0f}\n'
             for sample, time, value in samples
         )
     if form == "csv":
-        keys = [series_key(one.name, one.labels.items()) for one in every]
+        keys = [series_key(item.name, item.labels.items()) for item in every]
         rows = [
             [f"{datetime.fromtimestamp(time, UTC):%Y-%m-%d %H:%M:%S}", *values]
-            for time, *values in zip(every[0].times, *(one.values for one in every), strict=True)
+            for time, *values in zip(every[0].times, *(item.values for item in every), strict=True)
         ]
         file = io.StringIO()
         csv.writer(file).writerows([["Time", *keys], *rows])
         return file.getvalue()
     answers = [
         {
-            "metric": {"__name__": one.name, **one.labels},
-            "values": [[time, str(value)] for time, value in zip(one.times, one.values, strict=True)],
+            "metric": {"__name__": item.name, **item.labels},
+            "values": [[time, str(value)] for time, value in zip(item.times, item.values, strict=True)],
         }
-        for one in every
+        for item in every
     ]
     if form == "one answer":
         return json.dumps({"status": "success", "data": {"resultType": "matrix", "result": answers}}, indent=1)
@@ -279,8 +279,8 @@ def test_exported_series_give_the_samples_of_the_plain_file(form: str, shared: P
     path.write_text(exported(expected, form), encoding="utf-8")
     source = RecordingSource(path)
     found = source.series(SELECTION)
-    assert {(one.name, *one.labels.items()): (one.times, one.values) for one in found} == {
-        (one.name, *one.labels.items()): (one.times, one.values) for one in expected
+    assert {(series.name, *series.labels.items()): (series.times, series.values) for series in found} == {
+        (series.name, *series.labels.items()): (series.times, series.values) for series in expected
     }
     assert source.notes == []
 
@@ -306,7 +306,7 @@ def test_quoted_names_of_prometheus_3_are_accepted(tmp_path: Path) -> None:
         '{"a.b", x="y"} 1 5\nworkqueue_depth{"k8s.cluster.name"="c"} 3 5\n# EOF\n', encoding="utf-8"
     )
     store, notes = read_openmetrics(tmp_path / "a.om", SELECTION)
-    assert [(one.name, one.labels) for one in store] == [("workqueue_depth", {"k8s.cluster.name": "c"})]
+    assert [(series.name, series.labels) for series in store] == [("workqueue_depth", {"k8s.cluster.name": "c"})]
     assert notes == ()
 
 

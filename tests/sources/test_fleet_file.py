@@ -59,7 +59,7 @@ def test_every_source_kind_is_read_with_paths_relative_to_the_file(tmp_path: Pat
           - {{name: live, scrape: {{urls: ["http://10.0.0.1:8080"], ca_file: ../ca.pem}}}}
         """,
     )
-    assert [one.name for one in made] == ["store", "recording", "facts", "live"]
+    assert [member.name for member in made] == ["store", "recording", "facts", "live"]
     store, recording, facts, live = made
     assert store.prometheus == PrometheusSpec(url=STORE, bearer_token_file=str(tmp_path / "token"))
     assert recording.recording == str(tmp_path / "old" / "monday")
@@ -90,7 +90,7 @@ def test_default_version_and_args_apply_unless_overridden(tmp_path: Path) -> Non
           - {name: d, facts: d.yaml}
         """,
     )
-    assert [(one.version, one.args) for one in made] == [
+    assert [(member.version, member.args) for member in made] == [
         ("1.7.0", ("--qps=100", "--name", "a b")),
         ("1.6.1", ("--qps=20", "--name=x y")),
         (None, ()),

@@ -327,7 +327,7 @@ class TestTheShortWay:
         )
     )
     def test_parser_cache_does_not_change_records(self, lines: list[bytes]) -> None:
-        assert parse(*lines) == [one for text in lines for one in parse(text)]
+        assert parse(*lines) == [parsed for text in lines for parsed in parse(text)]
 
     def test_real_log_gives_same_records_streamed_and_line_by_line(self, shared: Path) -> None:
         path = shared / "recordings" / "saturated-one-worker" / "operator.log.gz"
@@ -341,10 +341,10 @@ class TestTheShortWay:
         assert parser.unreadable == 0
         assert together == list(alone(LineReader(path)))
         digests = LogDigest(), LogDigest()
-        for one in together:
-            digests[0].add(one)
+        for parsed in together:
+            digests[0].add(parsed)
             # A copy, so that the digest cannot take the short way for one object many times in a row.
-            digests[1].add(LogRecord(**{name: getattr(one, name) for name in one.__struct_fields__}))
+            digests[1].add(LogRecord(**{name: getattr(parsed, name) for name in parsed.__struct_fields__}))
         window = Window(together[0].time, together[-1].time)
         assert digests[0].totals(window) == digests[1].totals(window)
         assert digests[0].records == digests[1].records == len(together)

@@ -32,7 +32,7 @@ def test_documented_profile_example_is_valid(tmp_path: Path) -> None:
     assert (profile.name, profile.fixed_workers) == ("database-operator", {"restore": 1})
 
 
-@pytest.mark.parametrize("profile", PROFILES[1:], ids=lambda one: one.name)
+@pytest.mark.parametrize("profile", PROFILES[1:], ids=lambda profile: profile.name)
 def test_profile_round_trips_through_json(tmp_path: Path, profile: object) -> None:
     text = msgspec.json.format(msgspec.json.encode(profile), indent=2).decode()
     assert read_profile(written(tmp_path, text)) == profile

@@ -310,7 +310,9 @@ class TestWhole:
     def test_standby_does_not_change_the_finding_of_the_leader(self) -> None:
         standby = b'leader_election_master_status 0\nprocess_start_time_seconds 1\nworkqueue_depth{controller="x"} 0\n'
         with ExitStack() as stack:
-            leader, other = (stack.enter_context(serving(each)) for each in (sequence(snapshots()), answer(standby)))
+            leader, other = (
+                stack.enter_context(serving(handler)) for handler in (sequence(snapshots()), answer(standby))
+            )
             source = source_of(leader, other, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
             assert make_report(load_source(source), Options()).findings[0].code == "workers-saturated"
 

@@ -170,10 +170,10 @@ class TestLines:
             names = Pseudonyms(SECRET)
             before = list(LogParser().records(lines))
             after = list(LogParser().records(names.line(record).encode() for record in before))
-            plain = [msgspec.structs.replace(one, namespace="", name="", detail="") for one in before]
-            assert [msgspec.structs.replace(one, namespace="", name="", detail="") for one in after] == plain
-            assert [(one.namespace, one.name) for one in after] == [
-                (names.get(one.namespace), names.get(one.name)) for one in before
+            plain = [msgspec.structs.replace(change, namespace="", name="", detail="") for change in before]
+            assert [msgspec.structs.replace(change, namespace="", name="", detail="") for change in after] == plain
+            assert [(change.namespace, change.name) for change in after] == [
+                (names.get(change.namespace), names.get(change.name)) for change in before
             ]
 
 

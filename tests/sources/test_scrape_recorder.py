@@ -88,7 +88,7 @@ def test_folder_has_metrics_log_objects_and_setup(tmp_path: Path) -> None:
         recorder, outcome = record(tmp_path / "new" / "out", server)
     folder = tmp_path / "new" / "out"
     names = ["metrics.om.gz", "objects.jsonl.gz", "operator.log.gz", "setup.json"]
-    assert sorted(one.name for one in folder.iterdir()) == names
+    assert sorted(path.name for path in folder.iterdir()) == names
     assert json.loads((folder / "setup.json").read_text(encoding="utf-8")) == {
         "version": "1.7.0",
         "args": list(ARGS),
@@ -159,7 +159,7 @@ class TestPseudonyms:
     )
     def test_anonymising_error_heavy_logs_keeps_findings(self, shared: Path, tmp_path: Path, name: str) -> None:
         folder = shared / "recordings" / name
-        log = next(one for one in (folder / "operator.stdout.log.gz", folder / "operator.log.gz") if one.exists())
+        log = next(path for path in (folder / "operator.stdout.log.gz", folder / "operator.log.gz") if path.exists())
         beside = RecordingDetails(log, folder / "objects.jsonl.gz", "1.7.0", ())
         with serving(answer(UP)) as server:
             for target, pseudonyms in (("plain", None), ("clean", Pseudonyms())):
@@ -199,7 +199,9 @@ def everything(folder: Path, names: Sequence[str] = ()) -> str:
     """The text of all files of a folder, or of some."""
     paths = [folder / name for name in names] or sorted(folder.iterdir())
     data = [path.read_bytes() for path in paths]
-    return "\n".join((gzip.decompress(one) if one.startswith(b"\x1f\x8b") else one).decode() for one in data)
+    return "\n".join(
+        (gzip.decompress(content) if content.startswith(b"\x1f\x8b") else content).decode() for content in data
+    )
 
 
 def without_names(part: object, names: set[str], pseudonyms: Pseudonyms) -> object:
@@ -215,7 +217,7 @@ class TestTrouble:
         (tmp_path / "file").touch()
         with pytest.raises(OutputError, match="not empty"):
             Recorder(tmp_path, RecordingDetails(), None)
-        assert [one.name for one in tmp_path.iterdir()] == ["file"]
+        assert [entry.name for entry in tmp_path.iterdir()] == ["file"]
 
     def test_file_as_output_folder_is_refused(self, tmp_path: Path) -> None:
         (tmp_path / "file").touch()

@@ -36,7 +36,7 @@ def written(folder: Path, *texts: bytes) -> str:
     for number, text in enumerate(texts):
         spool.take(1000.0 + 2.0 * number, parsed(text))
     spool.sort()
-    assert [one.name for one in folder.iterdir()] == [path.name]
+    assert [entry.name for entry in folder.iterdir()] == [path.name]
     return gzip.decompress(path.read_bytes()).decode()
 
 
@@ -136,7 +136,7 @@ def test_a_failed_sort_leaves_the_samples(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.setattr(openmetrics_writer, "_lines", full)
     with pytest.raises(OSError, match="No space"):
         spool.sort()
-    assert [one.name for one in tmp_path.iterdir()] == [path.name]
+    assert [entry.name for entry in tmp_path.iterdir()] == [path.name]
     assert read_openmetrics(path, Selection(frozenset({"b"}), {}))[0].sample_count() == 1
 
 

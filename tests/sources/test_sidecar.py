@@ -31,7 +31,7 @@ def files(folder: Path = EXAMPLE) -> dict[str, bytes]:
     lines = "".join(f"{line}\n" for line in series_lines(series))
     return {
         "metrics.om": lines.encode(),
-        "log.jsonl": b"".join(msgspec.json.encode(one) + b"\n" for one in recording.log()),
+        "log.jsonl": b"".join(msgspec.json.encode(record) + b"\n" for record in recording.log()),
         "objects.jsonl": b"".join(msgspec.json.encode(change) + b"\n" for change in recording.changes()),
         "setup.json": msgspec.json.encode(recording.setup()),
     }

@@ -80,7 +80,7 @@ def test_random_spacing_depends_only_on_the_seed(pace: str, path: Path) -> None:
     assert first == again != other
     assert first[0].at_seconds >= 0.0
     assert 60.0 < first[-1].at_seconds < 140.0
-    assert [one.at_seconds for one in first] == sorted(one.at_seconds for one in first)
+    assert [action.at_seconds for action in first] == sorted(action.at_seconds for action in first)
 
 
 def test_jobs_services_and_clusters_arrive_in_time_order(path: Path) -> None:

@@ -22,7 +22,7 @@ def test_new_history_keeps_data_after_reopening(tmp_path: Path) -> None:
         store.add_samples("a", NOW, samples_of(1.0, 2.0))
         assert store.problem is None
         assert store.size_bytes() >= path.stat().st_size > 0
-    assert [one.name for one in path.parent.iterdir()] == ["history.db"]
+    assert [entry.name for entry in path.parent.iterdir()] == ["history.db"]
     with Store.open(path, now=NOW) as store:
         assert store.document(report_id) == document_of(1)
         assert store.add_report("a", NOW, verdict(), b"{}") > report_id
@@ -155,11 +155,15 @@ def test_read_only_file_is_readable_and_rejects_writes(tmp_path: Path, *, left_o
     for file in folder.iterdir():
         file.chmod(0o444)
     folder.chmod(0o555)
-    above = [one for one in (folder, *folder.parents) if one.stat().st_uid == os.getuid() and one != Path("/")]
-    modes = {one: one.stat().st_mode for one in above}
+    above = [
+        directory
+        for directory in (folder, *folder.parents)
+        if directory.stat().st_uid == os.getuid() and directory != Path("/")
+    ]
+    modes = {directory: directory.stat().st_mode for directory in above}
     try:
-        for one in above:
-            one.chmod(0o555 if one == folder else modes[one] | 0o055)
+        for parent in above:
+            parent.chmod(0o555 if parent == folder else modes[parent] | 0o055)
         done = subprocess.run(
             # The root comes last: the wheel is what is tested, not the source tree beside the tests.
             [sys.executable, "-c", READER, str(folder / "history.db"), *sys.path, str(Path(__file__).parents[2])],
@@ -168,8 +172,8 @@ def test_read_only_file_is_readable_and_rejects_writes(tmp_path: Path, *, left_o
             check=False,
         )
     finally:
-        for one, mode in modes.items():
-            one.chmod(mode | 0o200)
+        for parent, mode in modes.items():
+            parent.chmod(mode | 0o200)
         store.close()
     assert done.returncode == 0, done.stderr
     problem, kept, *refused = done.stdout.splitlines()

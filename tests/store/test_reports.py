@@ -34,7 +34,7 @@ def test_consecutive_documents_of_any_size_round_trip(store: Store) -> None:
     texts = [document_of(number, 1500 + number) for number in range(10)]
     texts += [b"", b"x", bytes(range(256)) * 300, document_of(3)]
     ids = [store.add_report("a", NOW + at, verdict(), text) for at, text in enumerate(texts)]
-    assert [store.document(one) for one in ids] == texts
+    assert [store.document(report_id) for report_id in ids] == texts
 
 
 def test_reports_come_newest_first_in_pages(store: Store) -> None:

@@ -68,7 +68,7 @@ def test_reports_expire_after_thirty_days_and_changes_after_a_year(store: Store)
 def test_base_document_is_kept_until_its_dependents_expire(store: Store) -> None:
     ids = [store.add_report("a", START + at * HOUR / 4, verdict(), document_of(at)) for at in range(4)]
     pass_days(store, 1, 3)
-    assert [store.document(one) for one in ids[:3]] == [document_of(0), None, None]
+    assert [store.document(report_id) for report_id in ids[:3]] == [document_of(0), None, None]
     store.add_report("b", START, verdict(), document_of(9))
     b = [store.add_report("b", START + at, verdict(), document_of(at)) for at in (5, 6)]
     pass_days(store, 4, 31)

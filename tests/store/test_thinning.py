@@ -100,7 +100,9 @@ def test_no_peak_is_lost(rows: list[Row]) -> None:
     at = -math.inf
     for row in thinned:
         depths = [
-            one.values[SHAPES[one.columns_id].identities.index(DEPTH)] for one in rows if at < one.time <= row.time
+            sample.values[SHAPES[sample.columns_id].identities.index(DEPTH)]
+            for sample in rows
+            if at < sample.time <= row.time
         ]
         assert row.peaks[SHAPES[row.columns_id].identities.index(DEPTH)] == max(depths)
         at = row.time

@@ -49,7 +49,7 @@ def test_readers_see_whole_reports_while_others_write(tmp_path: Path, path: str 
             readers = [pool.submit(task) for task in tasks]
             written = [pool.submit(write, operator) for operator in ("a", "b")]
             try:
-                assert [one.result() for one in written] == [REPORTS, REPORTS]
+                assert [future.result() for future in written] == [REPORTS, REPORTS]
             finally:
                 done.set()
             assert all(reader.result() > 0 for reader in readers)

@@ -41,7 +41,7 @@ def test_unreadable_verdict_is_skipped_and_counted(caplog: pytest.LogCaptureFixt
         assert store.latest("a") == first.report
         assert [report.id for report in store.reports("a", limit=2)] == [ids[3], ids[1]]
         assert [report.id for report in store.reports("a")] == [ids[3], ids[1], ids[0]]
-        assert [one.queue_wait_seconds for one in store.recent_verdicts(["a"], limit=3)["a"]] == [None, 0.25, None]
+        assert [entry.queue_wait_seconds for entry in store.recent_verdicts(["a"], limit=3)["a"]] == [None, 0.25, None]
         assert store.unreadable.count_by_operator() == {"a": 2}
         assert len(caplog.records) == 2
         with pytest.raises(StoreReadError):

@@ -165,7 +165,7 @@ def pieces(folder: Path) -> Iterator[tuple[float, int, _Item]]:
             scrapes.setdefault(time, []).append(Sample(series.name, labels, value))
     numbers = count()
     streams: list[list[tuple[float, int, _Item]]] = [
-        [(one.time, next(numbers), one) for one in source.log()],
+        [(record.time, next(numbers), record) for record in source.log()],
         [(time, next(numbers), change) for time, change in changes(source)],
         [(time, next(numbers), Exposition(scrapes[time], {}, 0, ended=True)) for time in sorted(scrapes)],
     ]

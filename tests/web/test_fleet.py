@@ -34,8 +34,8 @@ def varied() -> World:
         ("a", Severity.WARNING, FindingCode.HOT_KEY, 2.0, NOW - 50.0, (1.0, 1.0)),
     )
     for name, severity, finding, wait, until, before in rows:
-        for each in before:
-            world.analysed(name, NOW - 900.0, queue_wait_seconds=each)
+        for operator in before:
+            world.analysed(name, NOW - 900.0, queue_wait_seconds=operator)
         world.analysed(name, until, severity=severity, finding=finding, queue_wait_seconds=wait)
     world.store.add_failure("d", NOW, failure())
     return world
@@ -77,7 +77,7 @@ def test_filter_matches_findings_and_keeps_the_order() -> None:
     seen = page(varied(), "/?q=HOT&sort=wait")
     assert shown(seen) == ["a"]
     hidden = [found for tag, found in seen.elements if tag == "input" and found.get("type") == "hidden"]
-    assert [(one["name"], one["value"]) for one in hidden] == [("sort", "wait")]
+    assert [(field["name"], field["value"]) for field in hidden] == [("sort", "wait")]
     assert "1 matching, 4 in total" in seen.text
 
 

@@ -129,13 +129,13 @@ class TestOverARestart:
             run = Run(store)
             run.sink.report("one", NOW, SATURATED)
             run.sink.report("one", NOW + 60.0, healthy)
-            assert [one.kind.value for one in run.sent] == ["new", "resolved"]
+            assert [notice.kind.value for notice in run.sent] == ["new", "resolved"]
         with Store.open(path, now=NOW) as store:
             run = Run(store)
             run.sink.report("one", NOW + 120.0, SATURATED)
             assert run.sent == []
             run.sink.report("one", NOW + 6 * 3600.0, SATURATED)
-            assert [one.kind.value for one in run.sent] == ["new"]
+            assert [notice.kind.value for notice in run.sent] == ["new"]
             run.sink.report("one", NOW + 7 * 3600.0, healthy)
             run.sink.report("one", NOW + 20 * 3600.0, healthy)
             assert store.get_sent_notices() == {}

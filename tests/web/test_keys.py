@@ -220,7 +220,7 @@ class TestApi:
         )
         answer = world.client().get("/api/v1/operators/one/keys?limit=2").json
         assert answer is not None
-        assert [one["name"] for one in answer["history"]["keys"]] == ["4", "3"]
+        assert [entry["name"] for entry in answer["history"]["keys"]] == ["4", "3"]
         assert answer["history"]["keys_left_out"] == 3
 
     def test_history_is_null_without_samples(self) -> None:
@@ -243,7 +243,7 @@ class TestHostile:
     def test_hostile_names_are_escaped(self, name: str, form: str) -> None:
         world = World(kind=SIDECAR)
         names = [key(f"{name}/{name}", busy, controller=name) for busy in (1.0, 2.0)]
-        kept(world, [keys_view(one, hot_keys=(hot(f"{name}/{name}", name, name),)) for one in names])
+        kept(world, [keys_view(view_key, hot_keys=(hot(f"{name}/{name}", name, name),)) for view_key in names])
         for path in ("/keys/one", f"/keys/one?key={quote(f'{name}/{name}')}"):
             text = exported(world, path, form) if form else world.client().get(path).text
             assert "\u202e" not in text

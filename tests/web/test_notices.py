@@ -90,7 +90,7 @@ def test_highest_severity_of_a_code_is_used() -> None:
         SATURATED.findings[0],
     )
     report = msgspec.structs.replace(SATURATED, findings=both)
-    assert [one.severity for one in Notifier(NotifyRules()).report("eu", 0.0, report)] == [Severity.CRITICAL]
+    assert [notice.severity for notice in Notifier(NotifyRules()).report("eu", 0.0, report)] == [Severity.CRITICAL]
 
 
 def test_lower_severity_does_not_resolve_a_finding() -> None:

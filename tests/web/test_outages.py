@@ -39,7 +39,7 @@ def simulated_operator(port: int, workload: Path, pace: float = 1.0) -> Iterator
 
 def _metric(advisor: Advisor, name: str) -> float:
     lines = [line for line in get(advisor, "/metrics")[1].splitlines() if line.startswith(f"{name}{{")]
-    return max((float(one.rpartition(" ")[2]) for one in lines), default=-1.0)
+    return max((float(sample_line.rpartition(" ")[2]) for sample_line in lines), default=-1.0)
 
 
 def test_killed_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -183,7 +183,7 @@ class TestMetrics:
         before = world.client()
         for name in (*names, "one"):
             world.analysed(name, NOW - 30.0)
-            answers = [one.get("/metrics", headers={"Accept": wanted}).data for one in (before, world.client())]
+            answers = [client.get("/metrics", headers={"Accept": wanted}).data for client in (before, world.client())]
             assert answers[0] == answers[1]
             assert answers[0].count(b"last_success_timestamp_seconds{") == len(world.store.statuses())
 

@@ -70,5 +70,5 @@ def test_stop_leaves_no_thread(path: Path) -> None:
     before = set(threading.enumerate())
     with running(path) as advisor:
         assert answered(advisor, "GET", "/findings")[0] == 200
-        assert any(one.name.startswith("waitress") for one in set(threading.enumerate()) - before)
+        assert any(thread.name.startswith("waitress") for thread in set(threading.enumerate()) - before)
     until(lambda: not set(threading.enumerate()) - before)

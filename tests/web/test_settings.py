@@ -100,12 +100,12 @@ def test_file_values_have_units_relative_paths_and_origins(file: Path) -> None:
 
 def test_operators_get_their_source_with_defaults_merged(file: Path) -> None:
     eu, us, car, every = load_config(file, {}, {}).operators
-    assert [one.kind for one in (eu, us, car, every)] == ["prometheus", "scrape", "sidecar", "fleet"]
+    assert [operator.kind for operator in (eu, us, car, every)] == ["prometheus", "scrape", "sidecar", "fleet"]
     assert eu.prometheus is not None
     assert (eu.prometheus.cluster, eu.prometheus.tenant, eu.prometheus.last) == ("prod-eu", "platform", "3600s")
     assert eu.prometheus.ca_file == str(file.parent / "ca.pem")
     assert (eu.version, eu.args) == ("1.7.0", ("--qps=30", "--burst=60"))
-    profiles = [one.profile for one in (eu, us, car, every)]
+    profiles = [operator.profile for operator in (eu, us, car, every)]
     assert profiles == [None, str(file.parent / "own.yaml"), None, "flux"]
     assert us.scrape is not None
     assert (us.scrape.urls, us.scrape.interval) == (("http://10.0.0.7:8080/metrics?key=hidden",), "10s")

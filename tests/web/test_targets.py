@@ -336,7 +336,7 @@ def test_store_discovery_makes_a_target_per_kuberay_operator() -> None:
         (store,) = run_of(config).targets
         assert isinstance(store, StoreDiscovery)
         found = store.analyse(GOING)
-    assert [one.name for one in found] == ["dev/ray-a/operator", "dev/ray-b/operator"]
+    assert [target.name for target in found] == ["dev/ray-a/operator", "dev/ray-b/operator"]
     first = found[0]
     assert isinstance(first, OperatorTarget)
     assert first.spec.prometheus is not None

@@ -158,7 +158,7 @@ def test_notices_are_posted_as_json(url_file: Path) -> None:
         ((path, kind, body),) = hook.received
         assert (path, kind) == (f"/hooks/{SECRET}?key={SECRET}", "application/json")
         assert body["schema"] == SCHEMA
-        assert [(one["operator"], one["kind"]) for one in body["notices"]] == [("eu", "new"), ("us", "resolved")]
+        assert [(entry["operator"], entry["kind"]) for entry in body["notices"]] == [("eu", "new"), ("us", "resolved")]
         assert body["notices"][0]["code"] == "workers-saturated"
         figures = webhook.figures
     assert (figures.lost, figures.last_error) == (0, "")

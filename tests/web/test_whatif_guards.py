@@ -79,7 +79,7 @@ class TestRateLimit:
         found = [
             posted(client, {"concurrency": f"{2 + place}"}, **{"X-User": user}) for place, user in enumerate("aab")
         ]
-        assert [one.status_code for one in found] == [303, 429, 303]
+        assert [response.status_code for response in found] == [303, 429, 303]
 
 
 @pytest.mark.parametrize("name", HOSTILE)

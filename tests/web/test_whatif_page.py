@@ -103,8 +103,8 @@ class TestForm:
         assert "from 1 to 1000." in page.text
         assert page.text == Mentions("0.1 to 100000 ... off")
         wrong = [found for tag, found in page.elements if tag == "input" and found.get("aria-invalid")]
-        assert [one["name"] for one in wrong] == ["concurrency", "qps"]
-        assert all(str(one["aria-describedby"]).endswith("-wrong") for one in wrong)
+        assert [field["name"] for field in wrong] == ["concurrency", "qps"]
+        assert all(str(field["aria-describedby"]).endswith("-wrong") for field in wrong)
         assert not begun
 
     def test_missing_load_is_explained_without_a_form(self) -> None:

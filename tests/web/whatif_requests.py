@@ -42,15 +42,15 @@ def results() -> tuple[WhatIf, WhatIf]:
     run(
         WhatIfTask(snapshot=basis(), candidate=asked, around=around, draws=1, draws_around=0, seconds=60.0), told.append
     )
-    answer, beside = (one.result for one in told if isinstance(one, ResultMessage))
+    answer, beside = (message.result for message in told if isinstance(message, ResultMessage))
     return answer, beside
 
 
 def children(word: str = "") -> set[int]:
     """Processes that this one has started and that are not gone, those with a word in their command line."""
     skip_unless_linux()
-    found = {int(one) for path in Path("/proc/self/task").glob("*/children") for one in path.read_text().split()}
-    return {one for one in found if word in command(one)}
+    found = {int(pid) for path in Path("/proc/self/task").glob("*/children") for pid in path.read_text().split()}
+    return {pid for pid in found if word in command(pid)}
 
 
 def command(process: int) -> str:

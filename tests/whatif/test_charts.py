@@ -21,15 +21,17 @@ def drawn(*curves: Curve) -> ET.Element:
 def test_chart_has_dots_line_and_interval_bars_within_bounds() -> None:
     values = [interval(8.0, 6.0, 14.0), interval(4.0, 4.0, 4.0), interval(2.0)]
     root = drawn(Curve("QPS 100", "first", values))
-    dots = [one for one in root if one.tag == "circle"]
+    dots = [element for element in root if element.tag == "circle"]
     assert [float(dot.attrib["cx"]) for dot in dots] == [121.0, 251.0, 381.0]
     heights = [float(dot.attrib["cy"]) for dot in dots]
     assert heights == sorted(heights)
     assert heights[0] < heights[1] < heights[2] < 164.0
-    assert len([one for one in root if "reach" in one.attrib.get("class", "")]) == 3
-    (line,) = (one.attrib["d"] for one in root if one.tag == "path")
+    assert len([element for element in root if "reach" in element.attrib.get("class", "")]) == 3
+    (line,) = (element.attrib["d"] for element in root if element.tag == "path")
     assert re.fullmatch(r"M[\d. ]+L[\d. ]+L[\d. ]+", line)
-    bars = [float(one.attrib[y]) for one in root if "reach" in one.attrib.get("class", "") for y in ("y1", "y2")]
+    bars = [
+        float(element.attrib[y]) for element in root if "reach" in element.attrib.get("class", "") for y in ("y1", "y2")
+    ]
     assert all(14.0 <= y <= 164.0 for y in bars)
 
 
@@ -38,9 +40,9 @@ def test_missing_value_breaks_the_line_and_curves_are_offset() -> None:
         Curve("a", "first", [interval(1.0), None, interval(3.0)]),
         Curve("b", "second", [interval(1.0), interval(1.0), None]),
     )
-    lines = [one.attrib["d"] for one in root if one.tag == "path"]
+    lines = [element.attrib["d"] for element in root if element.tag == "path"]
     assert [line.count("M") for line in lines] == [2, 1]
-    firsts = [float(one.attrib["cx"]) for one in root if one.tag == "circle"][::2]
+    firsts = [float(element.attrib["cx"]) for element in root if element.tag == "circle"][::2]
     assert firsts[0] != firsts[1]
 
 
@@ -53,4 +55,4 @@ def test_chart_has_escaped_title_and_text_description() -> None:
 
 def test_chart_without_values_has_no_dots() -> None:
     root = drawn(Curve("a", "first", [None, None, None]))
-    assert not [one for one in root if one.tag == "circle"]
+    assert not [element for element in root if element.tag == "circle"]

@@ -29,4 +29,4 @@ def test_results_equal_those_of_separate_runs(workload, calibration, is_reused: 
     tasks = grid_tasks(AXES, workload, SETTINGS, calibration, draws=3)
     found = list(map(GridForecaster(), tasks))
     assert found == list(map(run_forecast, tasks))
-    assert (len({id(one.result.controllers) for one in found}) < len(tasks)) == is_reused
+    assert (len({id(answer.result.controllers) for answer in found}) < len(tasks)) == is_reused

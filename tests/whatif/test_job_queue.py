@@ -10,8 +10,8 @@ RULES = JobQueueRules(at_a_time=1, most_waiting=2, lease_seconds=15.0, limit_sec
 def line(*asked: str, rules: JobQueueRules = RULES) -> JobQueue:
     """A line in which some have been asked for at 0 s."""
     made = JobQueue(rules)
-    for one in asked:
-        assert made.submit(one, 0.0)
+    for request_id in asked:
+        assert made.submit(request_id, 0.0)
     return made
 
 
@@ -28,7 +28,7 @@ def test_jobs_run_in_submission_order() -> None:
 def test_concurrent_jobs_are_limited() -> None:
     made = line("a", "b", "c", "d", rules=JobQueueRules(at_a_time=2))
     assert made.start_waiting(0.0) == ["a", "b"]
-    assert [made.count_ahead(one) for one in ("a", "c", "d")] == [0, 0, 1]
+    assert [made.count_ahead(request_id) for request_id in ("a", "c", "d")] == [0, 0, 1]
 
 
 def test_full_queue_rejects_only_new_jobs() -> None:
@@ -148,6 +148,6 @@ def test_limits_hold_under_random_operations(steps: list[tuple[str, int]]) -> No
         alive |= set(taken)
         made.forget()
         assert len(alive) <= rules.at_a_time
-    phases = [made.renew(f"r{one}", now) for one in range(8)]
+    phases = [made.renew(f"r{index}", now) for index in range(8)]
     assert phases.count(Phase.WAITING) <= rules.most_waiting
     assert len(phases) - phases.count(None) <= rules.most_kept

@@ -53,7 +53,7 @@ def stage(clock: Clocked) -> Iterator[tuple[WhatIfRunner, list[Played]]]:
     whatifs.start()
     yield whatifs, begun
     assert whatifs.stop(5.0)
-    assert not [one for one in threading.enumerate() if one.name.startswith("what-if")]
+    assert not [thread for thread in threading.enumerate() if thread.name.startswith("what-if")]
 
 
 Stage = tuple[WhatIfRunner, list[Played]]
@@ -245,7 +245,7 @@ class TestTask:
     def test_task_sends_progress_then_candidate_then_grid(self) -> None:
         told: list[WorkerMessage] = []
         run(task(), told.append)
-        answer, around = (one for one in told if isinstance(one, ResultMessage))
+        answer, around = (message for message in told if isinstance(message, ResultMessage))
         assert [cell.concurrency for cell in answer.result.cells] == [1, 4]
         wait = [cell.estimate("queue_wait_seconds_mean") for cell in answer.result.cells]
         assert wait[0] is not None
@@ -281,7 +281,7 @@ class TestProcess:
         assert isinstance(next(told), ProgressMessage)
         (child,) = children("whatif.process")
         process.end()
-        assert all(isinstance(one, ProgressMessage) for one in told)
+        assert all(isinstance(message, ProgressMessage) for message in told)
         assert child not in children()
 
     def test_process_ends_when_its_parent_is_killed(self, tmp_path: Path) -> None:

@@ -44,4 +44,4 @@ def test_queue_wait_matches_ciw(workers: int, arrivals: tuple[float, ...]) -> No
     totals = [lambda rank=rank: waits(-100 * rank) for rank in range(len(arrivals))]
     ours = batches(parts, *totals, number=BATCHES, seconds=length, warm_up=length)
     theirs = [in_batches(wait, BATCHES) for wait in ciw_waits(workers, arrivals, 3)]
-    assert all(own.agrees(other, within=0.5) for own, other in zip(ours, theirs, strict=True)), (ours, theirs)
+    assert all(own.agrees(reference, within=0.5) for own, reference in zip(ours, theirs, strict=True)), (ours, theirs)

@@ -47,7 +47,7 @@ def test_waits_by_priority_match_simpy() -> None:
 
     ours = batches(parts, lambda: waits(0), lambda: waits(-100), number=20, seconds=40.0, warm_up=40.0)
     theirs = [in_batches(wait, 20) for wait in priority_waits(workers, arrivals, service_seconds, 21 * 40 * 19, 2)]
-    assert all(own.agrees(other, within=0.4) for own, other in zip(ours, theirs, strict=True)), (ours, theirs)
+    assert all(own.agrees(reference, within=0.4) for own, reference in zip(ours, theirs, strict=True)), (ours, theirs)
 
 
 @pytest.mark.parametrize(("callers", "burst"), [(4, 1), (6, 10)])
@@ -111,7 +111,7 @@ class TestWholeOperator:
     @pytest.mark.parametrize("settings", SETTINGS, ids=["one worker", "four workers", "limited"])
     def test_run_with_random_times_matches_simpy_statistically(self, settings: OperatorSettings) -> None:
         runs = [both(settings, WORLD, seed) for seed in range(RUNS)]
-        for own, other, within in (
+        for own, reference, within in (
             ([ours.makespan_seconds for ours, _ in runs], [max(theirs.ready_seconds) for _, theirs in runs], 0.1),
             ([ours.ready_seconds_mean for ours, _ in runs], [fmean(theirs.ready_seconds) for _, theirs in runs], 0.1),
             ([reconciles(ours) for ours, _ in runs], [theirs.reconciles for _, theirs in runs], 0.1),
@@ -120,8 +120,8 @@ class TestWholeOperator:
             ([queue_wait(ours) for ours, _ in runs], [theirs.queue_wait.value for _, theirs in runs], 0.2),
             ([reconcile_time(ours) for ours, _ in runs], [theirs.reconcile_time.value for _, theirs in runs], 0.1),
         ):
-            known = [one for one in own if one is not None]
-            assert Estimate.of(known).agrees(Estimate.of(other), within=within), (own, other)
+            known = [value for value in own if value is not None]
+            assert Estimate.of(known).agrees(Estimate.of(reference), within=within), (own, reference)
             assert len(known) == RUNS
 
 

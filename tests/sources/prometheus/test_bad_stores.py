@@ -350,9 +350,9 @@ class TestNobodyThere:
         with socket.socket() as busy, socket.socket() as first, socket.socket() as second:
             busy.bind(("127.0.0.1", 0))
             busy.listen(0)
-            for one in (first, second):
-                one.settimeout(0.0)
-                one.connect_ex(busy.getsockname())
+            for server in (first, second):
+                server.settimeout(0.0)
+                server.connect_ex(busy.getsockname())
             url = f"http://127.0.0.1:{busy.getsockname()[1]}"
             client = PrometheusClient(url, limits=Limits(attempts=1, connect_seconds=0.2))
             with client, pytest.raises(StoreUnreachableError) as caught:

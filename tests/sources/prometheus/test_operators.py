@@ -28,7 +28,7 @@ def test_series_of_one_job_are_one_operator() -> None:
 @pytest.mark.parametrize("label", ["cluster", "k8s_cluster_name"])
 def test_clusters_are_distinguished_by_common_labels(label: str) -> None:
     found = group_operators([{**KUBERAY[0], label: name} for name in ("eu", "us")])
-    assert [one.cluster for one in found] == ["eu", "us"]
+    assert [operator.cluster for operator in found] == ["eu", "us"]
     assert Matcher(label, "=", "us") in found[1].matchers()
 
 

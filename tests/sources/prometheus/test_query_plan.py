@@ -22,14 +22,14 @@ def span(seconds: float) -> Window:
 
 def test_a_short_range_is_read_as_scraped() -> None:
     plan = make_plan(OPERATOR, SELECTION, span(6 * HOUR), 15.0)
-    assert [one.step for one in (*plan.first, *plan.further)] == [None, None, None, None, 15.0, 15.0]
+    assert [request.step for request in (*plan.first, *plan.further)] == [None, None, None, None, 15.0, 15.0]
     assert (plan.fine, plan.fine_points) == (None, 0)
 
 
 def test_long_range_has_coarse_and_fine_pass() -> None:
     plan = make_plan(OPERATOR, SELECTION, span(7 * DAY), 15.0)
-    assert {one.step for one in (*plan.first, *plan.further)} == {60.0}
-    assert not any("_bucket" in one.query.text for one in plan.first)
+    assert {request.step for request in (*plan.first, *plan.further)} == {60.0}
+    assert not any("_bucket" in request.query.text for request in plan.first)
     assert plan.fine is not None
     assert "controller_runtime_reconcile_time_seconds_bucket" in plan.fine.query.text
     assert plan.fine_points < 7 * DAY / 60.0
@@ -44,7 +44,7 @@ def test_steps_are_whole_minutes(days: float, interval: float, step: float) -> N
 
 def test_every_needed_metric_is_queried_once() -> None:
     plan = make_plan(OPERATOR, SELECTION, span(HOUR), 15.0)
-    texts = [one.query.text for one in (*plan.first, *plan.further)]
+    texts = [request.query.text for request in (*plan.first, *plan.further)]
     for name in (*SELECTION.names, *SELECTION.aggregated):
         if name != "up":
             assert len([text for text in texts if name in _names(text)]) == 1, name
@@ -73,8 +73,8 @@ def test_fine_spans_stay_within_the_sample_budget(
 ) -> None:
     given_spans = [Window(start, start + length) for start, length in spans]
     chosen = select_spans(given_spans, points, interval, 30.0)
-    assert sum(one.seconds - 30.0 for one in chosen) <= points * interval + 1e-6
-    assert list(chosen) == sorted(chosen, key=lambda one: one.start)
+    assert sum(window.seconds - 30.0 for window in chosen) <= points * interval + 1e-6
+    assert list(chosen) == sorted(chosen, key=lambda window: window.start)
 
 
 def test_a_week_costs_at_most_a_dozen_requests() -> None:

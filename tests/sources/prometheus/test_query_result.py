@@ -63,5 +63,5 @@ def test_classic_histogram_wins_over_its_native_copy() -> None:
     native = [HistogramSeries("wait_seconds", {"name": name}, array("d", [10.0]), [sample]) for name in ("a", "b")]
     classic = Series("wait_seconds_count", {"name": "a"}, array("d", [10.0]), array("d", [2.0]))
     found = merge_native_histograms([classic], native)
-    assert [one.labels["name"] for one in found if one.name == "wait_seconds_count"] == ["a", "b"]
-    assert {one.labels["name"] for one in found if one.name == "wait_seconds_bucket"} == {"b"}
+    assert [series.labels["name"] for series in found if series.name == "wait_seconds_count"] == ["a", "b"]
+    assert {series.labels["name"] for series in found if series.name == "wait_seconds_bucket"} == {"b"}

@@ -85,7 +85,7 @@ class TestValues:
 
     def test_large_matrix_is_decoded_completely(self) -> None:
         values = [[1.7e9 + 60 * number, str(number / 7)] for number in range(10_000)]
-        result = decoded("matrix", [{"metric": {"x": str(one)}, "values": values} for one in range(60)])
+        result = decoded("matrix", [{"metric": {"x": str(number)}, "values": values} for number in range(60)])
         assert result.samples == 600_000
         assert result.series[59].values[9_999] == 9_999 / 7
 

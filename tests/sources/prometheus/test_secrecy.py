@@ -140,7 +140,7 @@ def test_no_log_or_error_contains_a_secret(way: str, behaviour: str, tmp_path: P
             texts += [client.name, repr(client), str(client.costs), str(client.warnings), repr(vars(client))]
             texts += [repr(vars(part)) for part in vars(client).values() if hasattr(part, "__dict__")]
     sent = [f"{request.headers.get('authorization')} {request.headers.get('x-key')}" for request in store.requests]
-    assert any(form in one for one in sent for form in FORMS)
+    assert any(form in request for request in sent for form in FORMS)
     for text in (*texts, log.getvalue()):
         assert not any(form in text for form in FORMS)
 

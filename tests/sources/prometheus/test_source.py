@@ -61,8 +61,8 @@ def differences(found: Report, wanted: Report) -> list[str]:
         wrong.append(f"findings {[finding.code.value for finding in found.findings]}")
     wrong += [
         f"{name}: {knob.direction} {knob.value}"
-        for (name, knob), (_, other) in zip(found.advice.knobs(), wanted.advice.knobs(), strict=True)
-        if (knob.direction, knob.value) != (other.direction, other.value)
+        for (name, knob), (_, wanted_knob) in zip(found.advice.knobs(), wanted.advice.knobs(), strict=True)
+        if (knob.direction, knob.value) != (wanted_knob.direction, wanted_knob.value)
     ]
     wrong += [f"only one has {name}" for name in sorted(found.figures.keys() ^ wanted.figures.keys())]
     for name in found.figures.keys() & wanted.figures.keys():
@@ -89,7 +89,9 @@ def test_findings_and_figures_are_those_of_the_recording(tool: Tool, data: Path,
 @pytest.mark.release
 @pytest.mark.slow
 def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared: Path, tmp_path: Path) -> None:
-    wrong = [one for folder in shared_recordings(shared).values() for one in compared(tool, folder, tmp_path)]
+    wrong = [
+        difference for folder in shared_recordings(shared).values() for difference in compared(tool, folder, tmp_path)
+    ]
     assert wrong == []
 
 

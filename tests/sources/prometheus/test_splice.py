@@ -22,7 +22,7 @@ def test_fine_samples_replace_coarse_ones_in_their_span() -> None:
 
 def test_series_are_joined_by_name_and_all_labels() -> None:
     found = splice([series("a", {0: 1}, x="1")], [series("a", {5: 1}, x="2"), series("b", {5: 1})], Window(0, 10))
-    assert {(one.name, tuple(one.labels.items()), tuple(one.times)) for one in found} == {
+    assert {(spliced.name, tuple(spliced.labels.items()), tuple(spliced.times)) for spliced in found} == {
         ("a", (("x", "1"),), (0,)),
         ("a", (("x", "2"),), (5,)),
         ("b", (), (5,)),
