@@ -1,4 +1,4 @@
-"""Names that a recording keeps reach the report's patches."""
+"""Patches use the Deployment names that a recording stores."""
 
 import json
 import shutil

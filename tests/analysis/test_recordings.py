@@ -54,7 +54,7 @@ def table(rows: list[tuple[str, Report, list[str]]]) -> str:
     return "\n".join(lines)
 
 
-def test_verdicts_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_recordings_get_their_expected_verdicts(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
     rows = [
         (folder.name, report, answer.faults(report))
         for folder, answer in recordings_with_verdict(all_shared)

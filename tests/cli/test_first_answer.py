@@ -1,4 +1,4 @@
-"""The lines of a first answer."""
+"""The short answer that is printed before the full report."""
 
 import pytest
 from msgspec.structs import replace

@@ -403,7 +403,7 @@ def test_printed_commands_select_the_observed_cluster(cluster):
         assert command.startswith("kubectl --kubeconfig=")
 
 
-def test_certain_cause_is_observed_on_with_for(cluster):
+def test_for_option_continues_the_observation_after_a_certain_cause(cluster):
     crash_operator(cluster.api)
     with cluster.start("analyze", "--for", "5m", "--output", "json") as process:
         verdict = read_first_answer(process)

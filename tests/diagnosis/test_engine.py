@@ -82,7 +82,7 @@ def test_healthy_ranks_first_and_missing_metrics_last_within_severity(monkeypatc
     assert order == ["over-provisioned", "hot-key"]
 
 
-def test_missing_core_series_keep_healthy_beside_them(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_healthy_is_kept_beside_missing_core_series(monkeypatch: pytest.MonkeyPatch) -> None:
     order = ranked(
         (FindingCode.METRICS_MISSING, Severity.WARNING, 0.0),
         (FindingCode.HEALTHY, Severity.INFO, 0.0),

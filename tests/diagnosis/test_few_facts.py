@@ -1,4 +1,4 @@
-"""A cause is ranked only if a figure points to it, and counts are shown only if they were counted."""
+"""Diagnosis from few facts: no cause without evidence, no invented counts."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""The version that the files pin decides what is written."""
+"""The pinned chart version decides which values are written."""
 
 import json
 
@@ -208,7 +208,7 @@ TEMPLATE = """releases:
         ("kuberay.tftpl", "%{ if a }\nreplicas: 2\n%{ endif }\n", "kuberay.tftpl"),
     ],
 )
-def test_template_gets_what_to_add_and_where(name, text, where):
+def test_template_is_refused_with_manual_steps(name, text, where):
     error = refuse_files({name: text}, concurrency=4, qps=200)
     assert where in error.where
     assert yaml.safe_load(error.hint.partition("\n")[2]) == {"reconcileConcurrency": 4, "kubeClient": {"qps": 200}}

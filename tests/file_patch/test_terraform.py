@@ -109,7 +109,7 @@ BY_VARIABLE = HEAD.replace('"1.7.0"', "var.ray.version") + "}\n"
         {"main.tf": 'module "a" {\n  version = "1.7.0"\n  chart = "kuberay-operator"\n  chart_version = "1.2.2"\n}\n'},
     ],
 )
-def test_old_version_is_found(files):
+def test_old_chart_version_is_refused(files):
     assert "1.2.2 does not read" in refuse_files(files).message
 
 
@@ -128,7 +128,7 @@ def test_running_operator_decides_over_the_default_of_a_variable():
         ('resource "helm_release" "a" { chart = "kuberay-operator" }\n', "helm_release.a", ITEM),
     ],
 )
-def test_what_cannot_be_edited_gets_what_to_add_and_where(text, where, hint):
+def test_uneditable_release_is_refused_with_manual_steps(text, where, hint):
     error = refuse_files({"main.tf": text})
     assert where in error.where
     assert hint in error.hint

@@ -195,7 +195,7 @@ class TestServiceAccount:
         }
 
     @pytest.mark.parametrize("has_empty_file", [False, True])
-    def test_is_used_without_current_context(self, environ, tmp_path, has_empty_file):
+    def test_service_account_is_used_without_current_context(self, environ, tmp_path, has_empty_file):
         if has_empty_file:
             (tmp_path / "config").touch()
         access = load_access(None, "", environ)
@@ -207,7 +207,7 @@ class TestServiceAccount:
         write_context(tmp_path / "config")
         assert load_access(None, "", environ).cluster.server == "https://127.0.0.1:9"
 
-    def test_does_not_replace_broken_or_requested_context(self, environ, tmp_path):
+    def test_service_account_does_not_replace_broken_or_requested_context(self, environ, tmp_path):
         with pytest.raises(InputNotFoundError):
             load_access(None, "staging", environ)
         write(tmp_path / "config", contexts={"x": {"cluster": "gone"}}, current="x")

@@ -320,7 +320,7 @@ def do(api: ApiServer, run: Running, operation: tuple[str, object]) -> None:
 
 
 @given(OPERATIONS)
-def test_after_any_history_the_copy_is_what_the_server_has(operations: list[tuple[str, object]]) -> None:
+def test_cache_equals_the_server_after_any_history(operations: list[tuple[str, object]]) -> None:
     api = ApiServer()
     with TemporaryDirectory() as folder, running(api, Path(folder)) as run:
         for operation in operations:

@@ -209,12 +209,12 @@ class TestUser:
 
 
 class TestExecPlugin:
-    def test_runs_once_for_all_threads(self, tmp_path, start_server, open_client):
+    def test_plugin_runs_once_for_all_threads(self, tmp_path, start_server, open_client):
         client = open_client(start_server()[1], make_plugin(tmp_path, {"token": "a", "expirationTimestamp": FUTURE}))
         with ThreadPoolExecutor(4) as pool:
             assert [seen["Authorization"] for seen in pool.map(ask, [client] * 4)] == [["Bearer a"]] * 4
 
-    def test_runs_again_after_expiry_and_refusal(self, tmp_path, start_server, open_client):
+    def test_plugin_runs_again_after_expiry_and_refusal(self, tmp_path, start_server, open_client):
         user = make_plugin(tmp_path, {"token": "a", "expirationTimestamp": PAST}, {"token": "stale"}, {"token": "c"})
         client = open_client(start_server()[1], user)
         assert [ask(client)["Authorization"] for _ in range(3)] == [["Bearer a"], ["Bearer c"], ["Bearer c"]]
@@ -228,7 +228,7 @@ class TestExecPlugin:
         client = open_client(start_server(clients=authority.cert)[1], user)
         assert [ask(client)["subject"] for _ in range(3)] == ["first", "second", "second"]
 
-    def test_gets_variables_and_cluster(self, tmp_path, authority, start_server, open_client):
+    def test_plugin_gets_variables_and_cluster(self, tmp_path, authority, start_server, open_client):
         _, cluster = start_server()
         extension = {"name": "client.authentication.k8s.io/exec", "extension": {"audience": 7}}
         before = 'printf %s "$KUBERNETES_EXEC_INFO" >"$0.$SUFFIX"'
@@ -251,11 +251,11 @@ class TestExecPlugin:
             ({"clientKeyData": "k", "clientCertificateData": "c"}, {}, "client certificate"),
         ],
     )
-    def test_failure_has_reason(self, tmp_path, open_client, status, keys, reason):
+    def test_plugin_failure_is_raised_with_its_reason(self, tmp_path, open_client, status, keys, reason):
         with pytest.raises(KubeError, match=reason):
             ask(open_client({}, make_plugin(tmp_path, status, **keys)))
 
-    def test_prompt_is_shown_while_it_runs_and_closing_ends_it(self, tmp_path, open_client, capfd):
+    def test_plugin_prompt_is_shown_and_closing_the_client_ends_the_plugin(self, tmp_path, open_client, capfd):
         client = open_client({}, make_plugin(tmp_path, before="printf 'Enter code: ' >&2; exec sleep 600"))
         with ThreadPoolExecutor(1) as pool:
             request = pool.submit(ask, client)
@@ -267,7 +267,7 @@ class TestExecPlugin:
                 request.result()
 
     @pytest.mark.parametrize(("mode", "token"), [("IfAvailable", "typed-true"), ("Never", "-false")])
-    def test_reads_terminal_if_allowed(self, tmp_path, start_server, mode, token):
+    def test_plugin_reads_terminal_if_allowed(self, tmp_path, start_server, mode, token):
         script = (
             "#!/bin/sh\ntest -t 2 || exit 1\nread -r code\n"
             "case $KUBERNETES_EXEC_INFO in *true*) mode=true;; *) mode=false;; esac\n"

@@ -1,4 +1,4 @@
-"""Calls as programs for earlier releases write them, by the names of those releases."""
+"""Calls with the names and keywords of earlier releases still work."""
 
 import gzip
 import io
@@ -70,7 +70,7 @@ def test_engine_reports_progress_to_tell():
     assert (list(results), progress) == ([(0, 2)], [(1, 1)])
 
 
-def test_worker_serves_questions(monkeypatch):
+def test_worker_accepts_old_stream_keywords(monkeypatch):
     monkeypatch.setattr("gc.freeze", lambda: None)
     answers = io.BytesIO()
     old("engines.worker.serve")(questions=io.BytesIO(pickle.dumps((abs, [-2])) + pickle.dumps(0)), answers=answers)
@@ -128,7 +128,7 @@ def test_outcome_of_an_error_keeps_the_priority():
     assert (outcome.failure, outcome.priority) == (Failure.RETRIABLE, 7)
 
 
-def test_meter_counts_a_body():
+def test_old_meter_counts_decompressed_body_bytes():
     response, packed = requests.Response(), gzip.compress(b"body")
     response.raw = urllib3.HTTPResponse(io.BytesIO(packed), preload_content=False)
     response.headers["Content-Encoding"] = "gzip"

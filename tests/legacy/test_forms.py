@@ -1,4 +1,4 @@
-"""The functions that rendered one result in one form, by their released names."""
+"""Render functions of earlier releases still work under their old names."""
 
 from io import StringIO
 
@@ -57,7 +57,7 @@ def test_printed_and_plain_text_have_the_same_words(results, kind, module):
         ("whatif", "whatif.rendering.render_whatif_json", "{"),
     ],
 )
-def test_function_gives_its_form(results, kind, name, start):
+def test_old_render_function_returns_its_format(results, kind, name, start):
     assert old(name)(results[kind]).startswith(start)
 
 

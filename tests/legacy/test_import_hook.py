@@ -1,4 +1,4 @@
-"""Each kind of move is one row, shown on a small package of its own."""
+"""The import hook for moved modules and names, on a small sample package."""
 
 import inspect
 import json

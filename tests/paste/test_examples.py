@@ -1,4 +1,4 @@
-"""Each paste has its reason, however it was copied."""
+"""Pasted output gives the right reason, also when cut or wrapped."""
 
 import contextlib
 import html

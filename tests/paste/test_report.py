@@ -125,7 +125,7 @@ def test_newest_first_log_has_the_same_reason(kept_lines, monkeypatch):
         ("failure of the user's program", "AppFailed"),
     ],
 )
-def test_what_is_no_reason_is_a_note(name, named):
+def test_pasted_state_without_a_reason_becomes_a_note(name, named):
     assert any(named in note.message for note in read(EXAMPLES[name].text).notes)
 
 

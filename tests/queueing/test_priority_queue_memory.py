@@ -106,7 +106,7 @@ class TestBounded:
         check_structure(queue)
 
 
-def test_memory_does_not_grow() -> None:
+def test_memory_does_not_grow_with_repeated_adds() -> None:
     queue = PriorityQueue()
     queue.add(0, LOW, "starved")
 

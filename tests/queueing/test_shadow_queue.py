@@ -141,7 +141,7 @@ class TestRestart:
         assert queue.metrics.depth == {0: 1}
         check_structure(queue)
 
-    def test_failures_are_forgotten(self, queue: ShadowQueue) -> None:
+    def test_restart_forgets_failures(self, queue: ShadowQueue) -> None:
         queue.add(0, AddOptions(rate_limited=True), "a")
         assert queue.num_requeues("a") == 1
         queue.restart(FixedLimiter(3 * SECOND))

@@ -180,7 +180,7 @@ def test_operator_killed_below_the_charts_default_is_advised_that_default():
     assert not [note for note in report.source.notes if "no samples" in note.message]
 
 
-def test_share_that_may_be_anything_is_not_shown():
+def test_share_with_bounds_from_zero_to_one_is_not_shown():
     report = analyse(RecordingSource(NODE / "proxy-unreachable"), Options())
     unknown = Figure(value=0.5, unit="ratio", quality="estimated", origin="bounds", low=0.0, high=1.0)
     figures = {"budget.cpu": unknown, "budget.api_server": msgspec.structs.replace(unknown, low=0.5)}

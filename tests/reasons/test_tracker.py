@@ -39,11 +39,11 @@ class TestEnd:
         cluster.put(pod(container(PULL), name="demo-head-2", age=3), age=2)
         assert (cluster.ongoing, cluster.over) == (["image-pull-failed"], [])
 
-    def test_beginning_stays_while_a_container_restarts(self):
+    def test_first_seen_time_is_kept_while_a_container_restarts(self):
         cluster = broken(pod(container(BACKOFF, ended(20), 4))).put(pod(container(running(4), ended(20), 5), age=4))
         assert [(reason.is_ongoing, reason.first_seen) for reason in cluster.reasons] == [(True, ago(300))]
 
-    def test_kill_for_memory_is_over_after_ten_minutes(self):
+    def test_oom_kill_is_over_after_ten_minutes(self):
         cluster = Cluster(operator_pod(running(700), ended(701, 137, "OOMKilled"), 14, ready=True, age=9000))
         assert (cluster.ongoing, cluster.over) == ([], ["operator-oom-killed"])
 
@@ -134,7 +134,7 @@ class TestChoice:
         )
         assert [reason.kind for reason in cluster.put(make("RayCluster", "demo")).reasons] == ["container-oom-killed"]
 
-    def test_unknown_error_says_more_than_a_wait(self):
+    def test_unknown_error_takes_precedence_over_a_wait(self):
         assert Cluster(job("Initializing")).reconcile(99, error="odd", key="rayjob/demo").ongoing == ["other"]
 
     def test_error_in_log_and_event_is_counted_once(self):

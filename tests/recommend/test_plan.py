@@ -1,4 +1,4 @@
-"""Settings that are chosen together, from figures alone."""
+"""Choosing concurrency, QPS and resources together, without simulation."""
 
 import dataclasses
 import random
@@ -179,7 +179,7 @@ def test_risk_has_the_values_to_go_back_to():
     assert "6 s" in risk.watch
 
 
-def test_latency_gets_more_workers():
+def test_api_server_latency_without_queueing_raises_concurrency():
     advice, _, findings = plan(slow_server(0.0))
     assert findings[0].code is FindingCode.API_SERVER_SLOW
     assert get_changes(advice)["concurrency"] > 16
@@ -233,7 +233,7 @@ def test_quiet_time_does_not_undo_the_advice_for_a_burst(workers, direction):
 
 
 @given(st.sampled_from(["concurrency", "qps", "cpu_cores"]), st.floats(1.0, 1e6))
-def test_round_values_are_close_above_and_stay(name, value):
+def test_rounding_up_at_most_doubles_and_is_idempotent(name, value):
     rounded = round_up(name, value)
     assert value * (1 - 1e-6) <= rounded <= 2 * value
     assert round_up(name, rounded) == rounded

@@ -66,7 +66,7 @@ def test_search_keeps_the_settings_for_a_small_gain():
     assert search_settings(simulate(point(ONE, clusters(3, 2))), NOW, replace(NOW, concurrency=3.0), Policy()) == NOW
 
 
-def test_proposal_stands_where_runs_are_too_costly(monkeypatch):
+def test_search_keeps_the_proposal_when_runs_are_too_costly(monkeypatch):
     monkeypatch.setattr("advisor.diagnosis.advice.simulated_predictions._EVENTS_PER_STEP", 1)
     proposed = Sizing(8.0, 300.0, math.inf)
     assert search_settings(simulate(point(ONE, clusters(2, 40))), NOW, proposed, Policy()) == proposed

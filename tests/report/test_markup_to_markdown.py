@@ -32,5 +32,5 @@ def test_table_converts_with_escaped_bars() -> None:
     assert markup_to_markdown(table) == "| name | value |\n| --- | --- |\n| `a\\|b` | 1\\|2 |\n| c |   |\n"
 
 
-def test_origin_is_appended() -> None:
+def test_source_url_is_appended() -> None:
     assert markup_to_markdown(element("p", "a"), origin="http://here/x?y=1") == "a\n\nFrom <http://here/x?y=1>\n"

@@ -313,7 +313,7 @@ class TestGenerationLag:
         world.has(161.0, replace(running, state="Complete", generation=3))
         assert world.lag(200.0, "rayjob") == 0.0
 
-    def test_a_clock_that_is_set_back(self, world: World) -> None:
+    def test_clock_set_back_gives_zero_lag(self, world: World) -> None:
         world.has(100.0, cluster(generation=2))
         assert world.lag(50.0) == 0.0
 

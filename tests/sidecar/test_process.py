@@ -114,7 +114,7 @@ class TestLifeOfTheProcess:
         expected = rf"\S+Z WARNING \S+ scraping http://127\.0\.0\.1:{port}/metrics: Connection refused\n"
         assert re.fullmatch(expected, said)
 
-    def test_missing_log_file_makes_it_unready(self, tmp_path: Path) -> None:
+    def test_missing_log_file_makes_the_sidecar_unready(self, tmp_path: Path) -> None:
         log = tmp_path / "operator.log"
         with (
             serving(answer(b"workqueue_depth 1\n")) as target,

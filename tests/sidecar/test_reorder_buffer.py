@@ -21,7 +21,7 @@ def inbox() -> ReorderBuffer[str]:
 
 
 class TestEmpty:
-    def test_empty_releases_everything_and_resets_time(self, inbox: ReorderBuffer[str]) -> None:
+    def test_emptying_the_buffer_releases_all_items_and_resets_time(self, inbox: ReorderBuffer[str]) -> None:
         inbox.put(50.0, "old")
         assert due(inbox, 60.0) == ["old"]
         inbox.put(52.0, "b")

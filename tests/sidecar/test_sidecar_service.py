@@ -167,7 +167,7 @@ class TestBesideAnOperator:
         assert "kuberay_advisor_workqueue_queue_duration_seconds_sum" not in found
         assert "kuberay_advisor_api_request_seconds_total" not in found
 
-    def test_end_of_stdin_log_makes_it_unhealthy_but_alive(self) -> None:
+    def test_end_of_stdin_log_leaves_the_sidecar_unhealthy_but_alive(self) -> None:
         reading, writing = os.pipe()
         with operator() as metrics:
             options = ("--operator-metrics", metrics, "--log-stdin", "--no-watch")

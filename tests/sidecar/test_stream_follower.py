@@ -28,7 +28,7 @@ def drained(follower: StreamFollower, seconds: float = 10.0) -> list[bytes]:
 
 
 class TestLines:
-    def test_pieces_become_lines(self) -> None:
+    def test_chunks_are_joined_into_lines(self) -> None:
         follower = StreamFollower(giving(b"on", b"e\ntwo\nth", b"ree\nfour"))
         assert drained(follower) == [b"one", b"two", b"three", b"four"]
         assert (follower.lines, follower.bytes, follower.problem) == (4, 18, None)

@@ -51,7 +51,7 @@ def test_weights_are_within_error_bounds_and_heavy_keys_stay(updates: list[tuple
 
 
 @given(updates=UPDATES, capacity=st.integers(1, 12))
-def test_the_rest_never_falls(updates: list[tuple[str, int]], capacity: int) -> None:
+def test_weight_of_untracked_keys_never_falls(updates: list[tuple[str, int]], capacity: int) -> None:
     top, before = TopKeys(capacity), 0
     for key, weight in updates:
         top.add(key, weight)

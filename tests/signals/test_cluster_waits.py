@@ -1,4 +1,4 @@
-"""What is said of RayClusters: by the analysis and by the sidecar, from the same changes."""
+"""RayCluster start phases and waits, as the analysis and the sidecar report them."""
 
 from collections import Counter
 from itertools import pairwise
@@ -282,7 +282,7 @@ FINISHED = [NEW, pod(1001.0, "ADDED"), pod(1020.0, **READY), cluster(1032.0, "MO
     ],
     ids=["its RayJob ends", "a container restarts"],
 )
-def test_finished_start_stays_as_it_was(later):
+def test_finished_start_is_not_changed_later(later):
     assert get_finished_phases([*FINISHED, *later]) == get_finished_phases(FINISHED)
     assert make_demand([*FINISHED, *later]).unready.groups == ()
 

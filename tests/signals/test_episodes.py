@@ -60,7 +60,7 @@ class TestLoadAndQuiet:
             ({16: 8.0}, [0, 160, 200]),
         ],
     )
-    def test_long_waits_are_set_apart_from_the_calm_of_a_busy_operator(self, waits, expected):
+    def test_long_waits_of_a_busy_operator_get_their_own_episode(self, waits, expected):
         times = list(range(0, 201, 10))
         waited = list(accumulate((10 * waits.get(at, 0.01) for at in range(20)), initial=0.0))
         busy = controller(times=times, work=[time / 2 for time in times], workers=[1] * 21, wait=waited, gets=times)
@@ -158,7 +158,7 @@ class TestStartup:
         begun = series("process_start_time_seconds", {}, {0: -500, 15: -500, 20: 17, 25: 17})
         assert cuts(*depths(5, numbers, "initial"), begun) == [(QUIET, 0, 15), (STARTUP, 15, 30), (QUIET, 30, 35)]
 
-    def test_a_restart_during_a_start_up_belongs_to_it(self) -> None:
+    def test_restart_during_startup_stays_in_the_same_episode(self) -> None:
         numbers = [40, 30, 40, 30, 0, 0]
         begun = series("process_start_time_seconds", {}, {0: -1, 5: -1, 10: 7, 15: 7})
         assert cuts(*depths(5, numbers, "initial"), begun) == [(STARTUP, 0, 20), (QUIET, 20, 25)]

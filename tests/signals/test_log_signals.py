@@ -42,7 +42,7 @@ class TestSpans:
         found = digest(record(10, name=""))
         assert (found.records, found.totals(WINDOW)) == (1, {})
 
-    def test_a_span_counts_where_it_ends_and_its_time_where_it_is(self) -> None:
+    def test_span_is_counted_in_its_last_window_and_its_time_is_split(self) -> None:
         found = digest(record(40), record(45, Subject.POD_CREATED), record(60, Subject.ERROR, detail="x"))
         assert found.totals(Window(0, 50)) == {A: KeyTotals(busy_seconds=10.0)}
         assert found.totals(Window(50, 100)) == {

@@ -100,7 +100,7 @@ class TestLogSignals:
             ("", ""),
         ],
     )
-    def test_the_throttled_kind_is_in_the_address(self, url: str, kind: str) -> None:
+    def test_throttled_kind_is_read_from_the_request_url(self, url: str, kind: str) -> None:
         found = log_signals(digest(record(10, Subject.THROTTLED, delay_seconds=1.5, detail=url)), WINDOW)
         assert found.throttled_kind == kind
 

@@ -83,7 +83,7 @@ class TestShares:
             "external": (0.0, 0.0, 0.0),
         }
 
-    def test_external_calls_get_what_nothing_else_explains(self) -> None:
+    def test_unexplained_time_is_attributed_to_external_calls(self) -> None:
         assert shares(budget(20.0, 80.0, api=15.0, limiter=0.0, cpu=5.0)) == {
             "api_server": (0.15, 0.15, 0.15),
             "client_limiter": (0.0, 0.0, 0.0),
@@ -91,7 +91,7 @@ class TestShares:
             "external": (0.8, 0.8, 0.8),
         }
 
-    def test_external_calls_have_at_most_the_time_of_those_that_make_them(self) -> None:
+    def test_external_time_is_at_most_the_busy_time_of_calling_controllers(self) -> None:
         assert shares(budget(20.0, 80.0, api=95.0, limiter=0.0, cpu=5.0)) == {
             "api_server": (0.95, 0.15, 0.95),
             "client_limiter": (0.0, 0.0, 0.0),
@@ -110,7 +110,7 @@ class TestShares:
         assert found.rest.value == pytest.approx(0.85)
         assert found.rest.quality is Quality.LOWER_BOUND
 
-    def test_nothing_is_left_where_the_bounds_cover_all(self) -> None:
+    def test_no_time_is_unexplained_when_bounds_cover_the_busy_time(self) -> None:
         assert budget(100.0, api=160.0, limiter=50.0, cpu=50.0).rest.value == 0.0
 
     def test_throttled_time_holds_up_the_busy_workers(self) -> None:

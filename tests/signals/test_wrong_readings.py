@@ -168,7 +168,7 @@ def test_reading_12_a_higher_error_rate_is_not_a_higher_error_ratio() -> None:
     assert before.error_ratio.value == after.error_ratio.value == 0.5
 
 
-def test_reading_13_fewer_reconciles_are_not_less_done() -> None:
+def test_reading_13_fewer_reconciles_are_not_less_work_done() -> None:
     """Timers merge with events, so adds fall too and nothing waits."""
     idle = {"depth": (0, 0, 0), "workers": (1, 1, 1), "wait": (0, 1, 2)}
     before = raycluster(*controller(given=idle, adds=(0, 100, 200), success=(0, 100, 200), gets=(0, 100, 200)))

@@ -117,7 +117,7 @@ class TestNetworkPolicy:
         assert policies.existing == set()
         assert requests(simulation.result(), "DELETE", "NetworkPolicy") == 0
 
-    def test_concurrency_flag_applies_to_it_but_not_to_mtls(self) -> None:
+    def test_concurrency_flag_applies_to_network_policies_but_not_to_mtls(self) -> None:
         settings = on("networkpolicy", "raycluster-mtls", settings=replace(SETTINGS, concurrency=4))
         simulation = started(Workload(arrivals=arrivals(2, 1)), settings)
         simulation.advance(1.0)

@@ -73,7 +73,7 @@ def test_interval_is_narrow_when_limiter_sets_the_pace(two_points: Calibration) 
     assert limited.high / limited.low < 1.06 < 1.12 < free.high / free.low
 
 
-def test_over_four_times_the_workers_is_marked_as_beyond(one_point: Calibration, two_points: Calibration) -> None:
+def test_over_four_times_the_workers_is_marked_as_extrapolated(one_point: Calibration, two_points: Calibration) -> None:
     assert not made(one_point, replace(ONE, concurrency=4), draws=0).is_beyond
     assert made(one_point, replace(ONE, concurrency=5), draws=0).is_beyond
     assert not made(two_points, replace(ONE, concurrency=64), draws=0).is_beyond

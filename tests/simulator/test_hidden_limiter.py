@@ -1,4 +1,4 @@
-"""The time of a request, from Pods that a token bucket let through without a wait."""
+"""Estimating request time from Pod creations when limiter metrics are absent."""
 
 import pytest
 

@@ -10,7 +10,7 @@ def follow(world):
     return LostOperators(Service(world.store, lambda: world.targets, lambda: world.now))
 
 
-def test_operator_is_lost_only_after_the_patience():
+def test_operator_is_lost_only_after_the_grace_period():
     world = World(targets=[target("eu")])
     world.analysed("eu")
     lost = follow(world)

@@ -1,4 +1,4 @@
-"""Which link is marked, for each state of a start."""
+"""Which step of the start chain is marked as blocking, for each state."""
 
 import pytest
 

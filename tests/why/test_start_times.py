@@ -1,4 +1,4 @@
-"""Where the time of a finished start went."""
+"""The duration of each phase of a finished start."""
 
 import pytest
 

@@ -50,7 +50,9 @@ def test_slow_writes_of_single_worker_are_info() -> None:
 @pytest.mark.parametrize(
     ("seconds", "share", "holds"), [(0.1, 0.5, True), (0.099, 0.9, False), (0.2, 0.49, False), (None, 0.9, False)]
 )
-def test_needs_both_slow_writes_and_their_time_share(seconds: float | None, share: float, holds: bool) -> None:
+def test_api_server_slow_needs_slow_writes_and_their_time_share(
+    seconds: float | None, share: float, holds: bool
+) -> None:
     requests = loaded_client(write_api_seconds_mean=seconds, write_requests_per_second=0.0)
     assert (examine(CODE, case(saturated(), requests, budget(api_server=share))) is not None) == holds
 
@@ -103,7 +105,7 @@ def test_cpu_quota_refutes_slow_writes_but_not_429() -> None:
     assert examine(CODE, case(*slow(too_many_requests_ratio=0.5), quota)) is not None
 
 
-def test_a_limiter_without_histogram_refutes_it() -> None:
+def test_limiter_without_histogram_rules_out_api_server_slow() -> None:
     """Before 1.7 a saturated limiter stretches each write as a slow server would."""
     requests = classic_client(write_requests_per_second=5.0)
     known = settings(version="1.6.1", qps=20.0)

@@ -48,18 +48,18 @@ def test_share_of_time_with_pods_is_configurable(lacking: float, holds: bool) ->
 
 
 @pytest.mark.parametrize(("busy", "holds"), [(0.49, True), (0.5, False)])
-def test_busy_workers_refute_it(busy: float, holds: bool) -> None:
+def test_busy_workers_rule_out_bottleneck_elsewhere(busy: float, holds: bool) -> None:
     one = controller(busy_workers_mean=busy)
     assert (examine(CODE, case(one, unready(1000.0))) is not None) == holds
     assert examine(CODE, case(one, unready(1000.0), thresholds=adjusted(idle_workers=0.1))) is None
 
 
-def test_waiting_keys_refute_it() -> None:
+def test_waiting_keys_rule_out_bottleneck_elsewhere() -> None:
     waited = controller(busy_workers_mean=0.0, depth_mean=8.0, backlog_mean=4.0)
     assert examine(CODE, case(waited, unready(1000.0))) is None
 
 
-def test_failures_refute_it() -> None:
+def test_failures_rule_out_bottleneck_elsewhere() -> None:
     fails = controller(busy_workers_mean=0.0, errors_per_second=0.5)
     assert examine(CODE, case(fails, unready(1000.0))) is None
     assert examine(CODE, case(fails, unready(1000.0), thresholds=adjusted(error_ratio=0.5))) is not None

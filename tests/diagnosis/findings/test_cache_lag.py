@@ -64,19 +64,19 @@ def test_many_ordinary_starts_do_not_add_up() -> None:
 
 
 @pytest.mark.parametrize(("busy", "holds"), [(0.49, True), (0.5, False)])
-def test_busy_workers_refute_it(busy: float, holds: bool) -> None:
+def test_busy_workers_rule_out_cache_lag(busy: float, holds: bool) -> None:
     """A busy operator may not have reached the cluster yet."""
     one = controller(busy_workers_mean=busy)
     assert (examine(CODE, case(one, lacking(500.0))) is not None) == holds
     assert examine(CODE, case(one, lacking(500.0), thresholds=adjusted(idle_workers=0.1))) is None
 
 
-def test_queue_wait_refutes_it() -> None:
+def test_queue_wait_rules_out_cache_lag() -> None:
     waited = controller(busy_workers_mean=0.01, depth_mean=5.0, backlog_mean=2.0)
     assert examine(CODE, case(waited, lacking(500.0))) is None
 
 
-def test_failures_refute_it() -> None:
+def test_failures_rule_out_cache_lag() -> None:
     fails = controller(busy_workers_mean=0.01, errors_per_second=0.5)
     assert examine(CODE, case(fails, lacking(500.0))) is None
     assert examine(CODE, case(fails, lacking(500.0), thresholds=adjusted(error_ratio=0.5))) is not None
@@ -118,6 +118,6 @@ def test_creation_surplus_needs_its_threshold(rate: float | None, given: Given, 
     assert (examine(CODE, case(IDLE, *created(rate, **given))) is not None) == holds
 
 
-def test_looser_surplus_setting_or_backlog_refutes_it() -> None:
+def test_looser_surplus_setting_or_backlog_rules_out_cache_lag() -> None:
     assert examine(CODE, case(IDLE, *created(), thresholds=adjusted(surplus_ratio=1.0))) is None
     assert examine(CODE, case(saturated(), *created())) is None

@@ -61,7 +61,9 @@ def test_measured_limiter_time_is_critical() -> None:
         (0.29, None, False),
     ],
 )
-def test_needs_large_share_or_many_limited_requests(share: float, limited: float | None, holds: bool) -> None:
+def test_client_throttled_needs_large_share_or_many_limited_requests(
+    share: float, limited: float | None, holds: bool
+) -> None:
     assert (examine(CODE, throttled(share, limited)) is not None) == holds
 
 
@@ -72,14 +74,14 @@ def test_thresholds_are_configurable() -> None:
     assert examine(CODE, throttled(0.4, 0.0, thresholds=adjusted(limiter_share=0.5))) is None
 
 
-def test_a_limiter_that_is_off_refutes_it() -> None:
+def test_disabled_limiter_rules_out_client_throttled() -> None:
     off = settings(qps=-1.0, burst=0.0)
     limiter = budget(client_limiter=0.9)
     assert examine(CODE, case(saturated(), loaded_client(limited_share=0.9), limiter, off)) is None
     assert examine(CODE, classic(log(throttle_lines=50.0), qps=-1.0)) is None
 
 
-def test_no_wait_in_the_histogram_refutes_it() -> None:
+def test_histogram_without_waits_rules_out_client_throttled() -> None:
     one = case(saturated(), loaded_client(), settings(qps=20.0), demand(sustained_pods_per_second=20.0))
     assert examine(CODE, one) is None
 
@@ -97,7 +99,7 @@ def test_idle_operator_is_warned_only_for_long_reconciles(
 
 
 @pytest.mark.parametrize(("busy", "severity"), [(0.5, Severity.WARNING), (0.49, Severity.INFO)])
-def test_busy_workers_make_it_a_warning(busy: float, severity: Severity) -> None:
+def test_throttling_with_busy_workers_is_a_warning(busy: float, severity: Severity) -> None:
     one = case(controller(busy_workers_mean=busy), loaded_client(), budget(client_limiter=0.5))
     assert must_find(CODE, one).severity is severity
 
@@ -159,7 +161,7 @@ def test_metrics_alone_give_low_confidence() -> None:
 
 
 @pytest.mark.parametrize("posts", [4.0, None])
-def test_post_rate_below_qps_excludes_it(posts: float | None) -> None:
+def test_post_rate_below_qps_rules_out_client_throttled(posts: float | None) -> None:
     known = settings(version="1.6.1", concurrency=1.0, qps=5.0, burst=10.0)
     slow = classic_client(write_requests_per_second=5.0, post_requests_per_second=posts)
     one = case(saturated(), slow, known, queue="classic")
@@ -176,7 +178,7 @@ def test_limiter_is_excluded_when_measured_off_or_barely_used() -> None:
     assert causes.limiter_bound(case(saturated(), many, settings(qps=None))) is None
 
 
-def test_an_unknown_qps_and_no_line_is_no_finding() -> None:
+def test_unknown_qps_without_throttling_lines_gives_no_finding() -> None:
     assert examine(CODE, classic(demand(sustained_pods_per_second=20.0), qps=None)) is None
     assert examine(CODE, classic(demand(sustained_pods_per_second=20.0), qps=0.0)) is None
 

@@ -37,7 +37,7 @@ def test_contention_excludes_workers_saturated() -> None:
     assert "workers-saturated" not in codes(diagnosed(saturated(workers=8.0, scaling=FALLING), loaded_client()))
 
 
-def test_without_waiting_it_is_a_warning() -> None:
+def test_contention_without_waiting_is_a_warning() -> None:
     assert must_find(CODE, case(controller(workers=8.0, scaling=FALLING))).severity is Severity.WARNING
 
 

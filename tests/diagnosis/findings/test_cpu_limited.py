@@ -43,7 +43,7 @@ def test_process_at_its_quota_is_critical() -> None:
         (0.1, 0.0, 0.9, False),
     ],
 )
-def test_needs_cpu_use_or_throttling_at_threshold(
+def test_cpu_limited_needs_cpu_use_or_throttling_at_threshold(
     used: float | None, limit: float | None, throttled: float | None, holds: bool
 ) -> None:
     assert (examine(CODE, case(saturated(), quota(used, limit, throttled))) is not None) == holds
@@ -68,7 +68,7 @@ def test_unknown_throttling_gives_medium_confidence() -> None:
     assert list(checks_of(made).items()) == [(Mentions("seldom stopped"), None)]
 
 
-def test_is_found_without_a_controller() -> None:
+def test_cpu_limited_is_found_without_a_controller() -> None:
     made = must_find(CODE, case(NO_CONTROLLERS, quota()))
     assert len(made.evidence) == 2
 

@@ -54,7 +54,7 @@ def test_a_share_without_bounds_proves_nothing() -> None:
 
 
 @pytest.mark.parametrize(("busy", "holds"), [(0.5, True), (0.49, False)])
-def test_idle_workers_refute_it(busy: float, holds: bool) -> None:
+def test_idle_workers_rule_out_external_call_slow(busy: float, holds: bool) -> None:
     assert (examine(CODE, case(*polling(busy=busy))) is not None) == holds
     assert examine(CODE, case(*polling(busy=0.2), thresholds=adjusted(idle_workers=0.1))) is not None
 
@@ -67,7 +67,7 @@ def test_severity_follows_the_wait(wait: float, severity: Severity) -> None:
     assert must_find(CODE, one).severity is severity
 
 
-def test_controllers_without_external_calls_refute_it() -> None:
+def test_controllers_without_external_calls_rule_out_external_call_slow() -> None:
     """RayCluster reconciles call only the API server."""
     one = case(saturated("raycluster"), client(), budget(external=estimated("external", 0.9, low=0.9, high=1.0)))
     assert causes.external_controllers_busy_share(one) == 0.0
@@ -88,7 +88,7 @@ def test_before_1_7_few_writes_give_medium_confidence() -> None:
 
 
 @pytest.mark.parametrize(("writes", "holds"), [(9.7, True), (9.9, False), (None, False)])
-def test_before_1_7_many_or_unknown_writes_refute_it(writes: float | None, holds: bool) -> None:
+def test_before_1_7_many_or_unknown_writes_rule_out_external_call_slow(writes: float | None, holds: bool) -> None:
     assert (examine(CODE, case(*classic(writes))) is not None) == holds
 
 
@@ -96,17 +96,17 @@ def test_slow_write_time_is_configurable() -> None:
     assert examine(CODE, case(*classic(), thresholds=adjusted(slow_write_seconds=1.0))) is None
 
 
-def test_before_1_7_cpu_time_refutes_it() -> None:
+def test_before_1_7_cpu_time_rules_out_external_call_slow() -> None:
     assert examine(CODE, case(*classic(1.0, process(cpu_cores=1.5)))) is None
     assert examine(CODE, case(*classic(1.0, process(cpu_cores=None)))) is not None
 
 
-def test_before_1_7_a_cpu_quota_refutes_it() -> None:
+def test_before_1_7_cpu_quota_rules_out_external_call_slow() -> None:
     quota = process(cpu_cores=0.1, cpu_limit_cores=0.1, cpu_throttled_ratio=0.9)
     assert examine(CODE, case(*classic(1.0, quota))) is None
 
 
-def test_before_1_7_saturated_limiter_refutes_it() -> None:
+def test_before_1_7_saturated_limiter_rules_out_external_call_slow() -> None:
     known = settings(version="1.6.1", concurrency=2.0, qps=5.0)
     jobs = saturated("rayjob", workers=2.0)
     one = case(jobs, classic_client(write_requests_per_second=1.0), known, demand(sustained_pods_per_second=5.0))

@@ -60,7 +60,7 @@ def test_unknown_wait_is_insufficient_data() -> None:
     "given",
     [{"waiting_key_seconds": 0.0}, {"queue_wait_seconds_mean": 0.01}, {"adds_per_second": 0.0}, {"reconciles": 0.0}],
 )
-def test_one_sign_that_nobody_waits_is_enough(given: Given) -> None:
+def test_one_sign_that_no_key_waits_is_enough_for_healthy(given: Given) -> None:
     assert examine(CODE, case(unknown_controller(**given))) is not None
 
 

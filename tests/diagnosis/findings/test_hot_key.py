@@ -86,19 +86,19 @@ def test_severity_follows_its_own_wait(wait: float, severity: Severity) -> None:
     assert must_find(CODE, one).severity is severity
 
 
-def test_other_keys_waiting_refute_it() -> None:
+def test_other_waiting_keys_rule_out_hot_key() -> None:
     """A big key that holds the only worker while others wait means too few workers."""
     assert examine(CODE, case(saturated(), key(share=0.95))) is None
 
 
-def test_brief_backlog_does_not_refute_it() -> None:
+def test_brief_backlog_does_not_rule_out_hot_key() -> None:
     moment = controller(backlog_mean=0.01, backlog_peak=6.0, queue_wait_seconds_mean=0.05)
     made = must_find(CODE, case(moment, key(share=0.9, reconciles=2000)))
     assert made.severity is Severity.WARNING
     assert "timer" in made.summary
 
 
-def test_keys_with_equal_shares_refute_it() -> None:
+def test_keys_with_equal_shares_rule_out_hot_key() -> None:
     assert examine(CODE, case(waits_for_itself(), key(share=0.04), key("next", share=0.04))) is None
 
 

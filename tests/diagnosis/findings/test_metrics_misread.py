@@ -63,7 +63,7 @@ def test_limiter_waits_need_share_and_idle_workers(share: Value, busy: float, ho
     assert (examine(CODE, case(controller(busy_workers_mean=busy), client(limited_share=share))) is not None) == holds
 
 
-def test_busy_workers_refute_it() -> None:
+def test_busy_workers_rule_out_metrics_misread() -> None:
     assert examine(CODE, case(saturated(), loaded_client(limited_share=0.9))) is None
     brief = controller(busy_workers_mean=0.1, backlog_peak=3.0)
     assert examine(CODE, case(brief, client(limited_share=0.9))) is None

@@ -51,11 +51,11 @@ def test_no_requests_need_no_durations(requests: float | None) -> None:
     assert examine(CODE, case(classic_client(requests_per_second=requests))) is None
 
 
-def test_a_complete_operator_refutes_it() -> None:
+def test_complete_metrics_rule_out_metrics_missing() -> None:
     assert examine(CODE, case()) is None
 
 
-def test_a_standby_refutes_it() -> None:
+def test_standby_rules_out_metrics_missing() -> None:
     """A standby has no controller series by design."""
     assert examine(CODE, case(NO_CONTROLLERS, process(leader=0.0), absent=("workqueue_depth",))) is None
     assert examine(CODE, case(NO_CONTROLLERS, process(leader=1.0), absent=("workqueue_depth",))) is not None

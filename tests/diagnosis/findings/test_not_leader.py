@@ -29,11 +29,11 @@ def test_standby_is_a_warning() -> None:
 
 
 @pytest.mark.parametrize(("leader", "holds"), [(0.0, True), (0.49, True), (0.5, False), (1.0, False), (None, False)])
-def test_leadership_for_half_of_the_time_refutes_it(leader: float | None, holds: bool) -> None:
+def test_leadership_for_half_of_the_time_rules_out_not_leader(leader: float | None, holds: bool) -> None:
     assert (examine(CODE, case(NO_CONTROLLERS, process(leader=leader))) is not None) == holds
 
 
-def test_reconciles_refute_it() -> None:
+def test_reconciles_rule_out_not_leader() -> None:
     assert examine(CODE, case(controller(), process(leader=0.0))) is None
     assert examine(CODE, case(controller(reconciles_per_second=0.0), process(leader=0.0))) is not None
 

@@ -34,7 +34,7 @@ def test_many_idle_workers_are_info() -> None:
     ("workers", "peak", "holds"),
     [(16.0, 4.0, True), (15.0, 1.0, False), (16.0, 5.0, False), (64.0, None, True)],
 )
-def test_needs_many_workers_with_few_busy(workers: float, peak: float | None, holds: bool) -> None:
+def test_over_provisioned_needs_many_workers_with_few_busy(workers: float, peak: float | None, holds: bool) -> None:
     assert (examine(CODE, case(idle(workers, peak))) is not None) == holds
 
 

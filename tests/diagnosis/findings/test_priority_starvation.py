@@ -31,7 +31,7 @@ def test_starved_low_priority_is_critical() -> None:
     assert checks_of(made) == {"Is the queue of real changes empty?": False}
 
 
-def test_it_is_a_warning_though_the_mean_wait_is_short() -> None:
+def test_starvation_is_a_warning_despite_short_mean_wait() -> None:
     """Keys that are never handed out are in no wait histogram."""
     made = must_find(CODE, case(starving(queue_wait_seconds_mean=0.1, oldest_wait_seconds_peak=0.2)))
     assert made.severity is Severity.WARNING
@@ -44,7 +44,7 @@ def test_depth_threshold_is_configurable(high: float, low: float, holds: bool) -
 
 
 @pytest.mark.parametrize(("utilisation", "holds"), [(0.7, True), (0.69, False), (None, True)])
-def test_idle_workers_refute_it(utilisation: float | None, holds: bool) -> None:
+def test_idle_workers_rule_out_priority_starvation(utilisation: float | None, holds: bool) -> None:
     one = case(starving(utilisation=utilisation, busy_workers_mean=0.5))
     assert (examine(CODE, one) is not None) == holds
 

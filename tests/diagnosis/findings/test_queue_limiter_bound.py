@@ -95,7 +95,7 @@ def test_priority_queue_gives_no_finding() -> None:
         ({"backlog_mean": 1.0}, False),
     ],
 )
-def test_needs_ten_limited_adds_a_second_and_idle_workers(given: Given, holds: bool) -> None:
+def test_queue_limiter_bound_needs_ten_limited_adds_a_second_and_idle_workers(given: Given, holds: bool) -> None:
     assert (found(**given) is not None) == holds
 
 

@@ -13,14 +13,14 @@ def test_waiting_keys_without_any_reconcile_are_not_served():
     assert codes(diagnosed(controller(), unserved())) == [CODE]
 
 
-def test_running_reconcile_refutes_it():
+def test_running_reconcile_rules_out_queue_not_served():
     assert examine(CODE, case(unserved(longest_running_seconds=30.0))) is None
 
 
-def test_reconciles_in_another_episode_refute_it():
+def test_reconciles_in_another_episode_rule_out_queue_not_served():
     assert examine(CODE, case(unserved(), whole=signals(controller("rayjob")))) is None
 
 
-def test_saturated_controller_beside_it_is_still_found():
+def test_saturated_controller_is_found_beside_an_unserved_queue():
     diagnosis = diagnosed(saturated(), unserved(backlog_mean=500.0))
     assert (diagnosis.primary.code, diagnosis.primary.subject) == (FindingCode.WORKERS_SATURATED, "raycluster")

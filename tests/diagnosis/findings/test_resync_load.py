@@ -52,7 +52,7 @@ def test_severity_follows_the_wait(wait: float, oldest: float, severity: Severit
     assert must_find(CODE, case(starting(**given), kind=EpisodeKind.STARTUP)).severity is severity
 
 
-def test_ranks_before_workers_saturated() -> None:
+def test_resync_load_ranks_before_workers_saturated() -> None:
     made = diagnosed(starting(5000.0, queue_wait_seconds_mean=90.0), loaded_client(), kind=EpisodeKind.STARTUP)
     assert codes(made)[:2] == ["resync-load", "workers-saturated"]
 
@@ -70,7 +70,7 @@ def test_low_priority_outside_startup_gives_no_finding(kind: EpisodeKind) -> Non
     assert examine(CODE, case(starting(), kind=kind)) is None
 
 
-def test_depth_at_priority_zero_refutes_it() -> None:
+def test_depth_at_priority_zero_rules_out_resync_load() -> None:
     changes = saturated(depth_by_priority=priorities(p0=300.0))
     assert examine(CODE, case(changes, kind=EpisodeKind.STARTUP)) is None
 
@@ -106,7 +106,9 @@ def test_all_objects_queued_after_restart_are_found() -> None:
         (400.0, 1.0, 0.0, False),
     ],
 )
-def test_needs_restarts_and_most_objects_queued(peak: float, restarts: float | None, count: float, holds: bool) -> None:
+def test_resync_load_needs_restarts_and_most_objects_queued(
+    peak: float, restarts: float | None, count: float, holds: bool
+) -> None:
     one = case(controller(depth_peak=peak), process(restarts=restarts), objects(raycluster=count))
     assert (examine(CODE, one) is not None) == holds
     never = adjusted(initial_list_ratio=1e6)

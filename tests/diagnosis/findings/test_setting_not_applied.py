@@ -40,12 +40,14 @@ def test_release_that_ignores_the_flag_suggests_upgrade(version: str | None, rea
     ("configured", "workers", "holds"),
     [(10.0, 1.0, True), (1.0, 10.0, True), (4.0, 4.0, False), (None, 4.0, False), (4.0, None, False)],
 )
-def test_needs_known_and_different_worker_counts(configured: Value, workers: float | None, holds: bool) -> None:
+def test_setting_not_applied_needs_known_and_different_worker_counts(
+    configured: Value, workers: float | None, holds: bool
+) -> None:
     one = controller(workers=workers, configured_concurrency=configured)
     assert (examine(CODE, case(one)) is not None) == holds
 
 
-def test_without_waiting_it_is_a_warning() -> None:
+def test_unapplied_setting_without_waiting_is_a_warning() -> None:
     assert must_find(CODE, case(controller(configured_concurrency=10.0))).severity is Severity.WARNING
 
 

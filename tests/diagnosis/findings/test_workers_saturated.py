@@ -89,7 +89,7 @@ def test_a_worker_that_finishes_nothing_is_saturated_too() -> None:
     assert made.severity is Severity.WARNING
 
 
-def test_a_client_limiter_refutes_it() -> None:
+def test_client_limiter_rules_out_workers_saturated() -> None:
     one = case(
         saturated(),
         loaded_client(limiter_wait_seconds=60.0, limited_share=0.9, api_seconds=30.0),
@@ -98,23 +98,23 @@ def test_a_client_limiter_refutes_it() -> None:
     assert examine(CODE, one) is None
 
 
-def test_before_1_7_pod_rate_at_qps_refutes_it() -> None:
+def test_before_1_7_pod_rate_at_qps_rules_out_workers_saturated() -> None:
     parts = (saturated(), classic_client(write_requests_per_second=35.0))
     assert examine(CODE, case(*parts, demand(sustained_pods_per_second=95.0))) is None
     assert examine(CODE, case(*parts, demand(sustained_pods_per_second=60.0))) is not None
 
 
-def test_a_cpu_quota_refutes_it() -> None:
+def test_cpu_quota_rules_out_workers_saturated() -> None:
     quota = process(cpu_cores=0.095, cpu_limit_cores=0.1, cpu_throttled_ratio=0.6)
     assert examine(CODE, case(saturated(), loaded_client(), quota)) is None
 
 
-def test_a_slow_api_server_refutes_it() -> None:
+def test_slow_api_server_rules_out_workers_saturated() -> None:
     slow = loaded_client(write_api_seconds_mean=0.15, api_seconds=950.0)
     assert examine(CODE, case(saturated(workers=10.0), slow)) is None
 
 
-def test_a_slow_api_server_does_not_refute_it_for_a_single_worker() -> None:
+def test_slow_api_server_does_not_rule_out_saturation_of_a_single_worker() -> None:
     """One worker causes no contention, and a second one shortens the wait."""
     slow = loaded_client(write_api_seconds_mean=0.15, api_seconds=95.0)
     made = must_find(CODE, case(saturated(), slow))
@@ -133,24 +133,24 @@ def test_occasional_burst_gives_no_finding(mean: float, utilisation: float | Non
     assert (examine(CODE, case(one, loaded_client())) is not None) == holds
 
 
-def test_higher_throughput_with_fewer_workers_refutes_it() -> None:
+def test_higher_throughput_with_fewer_workers_rules_out_workers_saturated() -> None:
     scaled = saturated(workers=8.0, scaling=points(w4=0.3, w8=0.2))
     assert examine(CODE, case(scaled, loaded_client())) is None
     level = saturated(workers=8.0, scaling=points(w4=0.3, w8=0.3))
     assert examine(CODE, case(level, loaded_client())) is not None
 
 
-def test_429_responses_refute_it() -> None:
+def test_429_responses_rule_out_workers_saturated() -> None:
     assert examine(CODE, case(saturated(), loaded_client(too_many_requests_ratio=0.2))) is None
 
 
-def test_one_hot_key_refutes_it_while_workers_are_idle() -> None:
+def test_hot_key_beside_idle_workers_rules_out_workers_saturated() -> None:
     beside_idle = saturated(workers=4.0, utilisation=0.25, blocked_ratio=0.9, backlog_mean=1.0, backlog_peak=3.0)
     assert examine(CODE, case(beside_idle, loaded_client(), key(share=0.95))) is None
     assert examine(CODE, case(beside_idle, loaded_client(), key(share=0.3))) is not None
 
 
-def test_one_long_reconcile_beside_idle_workers_refutes_it_without_a_log() -> None:
+def test_long_reconcile_beside_idle_workers_rules_out_saturation_without_a_log() -> None:
     one = saturated(
         workers=4.0,
         utilisation=0.25,
@@ -162,7 +162,7 @@ def test_one_long_reconcile_beside_idle_workers_refutes_it_without_a_log() -> No
     assert examine(CODE, case(one, loaded_client())) is None
 
 
-def test_one_big_key_that_holds_the_only_worker_does_not_refute_it() -> None:
+def test_big_key_that_holds_the_only_worker_does_not_rule_out_saturation() -> None:
     """A second worker would free the other keys."""
     one = case(saturated(longest_running_seconds=90.0), loaded_client(), key(share=0.95))
     made = must_find(CODE, one)
@@ -170,12 +170,12 @@ def test_one_big_key_that_holds_the_only_worker_does_not_refute_it() -> None:
 
 
 @pytest.mark.parametrize(("failures", "holds"), [(0.6, True), (0.7, False)])
-def test_error_ratio_at_threshold_refutes_it(failures: float, holds: bool) -> None:
+def test_error_ratio_at_threshold_rules_out_workers_saturated(failures: float, holds: bool) -> None:
     one = case(saturated(errors_per_second=failures), loaded_client(), log(control_flow_errors=0.0, conflicts=0.0))
     assert (examine(CODE, one) is not None) == holds
 
 
-def test_few_failures_do_not_refute_it() -> None:
+def test_few_failures_do_not_rule_out_workers_saturated() -> None:
     one = saturated(reconciles_per_second=0.1, errors_per_second=0.04, work_seconds_mean=10.0)
     assert examine(CODE, case(one, loaded_client(write_requests_per_second=30.0))) is not None
     few = adjusted(fewest_errors=3)
@@ -183,13 +183,13 @@ def test_few_failures_do_not_refute_it() -> None:
 
 
 @pytest.mark.parametrize(("conflicts", "holds"), [(60.0, True), (70.0, False)])
-def test_conflicts_with_another_writer_refute_it(conflicts: float, holds: bool) -> None:
+def test_conflicts_with_another_writer_rule_out_workers_saturated(conflicts: float, holds: bool) -> None:
     quiet = loaded_client(write_requests_per_second=1.5, api_seconds=40.0)
     one = case(saturated(errors_per_second=conflicts / 100), quiet, log(conflicts=conflicts, control_flow_errors=0.0))
     assert (examine(CODE, one) is not None) == holds
 
 
-def test_own_conflicts_do_not_refute_it() -> None:
+def test_own_conflicts_do_not_rule_out_workers_saturated() -> None:
     """An operator that conflicts with its own stale cache under load lacks workers all the same."""
     one = case(saturated(errors_per_second=0.9), loaded_client(), log(conflicts=90.0, control_flow_errors=0.0))
     assert examine(CODE, one) is not None

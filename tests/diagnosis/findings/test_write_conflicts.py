@@ -42,7 +42,7 @@ def test_conflicts_with_another_writer_are_a_warning() -> None:
     ("ratio", "per_second", "holds"),
     [(0.1, 0.05, True), (0.099, 0.5, False), (0.5, 0.049, False), (None, 0.5, False), (0.5, None, True)],
 )
-def test_needs_conflict_ratio_and_count(ratio: float | None, per_second: float | None, holds: bool) -> None:
+def test_write_conflicts_need_both_ratio_and_count(ratio: float | None, per_second: float | None, holds: bool) -> None:
     assert (examine(CODE, case(controller(), conflicting(ratio, per_second))) is not None) == holds
 
 

@@ -1,4 +1,4 @@
-"""The parts of the real node that need no node."""
+"""Helpers of the real-node lab that run without a node."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Which operators a store holds, and which one is meant."""
+"""Discovering the operators in a store and selecting one."""
 
 import pytest
 
