@@ -27,7 +27,7 @@ begin = time.perf_counter()
 {work}
 seconds = time.perf_counter() - begin
 own, workers = (resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
-cpu = sum(one.ru_utime + one.ru_stime for one in (own, workers))
+cpu = sum(usage.ru_utime + usage.ru_stime for usage in (own, workers))
 print(json.dumps([seconds, cpu, own.ru_maxrss / 1024, workers.ru_maxrss / 1024]))
 """
 _FLEET = _MEASURE.format(

@@ -66,9 +66,9 @@ def analyses() -> list[tuple[FleetVerdict, bytes]]:
         def series(self, selection: object) -> SeriesStore:
             whole = super().series(SELECTION)
             parts = []
-            for document in whole:
-                most = max(2, int(len(document) * self.share))
-                parts.append(Series(document.name, document.labels, document.times[:most], document.values[:most]))
+            for member in whole:
+                most = max(2, int(len(member) * self.share))
+                parts.append(Series(member.name, member.labels, member.times[:most], member.values[:most]))
             return SeriesStore(parts, origin=whole.origin)
 
     made = []

@@ -310,13 +310,13 @@ def _controller_metrics(busy: Sequence[str]) -> Iterator[_Metric]:
         "workqueue_queue_duration_seconds",
         _QUEUE_BOUNDS,
         queues,
-        lambda it: [controller.wait for controller in it.controllers.values()],
+        lambda operator: [controller.wait for controller in operator.controllers.values()],
     )
     yield _histogram(
         "workqueue_work_duration_seconds",
         _QUEUE_BOUNDS,
         queues,
-        lambda it: [controller.work for controller in it.controllers.values()],
+        lambda operator: [controller.work for controller in operator.controllers.values()],
     )
 
 
@@ -353,23 +353,26 @@ def _process_metrics() -> Iterator[_Metric]:
     def counter(name: str, read: Callable[[_Operator], float]) -> _Metric:
         return _plain(name, "counter", none, lambda operator: [read(operator)])
 
-    yield counter("controller_runtime_conversion_webhook_panics_total", lambda it: 0)
-    yield gauge("go_goroutines", lambda it: 150 + 2 * sum(controller.active for controller in it.controllers.values()))
-    yield gauge("go_memstats_alloc_bytes", lambda it: it.memory // 3)
-    yield counter("go_memstats_alloc_bytes_total", lambda it: int(it.cpu * 5e7))
-    yield gauge("go_memstats_heap_inuse_bytes", lambda it: it.memory // 2)
-    yield gauge("go_sched_gomaxprocs_threads", lambda it: 1)
-    yield _histogram("go_sched_latencies_seconds", _GO_BOUNDS, none, lambda it: [it.scheduled])
-    yield _plain("leader_election_master_status", "gauge", [{"name": "ray-operator-leader"}], lambda it: [1])
-    yield counter("process_cpu_seconds_total", lambda it: it.cpu)
-    yield gauge("process_max_fds", lambda it: 1048576)
-    yield counter("process_network_receive_bytes_total", lambda it: int(it.cpu * 1e6))
-    yield counter("process_network_transmit_bytes_total", lambda it: int(it.cpu * 5e5))
-    yield gauge("process_open_fds", lambda it: 12)
-    yield gauge("process_resident_memory_bytes", lambda it: it.memory)
-    yield gauge("process_start_time_seconds", lambda it: it.started)
-    yield gauge("process_virtual_memory_bytes", lambda it: 1300000000)
-    yield gauge("process_virtual_memory_max_bytes", lambda it: 1.8446744073709552e19)
+    yield counter("controller_runtime_conversion_webhook_panics_total", lambda operator: 0)
+    yield gauge(
+        "go_goroutines",
+        lambda operator: 150 + 2 * sum(controller.active for controller in operator.controllers.values()),
+    )
+    yield gauge("go_memstats_alloc_bytes", lambda operator: operator.memory // 3)
+    yield counter("go_memstats_alloc_bytes_total", lambda operator: int(operator.cpu * 5e7))
+    yield gauge("go_memstats_heap_inuse_bytes", lambda operator: operator.memory // 2)
+    yield gauge("go_sched_gomaxprocs_threads", lambda operator: 1)
+    yield _histogram("go_sched_latencies_seconds", _GO_BOUNDS, none, lambda operator: [operator.scheduled])
+    yield _plain("leader_election_master_status", "gauge", [{"name": "ray-operator-leader"}], lambda operator: [1])
+    yield counter("process_cpu_seconds_total", lambda operator: operator.cpu)
+    yield gauge("process_max_fds", lambda operator: 1048576)
+    yield counter("process_network_receive_bytes_total", lambda operator: int(operator.cpu * 1e6))
+    yield counter("process_network_transmit_bytes_total", lambda operator: int(operator.cpu * 5e5))
+    yield gauge("process_open_fds", lambda operator: 12)
+    yield gauge("process_resident_memory_bytes", lambda operator: operator.memory)
+    yield gauge("process_start_time_seconds", lambda operator: operator.started)
+    yield gauge("process_virtual_memory_bytes", lambda operator: 1300000000)
+    yield gauge("process_virtual_memory_max_bytes", lambda operator: 1.8446744073709552e19)
 
 
 def _object_metrics(clusters: int) -> Iterator[_Metric]:
@@ -387,16 +390,16 @@ def _object_metrics(clusters: int) -> Iterator[_Metric]:
         "kuberay_cluster_condition_provisioned",
         "gauge",
         conditions,
-        lambda it: [0] * clusters + [1] * clusters,
+        lambda operator: [0] * clusters + [1] * clusters,
         place="objects",
     )
     info = [{**label_set, "owner_kind": "None"} for label_set in own]
-    yield _plain("kuberay_cluster_info", "gauge", info, lambda it: [1] * clusters, place="objects")
+    yield _plain("kuberay_cluster_info", "gauge", info, lambda operator: [1] * clusters, place="objects")
     yield _plain(
         "kuberay_cluster_provisioned_duration_seconds",
         "gauge",
         own,
-        lambda it: [20.0 + number for number in range(clusters)],
+        lambda operator: [20.0 + number for number in range(clusters)],
         place="objects",
     )
 
@@ -407,15 +410,23 @@ def _container_metrics() -> Iterator[_Metric]:
     def counter(name: str, read: Callable[[_Operator], float]) -> _Metric:
         return _plain(name, "counter", none, lambda operator: [read(operator)], place="container")
 
-    yield counter("container_cpu_cfs_periods_total", lambda it: int(it.age * 10))
-    yield counter("container_cpu_cfs_throttled_periods_total", lambda it: 0)
-    yield counter("container_cpu_cfs_throttled_seconds_total", lambda it: 0)
+    yield counter("container_cpu_cfs_periods_total", lambda operator: int(operator.age * 10))
+    yield counter("container_cpu_cfs_throttled_periods_total", lambda operator: 0)
+    yield counter("container_cpu_cfs_throttled_seconds_total", lambda operator: 0)
     total = [{"cpu": "total"}]
-    yield _plain("container_cpu_usage_seconds_total", "counter", total, lambda it: [it.cpu], place="container")
-    yield _plain("container_memory_working_set_bytes", "gauge", none, lambda it: [it.memory], place="container")
+    yield _plain(
+        "container_cpu_usage_seconds_total", "counter", total, lambda operator: [operator.cpu], place="container"
+    )
+    yield _plain(
+        "container_memory_working_set_bytes", "gauge", none, lambda operator: [operator.memory], place="container"
+    )
     limits = [{"resource": "cpu", "unit": "core"}, {"resource": "memory", "unit": "byte"}]
-    yield _plain("kube_pod_container_resource_limits", "gauge", limits, lambda it: [1, _LIMIT_BYTES], place="state")
-    yield _plain("kube_pod_container_status_restarts_total", "counter", none, lambda it: [it.restarts], place="state")
+    yield _plain(
+        "kube_pod_container_resource_limits", "gauge", limits, lambda operator: [1, _LIMIT_BYTES], place="state"
+    )
+    yield _plain(
+        "kube_pod_container_status_restarts_total", "counter", none, lambda operator: [operator.restarts], place="state"
+    )
 
 
 def _metrics(busy: Sequence[str], verbs: Sequence[str], clusters: int) -> list[_Metric]:

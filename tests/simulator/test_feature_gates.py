@@ -122,7 +122,7 @@ class TestNetworkPolicy:
         simulation = started(Workload(arrivals=arrivals(2, 1)), settings)
         simulation.advance(1.0)
         workers = {
-            name: totals.loop.metrics.max_concurrent_reconciles for name, totals in simulation.controllers.items()
+            name: simulated.loop.metrics.max_concurrent_reconciles for name, simulated in simulation.controllers.items()
         }
         assert workers == {"raycluster": 4, "networkpolicy": 4, "raycluster-mtls": 1}
 

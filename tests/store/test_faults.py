@@ -49,7 +49,7 @@ except StoreWriteError as error:
     print("raised", error)
 assert store.latest("a").id == kept[-1]
 assert store.document(first) == document_of(1)
-assert all(store.document(one) for one in kept)
+assert all(store.document(report_id) for report_id in kept)
 resource.setrlimit(resource.RLIMIT_FSIZE, (hard, hard))
 kept.append(store.add_report("a", NOW, verdict(), document_of(2)))
 assert [row.id for row in store.reports("a", limit=2000)] == kept[::-1]

@@ -34,8 +34,8 @@ def varied() -> World:
         ("a", Severity.WARNING, FindingCode.HOT_KEY, 2.0, NOW - 50.0, (1.0, 1.0)),
     )
     for name, severity, finding, wait, until, before in rows:
-        for operator in before:
-            world.analysed(name, NOW - 900.0, queue_wait_seconds=operator)
+        for earlier_wait in before:
+            world.analysed(name, NOW - 900.0, queue_wait_seconds=earlier_wait)
         world.analysed(name, until, severity=severity, finding=finding, queue_wait_seconds=wait)
     world.store.add_failure("d", NOW, failure())
     return world
