@@ -32,6 +32,15 @@ def write_operation(verb: str, path: str, value: object, key: str = "patches", *
     return f"{key}:\n- target: {json.dumps(target)}\n  patch: |\n    - {json.dumps(operation)} # why\n"
 
 
+def write_operations(*operations: tuple[str, str, object]) -> str:
+    return "patches:\n" + "".join(write_operation(*operation).removeprefix("patches:\n") for operation in operations)
+
+
+def write_merge(container: dict[str, object]) -> str:
+    patch = deployment() | {"spec": {"template": {"spec": {"containers": [container]}}}}
+    return f"patches: [{json.dumps({'patch': json.dumps(patch)})}]\n"
+
+
 def list_chart_files(folder: str) -> dict[str, str]:
     """A chart with the values that KubeRay's has for these settings."""
     values = {"reconcile-concurrency": "reconcileConcurrency", "qps": "kubeClient.qps", "burst": "kubeClient.burst"}
@@ -49,6 +58,8 @@ FILES = {TOP: OVERLAY, BASE: PLAIN, OPERATOR: write_operator(["--qps=5", "--zap-
 MERGE = {"top/p.yaml": write_operator(["--burst", "7", "--watch-namespace=a"])}
 VALUES = list_chart_files("top") | {"top/v.yaml": "kubeClient: {qps: 6}\n"}
 INLINE = "    valuesInline:\n      kubeClient: {qps: 7}\n"
+LIMIT = ("add", "0/resources", {"limits": {"cpu": 1}})
+BEHIND_PROXY = {OPERATOR: write_operator(["--qps=5"], before=[PROXY])}
 CASES = {
     "flag in the base": {},
     "no arguments": {OPERATOR: write_operator(None)},
@@ -67,6 +78,10 @@ CASES = {
     "own patch": {TOP: OVERLAY + write_operation("replace", "0/args/0", "--qps=7")},
     "own patch that the base overrides": {TOP: OVERLAY + write_operation("add", "0/args/0", "--qps=7")},
     "own limit": {TOP: OVERLAY + write_operation("add", "0/resources", {"limits": {"cpu": 1}})},
+    "own limit removed": {TOP: OVERLAY + write_operations(LIMIT, ("remove", "0/resources/limits/cpu", 1))},
+    "own limit replaced": {TOP: OVERLAY + write_operations(LIMIT, ("replace", "0/resources", {}))},
+    "container in front removed": BEHIND_PROXY | {TOP: OVERLAY + write_operation("remove", "0", None)},
+    "container in front deleted": BEHIND_PROXY | {TOP: OVERLAY + write_merge({"name": "proxy", "$patch": "delete"})},
     "patch of another name": {TOP: OVERLAY + write_operation("add", "0/args/-", "--qps=7", name="other")},
     "patch of other labels": {TOP: OVERLAY + write_operation("add", "0/args/-", "--qps=7", labelSelector="a=kuberay")},
     "patch by label": {
@@ -83,6 +98,8 @@ CASES = {
     "merged values lose": VALUES | {TOP: CHART + INLINE + "    valuesFile: v.yaml\n    valuesMerge: merge\n"},
     "additional values win": VALUES | {TOP: CHART + INLINE + "    additionalValuesFiles: [v.yaml]\n"},
     "patch wins over values": VALUES | {TOP: CHART + INLINE + write_operation("add", "0/args/-", "--qps=8")},
+    "chart's arguments removed": VALUES | {TOP: CHART + write_operation("remove", "0/args", None)},
+    "chart's limit null": VALUES | {TOP: CHART + write_merge({"name": "kuberay-operator", "resources": None})},
     "chart in the base": list_chart_files("base") | {BASE: CHART + INLINE},
 }
 
@@ -152,6 +169,7 @@ def test_observed_arguments_replace_those_of_a_remote_base(args: tuple[str, ...]
         ({TOP: OVERLAY + "patches: [{path: gone.yaml}]\n"}, r"gone\.yaml"),
         ({TOP: OVERLAY + write_operation("add", "0/args", ["--zap-devel"], "patchesJson6902")}, "would have no effect"),
         ({TOP: OVERLAY + write_operation("add", "0/args", [], name="(")}, "not a regular expression"),
+        ({TOP: OVERLAY + write_operation("remove", "0", None)}, "removes the operator's container"),
         ({TOP: CHART + "    valuesMerge: merge\n"}, "defaults win"),
     ],
 )

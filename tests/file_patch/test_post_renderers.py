@@ -3,7 +3,9 @@
 import pytest
 import yaml
 
-from tests.file_patch.patching import diff, patch_files, refuse_files, split_settings
+from advisor.errors import SettingsError
+from advisor.manifests.settings.checkout import Checkout
+from tests.file_patch.patching import advise, diff, patch_files, refuse_files, split_settings
 from tests.file_patch.test_kustomization import build, write_operator
 
 RELEASE = "kind: HelmRelease\nmetadata: {name: ray}\nspec:\n"
@@ -134,3 +136,10 @@ def test_application_set_with_templated_values_gets_a_parameter():
     text = yaml.dump({"kind": "ApplicationSet", "spec": {"template": {"spec": {"source": source}}}})
     helm = yaml.safe_load(patch_files({"a.yaml": text})[0]["a.yaml"])["spec"]["template"]["spec"]["source"]["helm"]
     assert helm["parameters"] == [{"name": "reconcileConcurrency", "value": "4"}]
+
+
+def test_limit_that_a_post_renderer_removes_is_refused():
+    removal = "{op: remove, path: /spec/template/spec/containers/0/resources}"
+    text = FLUX + RENDERER.replace("KEY", "patchesJson6902").replace(FLAG, removal)
+    with pytest.raises(SettingsError, match="removes the cpu limit"):
+        Checkout("release.yaml", {"release.yaml": text}.get).apply(advise(cpu_cores=2), "1.4.2", ())

@@ -64,6 +64,9 @@ def find_release_slot(release: Release, files: Files, setting: str, request: Pat
     note = check_operator(operator.pin or chart.operator, setting, request)
     if slot := _find_existing_slot(operator, chart, setting, request):
         return slot.with_notes(note)
+    if setting in operator.limits:
+        message = f"a patch of the release removes the {LIMITS[setting]} limit"
+        raise SettingsError(message, where=release.where, hint="set the limit in that patch instead")
     if _ignores_flags(operator, setting, request):
         raise SettingsError(
             f"with configuration.enabled, {chart.title} leaves {VALUE_NAMES[setting]} without effect",
@@ -91,7 +94,8 @@ def _find_existing_slot(
     """Return the slot that decides a setting without a new patch: a flag or limit, or else a value of the chart."""
     ignores_flags = _ignores_flags(operator, setting, request)
     if setting in operator.limits:
-        return make_field_slot(operator.limits[setting])
+        limit = operator.limits[setting]
+        return None if limit is None else make_field_slot(limit)
     arguments = [*operator.command, *operator.args]
     if setting in FLAGS and not ignores_flags and (slot := find_flag_slot(arguments, FLAGS[setting])):
         return slot
@@ -163,11 +167,11 @@ def _add_flag(operator: BuiltOperator, chart: Chart | None, argument: str, reque
 
 
 def _lacks_arguments(operator: BuiltOperator, request: PatchRequest) -> bool:
-    """Whether the container has no ``args`` to add to; a chart always renders them."""
+    """Whether the container has no ``args`` to add to; a chart renders them, but a patch can remove them."""
+    if operator.deployment or operator.args_list:
+        return not operator.args
     if operator.args or operator.release:
         return False
-    if operator.deployment:
-        return True
     version = (operator.pin and operator.pin.version) or lookup_or_oldest(request.running_version)
     return not request.running_args and version is not None and not has_kustomize_arguments(version)
 

@@ -61,7 +61,7 @@ class BuiltOperator:
     command: list[Place] = field(default_factory=list)
     args: list[Place] = field(default_factory=list)
     args_list: Place | None = None  # the last list that set all arguments
-    limits: dict[str, Place] = field(default_factory=dict)
+    limits: dict[str, Place | None] = field(default_factory=dict)  # None if a patch removes it
     release: Release | None = None  # if it comes from a chart
     pin: Pin | None = None  # of its image or its remote base
     release_file: str = ""  # a resource that installs the chart, such as a HelmRelease
@@ -192,11 +192,13 @@ class BuiltOperator:
             self._add_metadata(kind, patch.at("metadata", kind))
         containers = patch.list_items(*CONTAINERS)
         names = [container.get("name") for container in containers]
-        self.containers = names + [name for name in self.containers if name not in names]
+        deleted = [container.get("name") for container in containers if container.get("$patch") == "delete"]
+        merged = names + [name for name in self.containers if name not in names]
+        self._set_containers([name for name in merged if name not in deleted], patch)
         if self.container in names:
             container = containers[names.index(self.container)]
             self.command = list_command_flags(container) if container.get("command") else self.command
-            self._set([], container)
+            self._set([], container, is_merge=True)
             if container.get("image"):
                 self.pin = make_image_pin(container.get("image"), container.at("image"))
 
@@ -211,20 +213,40 @@ class BuiltOperator:
             # Indexes into arguments that are not in the checkout say nothing about the known ones.
             removed = verb != "add" and self.args_list is not None
             self.args[index : index + removed] = [] if verb == "remove" else [value]
-        elif parent == _POINTER and verb == "add":
-            self.containers.insert(int(last) if last.isdecimal() else len(self.containers), value.get("name"))
+        elif parent == _POINTER and (verb != "replace" or path != self.pointer):
+            index, names = int(last) if last.isdecimal() else len(self.containers), [*self.containers]
+            names[index : index + (verb != "add")] = [] if verb == "remove" else [value.get("name")]
+            self._set_containers(names, operation)
         elif f"{path}/".startswith(f"{self.pointer}/"):
-            self._set(path.removeprefix(self.pointer).split("/")[1:], value)
+            nothing = operation.at("op", "value")  # kustomize ignores the value of a removal
+            self._set(path.removeprefix(self.pointer).split("/")[1:], nothing if verb == "remove" else value)
 
-    def _set(self, path: list[str], value: Place) -> None:
-        """Note the arguments and limits that a value at a path in the container sets."""
-        if path == ["args"] or (not path and value.get("args") is not None):
-            self.args_list = value if path else value.at("args")
-            self.args = self.args_list.list_items()
+    def _set_containers(self, names: list[str], patch: Place) -> None:
+        """Note the Pod's containers; in a remote base the operator's position is only assumed."""
+        if self.container in names:
+            self.containers = names
+        elif self.deployment or self.release:
+            raise SettingsError("a patch removes the operator's container", where=str(patch), hint="change it by hand")
+
+    def _set(self, path: list[str], value: Place, *, is_merge: bool = False) -> None:
+        """Note the arguments and limits that a value at a path in the container sets or removes."""
+
+        def find(*keys: str) -> Place | None:
+            is_changed = _is_merged(value.value, keys) if is_merge else list(keys[: len(path)]) == path
+            return value.at(*keys[len(path) :]) if is_changed else None
+
+        if args := find("args"):
+            self.args_list, self.args = args, args.list_items()
         for setting, key in LIMITS.items():
-            whole = ["resources", "limits", key]
-            if whole[: len(path)] == path and value.get(*whole[len(path) :]) is not None:
-                self.limits[setting] = value.at(*whole[len(path) :])
+            if limit := find("resources", "limits", key):
+                self.limits[setting] = None if limit.value is None else limit
+
+
+def _is_merged(patch: object, keys: tuple[str, ...]) -> bool:
+    """Whether a strategic merge patch sets or removes the value at a path of keys."""
+    if not keys or not isinstance(patch, dict) or patch.get("$patch") in ("delete", "replace"):
+        return True
+    return keys[0] in patch and _is_merged(patch[keys[0]], keys[1:])
 
 
 def _is_selected(selector: object, pairs: dict[str, str]) -> bool:
