@@ -12,6 +12,7 @@ from advisor.cli.entry import KUBECTL_PLUGIN
 from advisor.cli.options.option_types import (
     Command,
     Duration,
+    NumberRange,
     has_input,
     option_group,
     reject_stray_options,
@@ -22,6 +23,7 @@ from advisor.model.inputs.source_data import Setup
 from advisor.sources.files.profiles import AUTO
 from advisor.sources.forms import FileSpec
 from advisor.sources.specs import KubernetesSpec, LiveSpec, PrometheusSpec, ScrapeSpec, SidecarSpec, SourceSpec
+from advisor.sources.text.log_time import SECONDS_BELOW
 
 _PATH: Final = click.Path(path_type=Path)
 _FILE: Final = click.Path(exists=True, dir_okay=False, readable=True, path_type=Path)
@@ -87,7 +89,7 @@ class _Time(click.ParamType[float]):
         from advisor.cli.options.prometheus_request import parse_time
 
         try:
-            return parse_time(str(value))
+            return NumberRange(0.0, SECONDS_BELOW).convert(parse_time(str(value)), param, ctx)
         except ValueError:
             self.fail(f"{value!r} is no time such as 2026-11-30T03:00:00Z, nor Unix seconds", param, ctx)
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from advisor.cli.entry import log_to_stderr
-from advisor.cli.options.option_types import Address, Duration
+from advisor.cli.options.option_types import Address, Duration, NumberRange
 
 if TYPE_CHECKING:
     from queue import SimpleQueue
@@ -29,7 +29,7 @@ _option = functools.partial(click.option, show_default=True)
 @_option("--scrape-interval", type=Duration(), default="5s", metavar="DURATION", help="Time between scrapes.")
 @_option(
     "--operator-cpu-limit",
-    type=click.FloatRange(0.0, 1024.0, min_open=True),
+    type=NumberRange(0.0, 1024.0, min_open=True),
     default=0.1,
     metavar="CORES",
     help="The operator's CPU limit; scrapes take at most 10 % of it, and are rarer where they would take more.",
@@ -56,7 +56,7 @@ _option = functools.partial(click.option, show_default=True)
 @_option("--kubeconfig", type=_FILE, metavar="FILE", help="How to reach the API server from outside a Pod.")
 @_option(
     "--qps",
-    type=click.FloatRange(0.0, 10_000.0, min_open=True),
+    type=NumberRange(0.0, 10_000.0, min_open=True),
     default=10.0,
     help="Requests a second to the API server, by kind.",
 )
@@ -67,7 +67,7 @@ _option = functools.partial(click.option, show_default=True)
 @_option("--keys", type=click.IntRange(0, 200), default=20, help="How many keys have series of their own.")
 @_option(
     "--cpu-budget",
-    type=click.FloatRange(0.0, 64.0, min_open=True),
+    type=NumberRange(0.0, 64.0, min_open=True),
     default=0.05,
     metavar="CORES",
     help="Average CPU limit; when it is reached, reading the log is delayed.",

@@ -1,5 +1,6 @@
 """Options of the sidecar injection."""
 
+import math
 import re
 from dataclasses import dataclass
 from typing import Final
@@ -50,7 +51,7 @@ class Options:
         cores, mebibytes = parse_cores(self.cpu), parse_mebibytes(self.memory)
         if cores is None or not 0 < cores <= _MAX_CORES:
             raise SettingsError(f"{self.cpu!r} is not a CPU quantity such as 100m", where="--cpu")
-        if mebibytes is None or mebibytes < _MIN_MEBIBYTES:
+        if mebibytes is None or not _MIN_MEBIBYTES <= mebibytes < math.inf:
             message = f"{self.memory!r} is not a quantity such as 192Mi, or is below {_MIN_MEBIBYTES}Mi"
             raise SettingsError(message, where="--memory")
         folder, name = self.log_folder, self.log_name
