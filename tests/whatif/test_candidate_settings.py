@@ -72,6 +72,12 @@ def test_grid_surrounds_current_candidate_and_advised_values() -> None:
     axes.settings(NOW)
 
 
+def test_grid_keeps_qps_below_one() -> None:
+    slow = OperatorSettings(concurrency=1, qps=0.1)
+    axes = make_axes_around(slow, parse_candidate({"qps": "0.5"}, slow), (None, None), workers=1, qps_values=5)
+    assert axes.qps == (0.1, 0.2, 0.25, 0.5, 1.0)
+
+
 def test_grid_adds_usual_rates_to_unlimited_qps() -> None:
     unlimited = OperatorSettings(concurrency=1, qps=-1.0)
     axes = make_axes_around(

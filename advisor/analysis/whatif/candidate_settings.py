@@ -131,11 +131,12 @@ def make_axes_around(
 
 
 def _ladder(wanted: Iterable[float], max_count: int, *, is_whole: bool) -> list[float]:
-    named = list(dict.fromkeys(max(1.0, value) for value in wanted))
+    minimum = 1.0 if is_whole else _QPS_RANGE[0]
+    named = list(dict.fromkeys(max(minimum, value) for value in wanted))
     values = list(named)
     for factor in _FACTORS:
         for setting in named:
-            value = max(1.0, float(round(setting * factor)) if is_whole else setting * factor)
+            value = max(minimum, float(round(setting * factor)) if is_whole else setting * factor)
             if value not in values and len(values) < max_count:
                 values.append(value)
     return sorted(values)
