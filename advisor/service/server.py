@@ -269,7 +269,7 @@ def _make_access(config: Config, host: str) -> Access:
 def _read_token(file: Path) -> str:
     """Return the token in a file, or one that never matches if the file is missing, empty or not text."""
     try:
-        return file.read_text(encoding="utf-8").strip() or _NEVER_MATCHES
+        return file.read_text(encoding="utf-8-sig").strip() or _NEVER_MATCHES
     except (OSError, UnicodeDecodeError):
         return _NEVER_MATCHES
 

@@ -238,6 +238,12 @@ def test_unusable_token_file_lets_nobody_in(tmp_path, content):
             assert ask(urlsplit(advisor.address).port, "/findings", basic)[0] == 401
 
 
+def test_token_file_may_have_a_byte_order_mark(tmp_path):
+    (token := tmp_path / "token").write_text("s3cret", encoding="utf-8-sig")
+    with running(configured(tmp_path, login__token_file=str(token))) as advisor:
+        assert ask(urlsplit(advisor.address).port, "/findings", {"Authorization": "Bearer s3cret"})[0] == 200
+
+
 def test_numbers_beyond_sqlite_are_refused(tmp_path):
     with serving(answer(OPERATOR_METRICS)) as good, running(configured(tmp_path, good.url)) as advisor:
         until(lambda: newest(advisor))

@@ -8,7 +8,6 @@ import re
 import ssl
 import time
 import zlib
-from codecs import BOM_UTF8
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from http.client import HTTPException
@@ -24,6 +23,7 @@ from advisor.sources.net.http_client import (
     send_request,
 )
 from advisor.sources.net.http_url import ForeignRedirectError, HttpUrl, resolve_redirect
+from advisor.sources.text.user_text import decode_text
 
 LARGEST_BODY_BYTES = 64 << 20
 _MAX_REDIRECTS = 3
@@ -119,10 +119,9 @@ class Access:
 def _token(path: Path) -> str:
     try:
         with path.open("rb") as file:
-            text = file.read(_LARGEST_TOKEN_BYTES).removeprefix(BOM_UTF8).strip()
+            token = decode_text(file.read(_LARGEST_TOKEN_BYTES)).strip()
     except OSError as error:
         raise ScrapeFailedError(f"the token file cannot be read: {error.strerror}") from error
-    token = text.decode("ascii", "replace")
     if not _TOKEN.fullmatch(token):
         raise ScrapeFailedError("the token file holds no token of one line of ASCII")
     return token

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from advisor.errors import StoreAccessError
+from advisor.sources.net.endpoint import Access as ScrapeAccess
 from advisor.sources.prometheus.client import PrometheusClient
 from advisor.sources.prometheus.http.authentication import Access
 from advisor.sources.prometheus.http.limits import Limits
@@ -148,6 +149,13 @@ class TestFiles:
         with pytest.raises(StoreAccessError) as caught:
             FileSource(tmp_path, "token", TOKEN).current()
         assert str(caught.value) == Mentions(f"{tmp_path} ... Is a directory")
+
+    @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+    def test_stores_and_scrapes_read_the_same_token(self, encoding: str, tmp_path: Path) -> None:
+        file = tmp_path / "token"
+        file.write_bytes("abc \r\n".encode(encoding))
+        assert FileSource(file, "token", TOKEN).current() == Secret("abc")
+        assert ScrapeAccess(token_file=file).all_headers()["Authorization"] == "Bearer abc"
 
     def test_password_keeps_its_spaces(self, tmp_path: Path) -> None:
         file = tmp_path / "password"

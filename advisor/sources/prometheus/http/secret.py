@@ -14,6 +14,7 @@ import msgspec
 
 from advisor.errors import StoreAccessError
 from advisor.sources.metrics.scraping import Clock
+from advisor.sources.text.user_text import decode_text
 
 TOKEN: Final = re.compile(r"[!-~]+")
 HEADER_VALUE: Final = re.compile(r"[!-~]+(?: +[!-~]+)*")
@@ -114,7 +115,7 @@ class FileSource:
                 data = file.read(_LARGEST_BYTES)
         except OSError as error:
             raise _unreadable(self._path, error) from error
-        text = data.decode("utf-8", "replace").strip("\r\n")
+        text = decode_text(data).strip("\r\n" if self._form is PASSWORD else None)
         if not self._form.fullmatch(text):
             raise StoreAccessError(
                 f"holds no {self._what} of one line", where=str(self._path), hint="the file has to hold nothing else"
