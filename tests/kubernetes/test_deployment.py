@@ -3,6 +3,7 @@
 import msgspec
 import pytest
 
+from advisor.errors import NothingToAnalyseError
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.deployment import Deployment, read_config_map
 from advisor.sources.kubernetes.operators import find_operator, read_again
@@ -42,3 +43,9 @@ def test_deleted_deployment_keeps_its_known_settings(api, client):
     operator = find_operator(client)
     api.delete("Deployment", "kuberay/kuberay-operator")
     assert read_again(client, operator) == operator
+
+
+def test_missing_operator_names_all_searched_namespaces(api, client):
+    api.refuse = lambda request: None if "/team-a/" in request.path or "/default/" in request.path else 403
+    with pytest.raises(NothingToAnalyseError, match="namespaces team-a, default: no Deployment"):
+        find_operator(client, own_namespace="team-a")

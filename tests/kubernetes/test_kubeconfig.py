@@ -102,8 +102,9 @@ class TestSeveralFiles:
         assert found["path"]["exec"]["command"] == "plugin"
 
     def test_all_missing_files_are_named(self, tmp_path: Path) -> None:
-        with pytest.raises(InputNotFoundError, match=r"one.*two"):
+        with pytest.raises(InputNotFoundError, match=r"one.*two") as caught:
             merge_files([tmp_path / "one", tmp_path / "two"])
+        assert "--kubeconfig" in caught.value.hint
 
     def test_broken_file_is_named(self, tmp_path: Path) -> None:
         (tmp_path / "broken").write_text("users: [{}]", encoding="utf-8")

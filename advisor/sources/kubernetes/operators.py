@@ -83,10 +83,10 @@ def find_operator(
     wanted = profile or KUBERAY
     # Labels find the usual installations without reading every Deployment of a large cluster.
     selectors = (*(OPERATOR_SELECTORS if wanted.is_kuberay and not name else ()), "")
-    deployments, scope = _list_deployments(reader, selectors, namespace, own_namespace)
+    deployments, searched = _list_deployments(reader, selectors, namespace, own_namespace)
     candidates = [match for deployment in deployments if (match := _recognise(deployment, (wanted,), name))]
     if not candidates:
-        raise _make_not_found_error(reader, deployments, wanted, scope, name)
+        raise _make_not_found_error(reader, deployments, wanted, searched, name)
     if len(candidates) > 1:
         raise UnknownNameError(
             f"there are {len(candidates)} operators: {', '.join(operator.deployment.title for operator in candidates)}",
@@ -105,8 +105,8 @@ def find_operator(
 
 def _list_deployments(
     reader: KubeClient, selectors: Sequence[str], namespace: str, own_namespace: str
-) -> tuple[list[Deployment], str]:
-    """Return the Deployments of the first selector that has any, and the namespace searched ("" for all)."""
+) -> tuple[list[Deployment], list[str]]:
+    """Return the Deployments of the first selector that has any, and the namespaces searched (none for all)."""
     deployments: list[Deployment] = []
     try:
         for selector in selectors:
@@ -124,8 +124,8 @@ def _list_deployments(
         if not readable:
             hint = f"name the operator's namespace with --namespace; this rule allows it: {format_rule(DEPLOYMENTS)}"
             raise KubeError(error.message, where=error.where, hint=hint, status=error.status) from error
-        return [deployment for listed in readable.values() for deployment in listed], next(iter(readable))
-    return deployments, namespace
+        return [deployment for listed in readable.values() for deployment in listed], list(readable)
+    return deployments, [namespace] if namespace else []
 
 
 def _list(reader: KubeClient, selection: Selection, kind: type[_T]) -> Iterator[_T]:
@@ -175,15 +175,15 @@ def _is_operator(deployment: Deployment, container: Container, profile: Profile)
 
 
 def _make_not_found_error(
-    reader: KubeClient, deployments: Sequence[Deployment], profile: Profile, scope: str, name: str
+    reader: KubeClient, deployments: Sequence[Deployment], profile: Profile, searched: Sequence[str], name: str
 ) -> NothingToAnalyseError:
-    where = f"namespace {scope}" if scope else "cluster"
+    where = f"namespace{'s' if searched[1:] else ''} {', '.join(searched)}" if searched else "cluster"
     if name:
         known = ", ".join(deployment.title for deployment in deployments[:10]) or "none"
         return NothingToAnalyseError(f"there is no Deployment {name}", where=where, hint=f"there are: {known}")
     others = [match for deployment in deployments if (match := _recognise(deployment, PROFILES, ""))]
-    if profile.is_kuberay and _has_served_clusters(reader, scope):
-        hint = f"name its namespace with --namespace. If there is none, {_VENDOR}" if scope else _VENDOR
+    if profile.is_kuberay and any(_has_served_clusters(reader, namespace) for namespace in searched or [""]):
+        hint = f"name its namespace with --namespace. If there is none, {_VENDOR}" if searched else _VENDOR
         return NothingToAnalyseError(
             "RayClusters are served here, but no Deployment of an operator can be seen", where=where, hint=hint
         )

@@ -164,7 +164,8 @@ def merge_files(files: Sequence[Path]) -> dict[str, Any]:
     """
     existing = [path for path in files if os.path.exists(path)]
     if not existing:
-        raise InputNotFoundError("not found", where=os.pathsep.join(map(str, files)))
+        hint = "name the cluster's kubeconfig with --kubeconfig or $KUBECONFIG"
+        raise InputNotFoundError("kubeconfig not found", where=os.pathsep.join(map(str, files)), hint=hint)
     merged: dict[str, dict[str, Any]] = {kind: {} for kind in _PATH_KEYS}
     current = None
     for path in reversed(existing):
