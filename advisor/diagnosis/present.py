@@ -73,16 +73,16 @@ def judge_present(verdict: Diagnosis, last: Diagnosis, tail: Diagnosis, reasons:
     basis = last if any(first is finding for finding in lasting) else verdict
     window = (last if first.until is None and is_cause(first) else basis).case.episode.window
     starts = [format_instant(window.start if is_cause(first) else verdict.case.whole.window.start)]
-    if first.until is None and first.code is FindingCode.ERROR_RETRIES:
-        # The errors may have begun late in an episode that they did not dominate.
-        starts += [reason.first_seen for reason in reasons if reason.is_ongoing and reason.kind is ReasonKind.OTHER]
+    rule = rule_for(first.code)
+    if first.until is None:
+        starts += [reason.first_seen for reason in reasons if reason.is_ongoing and reason.kind is rule.dated_by]
     state = State(
         is_ongoing=first.until is None,
         since=min(starts),
         until=None if first.until is None else format_instant(first.until),
     )
     stuck = last.case.signals.demand.stuck_clusters.or_else(0.0)
-    is_stuck = first.until is None and rule_for(first.code).is_about_stuck_objects
+    is_stuck = first.until is None and rule.is_about_stuck_objects
     overrules = is_stuck and stuck >= max(1.0, _count_waiting(verdict.case))
     return Present(findings, state, basis, overrules=overrules)
 

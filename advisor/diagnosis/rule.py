@@ -13,6 +13,7 @@ from advisor.model.advice import KnobAdvice
 from advisor.model.finding import Check, Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import UNKNOWN_SIGNAL, format_signal
 from advisor.model.inputs.policy import Policy
+from advisor.model.reason import ReasonKind
 from advisor.model.signal import Quality, Signal
 
 Resource: TypeAlias = Literal["concurrency", "limiter", "cpu", "memory"]
@@ -78,6 +79,8 @@ class Rule:
     """Whether it is about objects that no setting helps."""
     lists_unready_clusters: bool = False
     """Whether it names the clusters that wait at the end of the data, and so is over when none does."""
+    dated_by: ReasonKind | None = None
+    """The kind of reason that can show that it began before its episode."""
 
     fixed_by: Resource | None = None
     """The setting whose value can fix it."""

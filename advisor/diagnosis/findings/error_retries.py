@@ -13,6 +13,7 @@ from advisor.diagnosis.case import Case
 from advisor.diagnosis.rule import Decision, Page, Rule, check, evidence, finding
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_names
+from advisor.model.reason import ReasonKind
 from advisor.model.signals import ControllerSignals
 
 _PAGE = Page(
@@ -162,5 +163,6 @@ RULE = Rule(
     causal_order=70,
     has_unrelated_waits=True,
     is_about_stuck_objects=True,
+    dated_by=ReasonKind.OTHER,  # the errors may have begun late in an episode that they did not dominate
     keep_workers="failures dominate; more reconcile workers would only fail faster",
 )
