@@ -191,6 +191,15 @@ def test_anonymised_line_is_valid_json() -> None:
     assert json.loads(Pseudonyms().line(record))["logger"] == "controllers.RayJob"
 
 
-def test_queue_of_kuberay_1_0_keeps_its_controllers_name():
-    sample = Sample("workqueue_depth", (("name", "raycluster-controller"),), 1.0)
+@pytest.mark.parametrize(
+    ("metric", "label", "controller"),
+    [
+        ("workqueue_depth", "name", "raycluster-controller"),
+        ("workqueue_depth", "name", "kustomization"),
+        ("controller_runtime_active_workers", "name", "workflow_queue"),
+        ("argo_workflows_queue_depth_gauge", "queue_name", "workflow_queue"),
+    ],
+)
+def test_queue_keeps_its_controllers_name(metric, label, controller):
+    sample = Sample(metric, ((label, controller),), 1.0)
     assert Pseudonyms(SECRET).exposition(Exposition([sample], {}, 0, ended=True)).samples == [sample]

@@ -38,8 +38,8 @@ from advisor.knowledge.logs import (
     WORKERS_STARTED_MESSAGE,
     control_flow_error,
 )
+from advisor.knowledge.metrics.series_aliases import find_alias
 from advisor.knowledge.reason_patterns import PATTERNS
-from advisor.knowledge.versions import find_controller
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Series, Subject
 from advisor.model.reason import Statement
 from advisor.sources.logs.operator_log import BACKOFF
@@ -65,7 +65,8 @@ _OPEN_LABELS = frozenset(
 )
 """Labels whose values are terms of Kubernetes and controller-runtime."""
 _OPEN_CONTAINERS = ("", "POD", "kuberay-operator", "manager", "operator")
-_CONTROLLERS = tuple(spec.controller for spec in LOGGERS)
+_QUEUE_SERIES = ("workqueue_", "controller_runtime_active_workers")
+"""Series whose label "name" is the controller; many operators have it only there."""
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _WORD = re.compile(r"[^\W_][\w.-]*")
 _NO_WORDS = re.compile(r"\\[a-zA-Z]|P<\w+>|\.[*+]")
@@ -164,8 +165,9 @@ class Pseudonyms:
         return tuple((label, self._value(name, label, value)) for label, value in labels)
 
     def _value(self, name: str, label: str, value: str) -> str:
-        # The queue's series have the controller in the label "name"; before KubeRay 1.3.1 only there.
-        queue = label == "name" and name.startswith("workqueue_") and find_controller(value) in _CONTROLLERS
+        if alias := find_alias(name):
+            name, label = alias.name, alias.labels.get(label, label)
+        queue = label == "name" and name.startswith(_QUEUE_SERIES)
         container = label == "container" and value in _OPEN_CONTAINERS
         return value if label in _OPEN_LABELS or queue or container else self.get(value)
 
