@@ -120,7 +120,7 @@ def read_manifest(file: Path | None) -> tuple[str, str]:
             f"cannot be read: {error.strerror}", where=where, hint="check the path and its permissions"
         ) from error
     if len(data) > _MAX_MANIFEST_BYTES:
-        raise InputFormatError(f"is longer than {_MAX_MANIFEST_BYTES >> 20} MiB, which no manifest is", where=where)
+        raise InputFormatError(f"is longer than {_MAX_MANIFEST_BYTES >> 20} MiB, too long for a manifest", where=where)
     try:
         return data.decode(), where
     except UnicodeDecodeError as error:
@@ -131,7 +131,7 @@ def read_manifest(file: Path | None) -> tuple[str, str]:
 def _explain(outcome: "InjectionResult", *, quiet: bool, remove: bool) -> None:
     if not quiet:
         state = (
-            "" if outcome.changed else ": nothing to remove" if remove else ": unchanged, it has all of this already"
+            "" if outcome.changed else ": nothing to remove" if remove else ": unchanged, it already has the following"
         )
         click.echo(f"Deployment {outcome.title}{state}", err=True)
         sign = "-" if remove else "+"
@@ -139,7 +139,7 @@ def _explain(outcome: "InjectionResult", *, quiet: bool, remove: bool) -> None:
             click.echo(f"{sign} {change.where}: {change.what}\n    {change.why}", err=True)
         if outcome.changed:
             click.echo(
-                "Applying this restarts the operator, after which all its keys are handled anew, at low priority.",
+                "Applying this restarts the operator, which then reconciles all Ray objects again.",
                 err=True,
             )
     for warning in outcome.warnings:

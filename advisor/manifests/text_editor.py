@@ -102,7 +102,7 @@ def get_descendant(node: Node | None, *keys: str) -> Node | None:
     for key in keys:
         node = get_child(node, key) if isinstance(node, Mapping) else None
         if isinstance(node, Alias):
-            raise InputFormatError(f"*{node.name} in line {node.line} refers to another place", hint=_REWRITE_HINT)
+            raise InputFormatError(f"*{node.name} in line {node.line} is a YAML alias", hint=_REWRITE_HINT)
     return node
 
 

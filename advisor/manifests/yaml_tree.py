@@ -118,7 +118,7 @@ def parse_yaml(text: str) -> list[Node]:
 
 def _node(events: Iterator[Any], event: Any, depth: int) -> Node:
     if depth > _MAX_DEPTH:
-        raise InputFormatError(f"is nested more than {_MAX_DEPTH} levels deep, which no manifest is")
+        raise InputFormatError(f"is nested more than {_MAX_DEPTH} levels deep, too deep for a manifest")
     start, end, line = event.start_mark.index, event.end_mark.index, event.start_mark.line + 1
     if isinstance(event, yaml.AliasEvent):
         return Alias(start, end, line, str(event.anchor))

@@ -87,8 +87,11 @@ def _startup(
         drained.append(next((times[i] for i in range(entered, len(values)) if values[i] <= 0), scrapes[-1]))
     if not drained:
         return None
-    reason = "the process had just started: every key entered the queue at priority -100, until that list was drained"
+    reason = "the process had just started: every object entered the queue at priority -100, until all were reconciled"
     return Episode(EpisodeKind.STARTUP, Window(begin, max(drained)), reason)
+
+
+_QUIET_REASON = "no object waited and hardly a worker was busy"
 
 
 def _loads_and_quiet(
@@ -103,14 +106,14 @@ def _loads_and_quiet(
         if load.seconds < rules.shortest_seconds:
             continue
         if load.start > reached:
-            yield Episode(EpisodeKind.QUIET, Window(reached, load.start), "no key waited and hardly a worker was busy")
+            yield Episode(EpisodeKind.QUIET, Window(reached, load.start), _QUIET_REASON)
         calm_seconds = max(rules.calm_seconds, _MIN_CALM_SCRAPES * interval_seconds)
         cuts = _cut_at_long_waits(controllers, _within(times, load.start, load.end), calm_seconds, rules)
         for start, end in pairwise((load.start, *cuts, load.end)):
-            yield Episode(EpisodeKind.LOAD, Window(start, end), "keys waited or workers were busy")
+            yield Episode(EpisodeKind.LOAD, Window(start, end), "objects waited or workers were busy")
         reached = load.end
     if reached < times[-1]:
-        yield Episode(EpisodeKind.QUIET, Window(reached, times[-1]), "no key waited and hardly a worker was busy")
+        yield Episode(EpisodeKind.QUIET, Window(reached, times[-1]), _QUIET_REASON)
 
 
 def _active_intervals(

@@ -297,9 +297,11 @@ def _controller_laws(part: str, name: str) -> Iterator[Law]:
     for kind, most in (("mean", busy), ("peak", workers)):
         blocked, backlog = f"{part}.blocked_{kind}", f"{part}.backlog_{kind}"
         yield Sum(
-            f"{part}.depth_{kind}", (backlog, blocked), "keys that wait for a worker = depth less those being worked on"
+            f"{part}.depth_{kind}",
+            (backlog, blocked),
+            "objects waiting for a worker = depth less those being worked on",
         )
-        yield Relation((blocked,), (most,), "a busy worker blocks one key at most", is_equal=False)
+        yield Relation((blocked,), (most,), "a busy worker blocks one object at most", is_equal=False)
     yield Relation((f"{part}.backlog_mean",), (f"{part}.backlog_peak",), "a peak is not below the mean", is_equal=False)
     yield Relation(
         (f"{part}.queue_wait_seconds_mean",),
@@ -309,7 +311,7 @@ def _controller_laws(part: str, name: str) -> Iterator[Law]:
     )
     yield Relation((f"{part}.busy_worker_seconds",), (busy, _WINDOW), "busy worker seconds = busy workers x time")
     yield Relation((f"{part}.reconciles",), (rate, _WINDOW), "reconciles = their rate x time")
-    yield Relation((f"{part}.waiting_key_seconds",), (depth, _WINDOW), "key seconds = keys x time")
+    yield Relation((f"{part}.waiting_key_seconds",), (depth, _WINDOW), "total wait = queued objects x time")
     yield Relation((f"{part}.errors_per_second",), (f"{part}.error_ratio", rate), "errors = ratio x reconciles")
     yield Relation(
         (f"{part}.requests_per_second",), (rate, f"{part}.api_calls_per_reconcile"), "requests = reconciles x calls"
@@ -335,7 +337,7 @@ def _assumptions(figures: Figures, ranges: Ranges) -> Iterator[Law]:
         # The depth in saved scrapes is that of a moment, and says nothing about the rate that gave the mean wait.
         if not (controller.counted_reconciles.known and controller.queue_wait_seconds_mean.known):
             wait = f"{part}.queue_wait_seconds_mean"
-            yield Relation((depth,), (adds, wait), "keys waiting = adds x their wait (Little's law)")
+            yield Relation((depth,), (adds, wait), "objects waiting = adds x their wait (Little's law)")
         if len(figures.controllers) == 1:
             yield from _batch(part, ranges)
     if len(figures.controllers) == 1 or (figures.controllers and _is_open(ranges["client.requests_per_second"])):

@@ -265,6 +265,8 @@ class TestOperatorSelection:
             ("containers:", "containers: []\n      other:", "no containers"),
             ("    spec:", "    other:", r"no spec\.template\.spec"),
             ("command:", "command: [x]\n        command:", "a duplicate key 'command'"),
+            ("containers:", "containers:\n      - text", "item in containers .* is not a container"),
+            ("containers:", "volumes: text\n      containers:", r"volumes in line \d+ must be a list"),
             ("- command:", "- <<: {a: b}\n        command:", "merges keys"),
         ],
     )
@@ -278,7 +280,7 @@ class TestOperatorSelection:
         text = yaml.safe_dump(deployment(container={"args": ["--qps=1"]})).replace("args:", "args: &a")
         with pytest.raises(InputFormatError, match="would change with it"):
             inject(f"{text}other: *a\n", OPTIONS)
-        with pytest.raises(InputFormatError, match="refers to another place"):
+        with pytest.raises(InputFormatError, match="is a YAML alias"):
             inject(yaml.safe_dump(deployment()).replace("spec:\n  replicas", "x: &x {}\nspec:\n  replicas").replace(
                 "command:\n        - /manager", "args: *x"), OPTIONS)  # fmt: skip
 

@@ -15,7 +15,7 @@ OBJECTS = "no object timeline in the input"
     ("reason", "part"),
     [
         (f"{LOG} in the input", "operator.log.gz"),
-        (f"{LOG} with keys in this window", "operator.log.gz"),
+        (f"{LOG} with objects in this window", "operator.log.gz"),
         (OBJECTS, "objects.jsonl.gz"),
         ("no cpu limit in kube_pod_container_resource_limits or the given settings", "kube-state-metrics"),
         ("no sample in the window for: delta container_cpu_cfs_throttled_seconds_total", "cAdvisor"),

@@ -157,7 +157,7 @@ class TestMissing:
             "work_seconds_mean": Mentions("none ended"),
             "error_ratio": Mentions("nothing was counted"),
             "depth_mean": Mentions("no sample in the window for ... workqueue_depth"),
-            "distinct_keys": Mentions("no operator log ... keys"),
+            "distinct_keys": Mentions("no operator log ... objects"),
         }
 
     def test_window_with_one_scrape_has_gauges_and_needs_a_baseline_for_counts(self) -> None:

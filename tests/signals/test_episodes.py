@@ -42,9 +42,9 @@ class TestLoadAndQuiet:
     def test_waiting_keys_make_a_load_episode(self) -> None:
         found = episodes(*depths(5, [0, 0, 0, 4, 6, 2, 0, 0, 0, 0]))
         assert found == (
-            Episode(QUIET, Window(0, 10), Mentions("no key waited")),
-            Episode(LOAD, Window(10, 25), Mentions("keys waited")),
-            Episode(QUIET, Window(25, 45), Mentions("no key waited")),
+            Episode(QUIET, Window(0, 10), Mentions("no object waited")),
+            Episode(LOAD, Window(10, 25), Mentions("objects waited")),
+            Episode(QUIET, Window(25, 45), Mentions("no object waited")),
         )
 
     def test_busy_workers_make_a_load_episode(self) -> None:
@@ -115,7 +115,7 @@ class TestStartup:
                 Window(0, 20),
                 Mentions("just started ... -100"),
             ),
-            Episode(QUIET, Window(20, 30), Mentions("no key waited")),
+            Episode(QUIET, Window(20, 30), Mentions("no object waited")),
         )
 
     def test_slowest_controller_ends_the_startup(self) -> None:

@@ -19,7 +19,7 @@ from advisor.manifests.yaml_tree import Alias, Mapping, Node, Scalar, Sequence, 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_ALIAS_HINT: Final = "write it out where it stands, without a reference"
+_ALIAS_HINT: Final = "replace the YAML alias (*name) with its value"
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,14 +75,14 @@ def add_addition(editor: Editor, addition: Addition, traces: Traces, aliased: fr
 def _check_parent(value: Node, kind: type[Mapping | Sequence], key: str, aliased: frozenset[str]) -> None:
     line = value.line
     if isinstance(value, Alias):
-        raise InputFormatError(f"{key} in line {line} is a reference to another place", hint=_ALIAS_HINT)
+        raise InputFormatError(f"{key} in line {line} is a YAML alias", hint=_ALIAS_HINT)
     if not isinstance(value, kind):
-        expected_kind = "mapping" if kind is Mapping else "list"
+        expected_kind = "key: value pairs" if kind is Mapping else "a list"
         raise InputFormatError(
-            f"{key} in line {line} is no {expected_kind}", hint="Kubernetes would reject this manifest"
+            f"{key} in line {line} must be {expected_kind}", hint="Kubernetes would reject this manifest"
         )
     if value.anchor in aliased:
-        message = f"something refers to {key} in line {line} from elsewhere, and would change with it"
+        message = f"{key} in line {line} has the YAML alias *{value.anchor}, which would change with it"
         raise InputFormatError(message, hint=_ALIAS_HINT)
 
 

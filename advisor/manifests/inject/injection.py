@@ -313,24 +313,24 @@ def _describe_container(record: Record, plan: LogPlan, workload: Workload, optio
     yield Change(
         place,
         f"{kind}, {SIDECAR_NAME}, of {options.image}",
-        "without probes, as one that fails would make the operator's Pod not ready or end the container; requests "
-        "are its limits, so that the Pod's class of service stays what it is",
+        "it has no probes, because a failing probe would make the operator's Pod unready; its requests equal its "
+        "limits, so that a Guaranteed Pod keeps its QoS class",
     )
     yield Change(
         plan.log.path,
         f"is read through the volume {plan.log.mount.volume}, mounted read-only",
-        "the file is not sampled as standard output is, and the sidecar cannot change it",
+        "the log file has every line, while standard output is sampled",
     )
     own = {"runAsUser": workload.user, "runAsGroup": workload.group}
     ids = " and ".join(f"{key} {value}" for key, value in own.items() if value)
     if ids:
-        yield Change(place, f"{ids} as in the operator's container", "the log file has mode 0600")
+        yield Change(place, f"{ids} as in the operator's container", "only its owner can read the log file")
     else:
         yield Change(
             place,
-            "no user of its own",
-            "the log file has mode 0600: both images have user 65532, and what the Pod, or OpenShift for its "
-            "namespace, sets counts for both",
+            "no runAsUser",
+            "only its owner can read the log file; both containers run as user 65532, or as the user that the Pod "
+            "or OpenShift sets",
         )
 
 
@@ -339,18 +339,18 @@ def _describe_log(record: Record, path: str) -> Iterator[Change]:
         yield Change(
             f"{_POD_PATH}.volumes",
             f"an emptyDir, {record.volume}, without a size limit",
-            "KubeRay keeps up to 11 files of 500 MB, and a limit below 5.5 GB ends in eviction; the node's disk "
-            "has to have as much",
+            "KubeRay keeps up to 11 log files of 500 MB, so the node needs 5.5 GB of free disk; a smaller limit "
+            "would get the Pod evicted",
         )
     if record.mount:
         yield Change(
-            f"{record.container}.volumeMounts", record.mount, "the operator writes its log there, where both see it"
+            f"{record.container}.volumeMounts", record.mount, "the operator writes its log there for the sidecar"
         )
     if record.argument:
         yield Change(
             f"{record.container}.args",
-            f"{record.argument}, in front",
-            "it writes no log file yet; behind the others it could be lost, as Go stops at an empty argument",
+            f"{record.argument}, as the first argument",
+            "the operator has no log file yet, and it ignores flags that follow an empty argument",
         )
     if record.config:
         yield Change(
@@ -358,16 +358,15 @@ def _describe_log(record: Record, path: str) -> Iterator[Change]:
         )
     if record.argument or record.config:
         yield Change(
-            "cleaner",
-            f"logging.baseDir: {posixpath.dirname(path)} and logging.fileName: {posixpath.basename(path)} among the "
-            "values of KubeRay's chart",
-            "then the chart makes the volume and the log by itself, and only the container is put in",
+            "optional, if you use KubeRay's chart",
+            f"set logging.baseDir={posixpath.dirname(path)} and logging.fileName={posixpath.basename(path)}",
+            "the chart then creates the volume and the log file, and inject adds only the container",
         )
 
 
 def removed_changes(record: Record) -> tuple[Change, ...]:
     """Describe what was removed."""
-    why = "was put in by this command"
+    why = "an earlier inject added it"
     places = [
         (f"{_POD_PATH}.{record.list}", SIDECAR_NAME),
         (f"{_POD_PATH}.volumes", record.volume),

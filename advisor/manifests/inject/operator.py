@@ -224,7 +224,10 @@ def list_containers(deployment: Manifest, key: str = "containers") -> list[Mappi
             where=f"line {deployment.node.line}",
         )
     if len(containers) != len(items):
-        raise InputFormatError(f"a container of the Deployment {deployment.title} is no mapping")
+        raise InputFormatError(
+            f"an item in {key} of the Deployment {deployment.title} is not a container with fields such as name",
+            hint="check its indentation, and write out YAML aliases",
+        )
     return containers
 
 

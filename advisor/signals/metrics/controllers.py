@@ -375,9 +375,9 @@ def _make_results(series: ControllerSeries, make: SignalFactory, log: LogShare) 
 
 
 def _make_keys(make: SignalFactory, log: LogShare) -> dict[str, Signal]:
-    reason, estimated, bound = "no operator log with keys in this window", Quality.ESTIMATED, Quality.LOWER_BOUND
-    share, text = log.hottest_share, "busy time of the hottest key in the log"
+    reason, estimated, bound = "no operator log with objects in this window", Quality.ESTIMATED, Quality.LOWER_BOUND
+    share, text = log.hottest_share, "busy time of the busiest object in the log"
     return {
         "hottest_key_share": make.make(share, Unit.RATIO, text, quality=estimated, reason=reason),
-        "distinct_keys": make.make(log.keys, Unit.COUNT, "keys in the log", quality=bound, reason=reason),
+        "distinct_keys": make.make(log.keys, Unit.COUNT, "objects in the log", quality=bound, reason=reason),
     }
