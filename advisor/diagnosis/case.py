@@ -5,8 +5,8 @@ from functools import cached_property
 
 from advisor.diagnosis.thresholds import Thresholds
 from advisor.model.finding import Severity
-from advisor.model.signal import Quality
-from advisor.model.signals import ControllerSignals, Episode, EpisodeKind, KeyLoad
+from advisor.model.signal import Quality, Signal
+from advisor.model.signals import ApiServerSignals, ControllerSignals, Episode, EpisodeKind, KeyLoad
 from advisor.signals.laws import Ranges, derive_ranges
 from advisor.signals.operator_signals import OperatorSignals
 
@@ -116,6 +116,32 @@ class Case:
     def busy_workers(self) -> float:
         """Mean busy workers of all controllers."""
         return self.busy_seconds / self.signals.window.seconds
+
+    @cached_property
+    def holding_server(self) -> ApiServerSignals | None:
+        """The API server's own signals if its writes account for the busy workers; else these wait elsewhere."""
+        server, limits = self.signals.api_server, self.thresholds
+        if server is None or server.write_seconds_mean.below(limits.usual_write_seconds):
+            return None  # many quick writes are those of other clients
+        return server if server.writes_in_flight.at_least(limits.api_share * self.busy_workers) else None
+
+    @property
+    def has_fairness_queue(self) -> bool:
+        """Whether requests of service accounts wait in the API server's priority and fairness queues."""
+        server = self.signals.api_server
+        return server is not None and server.fairness_wait_seconds_mean.at_least(self.thresholds.usual_write_seconds)
+
+    @property
+    def queueing_seconds(self) -> Signal:
+        """Added time of a request with many in flight, by the client's series, or else the API server's."""
+        own, server = self.signals.client.queueing_seconds_mean, self.holding_server
+        return own if own.known or server is None else server.queueing_seconds_mean
+
+    @property
+    def update_seconds(self) -> Signal:
+        """Time of an update, by the times of objects, or else the API server's series."""
+        own, server = self.signals.client.update_seconds_median, self.holding_server
+        return own if own.known or server is None else server.update_seconds_mean
 
     @cached_property
     def idle(self) -> bool:

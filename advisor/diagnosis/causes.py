@@ -150,7 +150,9 @@ def _inferred_slow(case: Case) -> bool:
 
 def cause_hidden(case: Case) -> bool:
     """Whether writes are slow and the series that would exclude the limiter are missing."""
-    return _inferred_slow(case) and not cpu_bound(case) and limiter_bound(case) is None
+    server = case.holding_server
+    is_at_server = server is not None and server.write_seconds_mean.at_least(case.thresholds.slow_write_seconds)
+    return _inferred_slow(case) and not is_at_server and not cpu_bound(case) and limiter_bound(case) is None
 
 
 def throttled_in_log(case: Case) -> bool:
@@ -247,14 +249,16 @@ def one_at_a_time(case: Case) -> bool:
 
 def is_congested(case: Case) -> bool | None:
     """Whether requests queue at the API server: by its own series, or as their time grows with those in flight."""
-    client, server, usual_seconds = case.signals.client, case.signals.api_server, case.thresholds.usual_write_seconds
-    if server is not None and server.fairness_wait_seconds_mean.at_least(usual_seconds):
+    if case.has_fairness_queue:
         return True
-    queueing_seconds = client.queueing_seconds_mean.value
     # A stopped process reads its answers late, and a throttled client has many in flight only while its burst lasts.
-    if queueing_seconds is None or cpu_bound(case) or limiter_bound(case):
+    if cpu_bound(case) or limiter_bound(case):
         return None
-    return queueing_seconds >= max(usual_seconds, case.thresholds.queueing_share * (write_seconds(case) or 0.0))
+    limits = case.thresholds
+    min_seconds = max(limits.usual_write_seconds, limits.queueing_share * (write_seconds(case) or 0.0))
+    if case.queueing_seconds.known:
+        return case.queueing_seconds.at_least(min_seconds)
+    return False if case.update_seconds.below(min_seconds) else None  # a queue would delay updates too
 
 
 def is_latency(case: Case) -> bool:

@@ -131,6 +131,8 @@ class ClientSignals(msgspec.Struct, frozen=True, kw_only=True):
     request_seconds_p99: Signal = _unstated(Unit.SECONDS)
     # Additional time of a request while many are in flight; known only if the data has times with few and with many.
     queueing_seconds_mean: Signal = _unstated(Unit.SECONDS)
+    # Time of a status update by the times of objects; only for an operator that does not expose request times.
+    update_seconds_median: Signal = _unstated(Unit.SECONDS)
 
 
 class ProcessSignals(msgspec.Struct, frozen=True, kw_only=True):
@@ -198,6 +200,11 @@ class ApiServerSignals(msgspec.Struct, frozen=True, kw_only=True):
     fairness_wait_seconds_mean: Signal = _unstated(Unit.SECONDS)
     slowest_webhook: str = ""  # the admission webhook that took most time in all
     webhook_seconds_mean: Signal = _unstated(Unit.SECONDS)  # mean time of one call to that webhook
+    webhook_calls_in_flight: Signal = _unstated(Unit.COUNT)
+    writes_in_flight: Signal = _unstated(Unit.COUNT)  # mean, with those in the queues of priority and fairness
+    executing_writes_peak: Signal = _unstated(Unit.COUNT)  # of all kinds of objects, without those in the queues
+    update_seconds_mean: Signal = _unstated(Unit.SECONDS)  # of PUT, which is mostly a status update
+    queueing_seconds_mean: Signal = _unstated(Unit.SECONDS)  # as in `ClientSignals`
 
 
 class LogSignals(msgspec.Struct, frozen=True, kw_only=True):

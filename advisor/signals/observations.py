@@ -13,8 +13,8 @@ from advisor.model.inputs.demand_trace import DemandTrace
 from advisor.model.inputs.settings import Settings
 from advisor.model.inputs.source_data import PROGRAM_SERIES, SeriesStore, Setup
 from advisor.model.report import Timeline, TimelineSeries
-from advisor.model.signal import Window, unit_of
-from advisor.model.signals import Episode
+from advisor.model.signal import Quality, Signal, Unit, Window, unit_of
+from advisor.model.signals import UNSTATED, Episode
 from advisor.model.start import ClusterStart
 from advisor.signals.demand import DemandSeries, TraceBuilder
 from advisor.signals.episodes import CutRules, cut_episodes
@@ -38,6 +38,7 @@ from advisor.signals.samples.binned_series import Intervals, round_value
 from advisor.signals.samples.curves import increase, merge_times
 from advisor.signals.samples.instances import LEASE, Instances, is_foreign
 from advisor.signals.samples.series_names import CORE_SERIES
+from advisor.signals.samples.signal_factory import SignalFactory
 from advisor.signals.settings import get_flag_concurrency, get_known_values, resolve_settings
 
 _OPERATOR_LABELS = frozenset({"container", "job", "namespace", "pod", "service"})
@@ -181,7 +182,9 @@ class Observations:
             window=window,
             settings=settings,
             controllers=controllers,
-            client=msgspec.structs.replace(client, inferred_write_seconds_mean=inferred),
+            client=msgspec.structs.replace(
+                client, inferred_write_seconds_mean=inferred, update_seconds_median=self._infer_update_seconds(window)
+            ),
             process=process,
             demand=self._demand.signals(window),
             log=log_signals(self._digest, window),
@@ -198,6 +201,19 @@ class Observations:
             profile=self._profile,
         )
         return measured if self.stated is None else fill_gaps(measured, self.stated, "", [])
+
+    def _infer_update_seconds(self, window: Window) -> Signal:
+        """Return the time of a status update, with which the reconcile that creates a RayCluster's Pods ends."""
+        is_needed = not self._client.exposes_durations and self._objects.list_created_pods(window)
+        trace = self.trace(window) if is_needed else None
+        return SignalFactory(window, "object timeline").make(
+            # Zero means that the times are too coarse.
+            None if trace is None else trace.pods.status_seconds or None,
+            Unit.SECONDS,
+            "median time from a RayCluster's last new Pod to its next change",
+            quality=Quality.ESTIMATED,
+            reason=UNSTATED,
+        )
 
     def _log_share(self, controller: ControllerSeries, totals: dict[Key, KeyTotals], window: Window) -> LogShare:
         """Return figures of one controller from the log and the arguments."""

@@ -320,6 +320,8 @@ class _Handler(BaseHTTPRequestHandler):
         namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts else ""
         if asked.path in api.proxied:
             self._whole(200, api.proxied[asked.path](), {})
+        elif asked.path == "/metrics":
+            self._status(403, 'forbidden: User "test" cannot get path "/metrics"')
         elif "proxy" in parts:
             self._status(503, "error trying to reach service: dial tcp 10.0.0.7:8080: connect: connection refused")
         elif last == "portforward":

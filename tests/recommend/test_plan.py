@@ -31,6 +31,7 @@ from tests.diagnosis.builders import (
 
 CHART = process(cpu_cores=0.07, cpu_limit_cores=0.1, cpu_throttled_ratio=0.05)
 MEBIBYTE = 1024.0**2
+QUICK_UPDATES = {"update_seconds_mean": signal("update_seconds_mean", 0.01)}
 
 
 def plan(*cases, **policy):
@@ -56,9 +57,9 @@ def slow_server(queueing_seconds, *, wait_seconds=6.0, **given):
     return case(busy, requests, budget(api_server=0.97, client_limiter=0.0))
 
 
-def with_server(episode, **given):
-    unknown = signal("write_seconds_mean", None)
-    server = ApiServerSignals(write_seconds_mean=unknown, rejected_per_second=unknown, **given)
+def with_server(episode, write_seconds=None, **given):
+    writes, unknown = signal("write_seconds_mean", write_seconds), signal("rejected_per_second", None)
+    server = ApiServerSignals(write_seconds_mean=writes, rejected_per_second=unknown, **given)
     return dataclasses.replace(episode, signals=msgspec.structs.replace(episode.signals, api_server=server))
 
 
@@ -192,8 +193,10 @@ def test_api_server_latency_without_queueing_raises_concurrency():
         slow_server(None),
         slow_server(0.0, too_many_requests_ratio=0.2),
         with_server(slow_server(0.0), fairness_wait_seconds_mean=signal("wait_seconds", 0.2)),
+        with_server(slow_server(None), writes_in_flight=signal("in_flight", 0.5), **QUICK_UPDATES),
+        with_server(slow_server(None), write_seconds=0.01, writes_in_flight=signal("in_flight", 9.0), **QUICK_UPDATES),
     ],
-    ids=["congestion", "unknown", "429", "fairness"],
+    ids=["congestion", "unknown", "429", "fairness", "wait before the server", "quick writes of others"],
 )
 def test_slow_server_gets_no_more_workers_unless_it_is_latency(episode):
     advice, _, findings = plan(episode)
@@ -205,6 +208,12 @@ def test_slow_webhook_is_named():
     first = plan(with_server(slow_server(0.0), **webhook))[2][0]
     assert "policy.example.com" in first.summary
     assert "policy.example.com" in first.next_steps[0]
+
+
+def test_rarely_called_webhook_is_not_blamed():
+    webhook = {"slowest_webhook": "other.example.com", "webhook_seconds_mean": signal("call_seconds", 0.27)}
+    first = plan(with_server(slow_server(0.0), webhook_calls_in_flight=signal("in_flight", 0.01), **webhook))[2][0]
+    assert "other.example.com" not in first.summary + first.next_steps[0]
 
 
 def test_short_wait_at_a_fully_used_server_is_information():

@@ -78,3 +78,24 @@ def test_fairness_wait_is_that_of_service_accounts():
     signals = ApiServerSeries(SeriesStore([*durations("POST", 1.0, 10.0), *waits])).signals(WINDOW)
     assert signals.fairness_wait_seconds_mean.value == pytest.approx(0.08)
     assert (signals.slowest_webhook, signals.webhook_seconds_mean.value) == ("", None)
+
+
+@pytest.mark.parametrize(("update_seconds", "queueing_seconds"), [(0.2, 0.0), (0.5, 0.3)])
+def test_updates_under_load_are_compared_with_leases_without_load(update_seconds, queueing_seconds):
+    def puts(resource, seconds, counts):
+        name, times = "apiserver_request_duration_seconds", (0.0, 30.0, 60.0, 100.0)
+        return [
+            series(
+                f"{name}_{part}",
+                {time: factor * count for time, count in zip(times, counts, strict=True)},
+                verb="PUT",
+                resource=resource,
+            )
+            for part, factor in (("sum", seconds), ("count", 1.0))
+        ]
+
+    store = SeriesStore([*puts("leases", 0.2, (0, 30, 60, 100)), *puts("rayclusters", update_seconds, (0, 0, 0, 800))])
+    signals = ApiServerSeries(store).signals(WINDOW)
+    assert signals.queueing_seconds_mean.value == pytest.approx(queueing_seconds)
+    assert signals.write_seconds_mean.value == pytest.approx(update_seconds)
+    assert signals.writes_in_flight.value == pytest.approx(8.0 * update_seconds)

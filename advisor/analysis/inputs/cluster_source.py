@@ -25,7 +25,10 @@ from advisor.sources.specs import KubernetesSpec
 
 _DEFAULT_SECONDS = 180.0
 _DEFAULT_INTERVAL = 2.0
-_READS = "Deployments, Pods with their logs and metrics, Events, ConfigMaps, Ray objects, Kueue's Workloads"
+_READS = (
+    "Deployments, Pods with their logs and metrics, Events, ConfigMaps, Ray objects, Kueue's Workloads, "
+    "the API server's metrics"
+)
 
 
 def make_plan(spec: KubernetesSpec) -> ScrapePlan:

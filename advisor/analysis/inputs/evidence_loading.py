@@ -144,7 +144,8 @@ def load_contents(contents: Contents, setup: Setup, progress: Progress = ignore_
     if setup.args:
         by_flags, assumed = _arguments(combined.facts, chosen, setup)
         combined = combine((by_flags, *precise, *stated, *rough, assumed))
-    observed = FactsObservation(combined.facts, chosen, Origins(combined.sources, "not in the input"), setup)
+    origins = Origins(combined.sources, "not in the input")
+    observed = FactsObservation(combined.facts, chosen, origins, setup, None if scraped is None else scraped.api_server)
     # Only facts files are checked: a scrape's gauges need not agree with its averages since the start.
     contradictions = [note for _, facts in contents.facts for note in note_contradictions(FactsObservation(facts))]
     info = SourceInfo(

@@ -12,12 +12,14 @@ from advisor.model.formatting import format_value
 from advisor.model.inputs.facts import ClientFacts, ControllerFacts, DemandFacts, Facts, OperatorFacts, ProcessFacts
 from advisor.model.inputs.source_data import ReadNote, Series, SeriesStore, Setup
 from advisor.model.signal import Signal, Window
-from advisor.model.signals import ClientSignals, ControllerSignals, ProcessSignals
+from advisor.model.signals import ApiServerSignals, ClientSignals, ControllerSignals, ProcessSignals
 from advisor.signals.demand import TraceBuilder
+from advisor.signals.metrics.client import ApiServerSeries
 from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
+from advisor.sources.metrics.api_server_metrics import is_api_server
 from advisor.sources.metrics.pasted_metrics import LAST_GC, PastedScrape, SavedScrapes
 
 _START: Final = "process_start_time_seconds"
@@ -29,6 +31,9 @@ _MAX_DURATION_RATIO: Final = 1.25
 """A duration counts as known if its bounds differ by at most this factor; rates are then right within an eighth."""
 _NOMINAL_SECONDS: Final = 3600.0
 """Length of a window of unknown duration; no rates are computed in it."""
+_SERVER_NOT_USED: Final = (
+    "the API server's metrics are not used: that takes two scrapes of the same server, in files that keep their times"
+)
 
 
 class Span(msgspec.Struct, frozen=True, kw_only=True):
@@ -46,6 +51,7 @@ class ScrapeEvidence(NamedTuple):
     average: Facts  # averages since the process started; empty with two scrapes
     choice: ProfileChoice
     notes: tuple[ReadNote, ...]  # skipped lines, and the time that the figures are about
+    api_server: ApiServerSignals | None = None
 
 
 class _Scrape(NamedTuple):
@@ -81,6 +87,12 @@ def derive_scrape_evidence(
     ]
     notes = [note for file in files for note in file.notes]
     where = ", ".join(file.name for file in files)
+    api_server = None
+    servers = [scrape for scrape in scrapes if is_api_server(scrape.samples.samples)]
+    if 0 < len(servers) < len(scrapes):
+        scrapes = [scrape for scrape in scrapes if not is_api_server(scrape.samples.samples)]
+        api_server = _read_api_server(servers, where)
+        notes += [ReadNote(where=where, message=_SERVER_NOT_USED)] if api_server is None else []
     process = _select_process(scrapes)
     if len(process) < len(scrapes):
         notes.append(
@@ -88,9 +100,8 @@ def derive_scrape_evidence(
         )
     first, last = process[0], process[-1]
     since_start = first.work == last.work
-    shortest, longest = _bound_duration(None if since_start else first, last)
-    is_timed = 0.0 < longest <= _MAX_DURATION_RATIO * shortest
-    seconds = (shortest + longest) / 2.0 if is_timed else _NOMINAL_SECONDS
+    duration = _estimate_duration(None if since_start else first, last)
+    is_timed, seconds = duration is not None, duration or _NOMINAL_SECONDS
     store = _store([last] if since_start else process, seconds, where)
     observed = Observations(store, LogDigest(), ObjectTimeline(), setup, TraceBuilder(), chosen=chosen)
     reject_other_program(observed.seen, where)
@@ -98,7 +109,14 @@ def derive_scrape_evidence(
     facts = facts_of_signals(observed.signals(Window(0.0, seconds)), span)
     notes.append(ReadNote(where=where, message=_describe_span(span, seconds)))
     exact, average = (_settings(facts), facts) if since_start else (facts, Facts())
-    return ScrapeEvidence(where, exact, average, observed.choice, tuple(notes))
+    return ScrapeEvidence(where, exact, average, observed.choice, tuple(notes), api_server)
+
+
+def _read_api_server(scrapes: list[_Scrape], origin: str) -> ApiServerSignals | None:
+    """Return the signals between two scrapes of one API server; its totals of weeks say nothing about now."""
+    process = sorted(_select_process(scrapes), key=lambda scrape: scrape.earliest)
+    seconds = _estimate_duration(process[0], process[-1])
+    return None if seconds is None else ApiServerSeries(_store(process, seconds, origin)).signals(Window(0.0, seconds))
 
 
 def _date_scrape(scrape: PastedScrape, written: float | None) -> _Scrape:
@@ -124,6 +142,12 @@ def _select_process(scrapes: list[_Scrape]) -> list[_Scrape]:
         by_start.setdefault(scrape.started, []).append(scrape)
     busiest = max(by_start.values(), key=lambda group: max(scrape.work for scrape in group))
     return sorted(busiest, key=lambda scrape: scrape.work)
+
+
+def _estimate_duration(first: _Scrape | None, last: _Scrape) -> float | None:
+    """Return the seconds up to the last scrape; None if their bounds are too far apart."""
+    shortest, longest = _bound_duration(first, last)
+    return (shortest + longest) / 2.0 if 0.0 < longest <= _MAX_DURATION_RATIO * shortest else None
 
 
 def _bound_duration(first: _Scrape | None, last: _Scrape) -> tuple[float, float]:

@@ -159,7 +159,7 @@ class Load:
     def max_server_speedup(self) -> float:
         """The factor by which the API server can do more: its utilisation is the queue's share of a write."""
         case = self.case
-        queueing_seconds = case.signals.client.queueing_seconds_mean.or_else(0.0)
+        queueing_seconds = case.queueing_seconds.or_else(0.0)
         if causes.is_congested(case) is None or queueing_seconds < case.thresholds.usual_write_seconds:
             return math.inf
         return (causes.write_seconds(case) or math.inf) / queueing_seconds

@@ -15,7 +15,7 @@ from advisor.diagnosis.rule import Decision, Page, Rule, check, describe_throttl
 from advisor.model.finding import Confidence, Evidence, Finding, FindingCode, Severity
 from advisor.model.formatting import format_signal
 from advisor.model.signal import Signal
-from advisor.model.signals import ApiServerSignals
+from advisor.signals.samples.series_names import SERVICE_ACCOUNT_LEVEL
 
 _PAGE = Page(
     code=FindingCode.API_SERVER_SLOW,
@@ -34,7 +34,9 @@ _PAGE = Page(
         "worker time; or a significant share of the responses is 429. Without request durations the time per write is "
         "inferred from the busy time of controllers that call nothing but the API server. It is congestion if PUT "
         "requests take much longer in scrape intervals with many requests in flight than in those with few, or if the "
-        "server's priority and fairness queues hold requests of service accounts."
+        "server's priority and fairness queues hold requests of service accounts. It is latency if they do not take "
+        "longer, or if status updates stay quick under the load. The times are the client's, the API server's own, or "
+        "those of Pods and RayClusters."
     ),
     refuted_by=(
         "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
@@ -62,6 +64,8 @@ _PAGE = Page(
 )
 _DEEP_KEYS = 10.0
 _MANY_CONTROLLERS = 3
+_MIN_WEBHOOK_SHARE = 0.1
+"""Calls in flight for each busy worker, below which a webhook is not what the workers wait for."""
 
 
 def _severity(case: Case) -> Severity:
@@ -81,7 +85,7 @@ def _confidence(case: Case) -> Confidence:
     if causes.server_sheds_load(case):
         return Confidence.HIGH
     if not case.signals.client.write_api_seconds_mean.known:
-        return Confidence.LOW
+        return Confidence.LOW if case.holding_server is None else Confidence.MEDIUM
     return Confidence.HIGH if case.signals.process.cpu_throttled_ratio.known else Confidence.MEDIUM
 
 
@@ -91,6 +95,7 @@ def _examine(case: Case) -> Finding | None:
     signals = case.signals
     if case.idle and _severity(case) is Severity.INFO and not signals.client.write_api_seconds_mean.known:
         return None  # nothing is delayed, and the time of a write is only inferred
+    server_causes, server_figures = _server_evidence(case)
     lost = causes.excess_share(case) * (case.backlog_key_seconds + case.busy_seconds)
     return finding(
         case,
@@ -99,13 +104,17 @@ def _examine(case: Case) -> Finding | None:
         confidence=_confidence(case),
         summary=_summarise(case),
         shown=(
+            *server_causes,
             evidence("time of a write at the API server, mean", signals.client.write_api_seconds_mean),
             evidence("API server's share of reconcile time", signals.budget.api_server),
             evidence("time of a write by the time of reconciles", signals.client.inferred_write_seconds_mean),
             evidence("answers 429", signals.client.too_many_requests_ratio),
             evidence("requests in flight, mean", signals.client.in_flight),
-            *_list_known(("more time of a request with many in flight", signals.client.queueing_seconds_mean)),
-            *_server_evidence(signals.api_server),
+            *_list_known(
+                ("more time of a request with many in flight", case.queueing_seconds),
+                ("time of an update", case.update_seconds),
+            ),
+            *server_figures,
         ),
         checks=(
             check(
@@ -120,31 +129,46 @@ def _examine(case: Case) -> Finding | None:
                 cause=FindingCode.CPU_LIMITED,
             ),
         ),
-        next_steps=(f"ask the owner of the admission webhook {webhook} to make it faster, or to exclude Ray's objects",)
-        if (webhook := _find_slow_webhook(case))
-        else (
-            "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds",
-            "look for admission webhooks on the kinds that the operator writes",
-        ),
+        next_steps=_list_next_steps(case),
         lost_seconds=lost,
+    )
+
+
+def _list_next_steps(case: Case) -> tuple[str, ...]:
+    steps = []
+    if webhook := _find_slow_webhook(case):
+        steps.append(f"ask the owner of the admission webhook {webhook} to make it faster, or to exclude Ray's objects")
+    if case.has_fairness_queue:
+        steps.append(
+            f"give the API server's priority level {SERVICE_ACCOUNT_LEVEL} more seats (nominalConcurrencyShares), "
+            "or give the operator its own level with a FlowSchema"
+        )
+    return tuple(steps) or (
+        "check the control plane: apiserver_request_duration_seconds and etcd_request_duration_seconds",
+        "look for admission webhooks on the kinds that the operator writes",
     )
 
 
 def _find_slow_webhook(case: Case) -> str | None:
     """Return the name of the admission webhook that alone makes a write slow, where the server's series show one."""
     server = case.signals.api_server
-    is_slow = server is not None and server.webhook_seconds_mean.at_least(case.thresholds.slow_write_seconds)
-    return server.slowest_webhook if server is not None and is_slow else None
+    if server is None or server.webhook_calls_in_flight.below(_MIN_WEBHOOK_SHARE * case.busy_workers):
+        return None
+    return server.slowest_webhook if server.webhook_seconds_mean.at_least(case.thresholds.slow_write_seconds) else None
 
 
 def _summarise(case: Case) -> str:
     if causes.server_sheds_load(case):
         return "The API server refuses part of the requests (429) and reconciles sleep until it lets them through."
-    summary = "Reconciles wait for the API server's answers, and each write takes unusually long."
-    if causes.is_congested(case):
+    summary = "Reconciles wait for the API server's answers, and the average write takes unusually long."
+    is_congested = causes.is_congested(case)
+    if is_congested:
         summary += " Requests queue at the server."
-    elif causes.is_congested(case) is False:
+    elif is_congested is False and case.queueing_seconds.known:
         summary += " Most of that time does not grow with the requests in flight."
+    elif is_congested is False:
+        seconds = format_signal(case.update_seconds)
+        summary += f" Updates take only {seconds}, so most of that time is not a queue at the server."
     if (server := case.signals.api_server) is not None and _find_slow_webhook(case):
         seconds = format_signal(server.webhook_seconds_mean)
         summary += f" The admission webhook {server.slowest_webhook} takes {seconds} for a call."
@@ -155,17 +179,30 @@ def _list_known(*figures: tuple[str, Signal]) -> tuple[Evidence, ...]:
     return tuple(evidence(text, signal) for text, signal in figures if signal.known)
 
 
-def _server_evidence(server: ApiServerSignals | None) -> tuple[Evidence, ...]:
-    """Evidence from the API server's own series, where the input has them."""
+def _server_evidence(case: Case) -> tuple[tuple[Evidence, ...], tuple[Evidence, ...]]:
+    """Return the API server's own figures: those that name a cause, which a short report shows, and the others."""
+    server = case.signals.api_server
     if server is None:
-        return ()
-    return (
-        evidence("time of a write by the API server's own series, mean", server.write_seconds_mean),
-        evidence("answers 429 by the API server's own series", server.rejected_per_second),
-        *_list_known(
-            ("wait in its priority and fairness queues, mean", server.fairness_wait_seconds_mean),
-            (f"time of the admission webhook {server.slowest_webhook}, mean", server.webhook_seconds_mean),
+        return (), ()
+    figures = (
+        (
+            case.has_fairness_queue,
+            "wait in the API server's priority and fairness queues, mean",
+            server.fairness_wait_seconds_mean,
         ),
+        (
+            bool(_find_slow_webhook(case)),
+            f"time of the admission webhook {server.slowest_webhook}, mean",
+            server.webhook_seconds_mean,
+        ),
+        (False, "time of a write by the API server's own series, mean", server.write_seconds_mean),
+        (False, "answers 429 by the API server's own series", server.rejected_per_second),
+        (False, "writes of Pods, Services and Ray objects in flight at the server, mean", server.writes_in_flight),
+        (False, "writes of any kind that the server executes at the same time, peak", server.executing_writes_peak),
+    )
+    return (
+        _list_known(*((text, signal) for is_cause, text, signal in figures if is_cause)),
+        _list_known(*((text, signal) for is_cause, text, signal in figures if not is_cause)),
     )
 
 

@@ -95,12 +95,14 @@ class Selection:
     ``names`` are read unchanged. ``aggregated`` maps names of series that exist for each object to the labels to keep;
     values of the same time are summed over all others, so that ten thousand objects stay one series.
     ``find_alias`` gives the usual name of a series, and ``find_typical_name`` the label of `PROGRAM_SERIES`.
+    ``matchers`` has the label values that count in such a sum, by name of the series.
     """
 
     names: frozenset[str]
     aggregated: dict[str, tuple[str, ...]]
     find_alias: Callable[[str], SeriesAlias | None] | None = None
     find_typical_name: Callable[[frozenset[str]], str | None] | None = None
+    matchers: Mapping[str, tuple[tuple[str, tuple[str, ...]], ...]] = field(default_factory=dict)
 
     def resolve(self, name: str) -> SeriesAlias | None:
         """Return the name and labels under which a series is read; None if it is not selected."""
@@ -108,6 +110,10 @@ class Selection:
             return SeriesAlias(name, {}, {})
         alias = None if self.find_alias is None else self.find_alias(name)
         return alias if alias is not None and alias.name in self.names else None
+
+    def matches(self, name: str, labels: Mapping[str, str]) -> bool:
+        """Return whether a series counts in its sum; a label that it lacks was summed over before."""
+        return all(label not in labels or labels[label] in values for label, values in self.matchers.get(name, ()))
 
 
 class Subject(enum.StrEnum):

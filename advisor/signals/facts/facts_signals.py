@@ -20,6 +20,7 @@ from advisor.model.inputs.settings import Setting, Settings, SettingSource
 from advisor.model.inputs.source_data import Setup
 from advisor.model.signal import Quality, Signal, Window, measured, missing, unit_of
 from advisor.model.signals import (
+    ApiServerSignals,
     ClientSignals,
     ControllerSignals,
     DemandSignals,
@@ -68,6 +69,7 @@ class FactsObservation:
         chosen: ProfileChoice | None = None,
         origins: Origins = FACTS_FILE,
         setup: Setup | None = None,
+        api_server: ApiServerSignals | None = None,
     ) -> None:
         seen = SeenOperator(operator=facts.operator.name, controllers=tuple(facts.controllers))
         self.choice = chosen or recognise_profile(seen)
@@ -88,7 +90,8 @@ class FactsObservation:
         if setup is not None and setup.args:
             settings = apply_arguments(figures.settings, setup, self.choice.profile)
             figures = msgspec.structs.replace(figures, settings=settings)
-        self._signals = _operator_signals(origins, figures, facts, self.choice.profile)
+        signals = _operator_signals(origins, figures, facts, self.choice.profile)
+        self._signals = msgspec.structs.replace(signals, api_server=api_server)
 
     def episodes(self, rules: CutRules) -> tuple[Episode, ...]:
         """Return the single episode."""

@@ -24,12 +24,15 @@ CurvesByVerb = Mapping[str, Sequence[Curve]]
 
 
 def measure_queueing_seconds(
-    durations: CurvesByVerb, limiter_waits: CurvesByVerb, counts: CurvesByVerb, window: Window
+    durations: CurvesByVerb, limiter_waits: CurvesByVerb, counts: CurvesByVerb, window: Window, baseline: str = _VERB
 ) -> float | None:
-    """Return how much longer a request took with many in flight than with few; None without both."""
-    if not counts.get(_VERB):
+    """Return how much longer a request took with many in flight than with few; None without both.
+
+    ``baseline`` is the key of the requests that give the time with few in flight.
+    """
+    if not all(counts.get(key) and durations.get(key) for key in (_VERB, baseline)):
         return None
-    times = _get_scrapes_around(counts[_VERB], window)
+    times = _get_scrapes_around(counts[baseline], window)
     at_server = {
         verb: [
             max(0.0, (total or 0.0) - (waited or 0.0))
@@ -38,13 +41,12 @@ def measure_queueing_seconds(
         for verb, sums in durations.items()
     }
     quiet, busy_seconds, busy_count = [], 0.0, 0.0
-    for index, ((start, end), count) in enumerate(zip(pairwise(times), increases(counts[_VERB], times), strict=True)):
-        if not count or _VERB not in at_server:
-            continue
+    intervals = zip(pairwise(times), increases(counts[baseline], times), increases(counts[_VERB], times), strict=True)
+    for index, ((start, end), baseline_count, count) in enumerate(intervals):
         in_flight = sum(seconds[index] for seconds in at_server.values()) / (end - start)
-        if in_flight <= _MAX_QUIET_IN_FLIGHT:
-            quiet.append(at_server[_VERB][index] / count)
-        elif in_flight >= _MIN_BUSY_IN_FLIGHT and window.start < end <= window.end:
+        if baseline_count and in_flight <= _MAX_QUIET_IN_FLIGHT:
+            quiet.append(at_server[baseline][index] / baseline_count)
+        elif count and in_flight >= _MIN_BUSY_IN_FLIGHT and window.start < end <= window.end:
             busy_seconds += at_server[_VERB][index]
             busy_count += count
     if len(quiet) < _MIN_QUIET_INTERVALS or not busy_count:

@@ -29,14 +29,16 @@ class SeriesFamily(NamedTuple):
     sum_by: tuple[str, ...] = ()
     """The labels to keep of Ray objects and the API server. Counters need the instance: they reset with it."""
     matchers: tuple[tuple[str, tuple[str, ...]], ...] = ()
-    """Label values that a query for the API server's series selects."""
+    """Label values that are selected of the API server's series."""
 
 
 _MEAN: Final = ("_sum", "_count")
 _HISTOGRAM: Final = ("_bucket", *_MEAN)
+LEASES: Final = "leases"
+"""The resource that is written even in an idle cluster, which shows the time of a write without load."""
 _WRITES: Final = (
     ("verb", ("APPLY", "PATCH", "POST", "PUT")),
-    ("resource", ("pods", "rayclusters", "rayjobs", "rayservices", "services")),
+    ("resource", (LEASES, "pods", "rayclusters", "rayjobs", "rayservices", "services")),
 )
 SERVICE_ACCOUNT_LEVEL: Final = "workload-low"
 """Default priority level of service accounts outside kube-system (kubernetes/apiserver,
@@ -77,7 +79,15 @@ FAMILIES: Final = (
     SeriesFamily("kuberay_cluster_condition_provisioned", Scope.RAY_OBJECTS, sum_by=("condition", "instance", "pod")),
     SeriesFamily("kuberay_job_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
     SeriesFamily("kuberay_service_info", Scope.RAY_OBJECTS, sum_by=("instance", "pod")),
-    SeriesFamily("apiserver_request_duration_seconds", Scope.API_SERVER, _MEAN, ("verb", "instance"), _WRITES),
+    SeriesFamily(
+        "apiserver_request_duration_seconds", Scope.API_SERVER, _MEAN, ("verb", "resource", "instance"), _WRITES
+    ),
+    SeriesFamily(
+        "apiserver_current_inflight_requests",
+        Scope.API_SERVER,
+        sum_by=("instance",),
+        matchers=(("request_kind", ("mutating",)),),
+    ),
     SeriesFamily(
         "apiserver_request_total", Scope.API_SERVER, sum_by=("code", "instance"), matchers=(("code", ("429",)),)
     ),
@@ -105,6 +115,7 @@ SELECTION: Final = Selection(
     aggregated={name: family.sum_by for name, family in SERIES.items() if family.sum_by},
     find_alias=find_alias,
     find_typical_name=find_typical_name,
+    matchers={name: family.matchers for name, family in SERIES.items() if family.matchers},
 )
 """The samples that a source has to read; series of single objects are summed."""
 

@@ -153,6 +153,8 @@ class ExpositionParser:
         if kept is None:
             self._values.setdefault((name, tuple(sorted(labels.items()))), value)
             return
+        if self._selection is not None and not self._selection.matches(name, labels):
+            return
         shown = tuple(sorted((label, labels[label]) for label in kept if labels.get(label)))
         self._values[name, shown] = self._values.get((name, shown), 0.0) + value
 

@@ -221,6 +221,8 @@ class _Collector:
         name, labels = parsed
         if (alias := self._selection.resolve(name)) is not None:
             name, labels = alias.name, alias.rename_labels(labels)
+        if not self._selection.matches(name, labels):
+            return lambda _time, _value: None
         kept = self._selection.aggregated.get(name)
         if kept is not None:
             identity = (name, tuple((label, labels.get(label, "")) for label in kept))

@@ -19,6 +19,7 @@ from advisor.sources.recordings.live.container_log import merge_logs
 from advisor.sources.recordings.live.object_changes import ObjectChanges
 from advisor.sources.recordings.live.pod_metrics import make_target_samples
 from advisor.sources.recordings.live.pod_observer import PodObserver, Scrape, ScrapeSchedule
+from advisor.sources.recordings.live.server_metrics import follow_server_metrics
 from advisor.sources.recordings.live.tasks import Tasks
 from advisor.sources.recordings.recorder import RecordingDetails
 
@@ -77,9 +78,12 @@ class _Scrapes:
                 return
             ready, self._held = self._held, None
         for at, exposition, _ in ready:
-            self._take(at, exposition)
-            if self.kept is not None:
-                self.kept.append((at, exposition))
+            self.pass_on(at, exposition)
+
+    def pass_on(self, at: float, exposition: Exposition) -> None:
+        self._take(at, exposition)
+        if self.kept is not None:
+            self.kept.append((at, exposition))
 
     def _remember_state(self, exposition: Exposition) -> None:
         sums: dict[str, float] = {}
@@ -118,6 +122,7 @@ class LiveRecording:
         self._objects = ObjectChanges(client, self._tasks, operator, folder / "watched.jsonl")
         self._observers: dict[str, PodObserver] = {}
         self._delivered: SimpleQueue[Scrape] = SimpleQueue()
+        self._server_scrapes: SimpleQueue[tuple[float, Exposition]] = SimpleQueue()
         self._interrupted = threading.Event()
         self.on_snapshot: Callable[[Snapshot], bool] | None = None
 
@@ -158,6 +163,9 @@ class LiveRecording:
                     start_monotonic=time.monotonic(),
                     start_time=round(self._client.now(), 3),
                     deliver=self._delivered.put,
+                )
+                self._tasks.start(
+                    lambda: follow_server_metrics(self._client, self._tasks, self._plan, self._server_scrapes.put)
                 )
                 self._reporter.say(f"observing for {self._plan.seconds:g} s; Ctrl-C ends it early")
                 self._observe(schedule, scrapes)
@@ -202,8 +210,7 @@ class LiveRecording:
             # Read before the scrapes are collected, so that every scrape counted in these flags is collected.
             is_complete = self._is_complete()
             is_scraping = any(observer.is_scraping for observer in self._observers.values())
-            while not self._delivered.empty():
-                scrapes.add(self._delivered.get())
+            self._collect(scrapes)
             elapsed, seconds = time.monotonic() - schedule.start_monotonic, self._plan.seconds
             self._reporter.update(f"observing: {min(elapsed, seconds):.0f} of {seconds:.0f} s{scrapes.state}")
             patience_seconds = _PATIENCE_SECONDS if self._objects.has_objects else _MAX_LIST_SECONDS
@@ -222,6 +229,12 @@ class LiveRecording:
                 if self.on_snapshot(self._take_snapshot(schedule, scrapes, is_complete=is_complete)):
                     return
                 scrapes.kept = None if is_complete else scrapes.kept
+
+    def _collect(self, scrapes: _Scrapes) -> None:
+        while not self._delivered.empty():
+            scrapes.add(self._delivered.get())
+        while not self._server_scrapes.empty():
+            scrapes.pass_on(*self._server_scrapes.get())
 
     def _follow_pods(self, schedule: ScrapeSchedule, *, is_replacement: bool) -> None:
         """Start to observe new Pods, and stop for those that have ended."""

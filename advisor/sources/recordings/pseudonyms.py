@@ -42,6 +42,7 @@ from advisor.knowledge.metrics.series_aliases import find_alias
 from advisor.knowledge.reason_patterns import PATTERNS
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, RayDetails, Series, Subject
 from advisor.model.reason import Statement
+from advisor.signals.samples.series_names import SERVICE_ACCOUNT_LEVEL
 from advisor.sources.logs.operator_log import BACKOFF
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
@@ -169,7 +170,8 @@ class Pseudonyms:
             name, label = alias.name, alias.labels.get(label, label)
         queue = label == "name" and name.startswith(_QUEUE_SERIES)
         container = label == "container" and value in _OPEN_CONTAINERS
-        return value if label in _OPEN_LABELS or queue or container else self.get(value)
+        level = label == "priority_level" and value == SERVICE_ACCOUNT_LEVEL
+        return value if label in _OPEN_LABELS or queue or container or level else self.get(value)
 
     def learn(self, record: LogRecord) -> None:
         """Register the names in a log record, for replacement in error texts."""

@@ -1,0 +1,31 @@
+"""Recognises the API server's ``/metrics``, whose own queues, client and process must not count as the operator's."""
+
+from collections.abc import Sequence
+
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
+
+
+def is_api_server(samples: Sequence[Sample]) -> bool:
+    """Whether a scrape is the API server's alone."""
+    has_requests = any(sample.name == "apiserver_request_duration_seconds_count" for sample in samples)
+    return has_requests and not any(sample.name.startswith("controller_runtime_") for sample in samples)
+
+
+def keep_server_series(exposition: Exposition) -> Exposition:
+    """Return a scrape of the API server with only its series about requests.
+
+    The instance gets the start time of the process, since several servers may answer at one address.
+    """
+    started = max(
+        (sample.value for sample in exposition.samples if sample.name == "process_start_time_seconds"), default=0
+    )
+    samples = [
+        Sample(
+            name,
+            tuple((label, f"{text}@{started:.0f}" if label == "instance" else text) for label, text in labels),
+            value,
+        )
+        for name, labels, value in exposition.samples
+        if name.startswith("apiserver_")
+    ]
+    return exposition._replace(samples=samples)
