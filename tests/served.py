@@ -5,6 +5,8 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Final
 
+from tests.support import HANG_SECONDS
+
 OPERATOR_METRICS: Final = b"""\
 controller_runtime_active_workers{controller="raycluster"} 1
 controller_runtime_max_concurrent_reconciles{controller="raycluster"} 1
@@ -18,7 +20,7 @@ process_start_time_seconds 1700000000
 
 def get(port: int, path: str, headers: Mapping[str, str] | None = None) -> tuple[int, str]:
     """Status and text of a page; 0 where there is none."""
-    connection = HTTPConnection("127.0.0.1", port, timeout=20.0)
+    connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request("GET", path, headers=dict(headers or {}))
         response = connection.getresponse()

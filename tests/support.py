@@ -20,6 +20,8 @@ SHARED: Final = ROOT / "tests" / "shared"
 EXTERNAL: Final = Path(os.environ.get("ADVISOR_SHARED") or ROOT.parent / "shared")
 """Optional data outside the repository; see tests/shared/README.md."""
 MISSING_PROGRAM: Final = "missing program"
+HANG_SECONDS: Final = 240.0
+"""Limit of every wait that should succeed. It only ends a hang, so it allows for a very busy machine."""
 PATIENT_SCRAPES: Final = {"_LATE_SECONDS": 60.0, "_TIMEOUT_SHARE": 1000.0}
 """Limits of advisor.sources.metrics.scraping under which a busy machine loses no scrape, even at short intervals."""
 PATIENT_MAIN: Final = (
@@ -38,12 +40,13 @@ def run(*args: str) -> int:
     return code
 
 
-def until(holds: Callable[[], object], seconds: float = 240.0) -> None:
-    """Wait for another thread or process. The limit only ends a hang, so it allows for a very busy machine."""
-    end = time.monotonic() + seconds
+def until(holds: Callable[[], object], seconds: float = HANG_SECONDS) -> None:
+    """Wait for another thread or process; checks become rarer, so that they leave it the CPU."""
+    began = time.monotonic()
     while not holds():
-        assert time.monotonic() < end, f"the condition is still false after {seconds:g} s"
-        time.sleep(0.01)
+        elapsed = time.monotonic() - began
+        assert elapsed < seconds, f"the condition is still false after {seconds:g} s"
+        time.sleep(min(max(0.01, elapsed / 5), 0.25))
 
 
 @dataclasses.dataclass(frozen=True)

@@ -34,7 +34,7 @@ from advisor.sources.fleet_file import FleetEntry, ScrapeSpec
 from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of, plan_of
 from tests.engines.test_ray import FakeRay
 from tests.messages import Mentions
-from tests.support import ROOT
+from tests.support import HANG_SECONDS, ROOT
 
 _Task = TypeVar("_Task")
 _Result = TypeVar("_Result")
@@ -253,6 +253,14 @@ def test_internal_error_becomes_a_failure_row(tmp_path: Path, monkeypatch: pytes
     assert (elsewhere.error, elsewhere.where) == (Mentions("fault ... RuntimeError: NameError: so"), "")
 
 
+class LimitsFirstTask(LocalEngine):
+    """Only the first task keeps its time limit, which would be too short for the others on a slow machine."""
+
+    def attempt(self, function, tasks, seconds):
+        assert len(set(seconds)) == 1
+        return super().attempt(function, tasks, [seconds[0], *[HANG_SECONDS] * len(tasks[1:])])
+
+
 def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     out = tmp_path / "out"
@@ -265,11 +273,11 @@ def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> 
         facts(tmp_path, "calm", CALM),
         facts(tmp_path, "needy", SATURATED),
     ]
-    run = analyse_fleet(plan_of(entries, out, limit_seconds=4.0), LocalEngine(1))
+    run = analyse_fleet(plan_of(entries, out, limit_seconds=0.2), LimitsFirstTask(1))
     assert [operator.name for operator in run.fleet.operators] == ["needy", "calm", "hangs"]
     failure = run.fleet.operators[2].failure
     assert failure is not None
-    assert (failure.error, failure.hint) == ("not finished within 4 s", "--timeout gives it longer")
+    assert (failure.error, failure.hint) == ("not finished within 0.2 s", "--timeout gives it longer")
     assert failure.exit_code == 3
     assert sorted(path.name for path in out.glob(".*")) == [".mine.partial", ".other.json.1.partial"]
 

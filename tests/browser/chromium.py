@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Any, Final
 
 from flask import Flask
-from playwright.sync_api import Browser, ConsoleMessage, Error, FloatRect, Page, sync_playwright
+from playwright.sync_api import Browser, ConsoleMessage, Error, FloatRect, Page, expect, sync_playwright
 from waitress.server import create_server
 from waitress.wasyncore import close_all
 
-from tests.support import ROOT, leave_out
+from tests.support import HANG_SECONDS, ROOT, leave_out
 
 FOLDER: Final = ROOT / "tests" / "browser"
 MODULES: Final = FOLDER / "node_modules"
@@ -28,6 +28,7 @@ _OPTIONS: Final = (
     "--disable-component-update",
     "--disable-sync",
 )
+_TIMEOUT_MS: Final = 1000 * HANG_SECONDS / 2
 _HIGHEST: Final = 6000
 """Pixels of a page that a picture shows at most."""
 _VIOLATIONS: Final = """
@@ -70,6 +71,7 @@ def needed(name: str, found: str | Path | None) -> str:
 def started() -> Iterator[Browser]:
     """One Chromium, Debian's."""
     path = needed("chromium", shutil.which("chromium"))
+    expect.set_options(timeout=_TIMEOUT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=path, args=list(_OPTIONS))
         try:
@@ -89,7 +91,7 @@ def served(app: Flask, port: int = 0) -> Iterator[str]:
     finally:
         # In its own thread, and with the connections that the browser holds open: nothing answers any more.
         server.trigger.pull_trigger(lambda: close_all(server._map))
-        thread.join(timeout=20.0)
+        thread.join(timeout=HANG_SECONDS)
         server.task_dispatcher.shutdown()
 
 
@@ -108,7 +110,7 @@ def opened(browser: Browser, watch: Watch, **options: Any) -> Iterator[Page]:
     try:
         context.add_init_script(_VIOLATIONS)
         page = context.new_page()
-        page.set_default_timeout(20_000)
+        page.set_default_timeout(_TIMEOUT_MS)
         watch.watch(page)
         yield page
     finally:

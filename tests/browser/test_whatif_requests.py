@@ -5,7 +5,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from advisor.analysis.whatif.job_queue import JobQueueRules
 from tests.browser.chromium import Watch, opened, served, taken
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 from tests.web.whatif_requests import Asking, Clocked, Played, played, results
 
 Stage = tuple[Asking, list[Played]]
@@ -20,7 +20,7 @@ def stage() -> Iterator[Stage]:
     whatifs.start()
     results()
     yield world, begun
-    assert whatifs.stop(5.0)
+    assert whatifs.stop(HANG_SECONDS)
 
 
 def asked(page: Page, workers: str) -> None:
@@ -42,7 +42,7 @@ def test_forecast_appears_without_reload_even_when_paused(browser: Browser, stag
         until(lambda: begun)
         page.evaluate("window.marked = true")
         begun[0].finish()
-        expect(page.locator("svg.heat").first).to_be_visible(timeout=20_000)
+        expect(page.locator("svg.heat").first).to_be_visible()
         assert tables.all_text_contents() != before
         assert page.evaluate("window.marked") is True
         expect(page.locator("meta[name=advisor-refresh][data-goes-on]")).to_have_count(0)
@@ -62,7 +62,7 @@ def test_form_works_without_scripts(browser: Browser, stage: Stage) -> None:
         asked(page, "4")
         until(lambda: begun)
         begun[0].finish()
-        expect(page.locator("svg.heat").first).to_be_visible(timeout=20_000)
+        expect(page.locator("svg.heat").first).to_be_visible()
 
 
 def test_advised_forecast_starts_by_itself_and_back_leaves_the_page(browser: Browser, stage: Stage) -> None:
@@ -73,7 +73,7 @@ def test_advised_forecast_starts_by_itself_and_back_leaves_the_page(browser: Bro
         page.wait_for_url("**/what-if/one?*")
         until(lambda: begun)
         begun[0].finish()
-        expect(page.locator("svg.heat").first).to_be_visible(timeout=20_000)
+        expect(page.locator("svg.heat").first).to_be_visible()
         page.locator("svg.heat a").last.click()
         expect(page.locator("#cell table")).to_be_visible()
         assert page.evaluate("window.violations") == []

@@ -15,7 +15,7 @@ from advisor.cli.serving.sidecar import _settings
 from advisor.service.configuration.settings import Config, load_config
 from advisor.sidecar.settings import Settings
 from tests.chart.helm import SETS, Helm, Manifest, named
-from tests.sidecar.test_process import free_port
+from tests.ports import free_port
 from tests.sidecar.test_sidecar_service import operator, sidecar
 from tests.sidecar.test_sidecar_service import value as get_sample
 from tests.support import run, until

@@ -6,9 +6,22 @@ import signal
 import subprocess
 import sys
 
+import pytest
+
 from advisor.sources.recordings.recording import RecordingSource
 from tests.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.support import run
+from tests.kubernetes.operator_cluster import get_metrics_path
+from tests.support import HANG_SECONDS, run
+
+LIVE_RECORDING = "advisor.sources.recordings.live_recording"
+FIRST_PROXY_TIMEOUT = "advisor.sources.recordings.live.pod_metrics._FIRST_TIMEOUT_SECONDS"
+
+
+def observe_patiently(monkeypatch):
+    """Let an observation in this process wait for all first answers, however slow the machine is."""
+    for name in ("_PATIENCE_SECONDS", "_MAX_LIST_SECONDS", "_LAST_SCRAPE_SECONDS"):
+        monkeypatch.setattr(f"{LIVE_RECORDING}.{name}", HANG_SECONDS)
+    monkeypatch.setattr(FIRST_PROXY_TIMEOUT, HANG_SECONDS)
 
 
 class Cluster:
@@ -27,7 +40,7 @@ class Cluster:
     def analyze(self, *args, seconds=0.2):
         """Observe briefly, and return the report."""
         done = self.run(
-            "analyze", *args, "--for", f"{seconds}s", "--interval", f"{max(seconds / 4, 0.1)}s", "--output", "json"
+            "analyze", *args, "--for", f"{seconds}s", "--interval", f"{max(seconds / 15, 0.1)}s", "--output", "json"
         )
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout)
@@ -59,6 +72,10 @@ class Cluster:
         with self.start("record", "--out", str(self._out)):
             yield lambda: RecordingSource(self._out)
 
+    def hold_scrapes_until(self, holds):
+        """Keep an observation from ending before something else has happened."""
+        self.api.hangs = lambda asked: asked.path == get_metrics_path() and not holds()
+
     def count_requests(self, part):
         return sum(part in asked.path for asked in self.api.asked)
 
@@ -67,7 +84,8 @@ class Cluster:
 def serve_cluster(folder, capsys):
     api = ApiServer()
     api.has_log_ages = True
-    with served(api) as address:
+    with served(api) as address, pytest.MonkeyPatch.context() as patch:
+        observe_patiently(patch)
         yield Cluster(folder, address, api, capsys)
 
 

@@ -5,8 +5,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +22,7 @@ from advisor.sources.fleet_file import FleetEntry
 from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of
 from tests.cli.test_output_options import everything, on_a_terminal
 from tests.messages import Mentions
-from tests.support import ROOT, run
+from tests.support import ROOT, run, until
 
 
 @pytest.fixture(autouse=True)
@@ -209,6 +207,7 @@ from advisor.cli.options.fleet_options import FleetOptions
 from advisor.cli import output
 from advisor.sources.fleet_file import read_fleet
 output._PROGRESS_DELAY_SECONDS = 0.0
+sys.modules["advisor.analysis.fleet"]._SAVE_SECONDS = 0.0
 file, folder = Path(sys.argv[1]), Path(sys.argv[2])
 sys.exit(run_fleet(FleetRequest(read_fleet(file), folder, "text", Options(), FleetOptions(file, jobs=2))))
 """
@@ -225,23 +224,14 @@ def hanging_fleet(folder: Path) -> Path:
     return path
 
 
-def wait_until(holds: Callable[[], bool]) -> None:
-    """Wait some seconds for something to hold."""
-    deadline = time.monotonic() + 40.0
-    while not holds():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
-
-
 def test_interrupted_run_resumes_with_the_rest(tmp_path: Path) -> None:
     file, out = hanging_fleet(tmp_path), tmp_path / "out"
     command = [sys.executable, "-c", _PROGRAM, str(file), str(out)]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     pipes: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True, "env": environment}
     with subprocess.Popen(command, **pipes) as process:
-        wait_until((out / "calm.json").is_file)
-        # Its line is in memory shortly after its report is on disk.
-        time.sleep(1.0)
+        until((out / "calm.json").is_file)
+        until(lambda: "calm" not in json.loads((out / "fleet.json").read_bytes())["left"])
         process.send_signal(signal.SIGINT)
         printed, errors = process.communicate()
     assert process.returncode == 130

@@ -38,7 +38,7 @@ def test_an_operator_is_found_and_analysed_with_reads_alone(cluster: Cluster) ->
     cluster.api.put(raw("RayCluster", "one"))
     cluster.api.say(f"kuberay/{POD}", *make_log_line(time.time(), "a line"))
     with simulated_metrics(cluster.api, WORKLOADS / "burst.yaml"):
-        report = cluster.analyze("--kubernetes", seconds=2)
+        report = cluster.analyze("--kubernetes", seconds=3)
     settings = report["settings"]
     assert report["source"]["kind"] == "kubernetes"
     assert settings["version"] == "v1.7.0"
@@ -87,6 +87,7 @@ def test_what_is_forbidden_is_left_out_and_named(cluster: Cluster) -> None:
     install_operator(cluster.api)
     cluster.api.refuse = forbid("/log", "/rayclusters", "/nodes/")
     cluster.api.proxied[get_metrics_path()] = read_idle_metrics
+    cluster.hold_scrapes_until(lambda: cluster.count_requests("/nodes/"))
     notes = cluster.read_notes()
     assert '{apiGroups: [""], resources: ["pods/log"], verbs: [get]}' in notes["the log"]
     assert '{apiGroups: ["ray.io"], resources: ["rayclusters"]' in notes["objects of kind RayCluster"]

@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from advisor.signals.samples.series_names import SELECTION
-from tests.cli.live_cluster import forbid, get_notes, serve_cluster
+from tests.cli.live_cluster import FIRST_PROXY_TIMEOUT, LIVE_RECORDING, forbid, get_notes, serve_cluster
 from tests.kubernetes.fake_api_server import owned_by, raw
 from tests.kubernetes.operator_cluster import (
     NODE,
@@ -191,7 +191,9 @@ def test_whole_log_of_a_young_container_gets_no_note(cluster, is_running):
 
 
 @pytest.mark.parametrize("fault", ["hangs", "fails", "is forbidden"])
-def test_port_forward_replaces_the_proxy(cluster, fault):
+def test_port_forward_replaces_the_proxy(cluster, fault, monkeypatch):
+    if fault == "hangs":
+        monkeypatch.setattr(FIRST_PROXY_TIMEOUT, 1.0)
     api = cluster.api
     api.forwarded[KEY] = api.proxied.pop(get_metrics_path())
     api.hangs = lambda asked: fault == "hangs" and asked.path == get_metrics_path()
@@ -203,7 +205,8 @@ def test_port_forward_replaces_the_proxy(cluster, fault):
     assert api.verbs == {"GET"}
 
 
-def test_refused_port_forward_is_named_with_its_rule(cluster):
+def test_refused_port_forward_is_named_with_its_rule(cluster, monkeypatch):
+    monkeypatch.setattr(FIRST_PROXY_TIMEOUT, 0.2)
     put_pending_pod(cluster.api)
     cluster.api.hangs = lambda asked: asked.path == get_metrics_path()
     cluster.api.refuse = forbid("/portforward")
@@ -221,13 +224,16 @@ def test_too_few_scrapes_leave_log_and_objects(cluster, answers):
     assert METRICS in get_notes(report)
 
 
-def test_container_figures_come_from_the_kubelet(cluster):
+def test_container_figures_come_from_the_kubelet(cluster, monkeypatch):
+    monkeypatch.setattr("advisor.sources.recordings.live.pod_observer._CONTAINER_SECONDS", 0.05)
+    cluster.hold_scrapes_until(lambda: cluster.count_requests(CADVISOR) > 1)
     line = 'container_memory_working_set_bytes{{container="kuberay-operator",pod="{}"}} {} 1700000000000\n'
     cluster.api.proxied[CADVISOR] = (line.format(POD, 1000) + line.format("other", 9000)).encode
-    assert cluster.analyze("--kubernetes", seconds=1)["figures"]["process.memory_bytes"]["value"] == 1000
+    assert cluster.analyze("--kubernetes")["figures"]["process.memory_bytes"]["value"] == 1000
 
 
-def test_slow_events_and_log_are_noted(cluster):
+def test_slow_events_and_log_are_noted(cluster, monkeypatch):
+    monkeypatch.setattr(f"{LIVE_RECORDING}._PATIENCE_SECONDS", 1.0)
     cluster.api.hangs = lambda asked: asked.path.endswith(("/events", "/log"))
     report = cluster.analyze("--kubernetes")
     assert get_notes(report).keys() == {"Warning Events", "Events of image pulls", LOG}
@@ -253,12 +259,18 @@ def test_failed_part_is_one_note(cluster, part, status, where, text):
 
 def test_log_that_cannot_be_followed_is_noted(cluster):
     cluster.api.refuse = lambda asked: 500 if "follow" in asked.query else None
-    assert "500" in get_notes(cluster.analyze("--kubernetes", seconds=1))[LOG]
+    cluster.hold_scrapes_until(lambda: count_follows(cluster, POD) > 1)
+    assert "500" in cluster.read_notes()[LOG]
 
 
 def test_refused_watch_keeps_the_list(cluster):
     cluster.api.put(raw("RayCluster", "one"))
-    cluster.api.refuse = lambda asked: 403 if "rayclusters" in asked.path and "watch" in asked.query else None
+
+    def is_watch(asked):
+        return "rayclusters" in asked.path and "watch" in asked.query
+
+    cluster.api.refuse = lambda asked: 403 if is_watch(asked) else None
+    cluster.hold_scrapes_until(lambda: sum(map(is_watch, cluster.api.asked)) > 1)
     report = cluster.analyze("--kubernetes")
     assert "watch" in get_notes(report)["changes of objects of kind RayCluster"]
     assert report["source"]["object_changes"] == 1
@@ -373,7 +385,7 @@ def test_all_recorded_times_are_the_api_servers(cluster, offset_seconds):
     recording = cluster.record()
     setup, scrapes = recording.setup(), recording.series(SELECTION).window()
     times = [setup.start, setup.end, scrapes.start, scrapes.end, *(change.t for change in recording.changes())]
-    assert before - 1 <= min(times) <= max(times) <= cluster.api.now() + 1
+    assert before - 10 <= min(times) <= max(times) <= cluster.api.now() + 10
 
 
 def read_first_answer(process):

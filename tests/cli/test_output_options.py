@@ -22,7 +22,7 @@ from advisor.report.atomic_write import write_whole
 from advisor.report.renderers import FORMS
 from advisor.sources.recordings.recording import RecordingSource
 from tests.report.forms import plain_report
-from tests.support import ROOT
+from tests.support import HANG_SECONDS, ROOT
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 STANDBY = ROOT / "tests" / "data" / "recordings" / "standby-replica"
@@ -148,12 +148,17 @@ def everything(terminal: int) -> str:
     return printed.decode()
 
 
-@pytest.mark.parametrize(("patience", "seconds", "shown"), [(30.0, 0.0, False), (0.0, 1.0, True)])
-def test_progress_is_shown_only_for_slow_runs(*, patience: float, seconds: float, shown: bool) -> None:
-    with on_a_terminal(PROGRESS.format(patience=patience, seconds=seconds)) as (_, terminal):
-        printed = everything(terminal)
-    assert ("reading the log" in printed) == shown
-    assert shown or printed == ""
+def test_quick_run_shows_no_progress() -> None:
+    with on_a_terminal(PROGRESS.format(patience=HANG_SECONDS, seconds=0.0)) as (_, terminal):
+        assert everything(terminal) == ""
+
+
+def test_slow_run_shows_progress() -> None:
+    with on_a_terminal(PROGRESS.format(patience=0.0, seconds=HANG_SECONDS)) as (_, terminal):
+        printed = b""
+        while b"reading the log" not in printed:
+            printed += (chunk := os.read(terminal, 65536))
+            assert chunk
 
 
 def test_no_progress_without_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -170,7 +175,7 @@ from advisor.cli import output
 output._PROGRESS_DELAY_SECONDS = 0.0
 def slow(given, reporter, **_):
     reporter.update("reading metrics")
-    time.sleep(30)
+    time.sleep({HANG_SECONDS})
 import sys
 sys.modules["advisor.cli.analyzing.analyze"].open_source = slow
 main(["analyze", "--recording", "{EXAMPLE}"])

@@ -3,11 +3,10 @@ import json
 import os
 import pty
 import re
-import select
 import signal
 import subprocess
 import sys
-import time
+import zlib
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -15,9 +14,10 @@ import pytest
 
 from advisor.cli import entry
 from advisor.sources.recordings.recording import RecordingSource
+from tests.cli.test_output_options import everything
 from tests.messages import Mentions
 from tests.sources.servers import TLS, answer, hang, sequence, serving, snapshots
-from tests.support import PATIENT_MAIN, run, until
+from tests.support import HANG_SECONDS, PATIENT_MAIN, run, until
 
 UP = b"workqueue_depth 1\nleader_election_master_status 0\n"
 PROGRAM = (sys.executable, "-c", PATIENT_MAIN)
@@ -26,10 +26,18 @@ SHORT = ("--for", "0.3s", "--interval", "0.1s")
 pytestmark = pytest.mark.usefixtures("instant_scrapes")
 
 
-def start(args: Sequence[str]) -> subprocess.Popen[str]:
+ANNOUNCES_INTERRUPT = """
+from advisor.sources.metrics import scraping
+interrupt = scraping.Scraping._interrupt
+scraping.Scraping._interrupt = lambda self: (interrupt(self), print("handled", flush=True))
+scraping._GRACE_SECONDS = scraping._LONGEST_TIMEOUT_SECONDS = 600.0
+"""
+
+
+def start(args: Sequence[str], before: str = "") -> subprocess.Popen[str]:
     """The program as a process of its own, with its output in pipes."""
     return subprocess.Popen(
-        [*PROGRAM, *args],
+        [sys.executable, "-c", before + PATIENT_MAIN, *args],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
@@ -107,7 +115,7 @@ class TestInterrupts:
             process = start(["analyze", "--scrape", server.url, "--for", "10m", "--interval", "0.1s"])
             until(lambda: len(server.requests) >= 4)
             process.send_signal(signal.SIGINT)
-            out, err = process.communicate(timeout=20.0)
+            out, err = process.communicate(timeout=HANG_SECONDS)
         assert process.returncode == 0
         assert re.search(r"early after \d+ s of 600 s.*succeeded: \d+", err)
         assert "ended early after" in out
@@ -115,12 +123,14 @@ class TestInterrupts:
 
     def test_second_ctrl_c_interrupts(self) -> None:
         with serving(hang) as server:
-            process = start(["analyze", "--scrape", server.url, "--for", "10m", "--interval", "1m"])
+            process = start(
+                ["analyze", "--scrape", server.url, "--for", "10m", "--interval", "1m"], ANNOUNCES_INTERRUPT
+            )
             until(lambda: server.requests)
             process.send_signal(signal.SIGINT)
-            time.sleep(0.25)
+            assert process.stdout.readline() == "handled\n"
             process.send_signal(signal.SIGINT)
-            _, err = process.communicate(timeout=20.0)
+            _, err = process.communicate(timeout=HANG_SECONDS)
         assert process.returncode == entry.INTERRUPTED
         assert err.endswith("interrupted\n")
 
@@ -130,7 +140,7 @@ class TestInterrupts:
             process = start(["record", "--scrape", server.url, "--for", "10m", "--interval", "0.1s", "--out", str(out)])
             until(lambda: len(server.requests) >= 4)
             process.send_signal(signal.SIGINT)
-            _, err = process.communicate(timeout=20.0)
+            _, err = process.communicate(timeout=HANG_SECONDS)
         assert process.returncode == 0
         assert "ended early after" in err
         assert gzip.decompress((out / "metrics.om.gz").read_bytes()).endswith(b"# EOF\n")
@@ -141,8 +151,9 @@ class TestInterrupts:
         with serving(answer(UP)) as server:
             process = start(["record", "--scrape", server.url, "--for", "10m", "--interval", "0.1s", "--out", str(out)])
             until(lambda: len(server.requests) >= 6)
+            until(lambda: zlib.decompressobj(31).decompress((out / "metrics.om.gz").read_bytes()).count(b"\n") >= 8)
             process.kill()
-            process.communicate(timeout=20.0)
+            process.communicate(timeout=HANG_SECONDS)
         assert run("analyze", "--recording", str(out), "--output", "json") == 0
         source = json.loads(capsys.readouterr().out)["source"]
         assert source["samples"] >= 8
@@ -152,21 +163,19 @@ class TestInterrupts:
         parent, child = pty.openpty()
         with serving(answer(UP)) as server:
             process = subprocess.Popen(
-                [*PROGRAM, "analyze", "--scrape", server.url, "--for", "3s", "--interval", "0.5s"],
+                [*PROGRAM, "analyze", "--scrape", server.url, "--for", "10m", "--interval", "0.5s"],
                 stdout=subprocess.DEVNULL,
                 stderr=child,
                 env={**os.environ, "TERM": "xterm", "COLUMNS": "120"},
             )
             os.close(child)
             printed = b""
-            while select.select([parent], [], [], 20.0)[0]:
-                try:
-                    printed += os.read(parent, 65536)
-                except OSError:
-                    break
+            while not re.search(rb"scraping: [1-9]\d* of 600 s; succeeded: [2-9]\d*, failed: 0", printed):
+                printed += os.read(parent, 65536)
+            process.send_signal(signal.SIGINT)
+            everything(parent)
         os.close(parent)
-        assert process.wait(timeout=20.0) == 0
-        assert re.search(rb"scraping: [12] of 3 s; succeeded: \d, failed: 0", printed)
+        assert process.wait(HANG_SECONDS) == 0
 
 
 class TestRecord:

@@ -11,7 +11,7 @@ import pytest
 
 from tests.served import OPERATOR_METRICS, get, port_of
 from tests.sources.servers import answer, serving
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "serve")
 
@@ -44,7 +44,7 @@ def test_serve_shows_an_operator_and_keeps_its_history(tmp_path: Path) -> None:
             assert get(port, "/operators/kuberay")[0] == 200
             assert "No load" in get(port, "/what-if/kuberay")[1]
             process.send_signal(signal.SIGTERM)
-            assert process.wait(10.0) == 0
+            assert process.wait(HANG_SECONDS) == 0
     with service(tmp_path) as (_, port):
         (row,) = json.loads(get(port, "/api/v1/operators")[1])["operators"]
         assert row["report"] is not None
@@ -75,7 +75,7 @@ def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
 def test_print_config_shows_origins_without_serving(tmp_path: Path) -> None:
     environ = {**os.environ, "KUBERAY_ADVISOR_LISTEN_PORT": "9999"}
     command = [*PROGRAM, "--print-config", "--store-path", str(tmp_path / "x.db"), "--prometheus", "http://p"]
-    done = subprocess.run(command, capture_output=True, text=True, check=True, env=environ, timeout=30.0)
+    done = subprocess.run(command, capture_output=True, text=True, check=True, env=environ, timeout=HANG_SECONDS)
     assert "environment KUBERAY_ADVISOR_LISTEN_PORT" in done.stdout
     assert "http://p" in done.stdout
     assert not (tmp_path / "x.db").exists()
@@ -91,6 +91,6 @@ def test_print_config_shows_origins_without_serving(tmp_path: Path) -> None:
 )
 def test_invalid_settings_prevent_the_start(tmp_path: Path, args: tuple[str, ...], code: int, text: str) -> None:
     command = [*PROGRAM, "--store-path", str(tmp_path / "h.db"), *args]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=30.0)
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS)
     assert text in done.stderr
     assert done.returncode == code

@@ -4,6 +4,7 @@ import http.client
 import json
 import re
 import signal
+import sys
 import threading
 import time
 from pathlib import Path
@@ -13,7 +14,7 @@ import pytest
 from advisor.cli.forecasting.simulate import _keep_up
 from tests.cli.served import serving
 from tests.messages import Mentions
-from tests.support import run
+from tests.support import HANG_SECONDS, run, until
 
 WORKLOAD = """
 schema: kuberay-advisor/workload/v1
@@ -32,7 +33,7 @@ def workload(tmp_path: Path) -> Path:
 
 def get(port: int, path: str) -> str:
     """What the server answers."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10.0)
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request("GET", path)
         return connection.getresponse().read().decode()
@@ -109,7 +110,8 @@ class TestWrongUse:
 
 
 class TestServe:
-    def test_serving_ends_after_the_given_time(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    def test_serving_ends_after_the_given_time(self, tmp_path, capsys, monkeypatch) -> None:
+        monkeypatch.setattr(sys.modules[_keep_up.__module__], "_MAX_LAG_SECONDS", float("inf"))
         short = tmp_path / "short.yaml"
         short.write_text("clusters: {rc: {count: 1, workers: 1}}\n", encoding="utf-8")
         assert run("simulate", str(short), "--serve", ":0", "--for", "1s", "--pace", "100") == 0
@@ -124,6 +126,8 @@ class TestServe:
 
     @pytest.mark.usefixtures("patient_scrapes")
     def test_live_simulation_is_diagnosed_by_scraping(self, workload: Path, capsys: pytest.CaptureFixture[str]) -> None:
+        # The backlog must last until a slow machine has scraped it.
+        workload.write_text(WORKLOAD.replace("count: 60", "count: 300"), encoding="utf-8")
         with serving(str(workload), "--serve", "127.0.0.1:0") as (process, port):
             url = f"http://127.0.0.1:{port}"
             args = ("--scrape", url, "--for", "2s", "--interval", "0.2s", "--output", "json")
@@ -131,7 +135,7 @@ class TestServe:
             lines = get(port, "/log").splitlines()
             objects = get(port, "/objects?tailLines=1").splitlines()
             process.send_signal(signal.SIGINT)
-            assert process.wait(10.0) == 0
+            assert process.wait(HANG_SECONDS) == 0
         document = json.loads(capsys.readouterr().out)
         assert document["findings"][0]["code"] == "workers-saturated"
         assert document["source"]["notes"] == []
@@ -141,13 +145,6 @@ class TestServe:
 
     def test_pace_speeds_up_and_sigterm_ends_serving(self, workload: Path) -> None:
         with serving(str(workload), "--serve", "127.0.0.1:0", "--pace", "100") as (process, port):
-            for _ in range(400):
-                match = re.search(r'result="requeue_after"\} (\d+)', get(port, "/metrics"))
-                assert match is not None
-                if int(match[1]) > 150:
-                    break
-                time.sleep(0.05)
-            else:
-                pytest.fail("waited in vain")
+            until(lambda: int(re.search(r'result="requeue_after"\} (\d+)', get(port, "/metrics"))[1]) > 150, 60.0)
             process.send_signal(signal.SIGTERM)
-            assert process.wait(10.0) == 0
+            assert process.wait(HANG_SECONDS) == 0

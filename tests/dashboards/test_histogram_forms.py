@@ -13,6 +13,7 @@ from tests.prometheusserver.server import running
 from tests.prometheusserver.tools import Tool
 from tests.rules.cases import BAD
 from tests.rules.histogram_forms import FORMS, START, WHOLE, series_of
+from tests.support import HANG_SECONDS
 
 READING: Final = [query for query in queries() if re.search(r"_(sum|count|bucket)\{", query.expr)]
 """Queries of histograms."""
@@ -33,7 +34,7 @@ def results(address: str, query: Query, form: str) -> list[dict[str, Any]]:
         f"{address}/api/v1/query",
         data={"query": expr, "time": f"{START + 60 * (BAD + 20)}"},
         trust_env=False,
-        timeout=30.0,
+        timeout=HANG_SECONDS,
     ).json()
     assert answer["status"] == "success", answer
     found: list[dict[str, Any]] = answer["data"]["result"]

@@ -21,7 +21,7 @@ from tests.prometheusserver.fixtures import PrometheusOf
 from tests.prometheusserver.server import served
 from tests.prometheusserver.targets import OPERATOR_TARGET
 from tests.prometheusserver.tools import system_tool
-from tests.support import ROOT, shared_recordings
+from tests.support import HANG_SECONDS, ROOT, shared_recordings
 
 NATIVE: Final = "operator-overview: Queue wait [2]"
 WITHOUT_DATA: Final = {
@@ -50,7 +50,7 @@ def answers(address: str, recording: Path) -> Answers:
     """What a store says to every query over a recording."""
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     found = {}
-    with httpx.Client(base_url=address, trust_env=False, timeout=30.0) as client:
+    with httpx.Client(base_url=address, trust_env=False, timeout=HANG_SECONDS) as client:
         for query in queries():
             asked = filled(query.expr, INTERVAL, RANGE)
             curves, complaint = ranged(client, asked, setup["start"], setup["end"])

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tests.served import get, port_of
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "demo")
 
@@ -71,7 +71,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         until(lambda: json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"][0]["id"] > last)
         assert "Slowest starts" in get(port, "/keys/kuberay")[1]
         process.send_signal(signal.SIGINT)
-        assert process.wait(20.0) == 0
+        assert process.wait(HANG_SECONDS) == 0
     assert left_in(tmp_path / "home") == []
 
 
@@ -79,7 +79,7 @@ def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     with running(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: port_of(log))
         process.send_signal(signal.SIGTERM)
-        assert process.wait(20.0) == 0
+        assert process.wait(HANG_SECONDS) == 0
         assert "are live" not in log.read_text()
     assert left_in(tmp_path / "home") == []
 

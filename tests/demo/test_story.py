@@ -43,7 +43,7 @@ PHASES = (6.0, 0.0, 12.0)
 class Watching:
     """The demo's observer, with analyses at other phases beside its own, which alone are kept and followed."""
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: Store, other_phases: set[float]) -> None:
         self.seen: dict[float, list[SeenFinding]] = {phase: [] for phase in PHASES}
         self._sink = StoreSink(store, Notifier(NotifyRules()), lambda _: None)
         self._service = PastService(
@@ -55,7 +55,7 @@ class Watching:
         )
         self._beside = {
             phase: PastService(store, self._nowhere(), RHYTHM, lambda *told, phase=phase: self._see(phase, *told))
-            for phase in PHASES[1:]
+            for phase in other_phases
         }
         self.actor: DemoOperator | None = None
 
@@ -80,10 +80,11 @@ class Watching:
 
 
 @pytest.fixture(scope="module")
-def played() -> tuple[Watching, Store]:
-    """The whole story, once."""
+def played(request: pytest.FixtureRequest) -> tuple[Watching, Store]:
+    """The whole story, once, with the phases of the selected tests."""
     store = Store.open(None, now=BEGIN)
-    watching = Watching(store)
+    names = {item.name for item in request.session.items if item.path == request.path}
+    watching = Watching(store, {phase for phase in PHASES[1:] if any(f"[{phase}]" in name for name in names)})
     actor = watching.actor = make_main_operator(STORY, BEGIN, store, RHYTHM)
     actor.serve()
     try:
@@ -93,7 +94,9 @@ def played() -> tuple[Watching, Store]:
     return watching, store
 
 
-@pytest.mark.parametrize("phase", PHASES)
+@pytest.mark.parametrize(
+    "phase", [PHASES[0], *(pytest.param(phase, marks=pytest.mark.release) for phase in PHASES[1:])]
+)
 def test_each_fault_is_found_within_two_analyses(played: tuple[Watching, Store], phase: float) -> None:
     judged = judge(STORY, played[0].seen[phase])
     assert [(judgement.chapter.name, judgement.found) for judgement in judged if not judgement.is_right] == []

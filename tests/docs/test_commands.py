@@ -8,9 +8,10 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -21,8 +22,8 @@ from advisor.cli.commands import cli
 from advisor.service.store.store import Store
 from tests.browser.chromium import needed
 from tests.docs.pages import BLOCK, PAGES, read_section
-from tests.lab.control_plane import free_ports
-from tests.support import ROOT, run
+from tests.ports import free_port
+from tests.support import HANG_SECONDS, PATIENT_MAIN, ROOT, run
 
 pytestmark = pytest.mark.slow
 
@@ -32,9 +33,12 @@ SECTIONS: Final = {
     for text in page.read_text(encoding="utf-8").split("\n## ")
     if "```console" in text
 }
-PROGRAM: Final = f'kuberay-advisor() {{ "{sys.executable}" -Pc "from advisor.cli import main; main()" "$@"; }}\n'
-PORTS: Final = (8080, 8090, 8095, 9090)
-TIMEOUT_SECONDS: Final = 120.0
+PROGRAM: Final = f'kuberay-advisor() {{ "{sys.executable}" -Pc "{PATIENT_MAIN}" "$@"; }}\n'
+SIDECAR_PORT: Final = 8090
+PORTS: Final = (8080, SIDECAR_PORT, 8095, 9090)
+TIMEOUT_SECONDS: Final = 2 * HANG_SECONDS
+RETRIES: Final = 20
+"""Of a command that reads a sidecar, which needs longer to collect its data on a slow machine."""
 
 
 def matches(shown: str, printed: str, mark: str) -> bool:
@@ -75,13 +79,27 @@ def run_command(command: str, shown: str, mark: str, log: Path, background: Exit
     assert matches(shown or "...", log.read_text(), mark), f"$ {command}\n{log.read_text()}"
 
 
+def reads_sidecar(command: str, port: int) -> bool:
+    return f"http://127.0.0.1:{port}" in command and not command.endswith("&")
+
+
+def retry(attempt: Callable[[], None], retries: int) -> None:
+    for _ in range(retries):
+        try:
+            return attempt()
+        except AssertionError:
+            time.sleep(3.0)
+    return attempt()
+
+
 def run_section(text: str, folder: Path) -> None:
     """Run the commands in order, as in a checkout but on free ports."""
     for name in ("advisor", "tests"):
         (folder / name).symlink_to(ROOT / name)
     shutil.copy(ROOT / "tests/data/inject/kustomize-install.yaml", folder / "operator.yaml")
     Store.open(folder / "history.db", now=time.time()).close()
-    for port, free in zip(PORTS, free_ports(len(PORTS)), strict=True):
+    ports = {port: free_port() for port in PORTS}
+    for port, free in ports.items():
         text = re.sub(rf"\b{port}\b", str(free), text)
     with ExitStack() as background:
         for number, (mark, language, block) in enumerate(BLOCK.findall(text.replace("\\\n", ""))):
@@ -90,7 +108,10 @@ def run_section(text: str, folder: Path) -> None:
             if language == "console":
                 assert block.startswith("$ "), block
                 for step, (command, shown) in enumerate(re.findall(r"\$ (.*)\n((?:(?!\$ ).*\n)*)", block)):
-                    run_command(command, shown, mark, folder / f".output-{number}-{step}", background)
+                    attempt = partial(
+                        run_command, command, shown, mark, folder / f".output-{number}-{step}", background
+                    )
+                    retry(attempt, RETRIES if shown and reads_sidecar(command, ports[SIDECAR_PORT]) else 0)
 
 
 @pytest.fixture(scope="module")

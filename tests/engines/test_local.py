@@ -4,7 +4,6 @@ import pickle
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Generator
 from pathlib import Path
 
@@ -18,7 +17,7 @@ from advisor.analysis.engines.worker import READY, serve
 from advisor.analysis.whatif.forecast import forecast_weight
 from advisor.errors import AdvisorError
 from tests.engines.material import DIES, HANGS, RAISES, SUM, broken, tasks
-from tests.support import ROOT, skip_unless_linux
+from tests.support import ROOT, skip_unless_linux, until
 
 
 @pytest.fixture
@@ -124,10 +123,7 @@ def test_workers_end_when_the_parent_is_signalled(sent: signal.Signals) -> None:
         process.send_signal(sent)
         rest = process.stdout.read()
     assert rest.startswith("interrupted") == (sent is signal.SIGINT)
-    deadline = time.monotonic() + 20.0
-    while any(Path(f"/proc/{pid}").exists() for pid in workers) and time.monotonic() < deadline:
-        time.sleep(0.05)
-    assert [pid for pid in workers if Path(f"/proc/{pid}").exists()] == []
+    until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in workers))
 
 
 def test_worker_returns_results_and_errors_until_input_ends() -> None:

@@ -10,7 +10,7 @@ import pytest
 from advisor.diagnosis.findings import RULES
 from advisor.knowledge import METRICS
 from tests.firsthour.program import COMMAND
-from tests.support import run
+from tests.support import run, skip_unless_linux
 
 _ASK = """
 source completion.bash
@@ -23,6 +23,7 @@ printf '%s\\n' "${{COMPREPLY[@]}}"
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with the script, and the program under its name."""
+    skip_unless_linux()  # the bash of macOS is too old for completion
     made = tmp_path_factory.mktemp("completion")
     program = made / "kuberay-advisor"
     path = os.pathsep.join(filter(None, sys.path))

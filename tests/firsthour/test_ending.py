@@ -15,7 +15,7 @@ import pytest
 from advisor import __version__
 from advisor.cli import entry
 from tests.firsthour.program import COMMAND, EXAMPLE
-from tests.support import run
+from tests.support import HANG_SECONDS, run
 
 
 @pytest.fixture
@@ -66,7 +66,7 @@ def test_signal_exits_with_its_code_and_leaves_no_files(
     url, server = silent
     with asking(tmp_path, server, *args, url) as process:
         process.send_signal(number)
-        printed, errors = process.communicate(timeout=50)
+        printed, errors = process.communicate(timeout=HANG_SECONDS)
     assert (process.returncode, printed, errors.strip()) == (code, "", "interrupted")
     assert [path.name for path in tmp_path.rglob("*")] == ["tmp"]
 
@@ -77,7 +77,7 @@ def test_interrupt_before_first_scrape_exits_3_and_leaves_no_folder(
     url, server = silent
     with asking(tmp_path, server, "record", "--out", "recording", "--scrape", url) as process:
         process.send_signal(signal.SIGINT)
-        printed, errors = process.communicate(timeout=50)
+        printed, errors = process.communicate(timeout=HANG_SECONDS)
     assert (process.returncode, printed) == (3, "")
     assert f"error: {url}/metrics: no scrape" in errors
     assert [path.name for path in tmp_path.rglob("*")] == ["tmp"]

@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.support import HANG_SECONDS
+
 Command = Callable[..., "subprocess.CompletedProcess[bytes]"]
 """Runs the command with these arguments; ``given`` is its standard input."""
 
@@ -24,6 +26,6 @@ def command(executable: Path) -> Command:
     """The command as a process of its own."""
 
     def call(*args: str, given: bytes) -> "subprocess.CompletedProcess[bytes]":
-        return subprocess.run([executable, *args], input=given, capture_output=True, check=False, timeout=60)
+        return subprocess.run([executable, *args], input=given, capture_output=True, check=False, timeout=HANG_SECONDS)
 
     return call

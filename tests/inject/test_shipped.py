@@ -15,7 +15,7 @@ from advisor import __version__
 from advisor.manifests.inject.injection import inject
 from advisor.manifests.inject.options import ANNOTATION, Options
 from tests.chart.helm import find_helm
-from tests.support import ROOT, find_tool
+from tests.support import HANG_SECONDS, ROOT, find_tool
 
 HELM: Final = ROOT / "helm"
 OPTIONS: Final = Options(image=f"kuberay-advisor:{__version__}")
@@ -120,7 +120,7 @@ class TestHelm:
                 *(helm, "template", "x", str(chart), "--set", f"replicas={replicas}"),
                 *("--post-renderer", "kuberay-advisor-inject", "--post-renderer-args=--image=a:1"),
             ]
-            done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+            done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS)
             assert done.returncode == 0, done.stderr
             return operator(done.stdout)
 
@@ -138,7 +138,7 @@ class TestHelm:
         assert changed == 1
         template.write_text(text, encoding="utf-8")
         command = [helm, "template", "x", str(chart), "--post-renderer", "kuberay-advisor-inject"]
-        done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=60)
+        done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=HANG_SECONDS)
         comments = [line for line in done.stdout.splitlines() if line.startswith("# ")]
         assert any("kuberay-operator" in line for line in comments if line.startswith("# Deployment "))
         assert any(line.startswith("# warning: ") and "network" in line for line in comments)
@@ -146,7 +146,7 @@ class TestHelm:
     def test_chart_without_operator_fails_with_the_reason(self, helm: str, chart: Path) -> None:
         (chart / "templates" / "all.yaml").write_text("kind: Service\nmetadata: {name: x}\n", encoding="utf-8")
         command = [helm, "template", "x", str(chart), "--post-renderer", "kuberay-advisor-inject"]
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS)
         assert done.returncode != 0
         assert done.stdout == ""
         assert "exit code 4" in done.stderr
@@ -158,7 +158,7 @@ class TestHelm:
     ) -> None:
         monkeypatch.setenv("KUBERAY_ADVISOR", program)
         command = [helm, "template", "x", str(chart), "--post-renderer", "kuberay-advisor-inject"]
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS)
         assert (done.returncode, done.stdout) == (1, "")
         assert re.search(r"kuberay-advisor-inject .*exit code (1|127)\b", done.stderr)
 
@@ -172,7 +172,7 @@ class TestHelm:
             capture_output=True,
             text=True,
             check=True,
-            timeout=60,
+            timeout=HANG_SECONDS,
         )
         assert done.stdout == inject(text, Options(image="b:2", cpu="200m")).text
 

@@ -12,6 +12,7 @@ from urllib.request import urlopen
 
 from advisor.signals.samples.series_names import CORE_SERIES
 from tests.kubernetes.fake_api_server import ApiServer, raw
+from tests.support import HANG_SECONDS
 
 POD: Final = "kuberay-operator-0"
 NODE: Final = "node-1"
@@ -101,7 +102,7 @@ def simulated_metrics(api: ApiServer, workload: Path) -> Iterator[None]:
         address = process.stderr.readline().split()[1].removesuffix("/metrics;")
 
         def read(path: str) -> bytes:
-            with urlopen(address + path, timeout=10) as answer:
+            with urlopen(address + path, timeout=HANG_SECONDS) as answer:
                 found: bytes = answer.read()
                 return found
 

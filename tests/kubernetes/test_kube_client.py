@@ -15,7 +15,7 @@ from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.kinds import KINDS, PODS, Selection
 from tests.kubernetes.fake_api_server import TOKEN, ApiServer, connected, raw, served, write_kubeconfig
 from tests.sources.servers import serving
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 CLUSTERS = Selection(KINDS["RayCluster"])
 
@@ -89,14 +89,17 @@ def test_every_request_is_a_get_and_is_counted(api: ApiServer, client: KubeClien
 
 
 def test_limiter_is_per_kind_and_skips_watches(address: str, tmp_path: Path) -> None:
-    with connected(address, tmp_path, qps=2.0, burst=2) as (client, _):
+    pauses = []
+    with connected(address, tmp_path, qps=0.001, burst=2) as (client, cancellation):
+        cancellation.wait = pauses.append
         for _ in range(3):
             client.list_page(CLUSTERS)
         for _ in range(5):
             client.watch(CLUSTERS, "1", 1).close()
         client.list_page(Selection(PODS))
         waits = client.counts().limiter_seconds
-    assert 0.05 < waits["RayCluster", "list"] <= 0.6
+    assert pauses == [waits["RayCluster", "list"]]
+    assert 1000.0 - HANG_SECONDS < pauses[0] <= 1000.1
     assert waits["Pod", "list"] == 0
     assert ("RayCluster", "watch") not in waits
 
@@ -169,7 +172,7 @@ def test_close_wakes_readers_and_fails_later_requests(client: KubeClient) -> Non
     ended = threading.Event()
 
     def read() -> None:
-        for _ in client.watch(CLUSTERS, "1", 60):
+        for _ in client.watch(CLUSTERS, "1", 600):
             pass
         ended.set()
 
@@ -178,7 +181,7 @@ def test_close_wakes_readers_and_fails_later_requests(client: KubeClient) -> Non
     until(lambda: bool(client._streams))
     time.sleep(0.05)
     client.close()
-    assert ended.wait(2.0)
+    assert ended.wait(120.0)  # before the client would give up a silent watch
     thread.join()
     with pytest.raises(KubeError, match="not sent"):
         client.list_page(CLUSTERS)

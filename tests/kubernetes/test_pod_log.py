@@ -15,7 +15,7 @@ from advisor.sources.kubernetes.api.client import KubeClient
 from advisor.sources.kubernetes.api.reader import KubeError
 from advisor.sources.kubernetes.pod_log import PodLog, get_pod, make_pod_finder
 from tests.kubernetes.fake_api_server import ApiServer, connected, raw, served
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 BY_CHART = {"app.kubernetes.io/name": "kuberay-operator"}
 BY_MANIFESTS = {"app.kubernetes.io/name": "kuberay", "app.kubernetes.io/component": "kuberay-operator"}
@@ -72,7 +72,7 @@ def following(api: ApiServer, folder: Path, since_seconds: int | None = None) ->
         finally:
             cancellation.set()
             client.close()
-            started.thread.join(5.0)
+            started.thread.join(HANG_SECONDS)
             assert not started.thread.is_alive()
 
 

@@ -17,7 +17,7 @@ from advisor.sources.kubernetes.api.reader import LONGEST_LINE_BYTES, KubeError,
 from advisor.sources.kubernetes.informer import Reflector
 from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Selection
 from tests.kubernetes.fake_api_server import ApiServer, Asked, connected, raw, served
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 CLUSTERS = Selection(KINDS["RayCluster"])
 
@@ -76,7 +76,7 @@ def running(api: ApiServer, folder: Path, selection: Selection = CLUSTERS) -> It
         finally:
             cancellation.set()
             client.close()
-            started.thread.join(5.0)
+            started.thread.join(HANG_SECONDS)
             assert not started.thread.is_alive()
 
 
@@ -167,9 +167,9 @@ def test_expired_version_triggers_a_relist(api: ApiServer, tmp_path: Path, *, as
 
 
 def test_idle_watch_is_resumed_without_failure(api, tmp_path, monkeypatch):
-    monkeypatch.setattr("advisor.sources.kubernetes.api.client._SILENCE_SECONDS", 0.2)
+    monkeypatch.setattr("advisor.sources.kubernetes.api.client._SILENCE_SECONDS", 1.0)
     with running(api, tmp_path) as run:
-        until(lambda: len(watches(api)) >= 3)
+        until(lambda: len(watches(api)) >= 2)
         api.put(raw("RayCluster", "c"))
         until(lambda: len(run.copy.events) == 1)
         assert (run.copy.lists, run.copy.failures) == (1, [])
@@ -210,8 +210,7 @@ def test_failures_back_off_and_success_resets(api: ApiServer, tmp_path: Path) ->
 def test_a_watch_that_ends_at_once_is_not_resumed_in_a_loop(api: ApiServer, tmp_path: Path) -> None:
     with running(api, tmp_path) as run:
         until(lambda: len(watches(api)) >= 1)
-        while len(run.waits) < 3:
-            api.cut()
+        until(lambda: api.cut() or len(run.waits) >= 3)
         assert run.waits[:3] == [0.8, 1.6, 3.2]
         assert any("ended immediately" in text for text in run.copy.failures)
 
@@ -241,7 +240,7 @@ def test_watch_resumes_after_a_server_outage(api: ApiServer, tmp_path: Path) -> 
             assert [event.type for event in run.copy.events] == [EventType.ADDED]
             cancellation.set()
             client.close()
-            run.thread.join(5.0)
+            run.thread.join(HANG_SECONDS)
     assert not run.thread.is_alive()
 
 

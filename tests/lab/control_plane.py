@@ -5,7 +5,6 @@ Pods become ready at once on kwok's nodes, so only the control plane works.
 
 import json
 import secrets
-import socket
 import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -21,6 +20,7 @@ from tests.lab.cluster import NAMESPACES, Cluster
 from tests.lab.processes import LabError, Process, Processes, wait_until
 from tests.lab.ray_objects import PLURALS
 from tests.lab.scenario import Faults
+from tests.ports import free_ports
 
 OPERATOR_NAMESPACE: Final = "kuberay"
 _DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -28,18 +28,6 @@ _NODES: Final = 20
 _START_SECONDS: Final = 120.0
 _CLIENT_LIMITS: Final = ("--kube-api-qps=500", "--kube-api-burst=1000")
 """Scheduler and controller manager must not be what a load waits for."""
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports of loopback that nobody listens on now."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for listener in sockets:
-            listener.bind(("127.0.0.1", 0))
-        return [sock.getsockname()[1] for sock in sockets]
-    finally:
-        for listener in sockets:
-            listener.close()
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,9 +7,10 @@ import httpx
 
 from tests.lab.binaries import Toolbox
 from tests.lab.cgroup import Container
-from tests.lab.control_plane import OPERATOR_NAMESPACE, ControlPlane, free_ports
+from tests.lab.control_plane import OPERATOR_NAMESPACE, ControlPlane
 from tests.lab.processes import Process, wait_until
 from tests.lab.scenario import OperatorSettings, ScenarioError
+from tests.ports import free_ports
 
 _START_SECONDS: Final = 90.0
 _LEADS: Final = 'controller_runtime_max_concurrent_reconciles{controller="raycluster"}'

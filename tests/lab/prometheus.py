@@ -6,10 +6,10 @@ from typing import Any, Final
 import yaml
 
 from tests.lab.binaries import Toolbox
-from tests.lab.control_plane import free_ports
 from tests.lab.laboratory import Laboratory
 from tests.lab.operator import Operator
 from tests.lab.processes import Process
+from tests.ports import free_ports
 
 _INTERVAL: Final = "5s"
 

@@ -11,12 +11,12 @@ from typing import Final
 import httpx
 from prometheus_client.parser import text_string_to_metric_families
 
-from tests.lab.control_plane import free_ports
 from tests.lab.laboratory import Laboratory
 from tests.lab.load import take_step
 from tests.lab.operator import Operator
 from tests.lab.processes import Process, wait_until
 from tests.lab.scenario import Create, Faults, OperatorSettings, Part, Rule, Step
+from tests.ports import free_ports
 
 _START_SECONDS: Final = 60.0
 _HOLD_SECONDS: Final = 4.0

@@ -13,12 +13,12 @@ from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.manifests import CHART, Objects, foreign_definitions, modes, read_all, rendered
 from tests.lab.processes import wait_until
+from tests.support import HANG_SECONDS
 
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))
 _NOTES: Final = frozenset({"resourceVersion", "managedFields"})
 pytestmark = [
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
-    pytest.mark.timeout(300),
 ]
 
 
@@ -38,11 +38,11 @@ def foreign_kinds(plane: ApiOnly, objects: Objects) -> Iterator[None]:
         kinds = [(f"{definition['spec']['group']}/v1", definition["spec"]["names"]["kind"]) for definition in made]
         return [objects.knows({"apiVersion": version, "kind": kind}) for version, kind in kinds]
 
-    wait_until("the kinds of other products", lambda: all(served()), 30.0)
+    wait_until("the kinds of other products", lambda: all(served()), HANG_SECONDS)
     yield
     for crd in made:
         plane.cluster.delete(objects.path(crd))
-    wait_until("their end", lambda: not any(served()), 30.0)
+    wait_until("their end", lambda: not any(served()), HANG_SECONDS)
 
 
 def _given(mode: Path | None) -> list[str | Path]:

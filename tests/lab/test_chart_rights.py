@@ -23,11 +23,11 @@ from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
 from tests.lab.manifests import Manifests, Objects, rendered
 from tests.lab.processes import wait_until
+from tests.support import HANG_SECONDS
 
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))
 pytestmark = [
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
-    pytest.mark.timeout(300),
 ]
 
 _OURS: Final = "advisor"
@@ -70,7 +70,9 @@ def installed(plane: ApiOnly, request: pytest.FixtureRequest) -> Iterator[Instal
     objects.apply(manifests)
     one = Installed(plane, _account(manifests), watched)
     wait_until(
-        "the rights", lambda: may(one, watched[0] if watched else "team-c", "ray.io", "rayclusters", "list"), 30.0
+        "the rights",
+        lambda: may(one, watched[0] if watched else "team-c", "ray.io", "rayclusters", "list"),
+        HANG_SECONDS,
     )
     yield one
     objects.remove(manifests)

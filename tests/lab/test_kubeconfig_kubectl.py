@@ -18,7 +18,9 @@ from tests.kubernetes.test_transport import encode, make_plugin
 from tests.lab.api_only import API_ONLY, ApiOnly
 from tests.lab.binaries import toolbox
 from tests.lab.control_plane import OPERATOR_NAMESPACE
+from tests.lab.test_chart_rights import allowed
 from tests.sources.prometheus.certificates import Authority
+from tests.support import until
 
 MISSING = [*toolbox().missing(API_ONLY), *([] if shutil.which("kubectl") else ["kubectl"])]
 pytestmark = pytest.mark.skipif(bool(MISSING), reason=f"needs {', '.join(MISSING)}")
@@ -58,6 +60,8 @@ def api(tmp_path_factory):
         plane.up()
         plane.grant("Group", "readers", "configmaps", ["list"])
         plane.grant("User", "forwarder", "pods/portforward", PORT_FORWARD_VERBS)
+        # The authorizer learns of roles through watches.
+        until(lambda: allowed(plane, "forwarder", ("default", "", "pods/portforward", "get")))
         yield plane
     finally:
         plane.down()

@@ -11,12 +11,13 @@ import pytest
 from tests.lab import load
 from tests.lab.binaries import Toolbox
 from tests.lab.cgroup import NoContainer
-from tests.lab.control_plane import ControlPlane, free_ports
+from tests.lab.control_plane import ControlPlane
 from tests.lab.laboratory import Laboratory
 from tests.lab.load import make_existing, take_step
 from tests.lab.processes import LabError, Process
 from tests.lab.scenario import Existing, Faults, Rule, Step
 from tests.lab.stubs import PODS, RAYCLUSTERS, ApiServer, Request, api_server, connected, make_ready, pod, raycluster
+from tests.ports import free_ports
 
 
 @pytest.fixture

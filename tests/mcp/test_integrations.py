@@ -13,11 +13,12 @@ from jinja2 import Template
 
 from advisor.service.mcp.tools import TOOLS
 from tests.analysis.report_examples import example
+from tests.cli.live_cluster import observe_patiently
 from tests.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.kubernetes.operator_cluster import install_operator, simulated_metrics
+from tests.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.mcp.clients import RECORDINGS, SATURATED, run_service
 from tests.prometheusserver.fixtures import system_prometheus_of
-from tests.support import ROOT
+from tests.support import ROOT, run
 
 __all__ = ["system_prometheus_of"]
 
@@ -33,6 +34,20 @@ def run_shell(script, folder, code=0, **variables):
     return done.stdout + done.stderr
 
 
+@pytest.fixture
+def run_inline(tmp_path, monkeypatch, capsys):
+    """Let a shell run a script, but its calls of the command in this process, which saves their start."""
+    monkeypatch.chdir(tmp_path)
+
+    def run_script(script, **variables):
+        calls = run_shell(f"kuberay-advisor() {{ printf '%s\\0' \"$@\"; echo; }}\n{script}", tmp_path, **variables)
+        for call in calls.splitlines():
+            assert run(*call.split("\0")[:-1]) == 0, f"{script}\n{capsys.readouterr().err}"
+        return "".join(capsys.readouterr())
+
+    return run_script
+
+
 def test_the_skill_has_the_front_matter_of_the_specification():
     """Source: agentskills/agentskills, docs/specification.mdx."""
     front = yaml.safe_load(SKILL.read_text(encoding="utf-8").split("---\n")[1])
@@ -42,23 +57,21 @@ def test_the_skill_has_the_front_matter_of_the_specification():
     assert len(front["compatibility"]) <= 500
 
 
-def test_every_command_of_the_skill_runs(tmp_path, system_prometheus_of):
+def test_every_command_of_the_skill_runs(tmp_path, system_prometheus_of, run_inline, monkeypatch):
     blocks = re.findall(r"^```\w*\n(.*?)^```", SKILL.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
     saturated = "Finding: workers-saturated"
     expected = (saturated, "Finding: ", saturated, "\nask (", "-> 4 workers, QPS 200 with burst 400", "It got better")
+    observe_patiently(monkeypatch)
     api = ApiServer()
     install_operator(api)
-    with (
-        served(api) as address,
-        simulated_metrics(api, SATURATED.parent / "workloads" / "burst.yaml"),
-        run_service(tmp_path, {}) as service,
-    ):
+    api.proxied[get_metrics_path()] = read_idle_metrics
+    with served(api) as address, run_service(tmp_path, {}) as service:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", address)
+        monkeypatch.setenv("KUBECONFIG", str(kubeconfig))
         variables = {
             "SERVICE_URL": service.address,
-            "KUBECONFIG": kubeconfig,
             "CONTEXT": yaml.safe_load(kubeconfig.read_text())["current-context"],
-            "DURATION": "6s",
+            "DURATION": "2s",
             "PROMETHEUS_URL": system_prometheus_of(SATURATED),
             "UNTIL": example().source.window.end,
             "OPERATOR": "",
@@ -66,19 +79,17 @@ def test_every_command_of_the_skill_runs(tmp_path, system_prometheus_of):
             "RECORDING_AFTER": RECORDINGS / "after-ten-workers",
         }
         for block, text in zip(blocks, expected, strict=True):
-            assert text in run_shell(block, tmp_path, **variables)
+            assert text in run_inline(block, **variables)
     assert api.verbs == {"GET"}
 
 
-def run_tool(name, given, folder, code=0):
-    """Render and run a command as YAMLTool does in HolmesGPT's holmes/core/tools.py."""
+def render_tool(name, given):
+    """Render a command as YAMLTool does in HolmesGPT's holmes/core/tools.py."""
     (tool,) = (tool for tool in TOOLSET["tools"] if tool["name"] == f"kuberay_{name}")
     assert set(re.findall(r"{{ (\w+) }}", tool["command"])) == set(tool["parameters"])
     assert set(tool["parameters"]) == set(TOOLS[name].__struct_fields__) - {"refresh"}
     command = tool["command"].replace("$KUBERAY_ADVISOR_INPUT", shlex.join(["--recording", str(SATURATED)]))
-    return run_shell(
-        Template(command).render({key: shlex.quote(str(value)) for key, value in given.items()}), folder, code
-    )
+    return Template(command).render({key: shlex.quote(str(value)) for key, value in given.items()})
 
 
 CALLS = {
@@ -94,9 +105,9 @@ CALLS = {
 
 
 @pytest.mark.parametrize("name", TOOLS)
-def test_every_command_of_the_toolset_runs(name, tmp_path):
+def test_every_command_of_the_toolset_runs(name, run_inline):
     given, expected = CALLS[name]
-    assert expected in run_tool(name, given, tmp_path)
+    assert expected in run_inline(render_tool(name, given))
 
 
 def test_the_toolset_has_each_tool_and_its_prerequisite_holds(tmp_path):
@@ -105,5 +116,7 @@ def test_the_toolset_has_each_tool_and_its_prerequisite_holds(tmp_path):
 
 
 def test_toolset_parameter_cannot_inject_options_or_commands(tmp_path):
-    assert "must be one of" in run_tool("diagnose", {"operator": "x --facts y $(touch z)"}, tmp_path, code=3)
+    assert "must be one of" in run_shell(
+        render_tool("diagnose", {"operator": "x --facts y $(touch z)"}), tmp_path, code=3
+    )
     assert not list(tmp_path.iterdir())

@@ -11,12 +11,12 @@ from mcp import MCPError
 
 from advisor.model.finding import FindingCode
 from tests.kubernetes.fake_api_server import ApiServer, served, write_kubeconfig
-from tests.kubernetes.operator_cluster import install_operator, simulated_metrics
+from tests.kubernetes.operator_cluster import get_metrics_path, install_operator, read_idle_metrics
 from tests.mcp.clients import PROGRAM, SATURATED, connect_http, connect_stdio, run_service
 from tests.served import OPERATOR_METRICS
 from tests.sources import servers
 from tests.sources.prometheus import stores
-from tests.support import run, until
+from tests.support import HANG_SECONDS, run, until
 from tests.web.running_service import World
 
 TOKEN = "sesame"
@@ -120,9 +120,10 @@ def test_a_refusal_of_the_service_is_passed_on(url, capsys):
 def test_a_cluster_is_observed_with_reads_alone(tmp_path):
     api = ApiServer()
     install_operator(api)
-    with served(api) as address, simulated_metrics(api, SATURATED.parent / "workloads" / "burst.yaml"):
+    api.proxied[get_metrics_path()] = read_idle_metrics
+    with served(api) as address:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", address)
-        with connect_stdio("--kubernetes", "--kubeconfig", kubeconfig, "--for", "3s", "--interval", "0.5s") as agent:
+        with connect_stdio("--kubernetes", "--kubeconfig", kubeconfig, "--for", "0.5s", "--interval", "0.1s") as agent:
             assert "Source: kuberay operator v1.7.0: kubernetes" in agent.call("diagnose")
     assert api.verbs == {"GET"}
 
@@ -156,7 +157,7 @@ def test_the_server_ends_during_an_observation(number, code):
                     process.stdin.close()
                 else:
                     process.send_signal(number)
-                assert process.wait(40) == code
+                assert process.wait(HANG_SECONDS) == code
             finally:
                 process.kill()
 

@@ -15,8 +15,8 @@ from typing import Final
 
 import httpx
 
-from tests.lab.control_plane import free_ports
 from tests.lab.processes import DIE_WITH_PARENT, LabError, Process, wait_until
+from tests.ports import free_ports
 from tests.prometheusserver.targets import Target, with_target
 from tests.prometheusserver.tools import Tool
 from tests.support import find_tool
@@ -25,7 +25,7 @@ Command = Sequence[str | Path]
 Text = Path | Iterable[str]
 """OpenMetrics text: a recording's folder, a file (of gzip or not), or pieces of whole lines."""
 
-_START_SECONDS: Final = 40.0
+_START_SECONDS: Final = 120.0
 _TRIES: Final = 3
 # Without TLS, there is no need to load the system's certificates for each request.
 _CLIENT: Final = {"trust_env": False, "verify": False, "timeout": _START_SECONDS}

@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from advisor import __version__
-from tests.support import ROOT, find_tool, until
+from tests.support import ROOT, find_tool, skip_unless_linux, until
 
 WORKFLOW = ROOT / ".github" / "workflows" / "release.yaml"
 PULL_REQUESTS = WORKFLOW.with_name("test.yaml")
@@ -27,6 +27,7 @@ Shell = Callable[..., str]
 @pytest.fixture
 def shell(tmp_path: Path) -> Shell:
     """Runs a command in a copy of what the steps read, without the user's logins; ``bin`` is first on PATH."""
+    skip_unless_linux()  # the steps use GNU make and coreutils
     for name in ("Makefile", "release.mk", "Dockerfile", "advisor", "helm"):
         (tmp_path / name).symlink_to(ROOT / name)
     (tmp_path / "CHANGELOG.md").write_text(f"## [Unreleased]\n## [{__version__}] - today\n- New.\n## [0.0.1]\n- Old.\n")

@@ -19,7 +19,7 @@ from advisor.sources.kubernetes.informer import SharedInformer
 from advisor.sources.kubernetes.kinds import KINDS, ObservedObject, Selection
 from tests.kubernetes.fake_api_server import ApiServer, connected, owned_by, raw, served
 from tests.kubernetes.operator_cluster import put_pulled_pod
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 LOW = "-100"
 
@@ -58,7 +58,7 @@ def operating(
         try:
             yield operator
         finally:
-            assert operator.stop(5.0)
+            assert operator.stop(HANG_SECONDS)
 
 
 def cluster(name: str, owner: str) -> dict[str, object]:
@@ -145,7 +145,7 @@ def test_early_and_late_listeners_get_every_change(api: ApiServer, tmp_path: Pat
         assert all(change.is_initial_list for change in late)
         api.put(raw("Pod", "pod", ownerReferences=owned_by("RayCluster", "one")))
         until(lambda: len(early) == len(late) == 5)
-        assert operator.stop(5.0)
+        assert operator.stop(HANG_SECONDS)
     now, change = early[-1]
     assert change == late[-1]
     assert change.type is ChangeType.UPDATE
@@ -164,7 +164,7 @@ def test_failing_listener_does_not_affect_others(api: ApiServer, tmp_path: Path)
         operator.listen(lambda _, change: received.append(change))
         operator.start()
         until(lambda: len(received) == 4)
-        operator.stop(5.0)
+        operator.stop(HANG_SECONDS)
 
 
 def test_unserved_kind_blocks_only_its_controllers(api: ApiServer, tmp_path: Path) -> None:
@@ -176,13 +176,13 @@ def test_unserved_kind_blocks_only_its_controllers(api: ApiServer, tmp_path: Pat
         assert not operator.has_synced
 
 
-def test_unreachable_server_is_retried_and_stop_is_quick(api: ApiServer, tmp_path: Path) -> None:
+def test_unreachable_server_is_retried_until_the_stop(api: ApiServer, tmp_path: Path) -> None:
     looked = Looked()
     with connected("http://127.0.0.1:9", tmp_path) as (client, _):
         operator = EmbeddedOperator(client, looked)
         operator.start()
         until(lambda: all(cache.members[""]._failure for cache in operator.informers.values()))
-        assert operator.stop()
+        assert operator.stop(HANG_SECONDS)
     assert looked.calls == []
 
 
@@ -231,6 +231,7 @@ def test_pulling_event_gives_the_sandbox_time(
                 [operator.get_start(listed_pod).sandbox for listed_pod in operator.list_pods("team-a/one")] == [sandbox]
             )
         )
+        until(lambda: any(request.path.endswith("/events") for request in api.asked))
     assert {request.query["fieldSelector"] for request in api.asked if request.path.endswith("/events")} == {
         "reason=Pulling"
     }
@@ -290,7 +291,7 @@ def test_blocked_listener_does_not_block_lookups() -> None:
         thread.start()
         until(lambda: len(one.objects()) == 1)
         assert one.get("team-a/p") == pod(1)
-    thread.join(5.0)
+    thread.join(HANG_SECONDS)
     assert seen == [pod(1)]
 
 

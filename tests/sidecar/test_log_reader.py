@@ -9,7 +9,7 @@ from advisor.model.inputs.source_data import Subject
 from advisor.sidecar.log.file_follower import FileFollower, StreamFollower
 from advisor.sidecar.log.log_reader import LogBatch, LogReader
 from advisor.sidecar.process import CpuBudget
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 STAMP = "2026-08-21T09:14:{:02d}.000Z"
 
@@ -39,7 +39,7 @@ class Run:
     def end(self) -> None:
         """Stop it, and wait."""
         self.stop.set()
-        self.thread.join(5.0)
+        self.thread.join(HANG_SECONDS)
         assert not self.thread.is_alive()
 
 
@@ -72,7 +72,7 @@ class TestReading:
 
     def test_unknown_log_format_shows_a_line(self) -> None:
         run = Run(LogReader(lambda: StreamFollower(lambda _: iter([b"one two\n"] * 3)), [], CpuBudget(4.0)))
-        run.thread.join(5.0)
+        run.thread.join(HANG_SECONDS)
         assert "one two" in run.reader.problem
         assert run.reader.lines == {"parsed": 0, "unreadable": 3, "dropped": 0}
 
@@ -80,7 +80,7 @@ class TestReading:
         received = list[LogBatch]()
         pieces = [line(1, "Reconciling Ingress"), line(2, "updateRayClusterStatus")]
         run = Run(LogReader(lambda: StreamFollower(lambda _: iter(pieces)), [received.append], CpuBudget(4.0)))
-        run.thread.join(5.0)
+        run.thread.join(HANG_SECONDS)
         assert not run.thread.is_alive()
         assert subjects(received) == [Subject.LINE, Subject.LAST_LINE]
 

@@ -5,7 +5,6 @@ import socket
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.client import HTTPConnection
@@ -20,12 +19,24 @@ from advisor.sidecar.settings import Settings
 from advisor.sidecar.sidecar_service import assemble_sidecar
 from advisor.sources.metrics.scraping import Clock
 from tests.messages import Mentions
+from tests.ports import free_port
+from tests.served import get
 from tests.sources.servers import FastClock, answer, hang, serving
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 GIB = 1 << 30
-_GRACE_SECONDS = 10.0
-"""Time that a Pod gets to end."""
+
+
+def make_program(end_seconds: float = HANG_SECONDS) -> tuple[str, ...]:
+    """The command, with so much time for its parts to end after a signal, and no forced exit before that."""
+    code = (
+        "from advisor.cli import main; from advisor.sidecar import process; import sys, advisor.cli.serving.sidecar;"
+        f"process._END_SECONDS = {end_seconds};"
+        f"sys.modules['advisor.cli.serving.sidecar']._STOP_TIMEOUT_SECONDS = {HANG_SECONDS}; main()"
+    )
+    return (sys.executable, "-c", code, "sidecar")
+
+
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "sidecar")
 
 
@@ -43,16 +54,9 @@ class HandClock(Clock):
         return stop.wait(0.01)
 
 
-def free_port() -> int:
-    """A port that nobody listens on."""
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        return int(taken.getsockname()[1])
-
-
 def status(port: int, path: str) -> int:
     """What the sidecar answers; 0 where it does not."""
-    connection = HTTPConnection("127.0.0.1", port, timeout=5.0)
+    connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request("GET", path)
         return connection.getresponse().status
@@ -63,10 +67,10 @@ def status(port: int, path: str) -> int:
 
 
 @contextmanager
-def sidecar(*args: str) -> Iterator[tuple["subprocess.Popen[str]", int]]:
+def sidecar(*args: str, end_seconds: float = HANG_SECONDS) -> Iterator[tuple["subprocess.Popen[str]", int]]:
     """The program as a process that serves, and its port."""
     port = free_port()
-    command = [*PROGRAM, "--no-watch", "--listen", f"127.0.0.1:{port}", *args]
+    command = [*make_program(end_seconds), "--no-watch", "--listen", f"127.0.0.1:{port}", *args]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
         try:
             until(lambda: status(port, "/healthz") == 200 or process.poll() is not None)
@@ -78,7 +82,7 @@ def sidecar(*args: str) -> Iterator[tuple["subprocess.Popen[str]", int]]:
 def ended(process: "subprocess.Popen[str]", number: signal.Signals = signal.SIGTERM) -> tuple[int, str]:
     """Send a signal; return the exit code and the standard error."""
     process.send_signal(number)
-    code = process.wait(_GRACE_SECONDS)
+    code = process.wait(HANG_SECONDS)
     assert process.stderr is not None
     return code, process.stderr.read()
 
@@ -94,7 +98,7 @@ class TestLifeOfTheProcess:
         assert (code, said) == (0, "")
 
     def test_process_ends_while_a_scrape_hangs(self) -> None:
-        with serving(hang) as target, sidecar("--operator-metrics", target.url) as (process, _):
+        with serving(hang) as target, sidecar("--operator-metrics", target.url, end_seconds=0.2) as (process, _):
             until(lambda: target.requests)
             code, said = ended(process)
         assert code == 0
@@ -106,7 +110,7 @@ class TestLifeOfTheProcess:
             process,
             own_port,
         ):
-            time.sleep(1.0)
+            until(lambda: re.search(r'scrapes_total{outcome="failed"} (?![012]\.)', get(own_port, "/metrics")[1]))
             assert (status(own_port, "/healthz"), status(own_port, "/readyz")) == (200, 200)
             code, said = ended(process)
         assert code == 0
@@ -145,12 +149,12 @@ class TestLifeOfTheProcess:
             assert status(port, "/healthz") == 503
         finally:
             life.stop.set()
-            assert all(supervisor.join(5.0) for supervisor in supervisors)
+            assert all(supervisor.join(HANG_SECONDS) for supervisor in supervisors)
 
     def test_address_in_use_exits_with_3(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as taken:
             command = [*PROGRAM, "--no-watch", "--listen", f"127.0.0.1:{taken.getsockname()[1]}"]
-            done = subprocess.run(command, capture_output=True, text=True, timeout=30.0, check=False)
+            done = subprocess.run(command, capture_output=True, text=True, timeout=HANG_SECONDS, check=False)
         assert done.returncode == 3
         assert "Address already in use" in done.stderr
         assert done.stderr == Mentions("hint: ... --listen ADDRESS")
@@ -162,8 +166,8 @@ class TestLifeOfTheProcess:
             "from advisor.cli import main\n"
             "made = assembly.assemble_sidecar\n"
             "def assemble(settings, life):\n"
-            "    threading.Thread(target=time.sleep, args=(60,)).start()\n"
-            "    life.on_tick.append(lambda _: time.sleep(60))\n"
+            "    threading.Thread(target=time.sleep, args=(600,)).start()\n"
+            "    life.on_tick.append(lambda _: time.sleep(600))\n"
             "    return made(settings, life)\n"
             "assembly.assemble_sidecar = assemble\n"
             "main(sys.argv[1:])\n"
@@ -231,7 +235,7 @@ class TestRun:
         part = Part("stdin", lambda _: None)
         supervisor = Supervisor(part, threading.Event())
         supervisor.start()
-        assert supervisor.join(5.0)
+        assert supervisor.join(HANG_SECONDS)
         assert (part.runs, supervisor.failures) == (1, 0)
 
     def test_restart_pause_doubles_and_resets_after_a_good_minute(
@@ -248,17 +252,19 @@ class TestRun:
 
         supervisor = Supervisor(Part("bad", fail_four_times), stop, lambda: next(times))
         supervisor.start()
-        assert supervisor.join(5.0)
+        assert supervisor.join(HANG_SECONDS)
         pauses = [text.split(" restarts in ")[1].split(" s:")[0] for text in caplog.messages]
         assert pauses == ["0.01", "0.02", "0.01", "0.02"]
 
-    def test_stop_ends_the_restart_pause(self) -> None:
+    def test_stop_ends_the_restart_pause(self, monkeypatch) -> None:
+        for name in ("_FIRST_PAUSE_SECONDS", "_LONGEST_PAUSE_SECONDS"):
+            monkeypatch.setattr(f"advisor.sidecar.process.{name}", 3600.0)
         stop = threading.Event()
         supervisor = Supervisor(Part("bad", fail), stop)
         supervisor.start()
         until(lambda: supervisor.failures)
         stop.set()
-        assert supervisor.join(0.5)
+        assert supervisor.join(HANG_SECONDS)
 
 
 class TestClockWatch:

@@ -25,12 +25,22 @@ from tests.sources.servers import (
     serving,
     snapshots,
 )
+from tests.support import HANG_SECONDS, until
 
 
 def process(start: float, cpu: float, depth: float = 1.0) -> bytes:
     """What an operator answers, as far as a restart goes."""
     text = f"process_start_time_seconds {start}\nprocess_cpu_seconds_total {cpu}\nworkqueue_depth {depth}\n"
     return text.encode()
+
+
+class SharedClock(Clock):
+    """Moves only when a server's thread says so."""
+
+    now = 1000.0
+
+    def monotonic(self) -> float:
+        return self.now
 
 
 class Listening:
@@ -117,17 +127,21 @@ class TestScraper:
         assert scraper.seconds > 0.0
 
     def test_costly_scrapes_lengthen_the_interval(self) -> None:
+        clock = SharedClock()
+
         def slow(handler: Handler) -> None:
-            handler.server.released.wait(0.2)
+            clock.now += 0.25
             send(handler, process(1.0, 1.0))
 
         listening = Listening(2)
         with serving(slow) as server:
-            scraper = Scraper(server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), on_scrape=[listening.take])
+            scraper = Scraper(
+                server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), on_scrape=[listening.take], clock=clock
+            )
             scraper.once()
             assert scraper.interval_seconds == 5.0
             scraper.once()
-        assert 20.0 <= scraper.interval_seconds < 40.0
+        assert scraper.interval_seconds == pytest.approx(22.5)
 
     def test_restart_is_reported_before_its_scrape(self) -> None:
         now = FastClock().wall()
@@ -154,13 +168,15 @@ class TestScraper:
         assert counts == {9000.0}
 
     def test_slow_response_after_fast_one_keeps_interval(self):
+        clock = SharedClock()
+
         def slow_later(handler):
-            handler.server.released.wait(0.3 if len(handler.server.requests) > 3 else 0.0)
+            clock.now += 0.3 if len(handler.server.requests) > 3 else 0.002
             send(handler, process(1.0, 1.0))
 
         with serving(slow_later) as server:
             rules = PacingRules(cpu_limit_cores=1.0, default_seconds=1.0)
-            scraper = Scraper(server.endpoint, SELECTION, rules=rules)
+            scraper = Scraper(server.endpoint, SELECTION, rules=rules, clock=clock)
             for _ in range(5):
                 scraper.once()
         assert scraper.interval_seconds == 1.0
@@ -267,12 +283,11 @@ def test_stop_ends_the_wait_between_scrapes() -> None:
     with serving(answer(process(1.0, 1.0))) as server:
         thread = threading.Thread(target=_follow, args=(server, stop))
         thread.start()
-        while not server.requests:
-            pass
+        until(lambda: server.requests)
         stop.set()
-        thread.join(2.0)
+        thread.join(HANG_SECONDS)
         assert not thread.is_alive()
 
 
 def _follow(server: Server, stop: threading.Event) -> None:
-    Scraper(server.endpoint, SELECTION).run(stop)
+    Scraper(server.endpoint, SELECTION, rules=PacingRules(default_seconds=3600.0, longest_seconds=3600.0)).run(stop)

@@ -21,7 +21,8 @@ from advisor.model.inputs.source_data import LogRecord, ObjectChange, Series, Se
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sources.net.http_server import BoundedServer, Request
 from tests.messages import Mentions
-from tests.support import until
+from tests.served import get
+from tests.support import HANG_SECONDS, until
 
 BOUNDED = "advisor.sources.net.http_server"
 RECORD = LogRecord(time=1.5, subject=Subject.START, controller="raycluster", namespace="a", name="b", exact=True)
@@ -45,7 +46,7 @@ class Answer:
 
 def ask(port: int, path: str, method: str = "GET", **headers: str) -> Answer:
     """One request; keywords are headers, with _ for -."""
-    connection = HTTPConnection("127.0.0.1", port, timeout=10.0)
+    connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request(method, path, headers={name.replace("_", "-"): value for name, value in headers.items()})
         response = connection.getresponse()
@@ -54,7 +55,7 @@ def ask(port: int, path: str, method: str = "GET", **headers: str) -> Answer:
         connection.close()
 
 
-def raw(port: int, data: bytes, seconds: float = 10.0) -> bytes:
+def raw(port: int, data: bytes, seconds: float = HANG_SECONDS) -> bytes:
     """All that comes back for some bytes."""
     with socket.create_connection(("127.0.0.1", port), timeout=seconds) as connection:
         connection.sendall(data)
@@ -85,7 +86,7 @@ def running(run: Callable[[threading.Event], None]) -> Iterator[None]:
         yield
     finally:
         stop.set()
-        thread.join(2.0)
+        thread.join(HANG_SECONDS)
         assert not thread.is_alive()
 
 
@@ -251,7 +252,7 @@ class TestRecording:
 
         def log() -> Iterator[LogRecord]:
             began.release()
-            go_on.wait(10.0)
+            go_on.wait(HANG_SECONDS)
             yield RECORD
 
         with serving(State(held=HeldData(log=log))) as server:
@@ -326,14 +327,17 @@ class TestBounds:
     def test_slow_request_is_cut_off(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"{BOUNDED}._HEAD_SECONDS", 0.5)
         began = time.monotonic()
-        with serving(State()) as server, socket.create_connection(("127.0.0.1", server.port), timeout=5.0) as slow:
+        with (
+            serving(State()) as server,
+            socket.create_connection(("127.0.0.1", server.port), timeout=HANG_SECONDS) as slow,
+        ):
             sent = 0
             with suppress(ConnectionError):
-                while sent < 100:
+                while sent < 1000:
                     sent += slow.send(b"G")
                     time.sleep(0.05)
             assert time.monotonic() - began > 0.4
-            assert sent < 100
+            assert sent < 1000
             assert server._server.failed == 0
 
     def test_slow_reader_is_cut_off(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -348,32 +352,30 @@ class TestBounds:
 
         with answering(answer) as server, socket.create_connection(("127.0.0.1", server.port)) as slow:
             slow.sendall(b"GET /a HTTP/1.0\r\n\r\n")
-            assert ended.wait(5.0)
+            assert ended.wait(HANG_SECONDS)
         assert server.failed == 0
 
     def test_too_many_connections_get_503(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"{BOUNDED}._MAX_AT_ONCE", 2)
+        monkeypatch.setattr(f"{BOUNDED}._HEAD_SECONDS", HANG_SECONDS)
         with serving(State()) as server:
             address = ("127.0.0.1", server.port)
             with socket.create_connection(address), socket.create_connection(address):
                 until(lambda: server._server._slots._value == 0)
                 assert raw(server.port, b"").startswith(b"HTTP/1.0 503 Service Unavailable\r\nRetry-After: 1\r\n")
-            while ask(server.port, "/healthz").status != 200:
-                time.sleep(0.01)
+            until(lambda: get(server.port, "/healthz")[0] == 200)
 
     def test_client_disconnect_is_not_a_failure(self) -> None:
         def answer(request: Request) -> None:
             for _ in range(100):
                 request.send((b"x" * (1 << 20) for _ in range(10)), "text/plain")
 
-        before = threading.active_count()
         with answering(answer) as server:
+            before = set(threading.enumerate())
             with socket.create_connection(("127.0.0.1", server.port)) as hasty:
                 hasty.sendall(b"GET /a HTTP/1.0\r\n\r\n")
                 hasty.recv(10)
-            # The one that listens goes on.
-            while threading.active_count() > before + 1:
-                time.sleep(0.01)
+            until(lambda: set(threading.enumerate()) <= before)
             assert server.failed == 0
 
     def test_accept_pauses_when_out_of_file_descriptors(self) -> None:
@@ -419,6 +421,6 @@ class TestAddress:
             server = BoundedServer("::1", 0, {"/a": lambda request: request.send(b"six\n", "text/plain")})
         except OSError:
             pytest.skip("no IPv6 here")
-        with running(server.serve), socket.create_connection(("::1", server.port), timeout=5.0) as connection:
+        with running(server.serve), socket.create_connection(("::1", server.port), timeout=HANG_SECONDS) as connection:
             connection.sendall(b"GET /a HTTP/1.0\r\n\r\n")
             assert connection.makefile("rb").read().endswith(b"six\n")

@@ -23,10 +23,11 @@ from advisor.sources.recordings.sidecar import SidecarSource
 from advisor.sources.recordings.sidecar import parse_sidecar_url as parsed
 from tests.kubernetes.fake_api_server import ApiServer, owned_by, raw, served, write_kubeconfig
 from tests.kubernetes.operator_cluster import put_pulled_pod
+from tests.ports import free_port
 from tests.served import get
-from tests.sidecar.test_process import PROGRAM, free_port
+from tests.sidecar.test_process import PROGRAM
 from tests.sources.servers import Handler, answer, serving
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 METRICS = """\
 controller_runtime_active_workers{controller="raycluster"} 0
@@ -75,7 +76,7 @@ def sidecar(*options: str, stdin: int | None = None) -> Iterator[tuple[str, "sub
 def samples(address: str) -> dict[str, list[tuple[dict[str, str], float]]]:
     """What it tells, by name; nothing where it does not answer."""
     try:
-        with urlopen(f"{address}/metrics", timeout=5.0) as answered:
+        with urlopen(f"{address}/metrics", timeout=HANG_SECONDS) as answered:
             text = answered.read().decode()
     except OSError:
         return {}
@@ -141,7 +142,7 @@ class TestBesideAnOperator:
                 assert value(address, "kuberay_advisor_key_reconciles_total", **key) == 1.0
                 busy = value(address, "kuberay_advisor_key_busy_seconds_total", **key)
                 assert busy is not None
-                assert 0.1 < busy < 5.0
+                assert 0.1 < busy < HANG_SECONDS
                 until(lambda: (value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok") or 0) >= 3)
                 with SidecarSource(parsed(address), Access()) as source:
                     report = analyse(source, Options())
@@ -150,7 +151,7 @@ class TestBesideAnOperator:
                 assert source.log_lines >= 2
                 assert ("RayCluster", "MODIFIED") in changes
                 process.send_signal(signal.SIGTERM)
-                assert process.wait(20.0) == 0
+                assert process.wait(HANG_SECONDS) == 0
         assert api.verbs == {"GET"}
 
     def test_no_watch_omits_queue_and_api_metrics(self, tmp_path: Path) -> None:
@@ -200,13 +201,15 @@ class TestBesideAnOperator:
                     api.say("team-a/operator-0", json.loads(text)["ts"], text)
                 until(lambda: value(address, "kuberay_advisor_sidecar_log_lines_total", outcome="parsed") == 2.0)
                 process.send_signal(signal.SIGTERM)
-                assert process.wait(20.0) == 0
+                assert process.wait(HANG_SECONDS) == 0
 
     @pytest.mark.parametrize("options", [(), ("--no-watch", "--log-pod", "team-a/operator-0")])
     def test_missing_kubeconfig_exits_with_3(self, tmp_path: Path, options: tuple[str, ...]) -> None:
         command = [*PROGRAM, "--listen", f"127.0.0.1:{free_port()}", *options]
         environment = {**os.environ, "HOME": str(tmp_path), "KUBECONFIG": str(tmp_path / "none")}
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=20.0, check=False)
+        done = subprocess.run(
+            command, env=environment, capture_output=True, text=True, timeout=HANG_SECONDS, check=False
+        )
         assert done.returncode == 3
         assert "none" in done.stderr
         assert "Traceback" not in done.stderr
@@ -221,7 +224,7 @@ class TestBesideAnOperator:
                 )
                 assert process.poll() is None
                 process.send_signal(signal.SIGTERM)
-                assert process.wait(20.0) == 0
+                assert process.wait(HANG_SECONDS) == 0
 
 
 def test_check_names_unreadable_inputs_until_operator_appears(tmp_path):

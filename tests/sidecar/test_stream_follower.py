@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 
 from advisor.sidecar.log.file_follower import Stop, StreamFollower, stdin_chunks
+from tests.support import HANG_SECONDS
 
 Chunks = Callable[[Stop], Iterator[bytes | None]]
 
@@ -16,7 +17,7 @@ def giving(*pieces: bytes | None) -> Chunks:
     return lambda _stop: iter(pieces)
 
 
-def drained(follower: StreamFollower, seconds: float = 10.0) -> list[bytes]:
+def drained(follower: StreamFollower, seconds: float = HANG_SECONDS) -> list[bytes]:
     """All lines until the stream has ended."""
     lines: list[bytes] = []
     until = time.monotonic() + seconds
@@ -76,7 +77,7 @@ class TestEnd:
         while follower.behind_bytes < 10_000:
             time.sleep(0.001)
         follower.close()
-        until = time.monotonic() + 10
+        until = time.monotonic() + HANG_SECONDS
         while threading.active_count() > before:
             assert time.monotonic() < until, "the reading thread does not end"
             time.sleep(0.001)

@@ -44,8 +44,8 @@ class Server(ThreadingHTTPServer):
     daemon_threads = True
     block_on_close = False
 
-    def __init__(self, behave: Behaviour) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, behave: Behaviour, port: int = 0) -> None:
+        super().__init__(("127.0.0.1", port), Handler)
         self.behave = behave
         self.requests: list[Handler] = []
         self.released = threading.Event()
@@ -66,9 +66,9 @@ class Server(ThreadingHTTPServer):
 
 
 @contextmanager
-def serving(behave: Behaviour, *, tls: bool = False) -> Iterator[Server]:
+def serving(behave: Behaviour, *, tls: bool = False, port: int = 0) -> Iterator[Server]:
     """A server while the block lasts."""
-    server = Server(behave)
+    server = Server(behave, port)
     if tls:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(TLS / "cert.pem", TLS / "key.pem")

@@ -12,6 +12,7 @@ from advisor.simulator.metrics import Family, Sample
 from advisor.sources.metrics.exposition_parser import ExpositionParser
 from advisor.sources.metrics.openmetrics_writer import exposition_text, wants_openmetrics
 from advisor.sources.metrics.operator_server import Feed, OperatorServer
+from tests.support import HANG_SECONDS
 
 OPENMETRICS = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 FAMILIES = [
@@ -50,7 +51,7 @@ def serving(shown: Shown) -> Iterator[OperatorServer]:
 
 def ask(server: OperatorServer, path: str, **headers: str) -> tuple[int, str, str]:
     """Status, type and body of one answer."""
-    connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=5.0)
+    connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=HANG_SECONDS)
     try:
         connection.request("GET", path, headers=headers)
         answer = connection.getresponse()
@@ -95,7 +96,7 @@ class TestServer:
         shown = Shown()
         shown.log.add(["before"])
         with serving(shown) as server:
-            connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=5.0)
+            connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=HANG_SECONDS)
             connection.request("GET", "/log?follow=true&tailLines=0")
             answer = connection.getresponse()
             shown.log.add(["after"])
@@ -106,7 +107,7 @@ class TestServer:
     def test_followers_do_not_block_scrapes(self):
         with serving(Shown()) as server, ExitStack() as followers:
             for _ in range(20):
-                connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=5.0)
+                connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=HANG_SECONDS)
                 connection.request("GET", "/log?follow=true")
                 assert followers.enter_context(connection.getresponse()).status == 200
             assert ask(server, "/metrics")[0] == 200
@@ -114,7 +115,7 @@ class TestServer:
     def test_disconnected_follower_does_not_harm_the_server(self) -> None:
         shown = Shown()
         with serving(shown) as server:
-            connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=5.0)
+            connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=HANG_SECONDS)
             connection.request("GET", "/log?follow=true")
             connection.getresponse()
             connection.close()

@@ -34,16 +34,30 @@ from tests.sources.servers import (
     serving,
     snapshots,
 )
+from tests.support import HANG_SECONDS
 
 UP = b"workqueue_depth 1\n"
 QUICK = ScrapePlan(0.2, 0.05)
+TIMEOUT_SHARE = scraping_module._TIMEOUT_SHARE
 
 
-def interrupt_at(update: int, number: signal.Signals = signal.SIGINT) -> Callable[["RecordedProgress"], None]:
-    """Send this process a signal after a number of updates."""
+@pytest.fixture(autouse=True)
+def _long_timeouts(monkeypatch):
+    """Timeouts run in real time, even if the schedule does not."""
+    monkeypatch.setattr(scraping_module, "_TIMEOUT_SHARE", 1000.0)
+
+
+@pytest.fixture
+def real_timeouts(_long_timeouts, monkeypatch):
+    monkeypatch.setattr(scraping_module, "_TIMEOUT_SHARE", TIMEOUT_SHARE)
+
+
+def interrupt_at(scrapes: int, number: signal.Signals = signal.SIGINT) -> Callable[["RecordedProgress"], None]:
+    """Send this process a signal once, after a number of successful scrapes."""
 
     def act(reporter: "RecordedProgress") -> None:
-        if len(reporter.updates) == update:
+        *earlier, is_reached = (f"succeeded: {scrapes}," in text for text in reporter.updates)
+        if is_reached and not any(earlier):
             signal.raise_signal(number)
 
     return act
@@ -90,6 +104,7 @@ class TestSchedule:
         assert ScrapePlan(0.3, 0.1).ticks == 4
         assert ScrapePlan(300.0, 2.0).ticks == 151
 
+    @pytest.mark.usefixtures("real_timeouts")
     def test_timeout_is_below_interval_and_at_most_ten_seconds(self) -> None:
         assert ScrapePlan(10.0, 2.0).timeout == pytest.approx(1.8)
         assert ScrapePlan(600.0, 60.0).timeout == 10.0
@@ -146,10 +161,19 @@ class TestReplicas:
 
     def test_hanging_endpoint_does_not_delay_others(self) -> None:
         with serving(answer(UP)) as good, serving(hang) as bad:
-            source = source_of(good, bad, plan=ScrapePlan(0.8, 0.2))
+            reporter = RecordedProgress(
+                lambda seen: "succeeded: 5, failed: 0" in seen.updates[-1] and bad.released.set()
+            )
+            source = source_of(good, bad, plan=ScrapePlan(8.0, 2.0), clock=FastClock(), reporter=reporter)
             (times,) = times_of(source.series(SELECTION)).values()
-        assert len(times) >= 4
-        assert notes_of(source)[-1] == Mentions("5 of 5 ... 0.18 s")
+            assert bad.released.is_set()
+        assert len(times) == 5
+        assert notes_of(source) == [Mentions("5 of 5")]
+
+    @pytest.mark.usefixtures("real_timeouts")
+    def test_hanging_endpoint_times_out_within_the_interval(self) -> None:
+        with serving(hang) as server, pytest.raises(InputNotFoundError, match=r"0\.09 s"):
+            source_of(server, plan=ScrapePlan(0.1, 0.1), clock=FastClock()).series(SELECTION)
 
     def test_path_distinguishes_endpoints_of_one_address(self) -> None:
         urls = ("http://a/x", "http://a/y", "http://b")
@@ -176,10 +200,10 @@ class TestReplicas:
         assert notes_of(source) == []
 
 
-def scraping_with(fetch: Fetch) -> Scraping:
+def scraping_with(fetch: Fetch, clock: Clock) -> Scraping:
     """A run whose endpoint is read by a function."""
     endpoints = [Endpoint.parse("http://a")]
-    return Scraping(endpoints, Access(), QUICK, None, reporter=SilentReporter(), clock=Clock(), fetch=fetch)
+    return Scraping(endpoints, Access(), QUICK, None, reporter=SilentReporter(), clock=clock, fetch=fetch)
 
 
 class TestFailures:
@@ -226,8 +250,9 @@ class TestFailures:
             raise RuntimeError("bug")
 
         with pytest.raises(RuntimeError, match="bug"):
-            scraping_with(broken).run(lambda *_: None)
+            scraping_with(broken, FastClock()).run(lambda *_: None)
 
+    @pytest.mark.usefixtures("real_timeouts")
     def test_stuck_thread_does_not_block_the_end(self, monkeypatch: pytest.MonkeyPatch) -> None:
         released = threading.Event()
 
@@ -236,9 +261,10 @@ class TestFailures:
             return ""
 
         monkeypatch.setattr(scraping_module, "_GRACE_SECONDS", 0.05)
+        monkeypatch.setattr(scraping_module, "_LATE_SECONDS", HANG_SECONDS)
         try:
             with pytest.raises(InputNotFoundError, match="no answer"):
-                scraping_with(stuck).run(lambda *_: None)
+                scraping_with(stuck, Clock()).run(lambda *_: None)
         finally:
             released.set()
 
@@ -258,7 +284,7 @@ class TestEndingEarly:
         before = signal.getsignal(number)
         reporter = RecordedProgress(interrupt_at(3, number))
         with serving(answer(UP)) as server:
-            source = source_of(server, plan=ScrapePlan(600.0, 0.02), reporter=reporter)
+            source = source_of(server, plan=ScrapePlan(600.0, 0.02), reporter=reporter, clock=FastClock())
             (times,) = times_of(source.series(SELECTION)).values()
         assert len(times) >= 3
         assert notes_of(source)[0] == Mentions("early ... 0 s ... 600 s")
@@ -271,7 +297,7 @@ class TestEndingEarly:
             source_of(server, plan=ScrapePlan(60.0, 0.02), reporter=reporter).series(SELECTION)
 
     def test_interrupt_before_first_answer_is_an_error(self) -> None:
-        reporter = RecordedProgress(interrupt_at(1))
+        reporter = RecordedProgress(interrupt_at(0))
         with serving(hang) as server, pytest.raises(InputNotFoundError, match="no scrape succeeded of 0"):
             load_source(source_of(server, plan=ScrapePlan(600.0, 60.0), reporter=reporter))
 

@@ -24,7 +24,7 @@ from tests.messages import Mentions
 from tests.served import OPERATOR_METRICS
 from tests.served import get as ask
 from tests.sources.servers import answer, hang, serving
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 from tests.web.test_webhook import hooked, notice, statuses
 
 DAY = 86_400.0
@@ -41,10 +41,10 @@ class Jumping(Clock):
         return time.time() + self.ahead
 
 
-def configured(folder: Path, *urls: str, **flags: str) -> Config:
-    """A service that scrapes these each second, the first one called ``op0``."""
+def configured(folder: Path, *urls: str, interval: str = "1s", **flags: str) -> Config:
+    """A service that scrapes these, the first one called ``op0``."""
     operators = [
-        {"name": f"op{number}", "scrape": {"urls": [url], "interval": "1s"}} for number, url in enumerate(urls)
+        {"name": f"op{number}", "scrape": {"urls": [url], "interval": interval}} for number, url in enumerate(urls)
     ]
     given: dict[str, object] = {name.replace("__", "."): value for name, value in flags.items()}
     usual = {"listen.port": 0, "store.path": folder / "history.db", "schedule.interval": "1s"}
@@ -84,7 +84,7 @@ def test_hanging_source_does_not_block_other_operators(tmp_path: Path) -> None:
             assert get(advisor, "/")[0] == 200
             before = newest(advisor, "op1")
             until(lambda: newest(advisor, "op1") > before)
-            assert "The last scrape" not in get(advisor, "/operators/op1")[1]
+            until(lambda: "The last scrape" not in get(advisor, "/operators/op1")[1])
         silent.released.set()
 
 
@@ -92,7 +92,7 @@ def test_slow_clients_do_not_block_others(tmp_path: Path) -> None:
     with running(configured(tmp_path)) as advisor, ExitStack() as stack:
         host, _, port = urlsplit(advisor.address).netloc.partition(":")
         for number in range(120):
-            slow = stack.enter_context(socket.create_connection((host, int(port)), timeout=20.0))
+            slow = stack.enter_context(socket.create_connection((host, int(port)), timeout=HANG_SECONDS))
             asked = f"GET /findings HTTP/1.1\r\nHost: {host}\r\n".encode()
             slow.sendall(asked if number % 2 else asked + b"\r\n")
         assert get(advisor, "/findings")[0] == 200
@@ -107,7 +107,7 @@ def test_full_disk_is_shown_and_service_recovers(tmp_path: Path) -> None:
         with advisor.store._connections.write():
             (pages,) = writer.execute("PRAGMA page_count").fetchone()
         writer.execute(f"PRAGMA max_page_count = {pages}")
-        until(lambda: 'role="alert"' in get(advisor, "/")[1])
+        until(lambda: get(advisor, "/")[1] == Mentions('role="alert" ... 1 operator(s) ... not stored'))
         for path in ("/", "/findings", "/data", "/operators/op0", f"/reports/{kept}"):
             status, text = get(advisor, path)
             assert status == 200
@@ -158,8 +158,7 @@ def test_clock_jumps_lose_no_report(tmp_path: Path) -> None:
             until(lambda: newest(advisor) > reports[-1] + 1)
             reports.append(newest(advisor))
             until(lambda: re.search(r">\d+ s</td></tr>", get(advisor, "/")[1]))  # the age of the data
-            text = get(advisor, "/data")[1]
-            assert "in 0 s" in text or "in 1 s" in text or "since 0 s" in text
+            until(lambda: re.search("in 0 s|in 1 s|since 0 s", get(advisor, "/data")[1]))  # the next analysis
         for report in reports:
             assert get(advisor, f"/reports/{report}")[0] == 200
 
@@ -178,7 +177,7 @@ def test_served_reports_survive_repeated_sigkill(tmp_path: Path) -> None:
             with log.open("w") as file, subprocess.Popen([*command, "--scrape", good.url], stderr=file) as process:
                 until(lambda log=log: "; Ctrl-C ends it" in log.read_text())
                 line = next(line for line in log.read_text().splitlines() if line.startswith("serving "))
-                connection = HTTPConnection(urlsplit(line.split()[1]).netloc.rstrip("/;"), timeout=20.0)
+                connection = HTTPConnection(urlsplit(line.split()[1]).netloc.rstrip("/;"), timeout=HANG_SECONDS)
                 before = len(seen)
                 until(lambda: _look(connection, seen) > before)  # noqa: B023 - called in this turn alone
                 process.send_signal(signal.SIGKILL)

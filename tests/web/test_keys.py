@@ -27,6 +27,7 @@ from advisor.sidecar.export.server import HeldData, ServedData, Server
 from tests.messages import Mentions
 from tests.sidecar.sidecar_views import worst_case
 from tests.sources.servers import answer, serving
+from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW, World, report, target
 from tests.web.sidecar_history import hot, kept, key, keys_view, parsed, played, text_of
 from tests.web.test_exports import exported
@@ -333,10 +334,8 @@ class TestKept:
             advisor = Advisor(load_config(None, {}, told))
             advisor.start()
             try:
-                text, end = "", time.monotonic() + 40.0
-                while "team-a/rc-1" not in text and time.monotonic() < end:
-                    time.sleep(0.2)
-                    text = got(advisor, "/keys/eu/one")
+                until(lambda: "team-a/rc-1" in got(advisor, "/keys/eu/one"))
+                text = got(advisor, "/keys/eu/one")
                 stopped = got(advisor, "/priorities/eu/one")
             finally:
                 advisor.stop()
@@ -348,7 +347,7 @@ class TestKept:
 def got(advisor: Advisor, path: str) -> str:
     """A page of a service."""
     address = urlsplit(advisor.address)
-    connection = HTTPConnection(address.hostname or "", address.port, timeout=20.0)
+    connection = HTTPConnection(address.hostname or "", address.port, timeout=HANG_SECONDS)
     connection.request("GET", path)
     found = connection.getresponse().read().decode()
     connection.close()
@@ -361,10 +360,8 @@ def test_unreachable_sidecar_is_shown_on_the_keys_page(tmp_path: Path) -> None:
     advisor = Advisor(load_config(None, {}, told))
     advisor.start()
     try:
-        text, end = "", time.monotonic() + 40.0
-        while "New samples are not stored" not in text and time.monotonic() < end:
-            time.sleep(0.2)
-            text = got(advisor, "/keys/one")
+        until(lambda: "New samples are not stored" in got(advisor, "/keys/one"))
+        text = got(advisor, "/keys/one")
     finally:
         advisor.stop()
     assert "not stored" in text

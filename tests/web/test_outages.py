@@ -3,10 +3,7 @@
 import json
 import logging
 import os
-import subprocess
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -14,27 +11,13 @@ import pytest
 
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
+from tests.ports import free_port
 from tests.served import OPERATOR_METRICS
-from tests.sidecar.test_process import free_port
 from tests.sidecar.test_sidecar_service import line, operator, sidecar, value
 from tests.sources.servers import Behaviour, answer, hang, serving
-from tests.support import ROOT, until
+from tests.support import until
 from tests.web.test_faults import configured, get, newest, running
 from tests.web.test_webhook import hooked, statuses
-
-WORKLOADS = ROOT / "advisor" / "examples" / "workloads"
-PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()")
-
-
-@contextmanager
-def simulated_operator(port: int, workload: Path, pace: float = 1.0) -> Iterator["subprocess.Popen[bytes]"]:
-    """A process that serves the metrics of a simulated operator."""
-    command = [*PROGRAM, "simulate", str(workload), "--serve", f"127.0.0.1:{port}", "--pace", f"{pace}"]
-    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as process:
-        try:
-            yield process
-        finally:
-            process.kill()
 
 
 def _metric(advisor: Advisor, name: str) -> float:
@@ -42,14 +25,14 @@ def _metric(advisor: Advisor, name: str) -> float:
     return max((float(sample_line.rpartition(" ")[2]) for sample_line in lines), default=-1.0)
 
 
-def test_killed_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_stopped_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "advisor.web.scrapes")
-    port, workload = free_port(), WORKLOADS / "hot-key.yaml"
-    with running(configured(tmp_path, f"http://127.0.0.1:{port}/metrics")) as advisor:
-        with simulated_operator(port, workload) as process:
-            until(lambda: ">hot-key</a>" in get(advisor, "/")[1], 120.0)
-            assert json.loads(get(advisor, "/api/v1/operators/op0")[1])["outdated"] is None
-            process.kill()
+    port = free_port()
+    config = configured(tmp_path, f"http://127.0.0.1:{port}/metrics", interval="0.1s")
+    with running(replace(config, schedule=replace(config.schedule, interval_seconds=0.2))) as advisor:
+        with serving(answer(OPERATOR_METRICS), port=port):
+            until(lambda: ">workers-saturated</a>" in get(advisor, "/")[1])
+            until(lambda: json.loads(get(advisor, "/api/v1/operators/op0")[1])["outdated"] is None)
         until(lambda: "1 unknown" in get(advisor, "/")[1])
         until(lambda: _metric(advisor, "kuberay_advisor_analysis_failures_in_a_row") >= 2)
         kept = newest(advisor)
@@ -60,11 +43,11 @@ def test_killed_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, cap
             assert "Connection refused" in get(advisor, f"/?export={form}")[1]
         assert _metric(advisor, "kuberay_advisor_scrape_failures_in_a_row") >= 3
         assert 0 < _metric(advisor, "kuberay_advisor_data_until_timestamp_seconds")
-        with simulated_operator(port, workload):
+        with serving(answer(OPERATOR_METRICS), port=port):
             until(lambda: newest(advisor) > kept)
             until(lambda: "unknown</span>" not in get(advisor, "/")[1])
-            assert _metric(advisor, "kuberay_advisor_analysis_failures_in_a_row") == 0
-    gone, back = (record.getMessage() for record in caplog.records[-2:])
+            until(lambda: _metric(advisor, "kuberay_advisor_analysis_failures_in_a_row") == 0)
+    *_, gone, back = (record.getMessage() for record in caplog.records if record.name == "advisor.web.scrapes")
     assert "Connection refused" in gone
     assert f"127.0.0.1:{port}" in back
 
@@ -85,9 +68,7 @@ def test_unreachable_operator_shows_cause_and_remedy(
         url = server.url if behave else f"http://127.0.0.1:{free_port()}/metrics"
         with running(configured(tmp_path, url)) as advisor:
             until(lambda: cause in get(advisor, "/")[1])
-            text = get(advisor, "/operators/op0")[1]
-            assert cause in text
-            assert what_to_do in text
+            until(lambda: all(part in get(advisor, "/operators/op0")[1] for part in (cause, what_to_do)))
         server.released.set()
 
 

@@ -14,6 +14,7 @@ from advisor.service.configuration.settings import load_config
 from advisor.service.web.security import Access
 from tests.served import get
 from tests.sources.servers import Server, send, serving
+from tests.support import HANG_SECONDS
 from tests.web.running_service import NOW, World
 from tests.web.test_faults import running
 from tests.web.test_pages import Seen
@@ -30,7 +31,7 @@ def ingress(port: int) -> Iterator[Server]:
         if path == handler.path:
             send(handler, b"not here", 404)
             return
-        backend = http.client.HTTPConnection("127.0.0.1", port, timeout=20.0)
+        backend = http.client.HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
         headers = {"Host": handler.headers["Host"], "X-Forwarded-Prefix": PREFIX, "Authorization": "Bearer s3cret"}
         backend.request("GET", path or "/", headers=headers)
         response = backend.getresponse()

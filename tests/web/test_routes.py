@@ -17,7 +17,7 @@ from advisor.service.server import create_app
 from advisor.service.state.service_state import Service
 from advisor.service.web.api import read_openapi
 from tests.messages import Mentions
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW, World, failure, target
 from tests.web.setting_changes import Watched, advised, before
 from tests.web.whatif_requests import Asking, Clocked, played
@@ -240,7 +240,7 @@ class TestWhatIf:
         begun[0].finish()
         until(lambda: client.get(address).json["phase"] == "done")
         found = client.get(address).json
-        assert whatifs.stop()
+        assert whatifs.stop(HANG_SECONDS)
         fits("/api/v1/what-ifs/{run}", found)
         assert found is not None
         assert found["asked"] == {"concurrency": 4, "qps": 100.0, "burst": 200, "cpu_limit_cores": None}
@@ -261,7 +261,7 @@ class TestWhatIf:
         assert client.get(address).json["phase"] == "cancelled"
         assert client.delete(address, headers={"Origin": "http://evil.example"}).status_code == HTTPStatus.FORBIDDEN
         assert client.delete("/api/v1/what-ifs/none").status_code == HTTPStatus.NOT_FOUND
-        assert whatifs.stop()
+        assert whatifs.stop(HANG_SECONDS)
 
     @pytest.mark.parametrize(
         ("body", "status", "detail"),

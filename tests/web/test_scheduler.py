@@ -15,10 +15,9 @@ from advisor.service.configuration.settings import ScheduleSettings
 from advisor.service.scheduling.scheduler import Scheduler, Target
 from tests.analysis.report_examples import example
 from tests.messages import Mentions
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 QUICK = ScheduleSettings(interval_seconds=0.05, jitter_ratio=0.0, at_a_time=2, longest_pause_seconds=0.05)
-PATIENCE = 10.0
 
 
 @dataclass
@@ -97,7 +96,7 @@ def scheduling(
     try:
         yield scheduler, sink
     finally:
-        scheduler.stop()
+        scheduler.stop(HANG_SECONDS)
 
 
 def test_reports_reach_the_sink_with_their_start_time() -> None:
@@ -113,7 +112,7 @@ def test_reports_reach_the_sink_with_their_start_time() -> None:
     assert began - 1.0 <= times[0] <= time.time()
     assert (state.failures, state.failures_total, state.last_failure) == (0, 0, None)
     assert state.last_success is not None
-    assert abs(state.next_due - time.time()) < 5.0
+    assert abs(state.next_due - time.time()) < HANG_SECONDS
     assert state.last_duration_seconds is not None
 
 
@@ -142,7 +141,7 @@ def test_hanging_analysis_does_not_block_others() -> None:
     released = threading.Event()
 
     def hang(_stop: threading.Event) -> Report:
-        released.wait(PATIENCE)
+        released.wait(HANG_SECONDS)
         return example()
 
     one_place = ScheduleSettings(interval_seconds=0.05, jitter_ratio=0.0, at_a_time=1, longest_pause_seconds=0.05)
@@ -162,7 +161,7 @@ def test_hanging_analysis_does_not_block_others() -> None:
 
 def test_timeout_signals_the_analysis_to_stop() -> None:
     def patient(stop: threading.Event) -> Report:
-        stop.wait(PATIENCE)
+        stop.wait()
         raise InputNotFoundError("stopped")
 
     slow = Made("slow", patient, limit_seconds=0.05)
@@ -195,7 +194,7 @@ def test_stop_ends_analyses_without_reporting_them() -> None:
 
     with scheduling(Made("eu", patient)) as (scheduler, sink):
         until(lambda: scheduler.states()[0].running_since)
-        assert scheduler.stop()
+        assert scheduler.stop(HANG_SECONDS)
     assert (sink.reports, sink.failures) == ([], [])
 
 
@@ -203,14 +202,14 @@ def test_stop_returns_false_while_an_analysis_hangs() -> None:
     released = threading.Event()
 
     def hang(_stop: threading.Event) -> Report:
-        released.wait(PATIENCE)
+        released.wait(HANG_SECONDS)
         return example()
 
     with scheduling(Made("eu", hang)) as (scheduler, sink):
         until(lambda: scheduler.states()[0].running_since)
         assert not scheduler.stop(0.2)
         released.set()
-        assert scheduler.stop()
+        assert scheduler.stop(HANG_SECONDS)
     assert sink.reports == []
 
 
@@ -227,7 +226,7 @@ def test_sink_errors_are_counted_and_analyses_continue() -> None:
 def test_reload_keeps_state_of_remaining_targets() -> None:
     first, second, third = Made("a", fine), Made("b", broken), Made("c", fine)
     with scheduling(first, second) as (scheduler, sink):
-        until(lambda: first.begins and second.begins >= 2)
+        until(lambda: first.begins and len(sink.failures) >= 2)
         scheduler.replace([second, third], rules=QUICK)
         until(lambda: third.begins >= 2)
         b, c = scheduler.states()
@@ -243,14 +242,14 @@ def test_result_of_removed_target_is_dropped() -> None:
     stopped = threading.Event()
 
     def patient(stop: threading.Event) -> Report:
-        stop.wait(PATIENCE)
+        stop.wait()
         stopped.set()
         return example()
 
     with scheduling(Made("a", patient)) as (scheduler, sink):
         until(lambda: scheduler.states()[0].running_since)
         scheduler.replace([])
-        assert stopped.wait(PATIENCE)
+        assert stopped.wait(HANG_SECONDS)
         assert scheduler.states() == ()
     assert sink.reports == []
 

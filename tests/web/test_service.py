@@ -12,7 +12,7 @@ import pytest
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
 from tests.web.whatif_requests import Asking, children
 
@@ -40,7 +40,7 @@ def running(path: Path, **flags: object) -> Iterator[Advisor]:
 def answered(advisor: Advisor, method: str, address: str, given: dict[str, str] | None = None) -> tuple[int, str, str]:
     """An answer: its status, where it leads, and its text."""
     found = urlsplit(advisor.address)
-    connection = HTTPConnection(found.hostname or "", found.port, timeout=20.0)
+    connection = HTTPConnection(found.hostname or "", found.port, timeout=HANG_SECONDS)
     try:
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
         connection.request(method, address, urlencode(given or {}), headers)

@@ -42,9 +42,15 @@ from tests.analysis.report_examples import AFTER
 from tests.sources.prometheus import stores
 from tests.sources.servers import Server, answer, hang, sequence, serving, snapshots
 from tests.sources.test_sidecar import files, holding, root
+from tests.support import HANG_SECONDS, until
 
 OPTIONS = Options()
 GOING = threading.Event()
+
+
+@pytest.fixture(autouse=True)
+def _patient_background_scrapes(monkeypatch):
+    monkeypatch.setattr("advisor.service.scheduling.background_scraper._MIN_SCRAPE_SECONDS", HANG_SECONDS)
 
 
 @dataclass
@@ -164,6 +170,7 @@ def test_sidecar_is_analysed_with_configured_name_and_args() -> None:
     assert target.limit_seconds == 35.0
 
 
+@pytest.mark.usefixtures("patient_scrapes")
 def test_scrape_without_history_adds_its_duration_to_the_time_limit() -> None:
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "eu", "scrape": {"urls": [server.url], "for": "0.6s", "interval": "0.1s"}})
@@ -211,11 +218,9 @@ def test_analysis_reads_scrapes_from_the_history() -> None:
         stop = threading.Event()
         thread = threading.Thread(target=scrape.run, args=(stop,))
         thread.start()
-        end = time.monotonic() + 10.0
-        while len(history.scrapes) < 5 and time.monotonic() < end:
-            time.sleep(0.01)
+        until(lambda: len(history.scrapes) >= 5)
         stop.set()
-        thread.join(2.0)
+        thread.join(HANG_SECONDS)
         assert not thread.is_alive()
     report = target.analyse(GOING)
     assert (report.operator, report.source.kind, report.settings.version) == ("eu", "history", "1.7.0")
@@ -257,11 +262,11 @@ def test_separate_process_gives_same_report_and_errors() -> None:
     with serving(holding(files(AFTER))) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
         task = AnalysisTask(spec, time.time(), OPTIONS)
-        found = run_in_process(task, 60.0, GOING)
+        found = run_in_process(task, HANG_SECONDS, GOING)
         assert isinstance(found.report, Report)
         assert found == run_inline(task, 60.0, GOING)
     with pytest.raises(InputNotFoundError):
-        run_in_process(task, 60.0, GOING)
+        run_in_process(task, HANG_SECONDS, GOING)
 
 
 def test_process_over_its_time_limit_is_ended() -> None:
@@ -276,9 +281,11 @@ def test_stop_does_not_wait_for_the_process() -> None:
     with serving(hang) as server:
         (spec,) = configured({"name": "eu", "sidecar": {"url": root(server)}}).operators
         threading.Timer(0.2, stop.set).start()
+        before = set(threading.enumerate())
         with pytest.raises(AdvisorError, match="stopped"):
-            run_in_process(AnalysisTask(spec, time.time(), OPTIONS), 3.0, stop)
-        assert "engine eu" in {thread.name for thread in threading.enumerate()}
+            run_in_process(AnalysisTask(spec, time.time(), OPTIONS), HANG_SECONDS, stop)
+        (engine,) = (thread for thread in set(threading.enumerate()) - before if thread.name == "engine eu")
+    engine.join()
 
 
 def test_engine_start_failure_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -304,23 +311,23 @@ class Taken:
         self.failures.append((operator, failure.error))
 
 
-def test_hanging_process_does_not_block_another_operator() -> None:
+def test_hanging_process_does_not_block_another_operator(monkeypatch) -> None:
+    monkeypatch.setattr("advisor.service.scheduling.targets._GRACE_SECONDS", HANG_SECONDS)
     with serving(holding(files(AFTER))) as well, serving(hang) as stuck:
         config = configured(
             {"name": "a-stuck", "sidecar": {"url": root(stuck)}}, {"name": "well", "sidecar": {"url": root(well)}}
         )
-        schedule = replace(config.schedule, timeout_seconds=8.0)
-        running = make_watch_plan(config.operators, schedule, OPTIONS)
         sink = Taken()
-        scheduler = Scheduler(replace(schedule, at_a_time=1, jitter_ratio=0.0), sink, lambda: 0.5)
-        scheduler.replace(running.targets)
+        scheduler = Scheduler(replace(config.schedule, at_a_time=1, jitter_ratio=0.0), sink, lambda: 0.0)
+        scheduler.replace(
+            make_watch_plan([operator], replace(config.schedule, timeout_seconds=seconds), OPTIONS).targets[0]
+            for operator, seconds in zip(config.operators, (0.2, HANG_SECONDS), strict=True)
+        )
         scheduler.start()
-        end = time.monotonic() + 100.0
-        while not sink.reports and time.monotonic() < end:
-            time.sleep(0.02)
-        assert scheduler.stop()
+        until(lambda: sink.reports and sink.failures)
+        assert scheduler.stop(HANG_SECONDS)
     assert [report.operator for report in sink.reports] == ["well"]
-    assert sink.failures == [("a-stuck", "not finished within 8 s")]
+    assert sink.failures == [("a-stuck", "not finished within 0.2 s")]
 
 
 def mark(namespace: str, controller: str = "raycluster") -> dict[str, str]:

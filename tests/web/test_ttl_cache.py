@@ -4,6 +4,7 @@ from itertools import count
 import pytest
 
 from advisor.service.state.load_history import TtlCache
+from tests.support import HANG_SECONDS
 
 
 class Time:
@@ -53,13 +54,13 @@ def test_concurrent_gets_compute_once() -> None:
 
     def make() -> tuple[int, float]:
         begun.set()
-        assert going.wait(20.0)
+        assert going.wait(HANG_SECONDS)
         return next(numbers), 10.0
 
     threads = [threading.Thread(target=lambda: got.append(remembered.get("slow", make))) for _ in range(5)]
     for thread in threads:
         thread.start()
-    assert begun.wait(20.0)
+    assert begun.wait(HANG_SECONDS)
     assert remembered.get("quick", lambda: (9, 10.0)) == 9
     going.set()
     for thread in threads:

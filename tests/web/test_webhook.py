@@ -1,7 +1,6 @@
 """Webhook delivery, against real servers on loopback."""
 
 import json
-import socket
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -25,11 +24,11 @@ from advisor.service.webhook import (
     make_webhooks,
 )
 from tests.messages import Mentions
+from tests.ports import free_port
 from tests.sources.servers import lasting
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 
 SECRET = "T0-very-secret"
-PATIENCE = 10.0
 Behaviour = Callable[["Receiver"], None]
 
 
@@ -118,7 +117,7 @@ def sending(url_file: Path, **settings: Any) -> Iterator[Webhook]:
     try:
         yield webhook
     finally:
-        assert webhook.stop()
+        assert webhook.stop(HANG_SECONDS)
 
 
 def notice(operator: str = "eu", kind: NoticeKind = NoticeKind.NEW, summary: str = "All are busy.") -> Notice:
@@ -231,7 +230,7 @@ def test_silent_or_dripping_server_times_out(behave: Behaviour, url_file: Path) 
     with hooked(behave) as hook:
         url_file.write_text(hook.url)
         assert failing(url_file, timeout_seconds=0.2, attempts=2) == "no answer within 0.2 s"
-        assert len(hook.received) == 2
+        until(lambda: len(hook.received) == 2)
 
 
 def test_non_http_answer_is_reported(url_file: Path) -> None:
@@ -241,10 +240,8 @@ def test_non_http_answer_is_reported(url_file: Path) -> None:
 
 
 def test_refused_connection_is_reported(url_file: Path) -> None:
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        url_file.write_text(f"http://127.0.0.1:{taken.getsockname()[1]}/{SECRET}")
-        assert failing(url_file, attempts=2) == "no connection: Connection refused"
+    url_file.write_text(f"http://127.0.0.1:{free_port()}/{SECRET}")
+    assert failing(url_file, attempts=2) == "no connection: Connection refused"
 
 
 def test_https_to_plain_http_server_is_reported(url_file: Path) -> None:
@@ -306,7 +303,7 @@ def test_send_does_not_block_and_drops_notices_when_full(url_file: Path) -> None
         for _ in range(300):
             webhook.send([notice()])
         assert (webhook.figures.waiting, webhook.figures.lost) == (200, 100)
-        assert webhook.stop()
+        assert webhook.stop(HANG_SECONDS)
 
 
 def test_internal_error_is_reported_as_failure(url_file: Path) -> None:

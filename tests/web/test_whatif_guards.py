@@ -10,7 +10,7 @@ from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode
 from advisor.service.web.security import Access
 from tests.messages import Mentions
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
 from tests.web.test_pages import HOSTILE, Seen
 from tests.web.test_whatif_page import FOUR, PATH, RULES, asked, posted, refreshes, seen
@@ -34,7 +34,7 @@ class TestGuards:
         until(lambda: begun)
         begun[0].finish()
         until(lambda: not refreshes(seen(client, address)))
-        assert whatifs.stop()
+        assert whatifs.stop(HANG_SECONDS)
         return seen(client, address).text
 
     def test_unhelpful_raise_shows_the_objection_of_the_report(self) -> None:
@@ -94,7 +94,7 @@ def test_hostile_names_are_escaped(name: str) -> None:
     until(lambda: begun)
     begun[0].finish()
     until(lambda: not refreshes(seen(client, address)))
-    assert whatifs.stop()
+    assert whatifs.stop(HANG_SECONDS)
     for path in (address, f"{address}&export=html"):
         page = seen(client, path)
         assert not page.tags() & {"script", "img", "iframe"}

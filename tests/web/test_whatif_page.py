@@ -18,7 +18,7 @@ from advisor.model.advice import Direction
 from advisor.model.results.fleet import FleetKnob
 from advisor.service.store.store import Store
 from tests.messages import Mentions
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
 from tests.web.test_pages import Seen
 from tests.web.whatif_requests import TINY, Asking, Clocked, Played, basis, played, results
@@ -36,7 +36,7 @@ def stage() -> Iterator[tuple[Asking, list[Played]]]:
     world.watched()
     whatifs.start()
     yield world, begun
-    assert whatifs.stop(5.0)
+    assert whatifs.stop(HANG_SECONDS)
 
 
 Stage = tuple[Asking, list[Played]]
@@ -172,7 +172,7 @@ class TestRun:
         until(lambda: not refreshes(seen(client, address)), 150.0)
         page = seen(client, address)
         found = json.loads(client.get(f"{address}&export=json").data)["data"]["what_if"]
-        assert whatifs.stop()
+        assert whatifs.stop(HANG_SECONDS)
         waits = [
             next(
                 estimate["value"] for estimate in cell["estimates"] if estimate["quantity"] == "queue_wait_seconds_mean"
@@ -273,7 +273,7 @@ class TestRun:
         clock.now += 16.0
         until(lambda: begun[0].is_ended)
         assert "this page was closed" in seen(client, address).text
-        assert whatifs.stop()
+        assert whatifs.stop(HANG_SECONDS)
 
     def test_result_link_after_restart_offers_a_rerun(self, stage: Stage) -> None:
         world, _ = stage

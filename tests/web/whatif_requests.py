@@ -2,6 +2,7 @@
 
 import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
@@ -49,7 +50,10 @@ def results() -> tuple[WhatIf, WhatIf]:
 def children(word: str = "") -> set[int]:
     """Processes that this one has started and that are not gone, those with a word in their command line."""
     skip_unless_linux()
-    found = {int(pid) for path in Path("/proc/self/task").glob("*/children") for pid in path.read_text().split()}
+    found: set[int] = set()
+    for thread in Path("/proc/self/task").iterdir():
+        with suppress(OSError):  # the thread has ended
+            found.update(map(int, (thread / "children").read_text().split()))
     return {pid for pid in found if word in command(pid)}
 
 

@@ -21,7 +21,7 @@ from advisor.analysis.whatif.process import (
 )
 from advisor.analysis.whatif.runner import BusyError, WhatIfRunner
 from advisor.simulator.forecast import GridAxes
-from tests.support import until
+from tests.support import HANG_SECONDS, until
 from tests.web.whatif_requests import TINY, Clocked, Played, basis, children, command, played, results
 
 RULES = JobQueueRules(at_a_time=1, most_waiting=1, lease_seconds=15.0, limit_seconds=35.0)
@@ -52,7 +52,7 @@ def stage(clock: Clocked) -> Iterator[tuple[WhatIfRunner, list[Played]]]:
     whatifs, begun = played(RULES, clock)
     whatifs.start()
     yield whatifs, begun
-    assert whatifs.stop(5.0)
+    assert whatifs.stop(HANG_SECONDS)
     assert not [thread for thread in threading.enumerate() if thread.name.startswith("what-if")]
 
 
@@ -109,6 +109,7 @@ class TestRuns:
         name = ask(whatifs, 4)
         until(lambda: begun)
         begun[0].words.put(ResultMessage(result=results()[0]))
+        until(lambda: whatifs.get_run(name).answer)
         for _ in range(3):
             clock.now += 10.0
             assert phase(whatifs, name) is Phase.RUNNING
@@ -186,7 +187,7 @@ def test_oldest_result_is_forgotten(clock: Clocked) -> None:
         until(lambda: phase(whatifs, names[-1]) is Phase.DONE)
         clock.now += 1.0
     assert [phase(whatifs, name) for name in names] == [None, Phase.DONE, Phase.DONE]
-    assert whatifs.stop()
+    assert whatifs.stop(HANG_SECONDS)
 
 
 def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
@@ -200,7 +201,7 @@ def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
     found = whatifs.get_run(name)
     assert found is not None
     assert found.error.endswith(": no more processes")
-    assert whatifs.stop()
+    assert whatifs.stop(HANG_SECONDS)
 
 
 def test_failure_to_start_thread_frees_the_slot(clock: Clocked, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -219,14 +220,14 @@ def test_failure_to_start_thread_frees_the_slot(clock: Clocked, monkeypatch: pyt
         until(lambda: phase(whatifs, name) is Phase.FAILED)
     ask(whatifs, 8)
     until(lambda: begun)
-    assert whatifs.stop()
+    assert whatifs.stop(HANG_SECONDS)
 
 
 def test_process_that_starts_after_cancel_is_ended(clock: Clocked) -> None:
     begins, begun = threading.Event(), list[Played]()
 
     def begin(one: WhatIfTask) -> Played:
-        begins.wait(10.0)
+        begins.wait(HANG_SECONDS)
         begun.append(Played(one))
         return begun[-1]
 
@@ -238,7 +239,7 @@ def test_process_that_starts_after_cancel_is_ended(clock: Clocked) -> None:
     begins.set()
     until(lambda: begun and begun[0].is_ended)
     assert phase(whatifs, name) is Phase.CANCELLED
-    assert whatifs.stop()
+    assert whatifs.stop(HANG_SECONDS)
 
 
 class TestTask:
@@ -305,6 +306,6 @@ def test_stopping_ends_real_processes() -> None:
     whatifs.start()
     name = ask(whatifs, 4)
     until(lambda: (found := whatifs.get_run(name)) is not None and found.step)
-    assert whatifs.stop(5.0)
+    assert whatifs.stop(HANG_SECONDS)
     assert not children("whatif.process")
     assert phase(whatifs, name) is Phase.FAILED

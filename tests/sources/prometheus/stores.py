@@ -20,6 +20,7 @@ from advisor.sources.prometheus.http.limits import Limits
 from advisor.sources.prometheus.http.query_result import Result
 from tests.sources import servers
 from tests.sources.servers import FastClock, lasting
+from tests.support import HANG_SECONDS
 
 JSON: Final = "application/json"
 HTML: Final = "text/html; charset=utf-8"
@@ -92,7 +93,7 @@ class Store(ThreadingHTTPServer):
             try:
                 request.do_handshake()
             except OSError:
-                self.released.wait(10.0)
+                self.released.wait(HANG_SECONDS)
                 return
         self.RequestHandlerClass(request, client_address, self)
 
@@ -152,7 +153,7 @@ def break_off(handler: Handler) -> None:
 
 def hang(handler: Handler) -> None:
     """Say nothing until the test is over."""
-    handler.server.released.wait(10.0)
+    handler.server.released.wait(HANG_SECONDS)
     handler.close_connection = True
 
 

@@ -50,9 +50,9 @@ from tests.sources.prometheus.stores import (
     vector,
 )
 from tests.sources.servers import FastClock
+from tests.support import HANG_SECONDS, skip_unless_linux, until
 
 ONE = Limits(attempts=1)
-QUICK = Limits(attempts=1, silence_seconds=0.1, attempt_seconds=0.3)
 BODY = json.dumps({"status": "success", "data": {"resultType": "vector", "result": []}}).encode()
 LOGIN = "<!doctype html><html><head><title>\n Sign in &middot; SSO </title></head></html>"
 HINT_API = "/api/v1 ... /prometheus"
@@ -254,7 +254,8 @@ class TestCutAndDamaged:
 class TestSlow:
     def test_silent_store_times_out_without_retry(self) -> None:
         with serving(hang) as store:
-            error = failure(store, limits=QUICK, clock=Clock())
+            error = failure(store, limits=Limits(attempts=1, silence_seconds=0.1), clock=Clock())
+            until(lambda: store.requests)
             assert str(error) == Mentions(f"{store.url}/api/v1/query ... 0.1 s ... {HINT_LESS}")
         assert isinstance(error, StoreUnreachableError)
         assert error.too_much
@@ -268,7 +269,9 @@ class TestSlow:
                 handler.wfile.write(b" " if start else b"H")
 
         with serving(drip) as store:
-            assert message(store, limits=QUICK, clock=Clock()) == Mentions(f"{QUERY} ... 0.3 s ... {HINT_LESS}")
+            assert message(store, limits=Limits(attempts=1, attempt_seconds=0.3), clock=Clock()) == Mentions(
+                f"{QUERY} ... 0.3 s ... {HINT_LESS}"
+            )
 
     def test_closing_the_client_aborts_running_requests(self) -> None:
         errors: list[AdvisorError] = []
@@ -288,9 +291,9 @@ class TestSlow:
 
             thread = threading.Thread(target=query)
             thread.start()
-            asked.wait(10.0)
+            asked.wait(HANG_SECONDS)
             client.close()
-            thread.join(20.0)
+            thread.join(HANG_SECONDS)
         assert [error.message for error in errors] == ["the client was closed"]
 
 
@@ -347,6 +350,7 @@ class TestNobodyThere:
         assert message(store) == Mentions(f"{QUERY} ... refused ... 4 attempts ... port")
 
     def test_connect_timeout_suggests_a_firewall(self) -> None:
+        skip_unless_linux()  # which ignores connections beyond the backlog
         with socket.socket() as busy, socket.socket() as first, socket.socket() as second:
             busy.bind(("127.0.0.1", 0))
             busy.listen(0)

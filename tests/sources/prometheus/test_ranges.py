@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from advisor.errors import StoreError, StoreUnreachableError
 from advisor.sources.prometheus.ranges import Chunk, aligned, chunks, gather
+from tests.support import HANG_SECONDS
 
 STARTS = st.integers(-(10**6), 2 * 10**9 * 1000)
 STEPS = st.integers(1, 10**7)
@@ -90,7 +91,7 @@ def test_requests_in_flight_are_limited() -> None:
         with lock:
             running += 1
             most = max(most, running)
-        meeting.wait(10.0)
+        meeting.wait(HANG_SECONDS)
         with lock:
             running -= 1
         return chunk.first

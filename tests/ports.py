@@ -1,0 +1,36 @@
+"""Ports for servers that cannot choose their own.
+
+The system hands out ports from 32768 on, so another process could get one between our choice and its use. These are
+lower, and each process of pytest-xdist has its own share.
+"""
+
+import itertools
+import os
+import secrets
+import socket
+from typing import Final
+
+_PORTS: Final = range(12_000, 30_000)
+_SHARES: Final = 18
+_WORKER: Final = os.environ.get("PYTEST_XDIST_WORKER", "").removeprefix("gw")
+_OWN_PORTS: Final = _PORTS[int(_WORKER) % _SHARES :: _SHARES] if _WORKER else _PORTS
+# Child processes and other runs begin elsewhere.
+_POSITIONS: Final = itertools.count(secrets.randbelow(len(_OWN_PORTS)))
+
+
+def free_port() -> int:
+    """Return a port of loopback that nobody uses."""
+    for _ in _OWN_PORTS:
+        port = _OWN_PORTS[next(_POSITIONS) % len(_OWN_PORTS)]
+        with socket.socket() as probe:
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
+                continue
+        return port
+    raise OSError("no port of loopback is free")
+
+
+def free_ports(count: int) -> list[int]:
+    """Return several different ones."""
+    return [free_port() for _ in range(count)]
