@@ -1,12 +1,11 @@
 """Verdicts, advice and forecasts on the releases before 1.6: ``python -m tests.lab.older_releases``."""
 
 import datetime as dt
-import json
 import os
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -16,7 +15,7 @@ import click
 from msgspec.structs import replace
 
 from advisor.errors import AdvisorError
-from advisor.model.advice import Advice, Prediction
+from advisor.model.advice import Prediction
 from tests.lab.binaries import KUBERAY_RELEASES, BuildError, toolbox
 from tests.lab.laboratory import laboratory
 from tests.lab.processes import LabError
@@ -24,15 +23,13 @@ from tests.lab.reporting import rewrite
 from tests.lab.runner import run_scenario
 from tests.lab.scenario import OperatorSettings, Scenario, ScenarioError, load_scenario
 from tests.lab.suite import Run, judge
+from tests.lab.trials import Record, apply_advice, measure_once
 
 RELEASES: Final = ("1.2.2", "1.4.2", "1.5.1")
 SCENARIOS: Final = ("short-healthy", "short-saturated", "short-throttled", "short-refused")
 _DOCUMENT: Final = Path(__file__).resolve().parents[2] / "docs" / "validation" / "lab.md"
 _REFUSAL: Final = "injected fault"
 _READY: Final = "ready_seconds_mean"
-
-Record = Callable[[Scenario, Path], object]
-"""Runs a scenario and leaves its recording in a folder."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,25 +74,11 @@ def _has_qps(settings: OperatorSettings) -> bool:
     return KUBERAY_RELEASES.index(settings.release) >= KUBERAY_RELEASES.index("1.5.1")
 
 
-def apply_advice(settings: OperatorSettings, advice: Advice) -> OperatorSettings:
-    """Return the settings with the advice; an upgrade goes to the lab's release of that series."""
-    if advice.upgrade is not None:
-        series = f"{advice.upgrade.release}."
-        settings = replace(settings, release=next(name for name in KUBERAY_RELEASES if name.startswith(series)))
-    for name, knob in advice.after_upgrade().knobs()[:3]:
-        if knob.moves and knob.value is not None:
-            settings = replace(settings, **{name: knob.value if name == "qps" else round(knob.value)})
-    return settings
-
-
 def try_scenario(name: str, out: Path, record: Record) -> Trial:
     """Run a scenario, and again with its advice. Runs that ``out`` already has are only analysed."""
 
     def run(scenario: Scenario, folder: Path) -> Run:
-        if not (folder / "expected.json").is_file():
-            record(scenario, folder)
-        measured = json.loads((folder / "expected.json").read_text(encoding="utf-8"))["measured"]
-        return judge(name, scenario, folder, measured)
+        return judge(name, scenario, folder, measure_once(scenario, folder, record))
 
     scenario = load_scenario(name)
     first = run(scenario, out / name)

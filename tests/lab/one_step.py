@@ -1,32 +1,27 @@
 """Follow the advice from the chart's defaults to its end, beside ten workers and a grid of other settings."""
 
-import json
 import statistics
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-import msgspec
+from msgspec.structs import replace
 
-from advisor import Options, RecordingSource, Report, analyse
+from advisor import Options, RecordingSource, analyse
 from advisor.model.advice import Prediction
 from tests.lab.reporting import row, table
 from tests.lab.scenario import OperatorSettings, Scenario
+from tests.lab.trials import Record, apply_advice, measure_once
 
 LOADS: Final = Path(__file__).parent / "loads"
 MAX_STEPS: Final = 3
-_TEN_WORKERS: Final = {"concurrency": 10}
 _GRID: Final = (
     {"concurrency": 6, "qps": 100.0, "burst": 200, "cpu_limit_cores": 0.5},
     {"concurrency": 20, "qps": 300.0, "burst": 600, "cpu_limit_cores": 1.0},
 )
-_SETTING_OF_KNOB: Final = {"concurrency": "concurrency", "qps": "qps", "burst": "burst", "cpu_cores": "cpu_limit_cores"}
 _CLOSE_RATIO: Final = 1.25
 _CLOSE_SECONDS: Final = 2.0
-
-Record = Callable[[Scenario, Path], object]
-"""Runs a scenario and leaves its recording in a folder."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,30 +54,28 @@ def follow_advice(load: Scenario, out: Path, number: int, record: Record) -> Ser
     """Run one repetition of a load. Runs that ``out`` already has are not made again."""
     polled = _get_polled_controller(load)
 
-    def try_settings(start: OperatorSettings, changes: Mapping[str, Any]) -> Trial:
-        settings = msgspec.structs.replace(start, **changes)
+    def try_settings(settings: OperatorSettings) -> Trial:
         folder = out / f"c{settings.concurrency}-q{settings.qps:g}-b{settings.burst}-cpu{settings.cpu_limit_cores:g}"
         folder /= f"run-{number}"
-        if not (folder / "expected.json").is_file():
-            record(msgspec.structs.replace(load, operator=settings), folder)
-        measured = json.loads((folder / "expected.json").read_text(encoding="utf-8"))["measured"]
+        measured = measure_once(replace(load, operator=settings), folder, record)
         wait_seconds = measured[polled]["queue_wait_seconds_mean"] if polled else measured["ready_seconds_mean"]
         return Trial(settings, folder, wait_seconds)
 
-    defaults = try_settings(load.operator, {})
+    defaults = try_settings(load.operator)
     trials, reports = [defaults], []
     while len(reports) < MAX_STEPS:
         reports.append(analyse(RecordingSource(trials[-1].folder), Options()))
-        if not (changes := _list_changes(reports[-1])):
+        advised = apply_advice(trials[-1].settings, reports[-1].advice)
+        if advised == trials[-1].settings:
             break
-        trials.append(try_settings(trials[-1].settings, changes))
+        trials.append(try_settings(advised))
     quantity = "queue_wait_seconds_mean" if polled else "ready_seconds_mean"
     return Series(
         defaults,
         tuple(trials[1:]),
         next((forecast for forecast in reports[0].predictions if forecast.quantity == quantity), None),
-        try_settings(load.operator, _TEN_WORKERS),
-        tuple(try_settings(load.operator, changes) for changes in _GRID),
+        try_settings(replace(load.operator, concurrency=10)),
+        tuple(try_settings(replace(load.operator, **changes)) for changes in _GRID),
     )
 
 
@@ -90,15 +83,6 @@ def _get_polled_controller(load: Scenario) -> str | None:
     """Return the controller that polls the load's objects; None for RayClusters."""
     kind = next(step.create.kind for step in load.load if step.create)
     return None if kind == "RayCluster" else kind.lower()
-
-
-def _list_changes(report: Report) -> dict[str, float]:
-    """Return the advised values of the settings that the lab can set."""
-    return {
-        _SETTING_OF_KNOB[name]: round(knob.value) if name in ("concurrency", "burst") else knob.value
-        for name, knob in report.advice.knobs()
-        if name in _SETTING_OF_KNOB and knob.moves and knob.value is not None
-    }
 
 
 def is_close(wait_seconds: float, best_seconds: float) -> bool:
