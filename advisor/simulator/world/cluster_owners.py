@@ -433,9 +433,10 @@ class RayServices(Owners[ServiceState]):
 
     def _check_health(self, service: Owner[ServiceState], cluster: Cluster) -> Generator[Request | int, int, bool]:
         """Check the head's health and update its Pod's label; return False on a failure."""
-        nanoseconds, is_answered = self.dashboard.call()
-        yield nanoseconds
-        is_healthy = is_answered and cluster.seen_head_running
+        is_healthy = False
+        if cluster.seen_head_running:  # before that, nothing listens and the call fails immediately
+            nanoseconds, is_healthy = self.dashboard.call()
+            yield nanoseconds
         if self._labelled.get(service.key, False) != is_healthy:
             if (yield self._put_pod) != Status.OK:
                 return False
