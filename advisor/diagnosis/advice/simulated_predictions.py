@@ -15,7 +15,7 @@ from advisor.model.advice import Prediction
 from advisor.model.inputs.policy import Policy
 from advisor.simulator.fitting.calibration import Calibration, RandomSource, calibrate
 from advisor.simulator.fitting.operating_point import OperatingPoint
-from advisor.simulator.forecast import Forecast, forecast, make_forecast_task, make_world
+from advisor.simulator.forecast import Forecast, RunCache, forecast, make_forecast_task, make_world
 from advisor.simulator.parameters import OperatorSettings
 from advisor.simulator.run_result import RunResult
 from advisor.simulator.simulation import simulate
@@ -64,6 +64,7 @@ class SimulatedLoad:
         self._task = replace(make_forecast_task(point, calibration, 0), controller=self.controller)
         self._measured_load = replace(self._task.workload, arrival_wait_share=0.0)
         self._runs: dict[tuple[Sizing, Server], RunResult] = {}
+        self._forecast_runs = RunCache()
         self._present = forecast(replace(self._task, workload=self._measured_load), random).result
 
     @property
@@ -100,7 +101,7 @@ class SimulatedLoad:
 
     def get_goal_seconds(self, sizing: Sizing) -> float:
         """Return the goal with the likely API server, as a forecast has it."""
-        result = forecast(replace(self._task, settings=self._get_settings(sizing)), self._random).result
+        result = self._forecast(sizing, draws=0).result
         return result.ready_seconds_mean or 0.0 if self.goal == "ready_seconds_mean" else self._get_queue_wait(result)
 
     def get_capacity_if_reached(self, sizing: Sizing) -> float | None:
@@ -138,7 +139,7 @@ class SimulatedLoad:
     def forecast(self, sizing: Sizing) -> Forecast:
         """Forecast other settings, with fewer draws for a large load."""
         draws = max(_MIN_DRAWS, min(_DRAWS, _EVENTS_PER_STEP // max(1, self._present.events)))
-        return forecast(replace(self._task, settings=self._get_settings(sizing), draws=draws), self._random)
+        return self._forecast(sizing, draws=draws)
 
     def list_predictions(self, made: Forecast) -> Iterator[Prediction]:
         """Yield the predictions of a forecast, the goal first."""
@@ -166,6 +167,10 @@ class SimulatedLoad:
                     controller=self.controller if quantity == "queue_wait_seconds_mean" else "",
                 )
         yield from _predict_rates(made.result, self._present, measured.cpu_seconds)
+
+    def _forecast(self, sizing: Sizing, *, draws: int) -> Forecast:
+        task = replace(self._task, settings=self._get_settings(sizing), draws=draws)
+        return forecast(task, self._random, self._forecast_runs)
 
     def _get_queue_wait(self, result: RunResult) -> float:
         main = result.controller(self.controller)

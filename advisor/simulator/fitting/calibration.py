@@ -283,9 +283,10 @@ class _Fit:
 
     def _is_server_queue_too_long(self) -> bool:
         """Return whether requests take longer than measured even without a delay outside the server's queue."""
-        wanted, delay = self.low.measured.write_seconds, self.world.request_seconds["POST"]
-        simulated = self._simulate(self.low, self.world).request_seconds_mean
-        return bool(wanted and simulated and delay <= 0.0 and simulated > wanted)
+        wanted = self.low.measured.write_seconds
+        if not wanted or self.world.request_seconds["POST"] > 0.0:
+            return False
+        return (self._simulate(self.low, self.world).request_seconds_mean or 0.0) > wanted
 
     def _fit_server_work(self, point: OperatingPoint) -> None:
         """Fit the work of a request by the time of requests at a point, or else by its busy time."""
