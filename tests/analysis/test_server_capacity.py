@@ -10,7 +10,7 @@ from advisor.analysis import Options, analyse
 from advisor.analysis.inputs.simulated_operator import RecordingPlan, record_simulation
 from advisor.analysis.operating_points import backtest
 from advisor.simulator.fitting.calibration import calibrate
-from advisor.simulator.forecast import Forecast, ForecastTask, forecast
+from advisor.simulator.forecast import Forecast, ForecastTask, forecast, make_forecast_task
 from advisor.simulator.parameters import OperatorSettings
 from advisor.sources.files.workload_file import WorkloadFile
 from advisor.sources.recordings.recording import RecordingSource
@@ -28,6 +28,17 @@ def test_one_worker_shows_where_a_small_server_saturates() -> None:
     """Writes were slower while the clusters were created; four real workers are only twice as fast."""
     rows = list(backtest([read(REAL / "sizing-100x3")], [read(REAL / "sizing-100x3-c4-q100")], draws=0))
     assert [row.relative_error for row in rows[:3]] == pytest.approx([0.0] * 3, abs=0.15)
+
+
+def test_waits_for_the_cpu_quota_are_not_a_queue_at_the_server() -> None:
+    """At 0.1 cores the operator is stopped during the arrivals. Real runs with 12 workers took 2.4 to 3 s."""
+    point = read(REAL / "throttled-arrivals")
+    settings = replace(point.settings, concurrency=12, cpu_limit_cores=1.0)
+    made = forecast(
+        replace(make_forecast_task(point, calibrate([point], random.Random), 0), settings=settings), random.Random
+    )
+    assert point.measured.burst is not None
+    assert made.result.ready_seconds_mean == pytest.approx(2.7, rel=0.3)
 
 
 @pytest.mark.parametrize("lag_seconds", [0.002, 0.02])

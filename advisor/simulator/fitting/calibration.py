@@ -309,11 +309,13 @@ class _Fit:
         The work is at most the time of a write that finds no queue.
         """
         self.world = replace(self.world, pod_starters=burst.pod_starters or _MANY_STARTERS)
+        # Waits for the CPU quota would count as a queue at the server.
+        settings = replace(self.low.settings, cpu_limit_cores=None)
 
         def queue_seconds(work: float) -> float:
             # Without a spread of the delays, a few Pods show the queue.
             world = replace(self._with_work(work), request_spread=(1.0,))
-            run = Simulation(self.low.workload, self.low.settings, world, self.random(1))
+            run = Simulation(self.low.workload, settings, world, self.random(1))
             pods, seconds = _run_pod_requests(run, burst.end_seconds)
             all_pods, all_seconds = _run_pod_requests(run, None)
             if not 0 < pods < all_pods:
