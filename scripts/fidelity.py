@@ -341,7 +341,7 @@ def make_page(folders: Sequence[Path]) -> str:
                     (assumed if made.assumes_capacity else held_out if table.is_held_out else development).extend(found)
         sections.append(make_section(table, rows))
     repeated = {_REPEAT.sub("", name) for name in paths if _REPEAT.search(name)}
-    noise = measure_noise([point(name) for name in paths if _REPEAT.sub("", name) == one] for one in repeated)
+    noise = measure_noise([point(name) for name in paths if _REPEAT.sub("", name) == base] for base in repeated)
     from_defaults = [row for name in DEFAULTS for row in forecast_from_defaults(name, paths, point)]
     sections.insert(0, make_section(_DEFAULTS_TABLE, from_defaults))
     groups = {
