@@ -77,7 +77,7 @@ test: system-deps ## run all checks and tests that a change must pass
 	@cat $(SKIP_SUMMARY)
 
 .PHONY: test-all
-test-all: system-deps ## as `test`, plus what a release needs: image, compiled wheel, lab and exhaustive tests
+test-all: system-deps api-server ## as `test`, plus what a release needs: image, compiled wheel, lab and exhaustive tests
 	$(MAKE) --jobs=2 SELECTION='--hypothesis-profile thorough' unit types lint layers smoke $(if $(filter Linux,$(shell uname)),compiled-test) lab-proxy
 	$(MAKE) lab-smoke
 	@echo "test-all: passed"
@@ -172,9 +172,12 @@ chart: .venv-test/.stamp ## update the chart's rules, dashboards, schema and REA
 # Uses Helm 4 from PATH, else from conda-forge, else builds it with Go, which takes some minutes once.
 # Without Helm, the chart's tests are skipped; in CI they fail.
 .PHONY: chart-tools
-chart-tools: .venv-test/.stamp ## get helm and an API server, which the chart's tests need
+chart-tools: .venv-test/.stamp ## get helm, which the chart's tests need
 	@$(LAB) build helm || echo "chart-tools: no helm, so tests of the chart are left out"
-	@$(LAB) build --ready-made controlplane || echo "chart-tools: no API server, so tests against a real one are left out"
+
+.PHONY: api-server
+api-server: .venv-test/.stamp ## get etcd and kube-apiserver, which tests of a release need
+	@$(LAB) build --ready-made controlplane || echo "api-server: not installed, so tests against a real one are left out"
 
 CONDA_CREATE = rm -rf $(@D); micromamba create --yes --quiet --no-deps --prefix "$(CURDIR)/$(@D)" --override-channels --channel conda-forge --file $<
 

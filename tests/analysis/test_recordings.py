@@ -20,7 +20,6 @@ from tests.support import shared_recordings
 from tests.verdicts import Answer
 
 ENOUGH = 0.95
-SOME = 6
 UNSIMULATED = override(Options(), ("policy.most_simulated_pods=0",))
 """Directions of the advice are those of the rules; simulating its effect takes most of the time."""
 ANSWER_FILES = ("expected.json",)
@@ -90,17 +89,19 @@ def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left
     assert right >= ENOUGH * len(rows), table(rows)
 
 
+@pytest.mark.parametrize(
+    "every", [6, pytest.param(1, marks=pytest.mark.release)], ids=["every sixth recording", "all recordings"]
+)
 @pytest.mark.slow
-def test_the_answer_key_is_never_read(shared: Path, tmp_path: Path) -> None:
-    for number, (folder, _) in enumerate(recordings_with_verdict(shared)):
+def test_the_answer_key_is_never_read(all_shared: Path, tmp_path: Path, every: int) -> None:
+    for number, (folder, _) in enumerate(list(recordings_with_verdict(all_shared))[::every]):
         stripped = tmp_path / f"r{number}"
         shutil.copytree(folder, stripped, ignore=shutil.ignore_patterns(*ANSWER_FILES))
         setup = json.loads((folder / "setup.json").read_text(encoding="utf-8"))
         kept = {key: setup[key] for key in OPERATORS_OWN}
         (stripped / "setup.json").write_text(json.dumps(kept), encoding="utf-8")
-        options = Options() if number % SOME == 0 else UNSIMULATED
-        original, renamed = (render_json(analyse(RecordingSource(path), options)) for path in (folder, stripped))
-        assert renamed == original, folder.name
+        report = analyse(RecordingSource(stripped), Options())
+        assert render_json(report) == render_json(report_on(folder)), folder.name
 
 
 @pytest.mark.parametrize(

@@ -39,9 +39,9 @@ def run(*args: str) -> int:
 
 @pytest.mark.parametrize("form", ["text", *FORMS])
 def test_a_report_goes_to_a_file(form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("--recording", str(EXAMPLE), "--output", form) == 0
+    assert run("--recording", str(STANDBY), "--output", form) == 0
     printed = capsys.readouterr().out
-    assert run("--recording", str(EXAMPLE), "--output", form, "--out", str(tmp_path / "report")) == 0
+    assert run("--recording", str(STANDBY), "--output", form, "--out", str(tmp_path / "report")) == 0
     assert capsys.readouterr() == ("", "")
     assert (tmp_path / "report").read_text(encoding="utf-8") == printed
     assert list(tmp_path.iterdir()) == [tmp_path / "report"]

@@ -79,6 +79,7 @@ def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
     ("tool", "folders"), [("partial.py", ["cases"]), ("thinned.py", ["recordings", "recordings-1.8.0"])]
 )
 @pytest.mark.slow
+@pytest.mark.release
 def test_reduced_cases_and_recordings_pass_the_shared_checks(all_shared: Path, tool: str, folders: list[str]) -> None:
     command = Path(sys.executable).with_name("kuberay-advisor")
     done = subprocess.run(

@@ -18,6 +18,7 @@ from tests.support import HANG_SECONDS
 _MISSING: Final = toolbox().missing((*API_ONLY, "helm"))
 _NOTES: Final = frozenset({"resourceVersion", "managedFields"})
 pytestmark = [
+    pytest.mark.release,
     pytest.mark.skipif(bool(_MISSING), reason=f"the lab is not built ({', '.join(_MISSING)}); make lab-build"),
 ]
 

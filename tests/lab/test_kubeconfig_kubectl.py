@@ -23,7 +23,7 @@ from tests.sources.prometheus.certificates import Authority
 from tests.support import until
 
 MISSING = [*toolbox().missing(API_ONLY), *([] if shutil.which("kubectl") else ["kubectl"])]
-pytestmark = pytest.mark.skipif(bool(MISSING), reason=f"needs {', '.join(MISSING)}")
+pytestmark = [pytest.mark.release, pytest.mark.skipif(bool(MISSING), reason=f"needs {', '.join(MISSING)}")]
 PATH = "/api/v1/namespaces/default/configmaps"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 

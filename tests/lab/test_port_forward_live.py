@@ -17,7 +17,10 @@ from tests.lab.processes import wait_until
 from tests.sources.servers import TLS, answer, serving
 
 MISSING = toolbox().missing((*API_ONLY, "kwok", "stages"))
-pytestmark = pytest.mark.skipif(bool(MISSING), reason=f"the lab is not built ({', '.join(MISSING)}); make lab-build")
+pytestmark = [
+    pytest.mark.release,
+    pytest.mark.skipif(bool(MISSING), reason=f"the lab is not built ({', '.join(MISSING)}); make lab-build"),
+]
 BODY = random.Random(1).randbytes(3_000_000)
 
 
