@@ -132,7 +132,7 @@ def _fast_simulator(request: pytest.FixtureRequest) -> Iterator[None]:
 
 @pytest.fixture
 def unmeasured_processes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Start processes without coverage, for tests whose processes only simulate."""
+    """Start processes without coverage, for tests whose processes reach no code of their own."""
     monkeypatch.delenv(PROCESS_COVERAGE, raising=False)
 
 
@@ -160,6 +160,14 @@ def shared() -> Path:
 def all_shared(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The repository's recordings and cases, and those outside it if there are any."""
     return link_entries([SHARED, EXTERNAL], tmp_path_factory.mktemp("shared"))
+
+
+@pytest.fixture(
+    params=[slice(None, None, 4), pytest.param(slice(None), marks=pytest.mark.release)], ids=["some", "all"]
+)
+def sample(request: pytest.FixtureRequest) -> slice:
+    """Which recordings a costly test takes: every fourth, and for a release all."""
+    return request.param
 
 
 @pytest.fixture(scope="session")

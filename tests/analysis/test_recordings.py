@@ -65,13 +65,20 @@ def test_recordings_get_their_expected_verdicts(all_shared: Path, capsys: pytest
     assert right >= ENOUGH * len(rows), table(rows)
 
 
-def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path) -> None:
-    faults = {name: readability.list_faults(report_on(path)) for name, path in shared_recordings(all_shared).items()}
+def select_reports(shared: Path, sample: slice) -> dict[str, Report]:
+    """The reports on recordings with a verdict, which are made anyway, and on a sample of the others."""
+    judged = [folder for folder, _ in recordings_with_verdict(shared)]
+    others = [folder for folder in shared_recordings(shared).values() if folder not in judged]
+    return {folder.name: report_on(folder) for folder in (*judged, *others[sample])}
+
+
+def test_default_reports_are_short_and_in_the_readers_words(all_shared: Path, sample: slice) -> None:
+    faults = {name: readability.list_faults(report) for name, report in select_reports(all_shared, sample).items()}
     assert {name: found for name, found in faults.items() if found} == {}
 
 
-def test_reports_do_not_contradict_themselves(all_shared: Path) -> None:
-    faults = {name: find_contradictions(report_on(path)) for name, path in shared_recordings(all_shared).items()}
+def test_reports_do_not_contradict_themselves(all_shared: Path, sample: slice) -> None:
+    faults = {name: find_contradictions(report) for name, report in select_reports(all_shared, sample).items()}
     assert {name: found for name, found in faults.items() if found} == {}
 
 
@@ -89,12 +96,9 @@ def test_verdicts_hold_without_log_or_objects(shared: Path, tmp_path: Path, left
     assert right >= ENOUGH * len(rows), table(rows)
 
 
-@pytest.mark.parametrize(
-    "every", [6, pytest.param(1, marks=pytest.mark.release)], ids=["every sixth recording", "all recordings"]
-)
 @pytest.mark.slow
-def test_the_answer_key_is_never_read(all_shared: Path, tmp_path: Path, every: int) -> None:
-    for number, (folder, _) in enumerate(list(recordings_with_verdict(all_shared))[::every]):
+def test_the_answer_key_is_never_read(all_shared: Path, tmp_path: Path, sample: slice) -> None:
+    for number, (folder, _) in enumerate(list(recordings_with_verdict(all_shared))[sample]):
         stripped = tmp_path / f"r{number}"
         shutil.copytree(folder, stripped, ignore=shutil.ignore_patterns(*ANSWER_FILES))
         setup = json.loads((folder / "setup.json").read_text(encoding="utf-8"))

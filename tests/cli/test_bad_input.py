@@ -148,6 +148,7 @@ def test_negative_durations_in_the_log_are_skipped(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.release
 def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_path: Path) -> None:
     path = tmp_path / "metrics.om.gz"
     with gzip.open(path, "wb", compresslevel=1) as file:

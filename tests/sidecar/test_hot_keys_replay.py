@@ -144,10 +144,10 @@ def test_the_hot_key_is_named_first_and_soon(shared: Path) -> None:
     assert found >= 2
 
 
-def test_no_key_is_hot_in_other_recordings(shared: Path) -> None:
+def test_no_key_is_hot_in_other_recordings(shared: Path, sample: slice) -> None:
     wrong = {
         f"{folder.name}: {hot_key.controller} {hot_key.key}"
-        for folder, expected in recordings(shared)
+        for folder, expected in list(recordings(shared))[sample]
         if not is_hot(expected)
         for _, hot in verdicts(folder)
         for hot_key in hot

@@ -379,14 +379,14 @@ def test_recorded_blocked_clusters_are_reported_after_30_seconds(shared: Path) -
     assert not any(any(view.lag_seconds.values()) for _, view in views)
 
 
-def test_other_recordings_have_no_blocked_key(shared: Path) -> None:
+def test_other_recordings_have_no_blocked_key(shared: Path, sample: slice) -> None:
     folders = [
         folder
         for folder in shared_recordings(shared).values()
         if (folder / "operator.log.gz").is_file() and (folder / "objects.jsonl.gz").is_file()
     ]
     assert len(folders) > 15
-    for folder in folders:
+    for folder in folders[sample]:
         if folder.name != "expectation-blocked":
             blocked = [time for time, view in replayed(folder, step_seconds=5.0) if any(view.blocked_keys.values())]
             assert blocked == [], folder.name

@@ -95,6 +95,7 @@ def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared
     assert wrong == []
 
 
+@pytest.mark.release
 def test_days_are_read_coarsely_and_bursts_as_scraped(tool: Tool, tmp_path: Path) -> None:
     days = Week(days=2, step=60.0)
     create_tsdb(tool, days.texts(), tmp_path / "tsdb")
