@@ -335,6 +335,7 @@ clean: ## remove environments, builds and caches
 
 # One environment per lock file, recreated when the file changes. Lock files are complete, so pip must not resolve
 # dependencies (--no-deps): a requirement with extras would otherwise install the newest release instead of the pin.
+# Most modules are never imported, so compiling them all would only delay the first run (--no-compile).
 .venv/.stamp: requirements/runtime.txt
 .venv-test/.stamp: requirements/dev.txt .venv-python/.stamp
 .venv-build/.stamp: requirements/build.txt
@@ -349,7 +350,7 @@ clean: ## remove environments, builds and caches
 .venv/.stamp .venv-test/.stamp .venv-build/.stamp .venv-compile/.stamp .venv-lock/.stamp .venv-sbom/.stamp .venv-dashboards/.stamp:
 	rm -rf $(@D)
 	$(VENV_PYTHON) -m venv $(@D)
-	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes --requirement $<
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-compile --require-hashes --requirement $<
 	$(@D)/bin/python -m pip $(PIP_CHECK)
 	touch $@
 
