@@ -4,6 +4,7 @@ Only the module of the command that runs is imported: all of them would more tha
 """
 
 import gc
+import sys
 from importlib import import_module
 from importlib.util import find_spec
 from types import ModuleType
@@ -96,6 +97,9 @@ class _Commands(click.Group):
 
 def _import(name: str) -> ModuleType:
     """Import a module with garbage collection off, which saves start-up time."""
+    if name in sys.modules:
+        # Frozen garbage is never freed, so a process that runs many commands must not freeze each time.
+        return sys.modules[name]
     gc.disable()
     try:
         return import_module(name)

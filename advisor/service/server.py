@@ -6,6 +6,7 @@ import random
 import secrets
 import threading
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack
 from errno import EADDRINUSE
 from http import HTTPStatus
 from pathlib import Path
@@ -88,11 +89,14 @@ class Advisor:
         )
         self._lost = LostOperators(service)
         self._schedule = config.schedule
-        app = create_app(service, lambda: self._access)
         self._host = config.listen.host
-        self._server = _create_server(app, config.listen.host, config.listen.port)
-        self._port = self._server.effective_port
-        self.apply(config)
+        with ExitStack() as on_failure:
+            on_failure.callback(self.store.close)
+            self._server = _create_server(create_app(service, lambda: self._access), self._host, config.listen.port)
+            on_failure.callback(self._close_server)
+            self._port = self._server.effective_port
+            self.apply(config)
+            on_failure.pop_all()
 
     @property
     def address(self) -> str:
@@ -144,9 +148,7 @@ class Advisor:
         """Stop everything within a few seconds."""
         self._stop.set()
         self._scraping.set()
-        # Request threads first: one that still responds when the sockets close would wait forever.
-        self._server.task_dispatcher.shutdown(timeout=_STOP_SECONDS)
-        self._server.close()
+        self._close_server()
         if self._whatifs is not None:
             self._whatifs.stop(_STOP_SECONDS)
         self._scheduler.stop(_STOP_SECONDS)
@@ -209,6 +211,11 @@ class Advisor:
     def _notify(self, notices: Sequence[Notice]) -> None:
         for webhook in self._webhooks.values():
             webhook.send(notices)
+
+    def _close_server(self) -> None:
+        # Request threads first: one that still responds when the sockets close would wait forever.
+        self._server.task_dispatcher.shutdown(timeout=_STOP_SECONDS)
+        self._server.close()
 
     def _serve(self) -> None:
         try:

@@ -9,6 +9,7 @@ from urllib.parse import urlencode, urlsplit
 
 import pytest
 
+from advisor.errors import AdvisorError
 from advisor.service.configuration.settings import load_config
 from advisor.service.server import Advisor
 from advisor.service.store.store import Store
@@ -71,4 +72,21 @@ def test_stop_leaves_no_thread(path: Path) -> None:
     with running(path) as advisor:
         assert answered(advisor, "GET", "/findings")[0] == 200
         assert any(thread.name.startswith("waitress") for thread in set(threading.enumerate()) - before)
+    until(lambda: not set(threading.enumerate()) - before)
+
+
+@pytest.mark.parametrize(
+    "flags",
+    [
+        {"listen__host": "nohost.invalid"},
+        {"operators": [{"name": "one", "sidecar": {"url": "https://127.0.0.1:1", "ca_file": "/nowhere/ca.pem"}}]},
+    ],
+    ids=["unknown address", "missing file"],
+)
+def test_failed_start_leaves_no_open_history_or_thread(path, flags):
+    before = set(threading.enumerate())
+    with pytest.raises(AdvisorError), running(path, **flags):
+        pass
+    # SQLite removes the write-ahead log when its last connection closes.
+    assert list(path.parent.iterdir()) == [path]
     until(lambda: not set(threading.enumerate()) - before)
