@@ -16,7 +16,7 @@ from advisor.model.formatting import format_names
 _MAX_NAMED: Final = 4
 _MAX_BESIDE_ONE_MATCH: Final = 8
 """Among more controllers, or beside another program's series, one known name such as "bucket" is a coincidence."""
-_FIND_OPERATOR: Final = (
+FIND_OPERATOR: Final = (
     "KubeRay's operator has its own metrics: kubectl port-forward deployment/kuberay-operator 8080 in its namespace, "
     "then curl localhost:8080/metrics; or use analyze --kubernetes"
 )
@@ -100,8 +100,8 @@ def describe_other_program(seen: SeenOperator) -> tuple[str, str] | None:
         return None
     program = seen.typical_series.partition("_")[0]
     if program in ("ray", "autoscaler"):
-        return "these are the metrics of a Ray head or worker, not of an operator", _FIND_OPERATOR
+        return "these are the metrics of a Ray head or worker, not of an operator", FIND_OPERATOR
     return (
         f"these seem to be the metrics of {program} ({seen.typical_series}), not of KubeRay, and show no work queue",
-        f"state what is known of its controllers in a facts file. {_FIND_OPERATOR}",
+        f"state what is known of its controllers in a facts file. {FIND_OPERATOR}",
     )

@@ -8,6 +8,7 @@ import pytest
 
 from advisor.analysis import Options, analyse, make_report, override
 from advisor.analysis.inputs.file_loading import load_files
+from advisor.errors import InputNotFoundError, NothingToAnalyseError
 from advisor.model.advice import Direction
 from advisor.model.inputs.source_data import Setup
 from advisor.signals.samples.series_names import SELECTION
@@ -89,6 +90,20 @@ def test_single_scrape_of_the_server_is_noted_and_not_used(tmp_path):
     report = analyse_files(tmp_path / "server.txt", RUNS / "slow-webhook" / "operator.txt.gz")
     assert "api_server.write_seconds_mean" not in report.figures
     assert any("two scrapes of the same server" in note.message for note in report.source.notes)
+
+
+def test_file_of_the_server_alone_is_rejected():
+    with pytest.raises(NothingToAnalyseError, match="API server") as raised:
+        analyse_files(RUNS / "slow-webhook" / "apiserver.txt.gz")
+    assert "port-forward" in raised.value.hint
+
+
+def test_scraping_the_server_alone_fails():
+    with serving(answer(read_server_scrapes("slow-webhook")[0])) as server:
+        source = ScrapeSource([server.endpoint], Access(), ScrapePlan(10.0, 5.0), clock=FastClock())
+        with pytest.raises(InputNotFoundError, match="API server") as raised:
+            source.series(SELECTION)
+    assert "port-forward" in raised.value.hint
 
 
 def test_scraped_server_adds_only_its_selected_request_series():

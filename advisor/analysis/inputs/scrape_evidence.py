@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 
 from advisor.analysis.inputs.loading import reject_other_program
+from advisor.errors import NothingToAnalyseError
 from advisor.knowledge.recognition import ProfileChoice
 from advisor.model.formatting import format_value
 from advisor.model.inputs.facts import ClientFacts, ControllerFacts, DemandFacts, Facts, OperatorFacts, ProcessFacts
@@ -19,7 +20,7 @@ from advisor.signals.objects.log_signals import LogDigest
 from advisor.signals.objects.object_timeline import ObjectTimeline
 from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals
-from advisor.sources.metrics.api_server_metrics import is_api_server
+from advisor.sources.metrics.api_server_metrics import SERVER_ALONE, SERVER_ALONE_HINT, is_api_server
 from advisor.sources.metrics.pasted_metrics import LAST_GC, PastedScrape, SavedScrapes
 
 _START: Final = "process_start_time_seconds"
@@ -78,21 +79,21 @@ def derive_scrape_evidence(
     """Return the facts of scrapes in any order; without a chosen profile it is recognised.
 
     Raises:
-        NothingToAnalyseError: they are of a program without controllers.
+        NothingToAnalyseError: they are only of the API server, or of a program without controllers.
     """
-    scrapes = [
-        _date_scrape(scrape, file.written if scrape is file.scrapes[-1] else None)
-        for file in files
-        for scrape in file.scrapes
-    ]
+    scrapes: list[_Scrape] = []
+    servers: list[_Scrape] = []
+    for file in files:
+        for scrape in file.scrapes:
+            dated = _date_scrape(scrape, file.written if scrape is file.scrapes[-1] else None)
+            (servers if is_api_server(scrape.samples) else scrapes).append(dated)
     notes = [note for file in files for note in file.notes]
     where = ", ".join(file.name for file in files)
-    api_server = None
-    servers = [scrape for scrape in scrapes if is_api_server(scrape.samples.samples)]
-    if 0 < len(servers) < len(scrapes):
-        scrapes = [scrape for scrape in scrapes if not is_api_server(scrape.samples.samples)]
-        api_server = _read_api_server(servers, where)
-        notes += [ReadNote(where=where, message=_SERVER_NOT_USED)] if api_server is None else []
+    if servers and not scrapes:
+        raise NothingToAnalyseError(SERVER_ALONE, where=where, hint=SERVER_ALONE_HINT)
+    api_server = _read_api_server(servers, where) if servers else None
+    if servers and api_server is None:
+        notes.append(ReadNote(where=where, message=_SERVER_NOT_USED))
     process = _select_process(scrapes)
     if len(process) < len(scrapes):
         notes.append(

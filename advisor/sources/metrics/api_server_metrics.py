@@ -1,8 +1,13 @@
 """Recognises the API server's ``/metrics``, whose own queues, client and process must not count as the operator's."""
 
 from collections.abc import Sequence
+from typing import Final
 
+from advisor.knowledge.recognition import FIND_OPERATOR
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
+
+SERVER_ALONE: Final = "these are the metrics of the Kubernetes API server, not of an operator"
+SERVER_ALONE_HINT: Final = f"give the operator's metrics as well. {FIND_OPERATOR}"
 
 
 def is_api_server(samples: Sequence[Sample]) -> bool:

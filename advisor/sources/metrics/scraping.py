@@ -14,7 +14,12 @@ from typing import Protocol
 
 from advisor.errors import InputNotFoundError
 from advisor.model.inputs.source_data import LogRecord, ObjectChange, ReadNote, Selection, Series, SeriesStore, Setup
-from advisor.sources.metrics.api_server_metrics import is_api_server, keep_server_series
+from advisor.sources.metrics.api_server_metrics import (
+    SERVER_ALONE,
+    SERVER_ALONE_HINT,
+    is_api_server,
+    keep_server_series,
+)
 from advisor.sources.metrics.exposition_parser import Exposition, ExpositionParser, UnusableExpositionError
 from advisor.sources.net.endpoint import OPENMETRICS, Access, Endpoint, ScrapeFailedError, fetch
 from advisor.sources.net.interruption import first_signal
@@ -261,7 +266,9 @@ class Scraping:
             return _Result(tally, stamp, error=str(error), hint=getattr(error, "hint", ""))
         if kind == OPENMETRICS and not exposition.ended:
             return _Result(tally, stamp, error="the answer is cut off: it does not end with # EOF")
-        if len(self._tallies) > 1 and is_api_server(exposition.samples):
+        if is_api_server(exposition.samples):
+            if len(self._tallies) == 1:
+                return _Result(tally, stamp, error=SERVER_ALONE, hint=SERVER_ALONE_HINT)
             exposition = keep_server_series(exposition)
         return _Result(tally, stamp, exposition)
 
