@@ -18,7 +18,7 @@ import pytest
 from advisor.simulator.simulation import Simulation
 from tests.sources.servers import FastClock
 from tests.support import EXTERNAL, MISSING_PROGRAM, PATIENT_SCRAPES, ROOT, SHARED, Golden, golden_from, link_entries
-from tests.tracing import PROCESS_COVERAGE, untraced, without_coverage
+from tests.tracing import PROCESS_COVERAGE, untraced, without_tracing
 
 # Variables of the caller's shell that change what commands print or whom they ask.
 _LEAKING: Final = frozenset(
@@ -97,8 +97,12 @@ def pytest_collection() -> Generator[None, object, object]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    """Run slow tests without coverage."""
-    with without_coverage() if item.get_closest_marker("slow") else contextlib.nullcontext():
+    """Leave out coverage where it is costly: in slow tests, and in child processes unless a test asks for it."""
+    with contextlib.ExitStack() as stack:
+        if item.get_closest_marker("slow"):
+            stack.enter_context(without_tracing())
+        if not item.get_closest_marker("process_coverage"):
+            stack.enter_context(pytest.MonkeyPatch.context()).delenv(PROCESS_COVERAGE, raising=False)
         return (yield)
 
 
@@ -128,12 +132,6 @@ def _fast_simulator(request: pytest.FixtureRequest) -> Iterator[None]:
         if coverage.Coverage.current() and not request.path.is_relative_to(ROOT / "tests" / "simulator"):
             patch.setattr(Simulation, "advance", untraced(Simulation.advance))
         yield
-
-
-@pytest.fixture
-def unmeasured_processes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Start processes without coverage, for tests whose processes reach no code of their own."""
-    monkeypatch.delenv(PROCESS_COVERAGE, raising=False)
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Ways to run code without coverage, whose tracing makes Python two to four times slower."""
+"""Ways to run code without coverage, whose tracing makes Python before 3.14 two to four times slower."""
 
 import contextlib
 import functools
@@ -7,24 +7,21 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 import coverage
-import pytest
 
 PROCESS_COVERAGE: Final = "COVERAGE_PROCESS_CONFIG"
 """The variable through which coverage measures child processes."""
 
 
 @contextlib.contextmanager
-def without_coverage() -> Iterator[None]:
-    """Pause coverage in all threads and in new processes."""
+def without_tracing() -> Iterator[None]:
+    """Pause coverage in all threads if it traces; its monitoring on newer Pythons costs less than a restart."""
     measurement = coverage.Coverage.current()
-    if measurement is None:
+    if measurement is None or sys.gettrace() is None:
         yield
         return
     measurement.stop()
     try:
-        with pytest.MonkeyPatch.context() as patch:
-            patch.delenv(PROCESS_COVERAGE, raising=False)
-            yield
+        yield
     finally:
         measurement.start()
 

@@ -7,8 +7,6 @@ import pytest
 from tests.messages import Mentions
 from tests.support import ROOT, run
 
-pytestmark = pytest.mark.usefixtures("unmeasured_processes")
-
 EXAMPLE = str(ROOT / "advisor" / "examples" / "saturated-one-worker")
 
 

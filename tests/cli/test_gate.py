@@ -12,8 +12,6 @@ from advisor.model.results.gate import CheckedFigure
 from advisor.sources.files.allowed_ranges import read_allowed_ranges
 from tests.support import ROOT
 
-pytestmark = pytest.mark.usefixtures("unmeasured_processes")
-
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 BURST = ROOT / "advisor" / "examples" / "workloads" / "burst.yaml"
 

@@ -143,6 +143,7 @@ def wait_for_scrapes(cluster, pod=POD):
     until(lambda: cluster.count_requests(get_metrics_path(pod)) > before + 3)
 
 
+@pytest.mark.process_coverage
 def test_restarted_container_is_followed(cluster, tmp_path):
     api = cluster.api
     api.say(KEY, *make_log_line(api.now(), "before"))
@@ -155,6 +156,7 @@ def test_restarted_container_is_followed(cluster, tmp_path):
     assert read_log_messages(tmp_path) == ["before", "after"]
 
 
+@pytest.mark.process_coverage
 def test_replaced_operator_is_followed_with_its_new_settings(cluster, tmp_path):
     api = cluster.api
     with cluster.recording() as read:
@@ -309,6 +311,7 @@ def test_first_line_of_a_pod_has_its_warning_events(cluster):
     assert [statement.reason for statement in line.statements] == ["FailedMount"]
 
 
+@pytest.mark.process_coverage
 def test_later_warning_event_is_recorded(cluster):
     put_pending_pod(cluster.api)
     with cluster.recording() as read:

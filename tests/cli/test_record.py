@@ -159,6 +159,7 @@ class TestInterrupts:
         assert source["samples"] >= 8
         assert "compressed data" in source["notes"][0]["message"]
 
+    @pytest.mark.process_coverage
     def test_terminal_shows_scrape_progress(self) -> None:
         parent, child = pty.openpty()
         with serving(answer(UP)) as server:

@@ -31,6 +31,7 @@ def service(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]",
             process.kill()
 
 
+@pytest.mark.process_coverage
 def test_serve_shows_an_operator_and_keeps_its_history(tmp_path: Path) -> None:
     with serving(answer(OPERATOR_METRICS)) as operator:
         args = ("--scrape", operator.url, "--schedule-interval", "1s")
@@ -57,6 +58,7 @@ def test_unreachable_operator_is_shown_and_service_continues(tmp_path: Path) -> 
         assert process.poll() is None
 
 
+@pytest.mark.process_coverage
 def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
     config, log = tmp_path / "config.toml", tmp_path / "log"
     config.write_text('[[operators]]\nname = "first"\nsidecar = { url = "http://127.0.0.1:1" }\n')
@@ -72,6 +74,7 @@ def test_sighup_reloads_only_valid_settings(tmp_path: Path) -> None:
         assert "second" in get(port, "/data")[1]
 
 
+@pytest.mark.process_coverage
 def test_print_config_shows_origins_without_serving(tmp_path: Path) -> None:
     environ = {**os.environ, "KUBERAY_ADVISOR_LISTEN_PORT": "9999"}
     command = [*PROGRAM, "--print-config", "--store-path", str(tmp_path / "x.db"), "--prometheus", "http://p"]

@@ -17,8 +17,6 @@ from tests.cli.served import serving
 from tests.messages import Mentions
 from tests.support import ROOT, run
 
-pytestmark = pytest.mark.usefixtures("unmeasured_processes")
-
 RECORDINGS: Final = ROOT / "tests" / "data" / "recordings"
 ONE, SIXTEEN = (str(RECORDINGS / f"grid-{name}-q100") for name in ("c1", "c16"))
 WORKLOADS: Final = ROOT / "advisor" / "examples" / "workloads"

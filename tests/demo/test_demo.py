@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from tests.served import get, port_of
 from tests.support import HANG_SECONDS, until
 
@@ -37,6 +39,7 @@ def left_in(folder: Path) -> list[str]:
     return [path.name for path in folder.iterdir() if not path.name.startswith(".coverage")]
 
 
+@pytest.mark.process_coverage
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
     with running(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: "are live" in log.read_text())
@@ -75,6 +78,7 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
     assert left_in(tmp_path / "home") == []
 
 
+@pytest.mark.process_coverage
 def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
     with running(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: port_of(log))

@@ -78,9 +78,7 @@ def folder(tmp_path_factory):
         codes.write_text(codes.read_text().replace("    HEALTHY =", f'    {name} = "{name.lower()}"\n    HEALTHY ='))
     for name in ("plain", "cause", "special", "suspect"):
         (folder / f"{name}.yaml").write_text(FACTS.format(controller=name))
-    # Coverage would count the copy as a second, mostly untested package.
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("COVERAGE_PROCESS")}
-    environment["PYTHONPATH"] = os.pathsep.join((str(folder), str(ROOT)))
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join((str(folder), str(ROOT)))}
     subprocess.run([sys.executable, "-c", PROGRAM], cwd=folder, env=environment, check=True)
     return folder
 

@@ -60,11 +60,13 @@ def test_options_and_their_values_are_completed(folder: Path) -> None:
     assert offered(folder, "analyze", "--output", "") == ["text", "json", "markdown", "html"]
 
 
+@pytest.mark.process_coverage
 def test_finding_codes_are_completed(folder: Path) -> None:
     assert offered(folder, "explain", "") == [rule.code.value for rule in RULES]
     assert offered(folder, "explain", "hot") == ["hot-key"]
 
 
+@pytest.mark.process_coverage
 def test_metric_names_are_completed(folder: Path) -> None:
     assert offered(folder, "metrics", "workqueue_d") == [
         metric.name for metric in METRICS if metric.name.startswith("workqueue_d")

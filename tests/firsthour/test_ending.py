@@ -60,6 +60,7 @@ def asking(folder: Path, server: socket.socket, *args: str) -> Iterator[subproce
     ],
     ids=["prometheus", "sidecar", "all", "record"],
 )
+@pytest.mark.process_coverage
 def test_signal_exits_with_its_code_and_leaves_no_files(
     args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
@@ -102,6 +103,7 @@ needs_full = pytest.mark.skipif(not Path(FULL).exists(), reason="no /dev/full he
 
 @needs_full
 @pytest.mark.parametrize("args", ["--help", "explain", f"analyze --recording '{EXAMPLE}' --output json"])
+@pytest.mark.process_coverage
 def test_full_disk_on_stdout_exits_3_without_traceback(args: str) -> None:
     done = shell(f"advisor {args} > {FULL}")
     assert done.returncode == 3

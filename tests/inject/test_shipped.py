@@ -130,6 +130,7 @@ class TestHelm:
         assert before["spec"]["template"]["spec"]["containers"][1]["image"] == "a:1"
         assert ANNOTATION in before["spec"]["template"]["metadata"]["annotations"]
 
+    @pytest.mark.process_coverage
     def test_changes_and_warnings_become_yaml_comments(self, helm: str, chart: Path) -> None:
         """Helm 4 discards a post-renderer's standard error."""
         template = chart / "templates" / "all.yaml"

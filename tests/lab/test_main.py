@@ -10,8 +10,6 @@ from tests.lab.binaries import KUBERAY_RELEASES, MODULES
 from tests.lab.scenario import load_scenario, names
 from tests.support import ROOT
 
-pytestmark = pytest.mark.usefixtures("unmeasured_processes")
-
 
 def lab(cache: Path, *args: str) -> subprocess.CompletedProcess[str]:
     """The lab's command line, with programs from a folder."""

@@ -6,14 +6,6 @@ from tests.support import HANG_SECONDS
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _no_coverage_of_child_processes():
-    """It slows them down, and tests in this process run the same tools."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.delenv("COVERAGE_PROCESS_CONFIG", raising=False)
-        yield
-
-
-@pytest.fixture(scope="module", autouse=True)
 def _patient_discovery():
     """The SDK's client gives a server only ten seconds to start."""
     with pytest.MonkeyPatch.context() as patch:

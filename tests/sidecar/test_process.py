@@ -97,6 +97,7 @@ class TestLifeOfTheProcess:
             code, said = ended(process, number)
         assert (code, said) == (0, "")
 
+    @pytest.mark.process_coverage
     def test_process_ends_while_a_scrape_hangs(self) -> None:
         with serving(hang) as target, sidecar("--operator-metrics", target.url, end_seconds=0.2) as (process, _):
             until(lambda: target.requests)
@@ -104,6 +105,7 @@ class TestLifeOfTheProcess:
         assert code == 0
         assert said == Mentions("scraper ... in time")
 
+    @pytest.mark.process_coverage
     def test_unreachable_operator_is_logged_once_and_sidecar_is_ready(self) -> None:
         port = free_port()
         with sidecar("--operator-metrics", f"http://127.0.0.1:{port}/metrics", "--scrape-interval", "100ms") as (

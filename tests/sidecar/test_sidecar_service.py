@@ -109,6 +109,7 @@ class TestBesideAnOperator:
                 until(lambda: value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok") not in (None, 0, 1))
                 until(lambda: list_sandboxes() == [102.0])
 
+    @pytest.mark.process_coverage
     def test_log_objects_and_scrapes_give_metrics_and_a_recording(self, tmp_path: Path) -> None:
         api, log = ApiServer(), tmp_path / "operator.log"
         log.write_text(line("Reconciling Ingress", "old"))
@@ -187,6 +188,7 @@ class TestBesideAnOperator:
                 assert process.poll() is None
 
     @pytest.mark.parametrize("pod", ["team-a/operator-0", "team-a/app.kubernetes.io/name=kuberay-operator"])
+    @pytest.mark.process_coverage
     def test_pod_log_is_read_by_name_or_labels(self, tmp_path: Path, pod: str) -> None:
         api = ApiServer()
         labels = {"app.kubernetes.io/name": "kuberay-operator"}

@@ -40,11 +40,9 @@ def test_evidence_of_a_new_form_is_merged_with_other_files(tmp_path):
     registry.write_text(registry.read_text().replace('    "facts",\n', '    "trial",\n    "facts",\n'))
     (tmp_path / "a.trial").write_text(TRIAL)
     (tmp_path / "b.yaml").write_text("client: {qps: 20}\n")
-    # Coverage would count the copy as a second, mostly untested package.
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("COVERAGE_PROCESS")}
     command = [sys.executable, "-c", "from advisor.cli import main; main()", "analyze", "a.trial", "b.yaml"]
     printed = subprocess.check_output(
-        [*command, "--output", "json"], cwd=tmp_path, env={**environment, "PYTHONPATH": str(tmp_path)}
+        [*command, "--output", "json"], cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(tmp_path)}
     )
     report = json.loads(printed)
     for name, value in (("process.restarts", 3), ("log.throttle_wait_seconds_peak", 17.2)):

@@ -4,6 +4,7 @@ from html.parser import HTMLParser
 from urllib.parse import quote
 
 import pytest
+from flask.testing import FlaskClient
 
 from tests.web.running_service import NOW, World, failure, target
 from tests.web.setting_changes import Watched, advised
@@ -25,10 +26,10 @@ def filled(name: str = "one") -> World:
     return world
 
 
-def exported(world: World, path: str, form: str) -> str:
+def exported(client: FlaskClient, path: str, form: str) -> str:
     """A page as a file."""
     separator = "&" if "?" in path else "?"
-    answer = world.client().get(f"{path}{separator}export={form}")
+    answer = client.get(f"{path}{separator}export={form}")
     assert answer.status_code == 200, answer.text
     assert answer.headers["Content-Disposition"].startswith('attachment; filename="')
     return answer.text
@@ -36,7 +37,7 @@ def exported(world: World, path: str, form: str) -> str:
 
 @pytest.mark.parametrize("path", PAGES)
 def test_html_export_is_self_contained(path: str) -> None:
-    text = exported(filled(), path, "html")
+    text = exported(filled().client(), path, "html")
     assert "Content-Security-Policy" in text
     assert "<script" not in text
     assert not re.findall(r"<(?:link|img|iframe|form)\b", text)
@@ -47,7 +48,7 @@ def test_html_export_is_self_contained(path: str) -> None:
 
 @pytest.mark.parametrize("path", PAGES)
 def test_json_export_has_address_title_and_data(path: str) -> None:
-    found = json.loads(exported(filled(), path, "json"))
+    found = json.loads(exported(filled().client(), path, "json"))
     assert found["page"] == f"http://localhost{path}"
     assert found["title"]
     assert found["data"]
@@ -55,7 +56,7 @@ def test_json_export_has_address_title_and_data(path: str) -> None:
 
 @pytest.mark.parametrize("path", PAGES)
 def test_markdown_export_has_no_html(path: str) -> None:
-    text = exported(filled(), path, "markdown")
+    text = exported(filled().client(), path, "markdown")
     assert re.search(r"^# ", text, re.MULTILINE)
     assert not re.search(r"(?<!\\)<(?!https?://|!-- -->)", text)
     assert f"From <http://localhost{path}>" in text
@@ -64,7 +65,7 @@ def test_markdown_export_has_no_html(path: str) -> None:
 def test_export_keeps_the_filter() -> None:
     world = filled()
     world.analysed("other")
-    found = json.loads(exported(world, "/?q=oth", "json"))
+    found = json.loads(exported(world.client(), "/?q=oth", "json"))
     assert [operator["name"] for operator in found["data"]["operators"]] == ["other"]
     assert found["page"] == "http://localhost/?q=oth"
 
@@ -97,10 +98,10 @@ class _Tags(HTMLParser):
 @pytest.mark.parametrize("name", HOSTILE)
 @pytest.mark.parametrize("path", ["/", "/data", "/operators/NAME", "/changes/NAME", "/compare"])
 def test_hostile_name_is_escaped_in_every_export(path: str, name: str) -> None:
-    world = filled(name)
+    client = filled(name).client()
     path = path.replace("NAME", quote(name))
-    assert not _Tags(exported(world, path, "html")).names & {"script", "img", "iframe", "object"}
-    text = exported(world, path, "markdown")
+    assert not _Tags(exported(client, path, "html")).names & {"script", "img", "iframe", "object"}
+    text = exported(client, path, "markdown")
     assert "\u202e" not in text
     assert not re.search(r"(?<!\\)<(script|img)", text)
-    assert name in json.dumps(json.loads(exported(world, path, "json")), ensure_ascii=False).replace('\\"', '"')
+    assert name in json.dumps(json.loads(exported(client, path, "json")), ensure_ascii=False).replace('\\"', '"')

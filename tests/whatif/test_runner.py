@@ -285,6 +285,7 @@ class TestProcess:
         assert all(isinstance(message, ProgressMessage) for message in told)
         assert child not in children()
 
+    @pytest.mark.process_coverage
     def test_process_ends_when_its_parent_is_killed(self, tmp_path: Path) -> None:
         program = (
             "import sys; sys.path[:] = sys.argv[2:]\n"
