@@ -211,7 +211,7 @@ class TestApi:
         assert answer.json is not None
         fits("/api/v1/operators/{name}/keys", answer.json)
         assert answer.json["history"]["keys"][0]["writers"] == ["annotator"]
-        assert json.loads(exported(world, "/keys/one?window=6h", "json"))["data"] == answer.json
+        assert json.loads(exported(world.client(), "/keys/one?window=6h", "json"))["data"] == answer.json
 
     def test_limit_cuts_the_keys_and_counts_the_rest(self) -> None:
         world = World(kind=SIDECAR)
@@ -246,7 +246,7 @@ class TestHostile:
         names = [key(f"{name}/{name}", busy, controller=name) for busy in (1.0, 2.0)]
         kept(world, [keys_view(view_key, hot_keys=(hot(f"{name}/{name}", name, name),)) for view_key in names])
         for path in ("/keys/one", f"/keys/one?key={quote(f'{name}/{name}')}"):
-            text = exported(world, path, form) if form else world.client().get(path).text
+            text = exported(world.client(), path, form) if form else world.client().get(path).text
             assert "\u202e" not in text
             if form == "markdown":
                 assert not re.search(r"(?<!\\)<(script|img)", text)
@@ -313,7 +313,7 @@ class TestKept:
                 scrape.once()
         assert scrape.health() == ""
         world.now = time.time()
-        history = json.loads(exported(world, "/keys/one", "json"))["data"]["history"]
+        history = json.loads(exported(world.client(), "/keys/one", "json"))["data"]["history"]
         assert (history["scrapes"], history["keys"][0]["busy_seconds"]) == (3, 2.0)
 
     def test_samples_beyond_the_limit_are_dropped(self) -> None:

@@ -202,7 +202,7 @@ class TestApi:
         assert answer is not None
         fits("/api/v1/operators/{name}/priorities", answer)
         assert answer["history"]["controllers"][0]["priorities"][1]["is_starving"] is True
-        assert json.loads(exported(world, "/priorities/one", "json"))["data"] == answer
+        assert json.loads(exported(world.client(), "/priorities/one", "json"))["data"] == answer
 
     def test_answer_without_samples_matches_the_schema(self) -> None:
         world = World()
@@ -220,7 +220,7 @@ def test_hostile_names_are_escaped(name: str, form: str) -> None:
     for place in range(3):
         samples = [Sample("workqueue_depth", labels, 1.0)]
         history.keep("one", world.now - 30.0 + 15.0 * place, Exposition(samples, {}, 0, ended=True))
-    text = exported(world, "/priorities/one", form) if form else world.client().get("/priorities/one").text
+    text = exported(world.client(), "/priorities/one", form) if form else world.client().get("/priorities/one").text
     seen = Seen(text)
     assert not seen.tags() & {"script", "img", "iframe", "object"}
     assert name.replace("\u202e", "\ufffd") in seen.text
