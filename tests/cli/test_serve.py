@@ -17,11 +17,13 @@ PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "serve"
 
 
 @contextmanager
-def service(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]", int]]:
+def service(
+    folder: Path, *args: str, program: tuple[str, ...] = PROGRAM
+) -> Iterator[tuple["subprocess.Popen[str]", int]]:
     """The program as a process that serves, and its port."""
-    command = [*PROGRAM, "--listen-port", "0", "--store-path", str(folder / "history.db"), *args]
+    command = [*program, "--listen-port", "0", "--store-path", str(folder / "history.db"), *args]
     log = folder / "log"
-    with log.open("w") as file, subprocess.Popen(command, stderr=file, text=True) as process:
+    with log.open("w") as file, subprocess.Popen(command, stdin=subprocess.PIPE, stderr=file, text=True) as process:
         try:
             until(lambda: port_of(log) or process.poll() is not None)
             port = port_of(log)
@@ -56,6 +58,18 @@ def test_unreachable_operator_is_shown_and_service_continues(tmp_path: Path) -> 
         until(lambda: "Connection refused" in get(port, "/")[1])
         assert "Connection refused" in get(port, "/data")[1]
         assert process.poll() is None
+
+
+def test_signal_that_reaches_another_thread_ends_the_service(tmp_path):
+    signal_on_input = (
+        "import signal, sys, threading; "
+        "threading.Thread(target=lambda: (sys.stdin.read(), signal.raise_signal(signal.SIGTERM))).start(); "
+    )
+    program = (*PROGRAM[:2], signal_on_input + PROGRAM[2], *PROGRAM[3:])
+    with service(tmp_path, program=program) as (process, port):
+        assert get(port, "/")[0] == 200
+        process.stdin.close()
+        assert process.wait(HANG_SECONDS) == 0
 
 
 @pytest.mark.process_coverage
