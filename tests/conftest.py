@@ -11,11 +11,11 @@ from pathlib import Path
 from types import ModuleType
 from typing import Final
 
-import coverage
 import hypothesis
 import pytest
 
 from advisor.simulator.simulation import Simulation
+from tests.simulation_cache import CALLERS, simulate_once
 from tests.sources.servers import FastClock
 from tests.support import EXTERNAL, MISSING_PROGRAM, PATIENT_SCRAPES, ROOT, SHARED, Golden, golden_from, link_entries
 from tests.tracing import PROCESS_COVERAGE, untraced, without_tracing
@@ -127,10 +127,12 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture(autouse=True, scope="module")
 def _fast_simulator(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Measure the coverage of the simulator's event loop only in the simulator's own tests."""
+    """Outside the simulator's own tests, reuse its runs and do not trace its event loop."""
     with pytest.MonkeyPatch.context() as patch:
-        if coverage.Coverage.current() and not request.path.is_relative_to(ROOT / "tests" / "simulator"):
+        if not request.path.is_relative_to(ROOT / "tests" / "simulator"):
             patch.setattr(Simulation, "advance", untraced(Simulation.advance))
+            for module in CALLERS:
+                patch.setattr(module, "simulate", simulate_once)
         yield
 
 

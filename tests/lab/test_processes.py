@@ -88,7 +88,7 @@ def test_arguments_are_passed_without_shell_expansion(parts: Processes, tmp_path
 
 def test_process_enters_cgroups_before_it_starts(parts: Processes, tmp_path: Path) -> None:
     files = (tmp_path / "cpu.procs", tmp_path / "memory.procs")
-    part = shell("one", f"cat {files[0]} {files[1]}; echo $$; sleep 600", tmp_path / "one.log")
+    part = shell("one", f"cat {files[0]} {files[1]}; echo $$; exec sleep 600", tmp_path / "one.log")
     part.enter = files
     parts.start(part)
     soon("its words", lambda: part.log.read_text(encoding="utf-8").count("\n") == 3)

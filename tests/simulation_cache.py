@@ -1,0 +1,24 @@
+"""Shares simulator runs between tests, which analyse the same few recordings again and again.
+
+Equal arguments give an equal run. tests/simulator checks that, and so runs without this cache.
+"""
+
+from typing import Final
+
+from advisor.analysis.whatif import load_fit
+from advisor.diagnosis.advice import simulated_predictions
+from advisor.simulator import forecast
+from advisor.simulator.fitting import calibration
+from advisor.simulator.simulation import simulate
+
+CALLERS: Final = (calibration, forecast, load_fit, simulated_predictions)
+"""Modules that give each run a generator of its own, so a reused run need not advance it."""
+_RUNS: Final = {}
+
+
+def simulate_once(workload, settings, world, random, *, sample_seconds=None):
+    """Return the result of `simulate`, from an earlier call if there was one."""
+    key = (workload, settings, repr(world), hash(random.getstate()), sample_seconds)
+    if key not in _RUNS:
+        _RUNS[key] = simulate(workload, settings, world, random, sample_seconds=sample_seconds)
+    return _RUNS[key]
