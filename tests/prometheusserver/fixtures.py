@@ -1,4 +1,4 @@
-"""Fixtures for tests that ask a real Prometheus.
+"""Fixtures for tests that query a real Prometheus.
 
 A folder's ``conftest.py`` imports them by name::
 
@@ -7,7 +7,7 @@ A folder's ``conftest.py`` imports them by name::
     __all__ = ["prometheus_of", "prometheus_tool"]
 
 A test that takes ``prometheus_of`` runs once for each release in ``tools.installed()``; one that takes
-``system_prometheus_of`` runs with the machine's own alone. Servers live as long as the session and are shared by all
+``system_prometheus_of`` runs with the system's only. Servers live as long as the session and are shared by all
 folders, so tests must not change what they hold.
 """
 
@@ -22,18 +22,19 @@ from tests.prometheusserver.server import served
 from tests.prometheusserver.targets import Target
 from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
 
-MOST: Final = 16
-"""So many servers run at once; the one that was asked for longest ago makes place for another."""
+MAX_SERVERS: Final = 16
+"""Maximum number of running servers; the least recently used one is stopped first."""
 
 
 class PrometheusOf(Protocol):
-    """Gives the address of a Prometheus that holds a recording, a file, or the files of one history."""
+    """Returns the address of a Prometheus that holds the given files.
+
+    The source is a recording, a file, or the files of one history. The server starts on first use.
+    """
 
     def __call__(
         self, source: Path | Sequence[Path], *, target: Target | None = None, flags: Sequence[str] = ()
-    ) -> str:
-        """Start it when it is first asked for."""
-        ...
+    ) -> str: ...
 
 
 Serving = Callable[[Tool, tuple[Path, ...], Target | None, tuple[str, ...]], AbstractContextManager[str]]
@@ -46,16 +47,16 @@ def _serving(
 
 
 class Servers:
-    """Servers by what they hold, each started when it is first asked for."""
+    """LRU cache of servers, keyed by content and started on first use."""
 
-    def __init__(self, most: int = MOST, serving: Serving = _serving) -> None:
+    def __init__(self, most: int = MAX_SERVERS, serving: Serving = _serving) -> None:
         self._most = most
         self._serving = serving
-        # In the order in which they were asked for.
+        # Least recently used first.
         self._running: dict[tuple[object, ...], tuple[str, ExitStack]] = {}
 
     def of(self, tool: Tool) -> PrometheusOf:
-        """Servers of one release."""
+        """Return a server factory for one release."""
 
         def address(source: Path | Sequence[Path], *, target: Target | None = None, flags: Sequence[str] = ()) -> str:
             sources = (source,) if isinstance(source, Path) else tuple(source)
@@ -76,7 +77,6 @@ class Servers:
         return found[0]
 
     def close(self) -> None:
-        """End all."""
         with ExitStack() as stack:
             for _, server in self._running.values():
                 stack.push(server)
@@ -86,8 +86,8 @@ class Servers:
 _SERVERS: Final = pytest.StashKey[Servers]()
 
 
-def servers_of(config: pytest.Config) -> Servers:
-    """The session's servers: one set, however many folders have imported the fixtures."""
+def get_servers(config: pytest.Config) -> Servers:
+    """Return the session's servers, shared by all folders that import the fixtures."""
     if _SERVERS not in config.stash:
         servers = config.stash[_SERVERS] = Servers()
         config.add_cleanup(servers.close)
@@ -96,17 +96,17 @@ def servers_of(config: pytest.Config) -> Servers:
 
 @pytest.fixture(scope="session", params=installed())
 def prometheus_tool(request: pytest.FixtureRequest) -> Tool:
-    """Each release of Prometheus on this machine."""
+    """Each installed release of Prometheus."""
     return find_or_leave_out(cast("str", request.param))
 
 
 @pytest.fixture(scope="session")
 def prometheus_of(prometheus_tool: Tool, pytestconfig: pytest.Config) -> PrometheusOf:
-    """Servers of each release; the address holds until ``MOST`` others have been asked for."""
-    return servers_of(pytestconfig).of(prometheus_tool)
+    """Server factory per release; an address is valid until evicted (``MAX_SERVERS``)."""
+    return get_servers(pytestconfig).of(prometheus_tool)
 
 
 @pytest.fixture(scope="session")
 def system_prometheus_of(pytestconfig: pytest.Config) -> PrometheusOf:
-    """Servers of the machine's own release alone."""
-    return servers_of(pytestconfig).of(find_or_leave_out("system"))
+    """Server factory for the system's release only."""
+    return get_servers(pytestconfig).of(find_or_leave_out("system"))

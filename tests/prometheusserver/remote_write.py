@@ -11,14 +11,14 @@ from typing import Final
 import httpx
 
 FLAGS: Final = ("--web.enable-remote-write-receiver", "--enable-feature=native-histograms")
-"""What a server needs to take them."""
+"""Server flags that enable remote write and native histograms."""
 _ZERO_THRESHOLD: Final = 0.001
 _LITERAL_BYTES: Final = 1 << 16
 
 
 @dataclass(frozen=True, slots=True)
 class Histogram:
-    """A native histogram with two buckets: observations up to 1 ms, and those above 1 up to 2."""
+    """A native histogram with two buckets: up to 1 ms, and (1, 2]."""
 
     count: int
     sum: float
@@ -27,14 +27,14 @@ class Histogram:
 
 @dataclass(frozen=True, slots=True)
 class WrittenSeries:
-    """One series, its name among the labels, and its samples by time in seconds."""
+    """A series: labels including ``__name__``, and samples with times in seconds."""
 
     labels: Mapping[str, str]
     samples: Sequence[tuple[float, float | Histogram]]
 
 
 def write(address: str, series: Iterable[WrittenSeries]) -> None:
-    """Write all series in one request, so that none is too old beside another."""
+    """Write all series in one request, so none is rejected as too old."""
     body = b"".join(_field(1, _encode_series(member)) for member in series)
     headers = {
         "Content-Encoding": "snappy",
@@ -61,7 +61,7 @@ def _encode_series(series: WrittenSeries) -> bytes:
 
 
 def _encode_histogram(value: Histogram) -> bytes:
-    """An integer histogram of schema 0, whose bucket with the index 1 is the one above 1 up to 2."""
+    """Encode an integer histogram of schema 0, where bucket 1 is (1, 2]."""
     return b"".join(
         (
             _integer(1, value.count),
@@ -99,7 +99,7 @@ def _field(number: int, value: bytes) -> bytes:
 
 
 def _snappy(data: bytes) -> bytes:
-    """The block format with literals alone, which compresses nothing."""
+    """Encode in snappy's block format, using only literals (no compression)."""
     return _varint(len(data)) + b"".join(_literals(data))
 
 

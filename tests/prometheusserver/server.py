@@ -23,30 +23,30 @@ from tests.support import find_tool
 
 Command = Sequence[str | Path]
 Text = Path | Iterable[str]
-"""OpenMetrics text: a recording's folder, a file (of gzip or not), or pieces of whole lines."""
+"""OpenMetrics text: a recording folder, a plain or gzip file, or chunks of whole lines."""
 
 _START_SECONDS: Final = 120.0
 _TRIES: Final = 3
 # Without TLS, there is no need to load the system's certificates for each request.
 _CLIENT: Final = {"trust_env": False, "verify": False, "timeout": _START_SECONDS}
 _SETTINGS: Final = (
-    # Samples of any date stay.
+    # Keep samples of any date.
     "--storage.tsdb.retention.time=100y",
-    # Blocks stay as they were made: nothing is merged beside what is measured.
+    # Disable compaction, so that it does not run during measurements.
     "--storage.tsdb.min-block-duration=2h",
     "--storage.tsdb.max-block-duration=2h",
 )
 
 
 class ServerError(Exception):
-    """Text does not become blocks, or a server does not start; the text says what the program said."""
+    """Block creation or server start failed; carries the program's output."""
 
 
 @contextmanager
 def served(
     tool: Tool, source: Path | Sequence[Path], *, target: Target | None = None, flags: Sequence[str] = ()
 ) -> Iterator[str]:
-    """A Prometheus that holds this text, at the address given; nothing is left of it afterwards.
+    """Run a temporary Prometheus that holds the source, and yield its address.
 
     Several files are parts of one history. Recordings have the same labels, so two must never share a server.
 
@@ -61,7 +61,7 @@ def served(
 
 
 def create_tsdb(tool: Tool, texts: Iterable[Text], tsdb: Path, *, target: Target | None = None) -> None:
-    """Turn texts into blocks, one text after the other.
+    """Convert OpenMetrics texts to TSDB blocks, one text at a time.
 
     A text is read once for each two hours that it spans, so a long history is best given as one text for each.
 
@@ -79,17 +79,17 @@ def create_tsdb(tool: Tool, texts: Iterable[Text], tsdb: Path, *, target: Target
             command: list[str | Path] = [tool.promtool, "tsdb", "create-blocks-from", "openmetrics", plain, tsdb]
             done = subprocess.run([*DIE_WITH_PARENT, *command], capture_output=True, text=True, check=False)
             if done.returncode:
-                said = (done.stderr or done.stdout).strip()
-                raise ServerError(f"{text if isinstance(text, Path) else 'text'}: {said}")
+                output = (done.stderr or done.stdout).strip()
+                raise ServerError(f"{text if isinstance(text, Path) else 'text'}: {output}")
 
 
 def metrics_file(source: Path) -> Path:
-    """A recording's metrics, or the file itself."""
+    """Return a recording's metrics file, or the path itself if no folder."""
     return source / "metrics.om.gz" if source.is_dir() else source
 
 
 def _write_plain(text: Text, plain: Path, target: Target | None) -> None:
-    """The tool maps a file into memory, so neither a pipe nor gzip will do."""
+    """Write an uncompressed file: promtool uses mmap, so pipes and gzip fail."""
     if isinstance(text, Path):
         path = metrics_file(text)
         if path.suffix == ".gz":
@@ -114,7 +114,7 @@ def _write_plain(text: Text, plain: Path, target: Target | None) -> None:
 
 @contextmanager
 def running(tool: Tool, tsdb: Path, *, flags: Sequence[str] = ()) -> Iterator[str]:
-    """A Prometheus over these blocks, at the address given, with more flags if wanted; it scrapes nothing.
+    """Run a Prometheus on these blocks without scraping, and yield its address.
 
     Raises:
         ServerError: it does not start.
@@ -189,11 +189,11 @@ def _listening(name: str, command: Callable[[str], Command], is_ready: Callable[
 
 
 def _wait(process: Process, address: str, is_ready: Callable[[str], bool]) -> None:
-    def answers() -> bool:
+    def is_responding() -> bool:
         process.check()
         try:
             return is_ready(address)
         except httpx.HTTPError:
             return False
 
-    wait_until(f"{process.name} at {address}", answers, _START_SECONDS, pause=0.05)
+    wait_until(f"{process.name} at {address}", is_responding, _START_SECONDS, pause=0.05)

@@ -17,7 +17,7 @@ from advisor.model.signal import Window
 START: Final = 1795392000.0
 """Midnight of Monday, 23 November 2026 (UTC)."""
 BLOCK_SECONDS: Final = 7200.0
-"""Prometheus keeps two hours in a block, from even hours on; a text that spans no more becomes one block."""
+"""Prometheus blocks span two hours from an even hour; a text within that span becomes one block."""
 
 _HOUR: Final = 3600.0
 _DAY: Final = 86400.0
@@ -28,7 +28,7 @@ _CALLS_PER_RECONCILE: Final = sum(_CALLS.values())
 _CALL_SECONDS: Final = 0.02
 _CONFLICTS: Final = 0.01
 _ERRORS: Final = 0.01
-_BACK_LATER: Final = 0.3
+_REQUEUE_AFTER_SHARE: Final = 0.3
 _BODY_BYTES: Final = 1500.0
 _OBJECTS: Final = 200
 _RAY_CLUSTERS: Final = 10
@@ -59,8 +59,8 @@ _GO_BOUNDS: Final = _bounds(
 
 
 @dataclass(frozen=True, slots=True)
-class Nature:
-    """How an operator is set and loaded. A burst is this much more for so long; most of the time there is none."""
+class LoadProfile:
+    """An operator's settings and load; a burst adds to the quiet rate."""
 
     workers: int = 1
     work_seconds: float = 0.2
@@ -70,17 +70,17 @@ class Nature:
     burst_seconds: float = 300.0
 
 
-NATURES: Final[Mapping[str, Nature]] = {
-    "quiet": Nature(),
-    "saturated": Nature(work_seconds=0.5, burst_per_second=4.0),
-    "throttled": Nature(workers=4, qps=5.0, burst_per_second=3.0),
-    "wide": Nature(workers=10, burst_per_second=0.5),
+NATURES: Final[Mapping[str, LoadProfile]] = {
+    "quiet": LoadProfile(),
+    "saturated": LoadProfile(work_seconds=0.5, burst_per_second=4.0),
+    "throttled": LoadProfile(workers=4, qps=5.0, burst_per_second=3.0),
+    "wide": LoadProfile(workers=10, burst_per_second=0.5),
 }
 
 
 @lru_cache(maxsize=4096)
 def _shares(bounds: tuple[str, ...], mean: float) -> tuple[float, ...]:
-    """How much of an exponential distribution lies at or below each bound."""
+    """Return the CDF of an exponential distribution at each bound."""
     return tuple(1.0 if bound == "+Inf" else -math.expm1(-float(bound) / mean) for bound in bounds)
 
 
@@ -93,7 +93,7 @@ class _Histogram:
         self._sum = 0.0
 
     def add(self, count: int, mean: float) -> None:
-        """Observe so many values around a mean."""
+        """Observe ``count`` exponentially distributed values with this mean."""
         if count:
             # Three digits, so that quiet times share one distribution.
             shares = _shares(self.bounds, float(f"{mean:.3g}"))
@@ -101,24 +101,23 @@ class _Histogram:
             self._sum += count * mean
 
     def read(self) -> list[float]:
-        """Each bucket, the sum and the count."""
+        """Return the buckets, the sum and the count."""
         return [*map(int, self._buckets), self._sum, int(self._buckets[-1])]
 
 
-class _Counted:
-    """A counter that grows by fractions and shows whole ones."""
+class _FractionalCounter:
+    """A counter that accumulates fractions and reports integers."""
 
     def __init__(self) -> None:
         self._exact = 0.0
 
     def add(self, amount: float) -> int:
-        """Grow; by how many whole ones it now shows more."""
+        """Add the amount and return the increase of the integer value."""
         before = int(self._exact)
         self._exact += amount
         return int(self._exact) - before
 
     def read(self) -> int:
-        """What it shows."""
         return int(self._exact)
 
 
@@ -130,16 +129,21 @@ class _Controller:
         self.backlog = 0.0
         self.active = 0
         self.oldest = 0.0
-        self.adds, self.done, self.errors, self.back_later = _Counted(), _Counted(), _Counted(), _Counted()
+        self.adds, self.done, self.errors, self.back_later = (
+            _FractionalCounter(),
+            _FractionalCounter(),
+            _FractionalCounter(),
+            _FractionalCounter(),
+        )
         self.wait, self.work = _Histogram(_QUEUE_BOUNDS), _Histogram(_QUEUE_BOUNDS)
         self.reconcile = _Histogram(_RECONCILE_BOUNDS)
 
     def step(self, seconds: float, arrivals: float, work_seconds: float, chance: float) -> int:
-        """Let time pass; how many reconciles ended."""
+        """Advance time and return the number of finished reconciles."""
         before = self.backlog
         finished = min(before + arrivals, self.workers * seconds / work_seconds)
         self.backlog = before + arrivals - finished
-        # Little's law: what waited on average, by what left a second.
+        # Little's law: mean backlog divided by throughput.
         wait = 0.0005 + ((before + self.backlog) / 2 * seconds / finished if finished else 0.0)
         self.adds.add(arrivals)
         count = self.done.add(finished)
@@ -147,8 +151,8 @@ class _Controller:
         self.work.add(count, work_seconds)
         self.reconcile.add(count, work_seconds)
         self.errors.add(count * _ERRORS)
-        self.back_later.add(count * _BACK_LATER)
-        # A scrape sees whole workers: with many waiting all are busy, else as many as the share of time says.
+        self.back_later.add(count * _REQUEUE_AFTER_SHARE)
+        # A scrape sees whole workers: all with a backlog, otherwise the mean, rounded at random.
         busy = finished * work_seconds / seconds
         self.active = self.workers if self.backlog >= 1 else int(busy) + (chance < busy % 1)
         self.oldest = work_seconds * chance if self.active else 0.0
@@ -164,14 +168,14 @@ class _Verb:
     """Calls of one verb."""
 
     def __init__(self) -> None:
-        self.calls, self.conflicts = _Counted(), _Counted()
+        self.calls, self.conflicts = _FractionalCounter(), _FractionalCounter()
         self.limiter, self.request = _Histogram(_CLIENT_BOUNDS), _Histogram(_CLIENT_BOUNDS)
         self.sent, self.received = _Histogram(_SIZE_BOUNDS), _Histogram(_SIZE_BOUNDS)
 
     def step(self, amount: float, limiter_seconds: float, *, writes: bool) -> None:
         count = self.calls.add(amount)
         self.limiter.add(count, limiter_seconds + 0.0001)
-        # As exported: with the limiter's wait.
+        # As in the real metric, request time includes the rate limiter's wait.
         self.request.add(count, limiter_seconds + _CALL_SECONDS)
         self.sent.add(count, _BODY_BYTES)
         self.received.add(count, 2 * _BODY_BYTES)
@@ -180,10 +184,10 @@ class _Verb:
 
 
 class _Operator:
-    """An operator's process from its start on."""
+    """The state of one operator process since its start."""
 
     def __init__(
-        self, nature: Nature, busy: Sequence[str], verbs: Sequence[str], started: float, restarts: int = 0
+        self, nature: LoadProfile, busy: Sequence[str], verbs: Sequence[str], started: float, restarts: int = 0
     ) -> None:
         self._nature = nature
         self._busy = busy
@@ -196,13 +200,13 @@ class _Operator:
         self.age = 0.0
 
     def step(self, seconds: float, arrivals: float, rng: random.Random) -> None:
-        """Let time pass while so many objects change."""
+        """Advance time while ``arrivals`` objects change."""
         nature = self._nature
         done = 0
         busy_seconds = limiter = 0.0
         for name in self._busy:
             share = 1.0 if name == "raycluster" else 0.1
-            # All calls pass one limiter; what it lets through bounds what workers get done.
+            # All calls share one rate limiter, which caps the workers' throughput.
             slowed = max(nature.work_seconds, nature.workers * _CALLS_PER_RECONCILE / nature.qps)
             controller = self.controllers[name]
             crowded = controller.backlog + arrivals * share > nature.workers * seconds / slowed
@@ -226,7 +230,7 @@ class _Operator:
 
 @dataclass(frozen=True, slots=True)
 class _Metric:
-    """A family: the beginning of each series up to its target's labels, whose target that is, and how to read all."""
+    """A metric family: series prefixes without target labels, target, and value reader."""
 
     family: str
     kind: str
@@ -385,7 +389,7 @@ def _object_metrics(clusters: int) -> Iterator[_Metric]:
         for number in range(clusters)
     ]
     conditions = [{"condition": value, **label_set} for value in ("false", "true") for label_set in own]
-    # The operator's label is honoured, so the target's namespace is not there.
+    # With honorLabels, the object's namespace replaces the target's.
     yield _plain(
         "kuberay_cluster_condition_provisioned",
         "gauge",
@@ -444,38 +448,36 @@ def _number(value: float) -> str:
 
 
 class _Pod(NamedTuple):
-    """Where an operator runs."""
-
     name: str
     instance: str
 
 
 @dataclass(slots=True)
-class _Stretch:
-    """What one text has of one Pod: the values of each scrape with their time, and the ends of the lines of ``up``."""
+class _PodScrapes:
+    """One Pod's scrapes in one text: timestamped values and ``up`` line endings."""
 
     pod: _Pod
     rows: list[tuple[str, list[str]]] = field(default_factory=list)
     up: list[str] = field(default_factory=list)
 
     def scrape(self, time: float, values: Sequence[float] | None) -> None:
-        """Take what a scrape has, or that it failed."""
+        """Record a scrape; None means that it failed."""
         stamp = f"{time:.3f}\n"
         self.up.append(f"{int(values is not None)} {stamp}")
         if values is not None:
             self.rows.append((stamp, [_number(value) for value in values]))
 
     def columns(self) -> list[list[str]]:
-        """The ends of lines by series."""
+        """Return the line endings (value and timestamp) of each series."""
         stamps = [stamp for stamp, _ in self.rows]
         columns = zip(*(values for _, values in self.rows), strict=True)
         return [[f"{text} {stamp}" for text, stamp in zip(column, stamps, strict=True)] for column in columns]
 
     def places(self, cluster: str | None) -> dict[str, str]:
-        """The end of a series' beginning, by where it comes from."""
-        of_cluster = f',cluster="{cluster}"' if cluster is not None else ""
-        endpoint = f'instance="{self.pod.instance}",job="kuberay-operator"{of_cluster}'
-        in_pod = f'container="kuberay-operator",namespace="kuberay",pod="{self.pod.name}"{of_cluster}'
+        """Return the target labels that complete a series prefix, by target."""
+        cluster_label = f',cluster="{cluster}"' if cluster is not None else ""
+        endpoint = f'instance="{self.pod.instance}",job="kuberay-operator"{cluster_label}'
+        in_pod = f'container="kuberay-operator",namespace="kuberay",pod="{self.pod.name}"{cluster_label}'
         return {
             "operator": f'{endpoint},namespace="kuberay",pod="{self.pod.name}"}} ',
             "objects": f'{endpoint},pod="{self.pod.name}"}} ',
@@ -484,8 +486,10 @@ class _Stretch:
         }
 
 
-def _text(metrics: Sequence[_Metric], parts: Sequence[tuple[_Stretch, list[list[str]], str | None]]) -> Iterator[str]:
-    """One OpenMetrics text of several stretches, each with its columns and its cluster; a piece for each series."""
+def _text(
+    metrics: Sequence[_Metric], parts: Sequence[tuple[_PodScrapes, list[list[str]], str | None]]
+) -> Iterator[str]:
+    """Yield one OpenMetrics text for several Pods, one chunk per series."""
     placed = [(stretch.places(cluster), columns) for stretch, columns, cluster in parts]
     begin = 0
     for metric in metrics:
@@ -505,9 +509,10 @@ def _text(metrics: Sequence[_Metric], parts: Sequence[tuple[_Stretch, list[list[
 
 @dataclass(frozen=True, slots=True)
 class Week:
-    """One operator for some days: mostly quiet, three bursts a day, two restarts, and one time without any scrape.
+    """One operator over several days, mostly quiet.
 
-    It has one worker, which bursts saturate. With ``rollout`` its second restart is another Pod, else the same.
+    There are three bursts a day, which saturate its one worker, two restarts, and one gap without scrapes. With
+    ``rollout`` the second restart creates a new Pod.
     """
 
     seed: int = 1
@@ -519,12 +524,14 @@ class Week:
 
     @property
     def end(self) -> float:
-        """When it ends."""
         return self.start + self.days * _DAY
 
     @property
     def bursts(self) -> tuple[Window, ...]:
-        """When more arrives than one worker gets done; the backlog takes as long again to go."""
+        """Windows in which arrivals exceed one worker's capacity.
+
+        The backlog takes as long again to drain.
+        """
         rng = random.Random(f"bursts {self.seed}")
         seconds = NATURES["saturated"].burst_seconds
         starts = [
@@ -536,35 +543,35 @@ class Week:
 
     @property
     def restarts(self) -> tuple[float, ...]:
-        """When its process starts anew, an hour after midnight, so never in a burst."""
+        """Process restart times: at 01:00, so never during a burst."""
         return tuple(self.start + day * _DAY + _HOUR for day in sorted({self.days // 3, 2 * self.days // 3}))
 
     @property
     def gap(self) -> Window:
-        """Two hours of which nothing is stored, in the middle, from seven in the morning on, so never in a burst."""
+        """Two hours without samples: 07:00 on the middle day, outside any burst."""
         begin = self.start + (self.days // 2) * _DAY + 7 * _HOUR
         return Window(begin, begin + 2 * _HOUR)
 
     def texts(self) -> Iterator[Iterator[str]]:
-        """A text for each block of two hours."""
+        """Yield one text per two-hour block."""
         metrics = _metrics(_CONTROLLERS, tuple(_CALLS), _RAY_CLUSTERS)
         block = math.floor(self.start / BLOCK_SECONDS)
-        held: list[_Stretch] = []
+        held: list[_PodScrapes] = []
         for time, pod, values in self._scrapes(metrics):
             if math.floor(time / BLOCK_SECONDS) != block:
                 if held:
                     yield self._text(metrics, held)
                 held, block = [], math.floor(time / BLOCK_SECONDS)
             if not held or held[-1].pod != pod:
-                held.append(_Stretch(pod))
+                held.append(_PodScrapes(pod))
             held[-1].scrape(time, values)
         yield self._text(metrics, held)
 
-    def _text(self, metrics: Sequence[_Metric], stretches: Sequence[_Stretch]) -> Iterator[str]:
+    def _text(self, metrics: Sequence[_Metric], stretches: Sequence[_PodScrapes]) -> Iterator[str]:
         return _text(metrics, [(stretch, stretch.columns(), self.cluster) for stretch in stretches])
 
     def _scrapes(self, metrics: Sequence[_Metric]) -> Iterator[tuple[float, _Pod, list[float] | None]]:
-        """Time, Pod and values of each scrape that is stored; no values where the operator did not answer."""
+        """Yield time, Pod and values per stored scrape; None for failed scrapes."""
         rng = random.Random(f"week {self.seed}")
         nature, bursts, gap = NATURES["saturated"], self.bursts, self.gap
         old, new = _pod(rng, "10.1.0.2:8080"), _pod(rng, "10.1.0.3:8080")
@@ -586,7 +593,7 @@ class Week:
             else:
                 arrivals = _arrivals(nature, bursts, time - self.step, time)
                 if operator.age == 0 and operator.restarts + (pod is new):
-                    # An operator comes to every object once when it starts.
+                    # An operator reconciles every object once at startup.
                     arrivals += _OBJECTS
                 operator.step(self.step, arrivals, rng)
                 values = [value for metric in metrics for value in metric.read(operator)]
@@ -599,12 +606,12 @@ def _pod(rng: random.Random, instance: str) -> _Pod:
 
 
 def _times(rng: random.Random, start: float, end: float, step: float) -> Iterator[float]:
-    """Steps at an offset of a target's own, as Prometheus spreads its scrapes."""
+    """Return scrape times with a random per-target offset, as Prometheus does."""
     offset = round(rng.uniform(0, step), 3)
     return (start + offset + number * step for number in range(round((end - start) / step)))
 
 
-def _arrivals(nature: Nature, bursts: Sequence[Window], start: float, end: float) -> float:
+def _arrivals(nature: LoadProfile, bursts: Sequence[Window], start: float, end: float) -> float:
     more = sum(burst.overlap(start, end) for burst in bursts)
     return nature.quiet_per_second * (end - start) + nature.burst_per_second * more
 
@@ -614,10 +621,11 @@ _MIX: Final = ("quiet", "saturated", "quiet", "throttled", "quiet", "wide", "qui
 
 @dataclass(frozen=True, slots=True)
 class Fleet:
-    """Many operators for an hour, told apart by the label ``cluster``; a burst each where its nature has one.
+    """Many operators for an hour, distinguished by the ``cluster`` label.
 
-    Their histories are eight, so that a thousand are made as fast as they are written. ``per_text`` operators share a
-    text; more than one text of the same hours are blocks that overlap, which a server merges after a minute.
+    Each has one burst, if its entry in ``NATURES`` has any. They share eight histories, so that generating a thousand
+    is as fast as writing them. ``per_text`` operators share a text; several texts for the same hours become
+    overlapping blocks, which a server merges after a minute.
     """
 
     operators: int
@@ -629,20 +637,19 @@ class Fleet:
 
     @property
     def end(self) -> float:
-        """When it ends."""
         return self.start + self.seconds
 
     @property
     def clusters(self) -> list[str]:
-        """Values of the label, in order."""
+        """Values of the ``cluster`` label, in order."""
         return [f"cluster-{number:04}" for number in range(self.operators)]
 
     def nature_of(self, cluster: str) -> str:
-        """Which of ``NATURES`` its operator has."""
+        """Return the key in ``NATURES`` for this cluster's operator."""
         return _MIX[int(cluster.rpartition("-")[2]) % len(_MIX)]
 
     def texts(self) -> Iterator[Iterator[str]]:
-        """A text for each ``per_text`` operators, or one for all."""
+        """Yield one text per ``per_text`` operators, or one for all."""
         busy, verbs = ("raycluster",), ("GET", "POST", "PUT")
         metrics = _metrics(busy, verbs, clusters=2)
         histories = [self._history(number, metrics, busy, verbs) for number in range(min(len(_MIX), self.operators))]
@@ -658,12 +665,14 @@ class Fleet:
                 ],
             )
 
-    def _history(self, number: int, metrics: Sequence[_Metric], busy: Sequence[str], verbs: Sequence[str]) -> _Stretch:
+    def _history(
+        self, number: int, metrics: Sequence[_Metric], busy: Sequence[str], verbs: Sequence[str]
+    ) -> _PodScrapes:
         rng = random.Random(f"fleet {self.seed} {number}")
         nature = NATURES[_MIX[number]]
         begin = self.start + rng.uniform(0.2, 0.4) * self.seconds
         bursts = [Window(begin, begin + nature.burst_seconds)]
-        stretch = _Stretch(_pod(rng, "10.1.0.2:8080"))
+        stretch = _PodScrapes(_pod(rng, "10.1.0.2:8080"))
         operator = _Operator(nature, busy, verbs, self.start - _DAY)
         for time in _times(rng, self.start, self.end, self.step):
             operator.step(self.step, _arrivals(nature, bursts, time - self.step, time), rng)

@@ -14,11 +14,11 @@ _ESCAPES: Final = str.maketrans({"\\": r"\\", "\n": r"\n", '"': r"\""})
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Labels that series get, and what happens to a series that has one of them.
+    """Target labels to add, and the policy for label clashes.
 
-    ``on_clash``: ``rename`` keeps the series' own as ``exported_NAME``, as Prometheus does by default; ``keep`` keeps
-    the series' own alone, as ``honor_labels`` does and as external labels do; ``replace`` drops the series' own. Series
-    whose names begin with one of ``leave`` stay as they are: those that come from another target.
+    ``on_clash``: ``rename`` keeps the series' label as ``exported_NAME``, as Prometheus does by default; ``keep``
+    keeps only the series' label, as ``honor_labels`` and external labels do; ``replace`` overwrites it. Series whose
+    names start with a prefix in ``leave`` come from another target and stay unchanged.
     """
 
     labels: tuple[tuple[str, str], ...]
@@ -27,7 +27,6 @@ class Target:
 
 
 def target(labels: Mapping[str, str], on_clash: OnClash = "rename", leave: Iterable[str] = ()) -> Target:
-    """A target from labels by name."""
     return Target(tuple(labels.items()), on_clash, tuple(leave))
 
 
@@ -38,12 +37,12 @@ OPERATOR_TARGET: Final = target(
 
 
 def with_target(pieces: Iterable[str], added: Target) -> Iterator[str]:
-    """The same samples with the target's labels; pieces are whole lines, and so are those that come out.
+    """Add the target's labels; input and output chunks are whole lines.
 
     Raises:
         ValueError: a line is no sample with classic names.
     """
-    # The lines of a series follow each other, so one is remembered.
+    # The lines of a series are consecutive, so cache only the last series.
     before = after = "\n"
     for piece in pieces:
         for line in piece.splitlines(keepends=True):
@@ -51,12 +50,12 @@ def with_target(pieces: Iterable[str], added: Target) -> Iterator[str]:
                 yield line
                 continue
             if not line.startswith(before):
-                before, after = _series(line), _changed(_series(line), added)
+                before, after = _series(line), _add_labels(_series(line), added)
             yield after + line[len(before) :]
 
 
 def _series(line: str) -> str:
-    """Name, labels and the blank after them."""
+    """Return the name, the labels and the following space."""
     name = _NAME.match(line)
     if name is None:
         raise ValueError(f"no sample: {line.rstrip()}")
@@ -73,7 +72,7 @@ def _series(line: str) -> str:
     return line[: end + 1]
 
 
-def _changed(series: str, added: Target) -> str:
+def _add_labels(series: str, added: Target) -> str:
     if series.startswith(added.leave):
         return series
     name, _, rest = series.rstrip(" }").partition("{")

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.prometheusserver.fixtures import PrometheusOf, Servers, servers_of
+from tests.prometheusserver.fixtures import PrometheusOf, Servers, get_servers
 from tests.prometheusserver.targets import Target, target
 from tests.prometheusserver.tools import Tool
 
@@ -13,7 +13,7 @@ A, B, C = (Path(f"/{name}") for name in "abc")
 
 
 class Stub:
-    """Stands for servers; tells which were started and which have ended."""
+    """Fake servers that record starts and stops."""
 
     def __init__(self) -> None:
         self.started: list[Path] = []
@@ -24,7 +24,6 @@ class Stub:
     def serving(
         self, tool: Tool, sources: tuple[Path, ...], added: Target | None, flags: tuple[str, ...]
     ) -> Iterator[str]:
-        """Note a start and an end."""
         if self.refused in sources:
             raise ValueError("not this one")
         self.started.append(sources[0])
@@ -34,7 +33,6 @@ class Stub:
 
 @pytest.fixture
 def stub() -> Stub:
-    """No real servers."""
     return Stub()
 
 
@@ -80,7 +78,7 @@ def test_failed_start_is_not_cached(stub: Stub) -> None:
 
 
 def test_folders_share_the_sessions_servers(pytestconfig: pytest.Config) -> None:
-    assert servers_of(pytestconfig) is servers_of(pytestconfig)
+    assert get_servers(pytestconfig) is get_servers(pytestconfig)
 
 
 def test_real_server_is_reused(prometheus_of: PrometheusOf, data: Path) -> None:

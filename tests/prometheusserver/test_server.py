@@ -29,8 +29,8 @@ LABEL = re.compile(r'(\w+)="([^"]*)"')
 RECORDINGS = ("standby-replica", "throttled-one-worker")
 
 
-def in_file(lines: list[str]) -> dict[Labels, list[tuple[float, float]]]:
-    """Samples by series, as text says; labels have no escapes here."""
+def parse_samples(lines: list[str]) -> dict[Labels, list[tuple[float, float]]]:
+    """Parse samples by series; label escapes are not supported."""
     found: dict[Labels, list[tuple[float, float]]] = {}
     for line in lines:
         if not line.startswith("#"):
@@ -40,27 +40,25 @@ def in_file(lines: list[str]) -> dict[Labels, list[tuple[float, float]]]:
     return found
 
 
-def in_store(address: str, start: float, end: float) -> dict[Labels, list[tuple[float, float]]]:
-    """Samples by series, as the API says."""
+def query_samples(address: str, start: float, end: float) -> dict[Labels, list[tuple[float, float]]]:
+    """Query samples by series from the API."""
     return {
         labels: [(float(time), float(value)) for time, value in values]
         for labels, values in samples(address, start, end).items()
     }
 
 
-def lines_of(recording: Path) -> list[str]:
-    """A recording's metrics."""
+def read_lines(recording: Path) -> list[str]:
     return gzip.decompress(metrics_file(recording).read_bytes()).decode().splitlines()
 
 
-def times_of(lines: list[str]) -> tuple[float, float]:
-    """The first and the last time."""
+def get_time_range(lines: list[str]) -> tuple[float, float]:
     times = [float(line.rpartition(" ")[2]) for line in lines if not line.startswith("#")]
     return min(times), max(times)
 
 
-def of_port(address: str) -> list[int]:
-    """Processes that were told to listen at an address."""
+def find_server_pids(address: str) -> list[int]:
+    """Return the PIDs of processes started with this listen address."""
     skip_unless_linux()
     wanted = f"--web.listen-address={address.removeprefix('http://')}".encode()
     found = []
@@ -73,7 +71,7 @@ def of_port(address: str) -> list[int]:
 
 @pytest.fixture
 def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Where temporary folders are made."""
+    """Redirect ``tempfile`` to an empty folder."""
     folder = tmp_path / "temporary"
     folder.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(folder))
@@ -82,9 +80,9 @@ def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.mark.parametrize("name", RECORDINGS)
 def test_every_sample_of_a_recording_is_stored(prometheus_of: PrometheusOf, data: Path, name: str) -> None:
-    lines = lines_of(data / "recordings" / name)
-    stored = in_store(prometheus_of(data / "recordings" / name), *times_of(lines))
-    wanted = in_file(lines)
+    lines = read_lines(data / "recordings" / name)
+    stored = query_samples(prometheus_of(data / "recordings" / name), *get_time_range(lines))
+    wanted = parse_samples(lines)
     assert {key: len(found) for key, found in stored.items()} == {key: len(found) for key, found in wanted.items()}
     assert stored == wanted
 
@@ -98,30 +96,30 @@ def test_families_of_unknown_type_are_stored(prometheus_tool: Tool, tmp_path: Pa
     )
     (tmp_path / "a.om").write_text(text, encoding="utf-8")
     with served(prometheus_tool, tmp_path / "a.om") as address:
-        assert in_store(address, 10, 13) == in_file(text.splitlines())
+        assert query_samples(address, 10, 13) == parse_samples(text.splitlines())
 
 
 def test_plain_gzip_list_and_stream_give_the_same_data(prometheus_tool: Tool, data: Path, tmp_path: Path) -> None:
     recording = data / "recordings" / "standby-replica"
     plain = tmp_path / "metrics.om"
     plain.write_bytes(gzip.decompress(metrics_file(recording).read_bytes()))
-    lines = lines_of(recording)
-    wanted = in_file(lines)
+    lines = read_lines(recording)
+    wanted = parse_samples(lines)
     for source in (recording / "metrics.om.gz", plain, [recording]):
         with served(prometheus_tool, source) as address:
-            assert in_store(address, *times_of(lines)) == wanted
+            assert query_samples(address, *get_time_range(lines)) == wanted
     create_tsdb(prometheus_tool, [(f"{line}\n" for line in lines)], tmp_path / "tsdb")
     with running(prometheus_tool, tmp_path / "tsdb") as address:
-        assert in_store(address, *times_of(lines)) == wanted
+        assert query_samples(address, *get_time_range(lines)) == wanted
 
 
 @pytest.mark.parametrize("added", [target({"cluster": "eu", "job": 'a"b\\', "pod": "p"}, "replace")])
 def test_target_labels_are_on_every_series(prometheus_of: PrometheusOf, data: Path, added: Target) -> None:
     recording = data / "recordings" / "standby-replica"
-    lines = lines_of(recording)
-    found = in_store(prometheus_of(recording, target=added), *times_of(lines))
+    lines = read_lines(recording)
+    found = query_samples(prometheus_of(recording, target=added), *get_time_range(lines))
     assert all(set(added.labels) <= labels for labels in found)
-    assert sum(map(len, found.values())) == sum(map(len, in_file(lines).values()))
+    assert sum(map(len, found.values())) == sum(map(len, parse_samples(lines).values()))
 
 
 def test_target_labels_are_added_to_streamed_text(prometheus_tool: Tool, tmp_path: Path) -> None:
@@ -129,7 +127,7 @@ def test_target_labels_are_added_to_streamed_text(prometheus_tool: Tool, tmp_pat
     added = target({"job": "new"})
     create_tsdb(prometheus_tool, [text], tmp_path, target=added)
     with running(prometheus_tool, tmp_path) as address:
-        assert in_store(address, 5, 6) == in_file("".join(with_target(text, added)).splitlines())
+        assert query_samples(address, 5, 6) == parse_samples("".join(with_target(text, added)).splitlines())
 
 
 def test_samples_of_any_date_are_kept(prometheus_tool: Tool, tmp_path: Path) -> None:
@@ -149,19 +147,19 @@ def test_consecutive_files_form_one_history(prometheus_tool: Tool, tmp_path: Pat
 
 
 def test_server_scrapes_nothing(prometheus_of: PrometheusOf, data: Path) -> None:
-    lines = lines_of(data / "recordings" / "standby-replica")
+    lines = read_lines(data / "recordings" / "standby-replica")
     address = prometheus_of(data / "recordings" / "standby-replica")
     targets = httpx.get(f"{address}/api/v1/targets", trust_env=False, timeout=HANG_SECONDS).json()["data"]
     assert targets["activeTargets"] == []
     names = httpx.get(f"{address}/api/v1/label/__name__/values", trust_env=False, timeout=HANG_SECONDS).json()["data"]
-    assert set(names) == {dict(labels)["__name__"] for labels in in_file(lines)}
+    assert set(names) == {dict(labels)["__name__"] for labels in parse_samples(lines)}
 
 
 def test_process_and_folder_are_removed_on_exit(prometheus_tool: Tool, data: Path, temporary: Path) -> None:
     with served(prometheus_tool, data / "recordings" / "standby-replica") as address:
-        assert of_port(address)
+        assert find_server_pids(address)
         assert list(temporary.iterdir())
-    assert of_port(address) == []
+    assert find_server_pids(address) == []
     assert list(temporary.iterdir()) == []
     with pytest.raises(httpx.ConnectError):
         httpx.get(f"{address}/-/ready", trust_env=False, timeout=HANG_SECONDS)
@@ -171,7 +169,7 @@ def test_process_and_folder_are_removed_on_exception(prometheus_tool: Tool, data
     serving = served(prometheus_tool, data / "recordings" / "standby-replica")
     with pytest.raises(KeyboardInterrupt) as raised, serving as address:
         raise KeyboardInterrupt(address)
-    assert of_port(str(raised.value)) == []
+    assert find_server_pids(str(raised.value)) == []
     assert list(temporary.iterdir()) == []
 
 
@@ -190,9 +188,9 @@ def test_server_dies_when_the_test_process_is_killed(prometheus_tool: Tool, data
     ) as tests:
         assert tests.stdout is not None
         address = tests.stdout.readline().strip()
-        assert of_port(address)
+        assert find_server_pids(address)
         tests.send_signal(signal.SIGKILL)
-    wait_until("the server's end", lambda: not of_port(address), HANG_SECONDS, pause=0.01)
+    wait_until("the server's end", lambda: not find_server_pids(address), HANG_SECONDS, pause=0.01)
 
 
 @pytest.mark.parametrize(
@@ -240,14 +238,13 @@ def test_flags_reach_the_server(prometheus_tool: Tool, tmp_path: Path) -> None:
 
 @pytest.fixture
 def taken() -> Iterator[int]:
-    """A port that somebody has and does not answer at."""
+    """A port that is bound but not listening."""
     with socket.socket() as one:
         one.bind(("127.0.0.1", 0))
         yield one.getsockname()[1]
 
 
 def ports(*numbers: int) -> Iterator[list[int]]:
-    """These ports one after the other."""
     return iter([[number] for number in numbers])
 
 

@@ -20,7 +20,7 @@ Points = list[tuple[float, float]]
 
 
 def read(texts: Iterable[Iterator[str]]) -> dict[str, Points]:
-    """Samples by series of all texts."""
+    """Parse all texts into samples by series."""
     found: dict[str, Points] = defaultdict(list)
     for text in texts:
         for piece in text:
@@ -38,7 +38,7 @@ def day() -> dict[str, Points]:
 
 
 def series(found: dict[str, Points], name: str, controller: str = "raycluster") -> Points:
-    """The only series of this name that a controller has."""
+    """Return the controller's only series with this name."""
     begin = f'{name}{{controller="{controller}"'
     (points,) = (points for key, points in found.items() if key.startswith(begin))
     return points

@@ -5,19 +5,18 @@ import pytest
 from tests.prometheusserver.targets import OnClash, target, with_target
 
 
-def changed(line: str, labels: Mapping[str, str], on_clash: OnClash = "rename", leave: tuple[str, ...] = ()) -> str:
-    """A line with a target's labels."""
+def add_labels(line: str, labels: Mapping[str, str], on_clash: OnClash = "rename", leave: tuple[str, ...] = ()) -> str:
     (found,) = with_target([f"{line}\n"], target(labels, on_clash, leave))
     return found.removesuffix("\n")
 
 
 @pytest.mark.parametrize("series", ["up", "up{}"])
 def test_series_without_labels_gets_target_labels(series: str) -> None:
-    assert changed(f"{series} 1 5.5", {"job": "a", "pod": "b"}) == 'up{job="a",pod="b"} 1 5.5'
+    assert add_labels(f"{series} 1 5.5", {"job": "a", "pod": "b"}) == 'up{job="a",pod="b"} 1 5.5'
 
 
 def test_own_labels_are_kept() -> None:
-    assert changed('up{x="1",y="2"} 1 5', {"job": "a"}) == 'up{x="1",y="2",job="a"} 1 5'
+    assert add_labels('up{x="1",y="2"} 1 5', {"job": "a"}) == 'up{x="1",y="2",job="a"} 1 5'
 
 
 @pytest.mark.parametrize(
@@ -30,27 +29,27 @@ def test_own_labels_are_kept() -> None:
 )
 def test_label_clash_follows_the_chosen_policy(on_clash: OnClash, labels: str) -> None:
     """Renaming is what Prometheus does without honor_labels."""
-    assert changed('up{job="own",x="1"} 1 5', {"job": "new"}, on_clash) == f"up{{{labels}}} 1 5"
+    assert add_labels('up{job="own",x="1"} 1 5', {"job": "new"}, on_clash) == f"up{{{labels}}} 1 5"
 
 
 def test_renamed_label_gets_second_prefix_if_name_is_taken() -> None:
-    line = changed('up{job="own",exported_job="older"} 1 5', {"job": "new"})
+    line = add_labels('up{job="own",exported_job="older"} 1 5', {"job": "new"})
     assert line == 'up{exported_job="older",exported_exported_job="own",job="new"} 1 5'
 
 
 def test_excluded_series_are_unchanged() -> None:
     labels, leave = {"job": "a"}, ("container_", "kube_")
-    assert changed("container_cpu 1 5", labels, leave=leave) == "container_cpu 1 5"
-    assert changed("up 1 5", labels, leave=leave) == 'up{job="a"} 1 5'
+    assert add_labels("container_cpu 1 5", labels, leave=leave) == "container_cpu 1 5"
+    assert add_labels("up 1 5", labels, leave=leave) == 'up{job="a"} 1 5'
 
 
 def test_quoted_braces_and_commas_are_not_delimiters() -> None:
     own = r'up{x="a} 1 2",y="b\",job=\"no\"",z="\\"} 1 5'
-    assert changed(own, {"job": "a"}) == own.replace("} 1 5", ',job="a"} 1 5')
+    assert add_labels(own, {"job": "a"}) == own.replace("} 1 5", ',job="a"} 1 5')
 
 
 def test_target_values_are_escaped() -> None:
-    assert changed("up 1 5", {"job": 'a"\\\n'}) == r'up{job="a\"\\\n"} 1 5'
+    assert add_labels("up 1 5", {"job": 'a"\\\n'}) == r'up{job="a\"\\\n"} 1 5'
 
 
 def test_everything_but_labels_is_unchanged() -> None:
@@ -67,4 +66,4 @@ def test_everything_but_labels_is_unchanged() -> None:
 @pytest.mark.parametrize("line", ['{"a.b"} 1 5', 'up{x="1 1 5', "up{x=1} 1 5", "up", 'up{x="1"}1 5', "1 2"])
 def test_malformed_line_is_rejected(line: str) -> None:
     with pytest.raises(ValueError, match=r"no sample|do not end|no value"):
-        changed(line, {"job": "a"})
+        add_labels(line, {"job": "a"})

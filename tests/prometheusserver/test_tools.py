@@ -9,8 +9,7 @@ from tests.support import ROOT
 NOT_BUILT = Toolbox({})
 
 
-def program(folder: Path, name: str, script: str) -> str:
-    """A program that runs a shell script."""
+def write_script(folder: Path, name: str, script: str) -> str:
     path = folder / name
     path.write_text(f"#!/bin/sh\n{script}\n", encoding="utf-8")
     path.chmod(0o755)
@@ -18,14 +17,13 @@ def program(folder: Path, name: str, script: str) -> str:
 
 
 def missing(name: str) -> Tool:
-    """Find nothing."""
     raise MissingToolError(f"no {name}; get it")
 
 
 @pytest.mark.parametrize("stream", ["1", "2"])
 def test_system_version_is_read_from_either_stream(tmp_path: Path, stream: str) -> None:
     says = f'echo "prometheus, version 2.42.0+ds (branch: debian/sid, revision: 1)" >&{stream}'
-    paths = {name: program(tmp_path, name, says) for name in ("prometheus", "promtool")}
+    paths = {name: write_script(tmp_path, name, says) for name in ("prometheus", "promtool")}
     assert system_tool(paths.get) == Tool("system", "2.42.0", tmp_path / "prometheus", tmp_path / "promtool")
 
 

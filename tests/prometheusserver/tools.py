@@ -16,12 +16,12 @@ _MODULE: Final = "github.com/prometheus/prometheus"
 
 
 class MissingToolError(Exception):
-    """A Prometheus is not on this machine; the text says how to get it."""
+    """Prometheus is not installed; the message says how to install it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Tool:
-    """One release of Prometheus: its server, and the tool that makes blocks from OpenMetrics."""
+    """One Prometheus release: the server and promtool."""
 
     name: str
     version: str
@@ -33,7 +33,7 @@ class Tool:
 
 
 def system_tool(which: Callable[[str], str | None] = shutil.which) -> Tool:
-    """The one on PATH: Debian's package, which ``make system-deps`` installs.
+    """Find the release on PATH, which ``make system-deps`` installs from Debian.
 
     Raises:
         MissingToolError: there is none.
@@ -42,14 +42,14 @@ def system_tool(which: Callable[[str], str | None] = shutil.which) -> Tool:
     if None in found:
         raise MissingToolError("no prometheus and promtool on PATH; run: sudo make system-deps")
     prometheus, promtool = (Path(str(path)) for path in found)
-    said = subprocess.run([prometheus, "--version"], capture_output=True, text=True, check=True)
-    # Older ones tell on one stream, newer ones on the other: "prometheus, version 2.42.0+ds (branch: ...".
-    version = (said.stdout + said.stderr).partition("version ")[2].split()[0].partition("+")[0]
+    result = subprocess.run([prometheus, "--version"], capture_output=True, text=True, check=True)
+    # Releases differ in which stream gets "prometheus, version 2.42.0+ds (branch: ...".
+    version = (result.stdout + result.stderr).partition("version ")[2].split()[0].partition("+")[0]
     return Tool("system", version, prometheus, promtool)
 
 
 def lab_tool(built: Callable[[], Toolbox] = toolbox) -> Tool:
-    """The lab's, built from its Go module; its programs do not know their release, so the module says it.
+    """Find the lab's build, whose version only its Go module records.
 
     Raises:
         MissingToolError: it is not built.
@@ -69,12 +69,11 @@ def _release() -> str:
 
 
 TOOLS: Final[Mapping[str, Callable[[], Tool]]] = {"system": system_tool, "lab": lab_tool}
-"""How to find each, by name."""
 
 
 @functools.cache
 def find(name: str) -> Tool:
-    """One of ``TOOLS``.
+    """Find one of ``TOOLS`` by name.
 
     Raises:
         MissingToolError: it is not on this machine.

@@ -8,7 +8,7 @@ Labels = frozenset[tuple[str, str]]
 
 
 def instant(address: str, query: str, time: float) -> list[dict[str, Any]]:
-    """What a query gives at a time."""
+    """Run an instant query and return its result."""
     answer = httpx.post(
         f"{address}/api/v1/query", data={"query": query, "time": f"{time}"}, trust_env=False, timeout=30.0
     )
@@ -17,7 +17,7 @@ def instant(address: str, query: str, time: float) -> list[dict[str, Any]]:
 
 
 def samples(address: str, start: float, end: float, selector: str = '{__name__!=""}') -> dict[Labels, list[list[Any]]]:
-    """All stored samples by series, each a time and a text, from one time to another, both included."""
-    # The beginning is left out by newer releases.
+    """Return stored [time, value text] pairs by series, both bounds included."""
+    # Newer releases exclude the start of a range, so add one second.
     found = instant(address, f"{selector}[{round((end - start + 1) * 1000)}ms]", end)
     return {frozenset(series["metric"].items()): series["values"] for series in found}

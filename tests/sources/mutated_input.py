@@ -1,4 +1,4 @@
-"""Reads damaged copies of sample files; ends with an error at the first that raises anything but an input error.
+"""Read damaged copies of sample files; fail on any exception but an input error.
 
 ``python tests/sources/mutated_input.py SAMPLES SEED ROUNDS``.
 """
@@ -94,7 +94,7 @@ def read_folder(path: Path) -> None:
 
 
 def read_scrape(path: Path) -> None:
-    """Read a file as the answer of an operator, in pieces."""
+    """Parse a file as a scrape response, in chunks."""
     parser = ExpositionParser(Selection(SELECTION.names, SELECTION.aggregated), "here")
     data = path.read_bytes()
     try:
@@ -112,7 +112,7 @@ def read_pasted(path: Path) -> None:
 
 
 def read_paste(path: Path) -> None:
-    """Read a file as a log or kubectl's output, and judge it."""
+    """Read and evaluate a file as a log or kubectl output."""
     reader = PasteReader()
     reader.read(path)
     reader.finish()

@@ -25,21 +25,20 @@ _OWN_LABELS: Final = re.compile(rb'(?<=[{,])(?:instance|job|pod)="[^"]*",?')
 
 
 class Handler(BaseHTTPRequestHandler):
-    """Leaves the answer to the server's behaviour."""
+    """Delegates responses to the server's behaviour."""
 
     server: "Server"
 
     def do_GET(self) -> None:
-        """Answer as scripted."""
         self.server.requests.append(self)
         self.server.behave(self)
 
     def log_message(self, format: str, *args: object) -> None:
-        """Keep quiet."""
+        pass
 
 
 class Server(ThreadingHTTPServer):
-    """One scripted server; ``released`` is set when the test is over, so that nothing hangs longer."""
+    """A scripted server; ``released`` unblocks its handlers when the test ends."""
 
     daemon_threads = True
     block_on_close = False
@@ -52,22 +51,19 @@ class Server(ThreadingHTTPServer):
         self.scheme = "http"
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away is no matter."""
+        """Ignore errors, such as client disconnects."""
 
     @property
     def url(self) -> str:
-        """Where it serves."""
         return f"{self.scheme}://127.0.0.1:{self.server_address[1]}/metrics"
 
     @property
     def endpoint(self) -> Endpoint:
-        """The same, parsed."""
         return Endpoint.parse(self.url)
 
 
 @contextmanager
 def serving(behave: Behaviour, *, tls: bool = False, port: int = 0) -> Iterator[Server]:
-    """A server while the block lasts."""
     server = Server(behave, port)
     if tls:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -80,7 +76,7 @@ def serving(behave: Behaviour, *, tls: bool = False, port: int = 0) -> Iterator[
 
 @contextmanager
 def lasting(server: ThreadingHTTPServer, released: threading.Event) -> Iterator[None]:
-    """Serve while the block lasts; whatever still waits is let go at its end."""
+    """Serve in a thread, and release blocked handlers on exit."""
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
     thread.start()
     try:
@@ -93,7 +89,7 @@ def lasting(server: ThreadingHTTPServer, released: threading.Event) -> Iterator[
 
 
 def send(handler: BaseHTTPRequestHandler, body: bytes, status: int = 200, kind: str = TEXT, **headers: str) -> None:
-    """One answer; keywords are headers, with _ for -."""
+    """Send one response; keywords are headers, with _ for -."""
     handler.send_response(status)
     if kind:
         handler.send_header("Content-Type", kind)
@@ -106,22 +102,22 @@ def send(handler: BaseHTTPRequestHandler, body: bytes, status: int = 200, kind: 
 
 
 def answer(body: bytes, status: int = 200, kind: str = TEXT, **headers: str) -> Behaviour:
-    """Always the same answer."""
+    """Always send the same response."""
     return lambda handler: send(handler, body, status, kind, **headers)
 
 
 def sequence(bodies: Sequence[bytes]) -> Behaviour:
-    """One body after another, then the last for ever."""
+    """Send one body per request, then repeat the last."""
     return lambda handler: send(handler, bodies[min(len(handler.server.requests), len(bodies)) - 1])
 
 
 def hang(handler: Handler) -> None:
-    """Say nothing until the test is over."""
+    """Send nothing until the test ends."""
     handler.server.released.wait()
 
 
 def snapshots(folder: Path = EXAMPLE) -> list[bytes]:
-    """What the operator of a recording served at each of its scrapes."""
+    """Rebuild the operator's response to each scrape of a recording."""
     by_time: dict[bytes, list[bytes]] = {}
     for line in gzip.decompress((folder / "metrics.om.gz").read_bytes()).splitlines():
         if not line.startswith(b"#"):
@@ -152,9 +148,9 @@ TYPES: Final = b"".join(
 
 
 class FastClock(Clock):
-    """Nobody waits: each pause only moves the hands, which each thread has for itself.
+    """A clock whose pauses advance per-thread time instead of waiting.
 
-    ``jumps`` moves the wall clock alone, by the pause's number.
+    ``jumps`` maps the index of a pause to seconds added to the wall clock only.
     """
 
     def __init__(self, wall: float = 1_795_980_685.564, jumps: dict[int, float] | None = None) -> None:
@@ -165,23 +161,21 @@ class FastClock(Clock):
 
     @property
     def now(self) -> float:
-        """What pauses of this thread have made."""
+        """This thread's simulated time."""
         return float(getattr(self._hands, "now", 1000.0))
 
     def move(self, seconds: float) -> None:
-        """Move this thread's hands."""
+        """Advance this thread's time."""
         self._hands.now = self.now + seconds
 
     def monotonic(self) -> float:
-        """The time of this thread."""
         return self.now
 
     def wall(self) -> float:
-        """The wall clock, with its jumps."""
         return self._wall + self.now - 1000.0
 
     def pause(self, stop: threading.Event, seconds: float) -> bool:
-        """Move on at once."""
+        """Advance the time and return immediately."""
         self.move(seconds)
         self._wall += self._jumps.get(len(self.pauses), 0.0)
         self.pauses.append(seconds)

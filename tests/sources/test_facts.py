@@ -25,14 +25,13 @@ HINT: Final = "`kuberay-advisor docs formats facts-file` lists the keys, their u
 
 
 def read(folder: Path, content: str | bytes) -> Facts:
-    """What a file with that content says."""
     path = folder / "operator.facts.yaml"
     path.write_bytes(content if isinstance(content, bytes) else content.encode())
     return read_facts(path)
 
 
 def refused(folder: Path, content: str | bytes) -> InputFormatError:
-    """The error that a file with that content is; it names the file and ends with 3."""
+    """Return the read error, checking its file name and exit code."""
     with pytest.raises(InputFormatError) as caught:
         read(folder, content)
     assert re.fullmatch(rf"{re.escape(str(folder / 'operator.facts.yaml'))}(:\d+)?", caught.value.where)
@@ -41,7 +40,7 @@ def refused(folder: Path, content: str | bytes) -> InputFormatError:
 
 
 def test_all_sections_of_a_facts_file_are_read(tmp_path: Path) -> None:
-    made = read(
+    facts = read(
         tmp_path,
         """
         operator: {name: kuberay, version: "1.4.0", queue: classic}
@@ -53,7 +52,7 @@ def test_all_sections_of_a_facts_file_are_read(tmp_path: Path) -> None:
         missing_metrics: [workqueue_depth]
         """,
     )
-    assert made == Facts(
+    assert facts == Facts(
         operator=OperatorFacts(name="kuberay", version="1.4.0", queue="classic"),
         controllers={
             "raycluster": ControllerFacts(

@@ -55,11 +55,10 @@ def test_saved_facts_files_give_the_stated_figures(name: str, shared: Path) -> N
 
 
 RECONCILES = [("r1", 1.0), ("r1", 19.0), ("r2", 21.0), ("r2", 39.0), ("r3", 41.0), ("r3", 59.0)]
-"""Reconcile and second of each line."""
+"""Reconcile ID and second of each log line."""
 
 
-def folder_with(folder: Path, log: bytes, shared: Path, name: str = "operator.log") -> Path:
-    """A recording with that log."""
+def write_recording(folder: Path, log: bytes, shared: Path, name: str = "operator.log") -> Path:
     (folder / "metrics.om").write_bytes((shared / "files" / "metrics.om").read_bytes())
     (folder / name).write_bytes(log)
     return folder
@@ -81,7 +80,7 @@ def folder_with(folder: Path, log: bytes, shared: Path, name: str = "operator.lo
 )
 def test_saved_logs_give_the_records_of_the_plain_log(name: str, shared: Path, tmp_path: Path) -> None:
     log = (shared / "files" / "logs" / f"{name}.log").read_bytes()
-    source = RecordingSource(folder_with(tmp_path, log, shared))
+    source = RecordingSource(write_recording(tmp_path, log, shared))
     records = list(source.log())
     assert [(record.reconcile_id, round(record.time - 1767225600, 6)) for record in records] == RECONCILES
     assert {(record.controller, record.namespace, record.name) for record in records} == {
@@ -98,7 +97,7 @@ LINES = [PLAIN % (second, second) for second in range(1, 4)]
 
 
 def quoted(line: str) -> str:
-    """A cell of a spreadsheet."""
+    """Quote a line as a CSV cell."""
     return '"' + line.replace('"', '""') + '"'
 
 
@@ -140,7 +139,7 @@ def quoted(line: str) -> str:
     ],
 )
 def test_wrapped_and_split_log_lines_are_read(text: str, shared: Path, tmp_path: Path) -> None:
-    source = RecordingSource(folder_with(tmp_path, text.encode(), shared))
+    source = RecordingSource(write_recording(tmp_path, text.encode(), shared))
     assert [record.reconcile_id for record in source.log()] == ["r1", "r2", "r3"]
 
 
@@ -148,7 +147,7 @@ def test_wrapped_and_split_log_lines_are_read(text: str, shared: Path, tmp_path:
 def test_prefixed_klog_lines_get_their_year_from_context(before: str, shared: Path, tmp_path: Path) -> None:
     klog = "I0101 00:00:09.000000       1 request.go:601] Waited for 1.5s due to client-side throttling, not priority"
     text = f"{LINES[0]}\n{before}{klog} and fairness, request: GET:https://10.0.0.1:443/api/v1/pods\n"
-    source = RecordingSource(folder_with(tmp_path, text.encode(), shared))
+    source = RecordingSource(write_recording(tmp_path, text.encode(), shared))
     _, wait = source.log()
     assert (wait.subject, wait.delay_seconds, wait.time) == (Subject.THROTTLED, 1.5, 1767225609.0)
 
@@ -157,7 +156,7 @@ def test_log_from_another_time_is_ignored_with_a_note(shared: Path, tmp_path: Pa
     """It would show an idle operator."""
     log = (shared / "files" / "logs" / "other-day.log").read_bytes()
     for text in (log, log.replace(b"01-01T03", b"01-01T23").replace(b"2026", b"2025")):
-        loaded = load_source(RecordingSource(folder_with(tmp_path, text, shared)))
+        loaded = load_source(RecordingSource(write_recording(tmp_path, text, shared)))
         assert loaded.observed.signals(loaded.info.window).log.conflicts.value is None
         (note,) = (note.message for note in loaded.info.notes if note.where == "operator log")
         assert "2026-01-01 00:00 to 2026-01-01 00:01" in note
@@ -165,10 +164,10 @@ def test_log_from_another_time_is_ignored_with_a_note(shared: Path, tmp_path: Pa
 
 def test_log_under_another_name_is_read_with_a_note(shared: Path, tmp_path: Path) -> None:
     log = (shared / "files" / "logs" / "timestamps.log").read_bytes()
-    source = RecordingSource(folder_with(tmp_path, log, shared, "kuberay-operator-0.txt"))
+    source = RecordingSource(write_recording(tmp_path, log, shared, "kuberay-operator-0.txt"))
     assert len(list(source.log())) == len(RECONCILES)
     assert [note.where for note in source.notes] == ["kuberay-operator-0.txt"]
-    source = RecordingSource(folder_with(tmp_path, log, shared))
+    source = RecordingSource(write_recording(tmp_path, log, shared))
     assert len(list(source.log())) == len(RECONCILES)
     assert [note.where for note in source.notes] == ["kuberay-operator-0.txt"]
 
@@ -221,7 +220,7 @@ def test_kubectl_output_is_read_as_object_changes(
 ) -> None:
     sample = shared / "files" / "objects" / text if len(text) < 30 else None
     content = text.encode() if sample is None else sample.read_bytes()
-    source = RecordingSource(folder_with(tmp_path, content, shared, "objects.jsonl"))
+    source = RecordingSource(write_recording(tmp_path, content, shared, "objects.jsonl"))
     found = list(source.changes())
     assert [(change.event, change.name, change.t - 1767225600) for change in found] == changes
     assert not any("skipped" in note.message for note in source.notes)
@@ -241,8 +240,8 @@ def test_nanosecond_timestamps_are_detected_and_noted(shared: Path) -> None:
     assert any("nanoseconds" in note.message for note in notes)
 
 
-def exported(series: Iterable[Series], form: str) -> str:
-    """What a program saves of the series."""
+def export_series(series: Iterable[Series], form: str) -> str:
+    """Format the series as a dump, CSV or query responses."""
     every = list(series)
     samples = [(item, time, value) for item in every for time, value in zip(item.times, item.values, strict=True)]
     if form == "dump":
@@ -276,7 +275,7 @@ def exported(series: Iterable[Series], form: str) -> str:
 def test_exported_series_give_the_samples_of_the_plain_file(form: str, shared: Path, tmp_path: Path) -> None:
     expected, _ = read_openmetrics(shared / "files" / "metrics.om", SELECTION)
     path = tmp_path / "saved"
-    path.write_text(exported(expected, form), encoding="utf-8")
+    path.write_text(export_series(expected, form), encoding="utf-8")
     source = RecordingSource(path)
     found = source.series(SELECTION)
     assert {(series.name, *series.labels.items()): (series.times, series.values) for series in found} == {
@@ -323,7 +322,7 @@ def test_tab_may_separate_name_and_value() -> None:
 def test_archived_recording_is_read_like_its_folder(form: str, shared: Path, tmp_path: Path) -> None:
     folder = tmp_path / "all" / "mine"
     folder.mkdir(parents=True)
-    folder_with(folder, (shared / "files" / "logs" / "plain.log").read_bytes(), shared)
+    write_recording(folder, (shared / "files" / "logs" / "plain.log").read_bytes(), shared)
     source = RecordingSource(Path(shutil.make_archive(str(tmp_path / "mine"), form, tmp_path / "all")))
     assert source.series(SELECTION).sample_count() > 0
     assert len(list(source.log())) == len(RECONCILES)

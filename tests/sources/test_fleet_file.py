@@ -24,14 +24,13 @@ STORE: Final = "http://store:9090"
 
 
 def read(folder: Path, text: str) -> tuple[FleetEntry, ...]:
-    """The operators of a file with this text."""
     path = folder / "fleet.yaml"
     path.write_text(text, encoding="utf-8")
     return read_fleet(path)
 
 
 def refused(folder: Path, text: str) -> str:
-    """The error that a file with this text is; it names the file and the page."""
+    """Return the read error's message, checking its file name and hint."""
     with pytest.raises(InputFormatError) as caught:
         read(folder, text)
     assert caught.value.where.startswith(str(folder / "fleet.yaml"))
@@ -40,7 +39,7 @@ def refused(folder: Path, text: str) -> str:
 
 
 def prometheus(folder: Path, text: str, defaults: str = "{}") -> PrometheusSpec:
-    """The store of the only operator."""
+    """Read a one-operator fleet file and return its Prometheus settings."""
     document = f"defaults: {{prometheus: {defaults}}}\noperators: [{{name: a, prometheus: {text}}}]\n"
     (entry,) = read(folder, document)
     assert entry.prometheus is not None
@@ -48,7 +47,7 @@ def prometheus(folder: Path, text: str, defaults: str = "{}") -> PrometheusSpec:
 
 
 def test_every_source_kind_is_read_with_paths_relative_to_the_file(tmp_path: Path) -> None:
-    made = read(
+    entries = read(
         tmp_path,
         f"""
         schema: kuberay-advisor/fleet/v1
@@ -59,8 +58,8 @@ def test_every_source_kind_is_read_with_paths_relative_to_the_file(tmp_path: Pat
           - {{name: live, scrape: {{urls: ["http://10.0.0.1:8080"], ca_file: ../ca.pem}}}}
         """,
     )
-    assert [member.name for member in made] == ["store", "recording", "facts", "live"]
-    store, recording, facts, live = made
+    assert [member.name for member in entries] == ["store", "recording", "facts", "live"]
+    store, recording, facts, live = entries
     assert store.prometheus == PrometheusSpec(url=STORE, bearer_token_file=str(tmp_path / "token"))
     assert recording.recording == str(tmp_path / "old" / "monday")
     assert facts.facts == "/tmp/some.facts.yaml"
@@ -79,7 +78,7 @@ def test_defaults_fill_missing_keys_and_null_clears_them(tmp_path: Path) -> None
 
 
 def test_default_version_and_args_apply_unless_overridden(tmp_path: Path) -> None:
-    made = read(
+    entries = read(
         tmp_path,
         """
         defaults: {version: "1.7.0", args: "--qps=100 --name 'a b'"}
@@ -90,7 +89,7 @@ def test_default_version_and_args_apply_unless_overridden(tmp_path: Path) -> Non
           - {name: d, facts: d.yaml}
         """,
     )
-    assert [(member.version, member.args) for member in made] == [
+    assert [(member.version, member.args) for member in entries] == [
         ("1.7.0", ("--qps=100", "--name", "a b")),
         ("1.6.1", ("--qps=20", "--name=x y")),
         (None, ()),
@@ -143,12 +142,12 @@ def test_entry_repr_hides_secrets() -> None:
 
 
 def one(text: str) -> str:
-    """A file with one operator."""
+    """Build a fleet file with one operator."""
     return f"operators: [{text}]\n"
 
 
 def in_store(text: str) -> str:
-    """A file with one operator in a store."""
+    """Build a fleet file with one operator read from Prometheus."""
     return one(f"{{name: a, prometheus: {{url: '{STORE}', {text}}}}}")
 
 

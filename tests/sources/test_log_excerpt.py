@@ -19,7 +19,6 @@ WHY = "client-side throttling, not priority and fairness"
 
 
 def read(folder: Path, text: str) -> LogExcerpt:
-    """What a text says."""
     path = folder / "operator.log"
     path.write_text(text, encoding="utf-8")
     return PasteReader().read(path)

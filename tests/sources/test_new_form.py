@@ -1,4 +1,4 @@
-"""A new file form is one file and one line: tried on a copy of the package."""
+"""A new file format needs one file and one line; tested on a copy of the package."""
 
 import json
 import os

@@ -23,7 +23,7 @@ Labels = frozenset[tuple[str, str]]
 
 
 def read(folder: Path, content: bytes | str, selection: Selection = SELECTION) -> tuple[SeriesStore, list[str]]:
-    """The series in a file that holds the content, and the messages of the notes."""
+    """Read the content as a file; return its series and note messages."""
     path = folder / "metrics.om"
     path.write_bytes(content.encode() if isinstance(content, str) else content)
     store, notes = read_openmetrics(path, selection)
@@ -41,7 +41,7 @@ def samples(store: SeriesStore, name: str) -> dict[Labels, list[tuple[float, flo
     return found
 
 
-def values_of(store: SeriesStore, name: str) -> list[tuple[float, float]]:
+def get_values(store: SeriesStore, name: str) -> list[tuple[float, float]]:
     """Times and values of the only series of the name."""
     (found,) = samples(store, name).values()
     return found
@@ -49,17 +49,17 @@ def values_of(store: SeriesStore, name: str) -> list[tuple[float, float]]:
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder whose files the examples of a property write over."""
+    """A folder that Hypothesis examples share and overwrite."""
     return tmp_path_factory.mktemp("openmetrics")
 
 
 def escaped(value: str) -> str:
-    """A label's value as OpenMetrics writes it."""
+    """Escape a label value for OpenMetrics."""
     return value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
 
 
 label_names = st.from_regex(r"[a-zA-Z_][a-zA-Z0-9_]{0,8}", fullmatch=True)
-# Line feeds are escaped; a carriage return before one is a line end of some systems, so it stands nowhere else.
+# Line feeds are escaped, so a carriage return in a value never forms a CRLF line ending.
 label_values = st.text(st.characters(codec="utf-8")) | st.text(st.sampled_from('\\"n{},= #\n'))
 label_sets = st.dictionaries(label_names, label_values, max_size=4)
 
@@ -141,19 +141,19 @@ class TestWhatIsKept:
 
     def test_non_finite_values_are_dropped(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, "up NaN 10\nup 1 20\nup +Inf 30\nup -Inf 40\nup 2 50\ndepth NaN 10\n# EOF\n")
-        assert values_of(store, "up") == [(20.0, 1.0), (50.0, 2.0)]
+        assert get_values(store, "up") == [(20.0, 1.0), (50.0, 2.0)]
         assert store.names() == {"up"}
         assert notes == []
 
     def test_samples_are_sorted_and_last_duplicate_wins(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, "up 3 30\nup 1 10\nup 2 20\nup 4 10\n# EOF\n")
-        assert values_of(store, "up") == [(10.0, 4.0), (20.0, 2.0), (30.0, 3.0)]
+        assert get_values(store, "up") == [(10.0, 4.0), (20.0, 2.0), (30.0, 3.0)]
         assert notes == []
 
     def test_overlapping_exports_are_not_summed_twice(self, tmp_path: Path) -> None:
         part = 'info{kind="job",name="a"} 1 10\ninfo{kind="job",name="a"} 1 20\ninfo{kind="job",name="b"} 1 20\n'
         store, notes = read(tmp_path, part + part + "# EOF\n")
-        assert values_of(store, "info") == [(10.0, 1.0), (20.0, 2.0)]
+        assert get_values(store, "info") == [(10.0, 1.0), (20.0, 2.0)]
         assert notes == []
 
     def test_exemplars_are_ignored(self, tmp_path: Path) -> None:
@@ -167,8 +167,8 @@ class TestWhatIsKept:
             'go_total 1 10 # {trace_id="a"} 0.5 9.5\n'
             "# EOF\n",
         )
-        assert values_of(store, "wait_bucket") == [(10.0, 1.0), (20.0, 2.0), (30.0, 3.0), (40.0, 4.0)]
-        assert values_of(store, "up") == [(10.0, 1.0)]
+        assert get_values(store, "wait_bucket") == [(10.0, 1.0), (20.0, 2.0), (30.0, 3.0), (40.0, 4.0)]
+        assert get_values(store, "up") == [(10.0, 1.0)]
         assert notes == []
 
     def test_label_values_may_contain_syntax_characters(self, tmp_path: Path) -> None:
@@ -192,13 +192,13 @@ class TestWhatIsKept:
         store, notes = read(
             tmp_path, '# HELP up x\r\n\r\n  up{a="1"}\t1   1795980721545\r\nup{a="1"}  0\t1795980723545  \r\n'
         )
-        assert values_of(store, "up") == [(1795980721.545, 1.0), (1795980723.545, 0.0)]
+        assert get_values(store, "up") == [(1795980721.545, 1.0), (1795980723.545, 0.0)]
         assert notes == []
 
     def test_more_timestamps_than_the_cache_holds_are_read(self, tmp_path: Path) -> None:
         count = 100_000
         store, notes = read(tmp_path, "".join(f"up 1 {number}\n" for number in range(count)) + "# EOF\n")
-        assert values_of(store, "up") == [(float(number), 1.0) for number in range(count)]
+        assert get_values(store, "up") == [(float(number), 1.0) for number in range(count)]
         assert notes == []
 
 
@@ -213,12 +213,12 @@ class TestWhatIsNoted:
             "up x 10\nup 1 x\nup 1 NaN\nup 1 +Inf\nup\nup 1 20 30\n\0\xff\n"
             "up 3 20\n# EOF\n",
         )
-        assert values_of(store, "up") == [(10.0, 1.0), (20.0, 3.0)]
+        assert get_values(store, "up") == [(10.0, 1.0), (20.0, 3.0)]
         assert notes == [Mentions("malformed ... 10 ... line 4")]
 
     def test_samples_without_timestamp_are_skipped_and_noted(self, tmp_path: Path) -> None:
         store, notes = read(tmp_path, 'up 1 10\nup 1\nup{a="b c"} 1\nup{a="b 7"} 1\nup 2 20\n# EOF\n')
-        assert values_of(store, "up") == [(10.0, 1.0), (20.0, 2.0)]
+        assert get_values(store, "up") == [(10.0, 1.0), (20.0, 2.0)]
         assert notes == [Mentions("timestamp ... 3 ... line 2")]
 
     def test_missing_eof_marker_is_noted(self, tmp_path: Path) -> None:
@@ -233,20 +233,20 @@ class TestWhatIsNoted:
     def test_concatenated_files_are_read_past_eof(self, tmp_path: Path) -> None:
         content = gzip.compress(b"up 1 10\n# EOF\n") + gzip.compress(b"up 2 20\n# EOF\n")
         store, notes = read(tmp_path, content)
-        assert values_of(store, "up") == [(10.0, 1.0), (20.0, 2.0)]
+        assert get_values(store, "up") == [(10.0, 1.0), (20.0, 2.0)]
         assert notes == []
 
     @pytest.mark.parametrize("rest", ["up 2 17959", "up", "# E", '# TYPE "'])
     def test_unfinished_last_line_is_dropped(self, tmp_path: Path, rest: str) -> None:
         """Its number may have lost digits."""
         store, notes = read(tmp_path, f"up 1 10\n\n{rest}")
-        assert values_of(store, "up") == [(10.0, 1.0)]
+        assert get_values(store, "up") == [(10.0, 1.0)]
         assert notes == [Mentions("cut off ... line 3")]
 
     def test_samples_before_gzip_damage_are_kept(self, tmp_path: Path) -> None:
         content = gzip.compress(b"".join(b"up %d %d\n" % (number, number) for number in range(1, 1000)))
         store, (note,) = read(tmp_path, content + content[:15] + b"\xff" * 100)
-        assert len(values_of(store, "up")) == 999
+        assert len(get_values(store, "up")) == 999
         assert note.startswith("damaged after line 999: ")
         assert note.endswith("; everything before was kept")
 
@@ -260,7 +260,7 @@ class TestWhatIsNoted:
                 read(folder, cut)
             return
         store, (note,) = read(folder, cut)
-        found = values_of(store, "up")
+        found = get_values(store, "up")
         assert found == [(float(time), float(time)) for time in times[: len(found)]]
         assert note.startswith("cut off after line ")
 
@@ -289,9 +289,9 @@ class TestWhatIsRefused:
 
 
 def with_prometheus_client(lines: Iterable[bytes]) -> dict[str, dict[Labels, list[tuple[float, float]]]]:
-    """What prometheus_client reads of the lines, by name and labels.
+    """Parse the lines with prometheus_client; return samples by name and labels.
 
-    Without the comments, since it wants the samples of a histogram in order of time and not of series.
+    Comments are dropped, because it requires a histogram's samples in time order, not in series order.
     """
     text = "".join(f"{line.decode()}\n" for line in lines if not line.startswith(b"#"))
     found: dict[str, dict[Labels, list[tuple[float, float]]]] = {}

@@ -25,18 +25,18 @@ OLD_WAIT = "Waited for {} due to client-side throttling, not priority and fairne
 
 
 def line(message: str = "Reconciling Ingress", /, **fields: object) -> bytes:
-    """A line of the RayCluster controller about one key, as zap writes it; fields may replace the usual ones."""
+    """Build a zap line of the RayCluster controller; ``fields`` override the defaults."""
     front = {"level": "info", "ts": STAMP, "logger": "controllers.RayCluster", "msg": message}
     return compact(front | {"RayCluster": KEY, "reconcileID": ID} | fields)
 
 
 def compact(fields: Mapping[str, object]) -> bytes:
-    """JSON without blanks."""
+    """Encode as JSON without spaces."""
     return json.dumps(fields, separators=(",", ":"), ensure_ascii=False).encode()
 
 
 def record(subject: Subject = Subject.LINE, **fields: object) -> LogRecord:
-    """What such a line gives."""
+    """Build the record expected for a ``line()``."""
     usual = LogRecord(
         time=TIME, subject=subject, controller="raycluster", namespace="team-a", name="atlas", reconcile_id=ID
     )
@@ -44,7 +44,7 @@ def record(subject: Subject = Subject.LINE, **fields: object) -> LogRecord:
 
 
 def parse(*lines: bytes) -> list[LogRecord]:
-    """Records of lines of which each one can be read."""
+    """Parse the lines and assert that all are readable."""
     parser = LogParser()
     found = list(parser.records(lines))
     assert (parser.lines, parser.unreadable) == (len(lines), 0)
@@ -343,7 +343,7 @@ class TestTheShortWay:
         digests = LogDigest(), LogDigest()
         for parsed in together:
             digests[0].add(parsed)
-            # A copy, so that the digest cannot take the short way for one object many times in a row.
+            # A copy bypasses the digest's fast path for a repeated identical object.
             digests[1].add(LogRecord(**{name: getattr(parsed, name) for name in parsed.__struct_fields__}))
         window = Window(together[0].time, together[-1].time)
         assert digests[0].totals(window) == digests[1].totals(window)

@@ -22,8 +22,8 @@ FAMILIES = [
 ]
 
 
-class Shown:
-    """What a test shows."""
+class FakeOperator:
+    """Fake operator that supplies the server's metrics, log and objects."""
 
     def __init__(self) -> None:
         self.log = Feed()
@@ -31,18 +31,15 @@ class Shown:
         self.families: Sequence[Family] = FAMILIES
 
     def metrics(self) -> Sequence[Family]:
-        """The operator's series."""
         return self.families
 
     def container_metrics(self) -> Sequence[Family]:
-        """Its container's."""
         return self.families[1:2]
 
 
 @contextmanager
-def serving(shown: Shown) -> Iterator[OperatorServer]:
-    """A server while the block lasts."""
-    server = OperatorServer("127.0.0.1", 0, shown)
+def serving(operator: FakeOperator) -> Iterator[OperatorServer]:
+    server = OperatorServer("127.0.0.1", 0, operator)
     try:
         yield server
     finally:
@@ -50,7 +47,7 @@ def serving(shown: Shown) -> Iterator[OperatorServer]:
 
 
 def ask(server: OperatorServer, path: str, **headers: str) -> tuple[int, str, str]:
-    """Status, type and body of one answer."""
+    """Send a GET request; return status, content type and body."""
     connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=HANG_SECONDS)
     try:
         connection.request("GET", path, headers=headers)
@@ -62,7 +59,7 @@ def ask(server: OperatorServer, path: str, **headers: str) -> tuple[int, str, st
 
 class TestServer:
     def test_metrics_are_served_in_the_requested_format(self) -> None:
-        with serving(Shown()) as server:
+        with serving(FakeOperator()) as server:
             text = ask(server, "/metrics")
             openmetrics = ask(server, "/metrics", Accept=OPENMETRICS)
             container = ask(server, "/metrics/cadvisor")
@@ -76,16 +73,16 @@ class TestServer:
         assert container[2] == "# TYPE b gauge\nb 0.5\n"
 
     def test_operator_that_is_down_answers_503(self) -> None:
-        shown = Shown()
-        shown.families = []
-        with serving(shown) as server:
+        operator = FakeOperator()
+        operator.families = []
+        with serving(operator) as server:
             assert ask(server, "/metrics")[0] == 503
 
     def test_log_is_served_whole_or_by_tail_lines(self) -> None:
-        shown = Shown()
-        shown.log.add(["one", "two", "three"])
-        shown.objects.add(['{"t":1}'])
-        with serving(shown) as server:
+        operator = FakeOperator()
+        operator.log.add(["one", "two", "three"])
+        operator.objects.add(['{"t":1}'])
+        with serving(operator) as server:
             assert ask(server, "/log") == (200, "text/plain; charset=utf-8", "one\ntwo\nthree\n")
             assert ask(server, "/log?tailLines=1")[2] == "three\n"
             assert ask(server, "/log?tailLines=0")[2] == ""
@@ -93,19 +90,19 @@ class TestServer:
             assert ask(server, "/objects") == (200, "application/x-ndjson", '{"t":1}\n')
 
     def test_follow_streams_new_lines(self) -> None:
-        shown = Shown()
-        shown.log.add(["before"])
-        with serving(shown) as server:
+        operator = FakeOperator()
+        operator.log.add(["before"])
+        with serving(operator) as server:
             connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=HANG_SECONDS)
             connection.request("GET", "/log?follow=true&tailLines=0")
             answer = connection.getresponse()
-            shown.log.add(["after"])
+            operator.log.add(["after"])
             assert answer.readline() == b"after\n"
         assert answer.read() == b""
         connection.close()
 
     def test_followers_do_not_block_scrapes(self):
-        with serving(Shown()) as server, ExitStack() as followers:
+        with serving(FakeOperator()) as server, ExitStack() as followers:
             for _ in range(20):
                 connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=HANG_SECONDS)
                 connection.request("GET", "/log?follow=true")
@@ -113,14 +110,14 @@ class TestServer:
             assert ask(server, "/metrics")[0] == 200
 
     def test_disconnected_follower_does_not_harm_the_server(self) -> None:
-        shown = Shown()
-        with serving(shown) as server:
+        operator = FakeOperator()
+        with serving(operator) as server:
             connection = http.client.HTTPConnection("127.0.0.1", server.server_address[1], timeout=HANG_SECONDS)
             connection.request("GET", "/log?follow=true")
             connection.getresponse()
             connection.close()
             for _ in range(20):
-                shown.log.add(["x" * 100_000])
+                operator.log.add(["x" * 100_000])
                 time.sleep(0.01)
             assert ask(server, "/healthz")[2] == "ok"
 
@@ -137,12 +134,12 @@ class TestServer:
         ],
     )
     def test_each_path_has_its_status_code(self, path: str, status: int) -> None:
-        with serving(Shown()) as server:
+        with serving(FakeOperator()) as server:
             assert ask(server, path)[0] == status
 
     def test_address_in_use_is_refused(self) -> None:
-        with serving(Shown()) as server, pytest.raises(OSError, match="in use"):
-            OperatorServer("127.0.0.1", server.server_address[1], Shown())
+        with serving(FakeOperator()) as server, pytest.raises(OSError, match="in use"):
+            OperatorServer("127.0.0.1", server.server_address[1], FakeOperator())
 
 
 class TestExpositionText:

@@ -16,7 +16,7 @@ HEADERS: Final = "HTTP/1.1 200 OK\nContent-Type: text/plain; version=0.0.4\nDate
 
 
 def read(folder: Path, text: str | bytes) -> tuple[list[PastedScrape], list[str]]:
-    """The scrapes of a text, and what was said of it."""
+    """Return the text's scrapes and note messages."""
     path = folder / "metrics.txt"
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     scrapes, notes = read_pasted_metrics(path, SELECTION)
@@ -24,12 +24,12 @@ def read(folder: Path, text: str | bytes) -> tuple[list[PastedScrape], list[str]
 
 
 def figures(scrape: PastedScrape) -> dict[object, float]:
-    """Values by series, in no order."""
+    """Return values by series."""
     return {sample[:2]: sample.value for sample in scrape.samples}
 
 
 def wanted(folder: Path, text: str) -> dict[object, float]:
-    """What a text says as it was printed."""
+    """Return the figures of a text with one scrape and no notes."""
     ((scrape,), notes) = read(folder, text)
     assert notes == []
     return figures(scrape)

@@ -20,22 +20,21 @@ from tests.messages import Mentions
 HEAD = "name: mine\ntitle: Mine\nsummary: Ours.\n"
 
 
-def written(folder: Path, text: str) -> Path:
-    """A file with a text."""
+def write_profile(folder: Path, text: str) -> Path:
     path = folder / "mine.yaml"
     path.write_text(text, encoding="utf-8")
     return path
 
 
 def test_documented_profile_example_is_valid(tmp_path: Path) -> None:
-    profile = read_profile(written(tmp_path, read_example("formats", "profile")))
+    profile = read_profile(write_profile(tmp_path, read_example("formats", "profile")))
     assert (profile.name, profile.fixed_workers) == ("database-operator", {"restore": 1})
 
 
 @pytest.mark.parametrize("profile", PROFILES[1:], ids=lambda profile: profile.name)
 def test_profile_round_trips_through_json(tmp_path: Path, profile: object) -> None:
     text = msgspec.json.format(msgspec.json.encode(profile), indent=2).decode()
-    assert read_profile(written(tmp_path, text)) == profile
+    assert read_profile(write_profile(tmp_path, text)) == profile
 
 
 @pytest.mark.parametrize(
@@ -63,7 +62,7 @@ def test_profile_round_trips_through_json(tmp_path: Path, profile: object) -> No
     ],
 )
 def test_profile_error_names_file_line_and_key(tmp_path: Path, text: str, line: int, message: str) -> None:
-    path = written(tmp_path, text)
+    path = write_profile(tmp_path, text)
     with pytest.raises(InputFormatError) as caught:
         read_profile(path)
     assert caught.value.where == f"{path}:{line}"
@@ -83,7 +82,7 @@ def test_profile_error_names_file_line_and_key(tmp_path: Path, text: str, line: 
 )
 def test_invalid_profile_file_is_refused(tmp_path: Path, text: str, message: str) -> None:
     with pytest.raises(InputFormatError) as caught:
-        read_profile(written(tmp_path, text))
+        read_profile(write_profile(tmp_path, text))
     assert caught.value.message == Mentions(message)
 
 
@@ -116,6 +115,6 @@ def test_profile_path_is_resolved_against_the_naming_file(tmp_path: Path) -> Non
     assert get_profile_file("mine.yaml") == Path("mine.yaml")
     assert make_profile_absolute("mine.yml", tmp_path) == str(tmp_path / "mine.yml")
     assert make_profile_absolute("flux", tmp_path) == "flux"
-    chosen = select_profile(str(written(tmp_path, HEAD)))
+    chosen = select_profile(str(write_profile(tmp_path, HEAD)))
     assert chosen is not None
     assert chosen.why == Mentions("chosen ... mine.yaml")

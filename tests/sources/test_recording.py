@@ -28,7 +28,7 @@ KNOWN: Final = {"version": "1.7.0", "args": ["ray-operator", "--qps=5"], "start"
 
 
 def recording(folder: Path, **files: bytes) -> RecordingSource:
-    """A recording of these files, two underscores in a name being a dot."""
+    """Write a recording; ``__`` in a keyword becomes a dot in the file name."""
     for name, content in ({"metrics__om": METRICS} | files).items():
         (folder / name.replace("__", ".")).write_bytes(content)
     return RecordingSource(folder)
@@ -36,7 +36,7 @@ def recording(folder: Path, **files: bytes) -> RecordingSource:
 
 @pytest.fixture
 def _unprivileged() -> Iterator[None]:
-    """Run without the right of root to read everything."""
+    """Drop root privileges, so that file permissions apply."""
     user = os.geteuid()
     if user == 0:
         os.seteuid(65534)
@@ -45,7 +45,6 @@ def _unprivileged() -> Iterator[None]:
 
 
 def messages(source: RecordingSource) -> list[tuple[str, str]]:
-    """File and text of the notes."""
     return [(note.where, note.message) for note in source.notes]
 
 

@@ -64,7 +64,7 @@ def interrupt_at(scrapes: int, number: signal.Signals = signal.SIGINT) -> Callab
 
 
 class RecordedProgress:
-    """Records the progress, and calls a function each time."""
+    """Records progress and calls ``on_update`` after each update."""
 
     def __init__(self, on_update: Callable[["RecordedProgress"], object] = lambda _: None) -> None:
         self.said: list[str] = []
@@ -72,30 +72,26 @@ class RecordedProgress:
         self._on_update = on_update
 
     def say(self, text: str) -> None:
-        """Remember a line."""
         self.said.append(text)
 
     def update(self, text: str) -> None:
-        """Remember a state."""
         self.updates.append(text)
         self._on_update(self)
 
 
-def source_of(
+def make_source(
     *servers: Server, plan: ScrapePlan = QUICK, clock: Clock | None = None, reporter: RecordedProgress | None = None
 ) -> ScrapeSource:
-    """A source on some servers."""
     endpoints = distinguish_endpoints([server.endpoint for server in servers])
     return ScrapeSource(endpoints, Access(), plan, reporter=reporter, clock=clock)
 
 
-def times_of(store: SeriesStore) -> dict[str, list[float]]:
-    """Times of the queue's depth, by instance."""
+def get_sample_times(store: SeriesStore) -> dict[str, list[float]]:
+    """Return the sample times of ``workqueue_depth`` by instance."""
     return {series.labels["instance"]: list(series.times) for series in store.get("workqueue_depth")}
 
 
-def notes_of(source: ScrapeSource) -> list[str]:
-    """What the report will say of the scraping."""
+def get_notes(source: ScrapeSource) -> list[str]:
     return [note.message for note in source.notes]
 
 
@@ -117,22 +113,22 @@ class TestSchedule:
     def test_schedule_does_not_drift(self) -> None:
         class Slow(FastClock):
             def monotonic(self) -> float:
-                """Each look takes its time."""
+                """Each clock read takes 10 ms."""
                 self.move(0.01)
                 return self.now
 
         clock = Slow()
         with serving(answer(UP)) as server:
-            store = source_of(server, plan=ScrapePlan(20.0, 2.0), clock=clock).series(SELECTION)
-        (times,) = times_of(store).values()
+            store = make_source(server, plan=ScrapePlan(20.0, 2.0), clock=clock).series(SELECTION)
+        (times,) = get_sample_times(store).values()
         assert [round(time - times[0], 3) for time in times] == [2.0 * tick for tick in range(11)]
         assert 19.0 < sum(clock.pauses) < 20.0
 
     def test_wall_clock_jump_does_not_affect_sample_times(self) -> None:
         with serving(answer(UP)) as server:
             clock = FastClock(jumps={2: -3600.0, 4: 7200.0})
-            store = source_of(server, plan=ScrapePlan(10.0, 2.0), clock=clock).series(SELECTION)
-        (times,) = times_of(store).values()
+            store = make_source(server, plan=ScrapePlan(10.0, 2.0), clock=clock).series(SELECTION)
+        (times,) = get_sample_times(store).values()
         assert [round(time - times[0], 3) for time in times] == [0.0, 2.0, 4.0, 6.0, 8.0, 10.0]
 
     def test_missed_scrapes_become_gaps(self) -> None:
@@ -145,17 +141,17 @@ class TestSchedule:
                 return stopped
 
         with serving(answer(UP)) as server:
-            source = source_of(server, plan=ScrapePlan(12.0, 2.0), clock=Stalled())
-            (times,) = times_of(source.series(SELECTION)).values()
+            source = make_source(server, plan=ScrapePlan(12.0, 2.0), clock=Stalled())
+            (times,) = get_sample_times(source.series(SELECTION)).values()
         assert [round(time - times[0]) for time in times] == [0, 2, 10, 12]
-        assert notes_of(source) == [Mentions("3 of 7 ... in time")]
+        assert get_notes(source) == [Mentions("3 of 7 ... in time")]
 
 
 class TestReplicas:
     def test_each_address_is_an_instance_with_shared_times(self) -> None:
         with serving(answer(UP)) as one, serving(answer(UP)) as other:
-            source = source_of(one, other, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
-            found = times_of(source.series(SELECTION))
+            source = make_source(one, other, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
+            found = get_sample_times(source.series(SELECTION))
         assert found.keys() == {one.endpoint.instance, other.endpoint.instance}
         assert len({tuple(times) for times in found.values()}) == 1
 
@@ -164,16 +160,16 @@ class TestReplicas:
             reporter = RecordedProgress(
                 lambda seen: "succeeded: 5, failed: 0" in seen.updates[-1] and bad.released.set()
             )
-            source = source_of(good, bad, plan=ScrapePlan(8.0, 2.0), clock=FastClock(), reporter=reporter)
-            (times,) = times_of(source.series(SELECTION)).values()
+            source = make_source(good, bad, plan=ScrapePlan(8.0, 2.0), clock=FastClock(), reporter=reporter)
+            (times,) = get_sample_times(source.series(SELECTION)).values()
             assert bad.released.is_set()
         assert len(times) == 5
-        assert notes_of(source) == [Mentions("5 of 5")]
+        assert get_notes(source) == [Mentions("5 of 5")]
 
     @pytest.mark.usefixtures("real_timeouts")
     def test_hanging_endpoint_times_out_within_the_interval(self) -> None:
         with serving(hang) as server, pytest.raises(InputNotFoundError, match=r"0\.09 s"):
-            source_of(server, plan=ScrapePlan(0.1, 0.1), clock=FastClock()).series(SELECTION)
+            make_source(server, plan=ScrapePlan(0.1, 0.1), clock=FastClock()).series(SELECTION)
 
     def test_path_distinguishes_endpoints_of_one_address(self) -> None:
         urls = ("http://a/x", "http://a/y", "http://b")
@@ -188,20 +184,20 @@ class TestReplicas:
     def test_several_processes_behind_one_address_are_noted(self) -> None:
         bodies = [UP + b"process_start_time_seconds %d\n" % start for start in (5, 7, 5, 7)]
         with serving(sequence(bodies)) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
             source.series(SELECTION)
-        assert notes_of(source) == [Mentions("several processes")]
+        assert get_notes(source) == [Mentions("several processes")]
 
     def test_restart_is_not_noted_as_a_second_process(self) -> None:
         bodies = [UP + b"process_start_time_seconds %d\n" % start for start in (5, 5, 7, 7)]
         with serving(sequence(bodies)) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
             source.series(SELECTION)
-        assert notes_of(source) == []
+        assert get_notes(source) == []
 
 
-def scraping_with(fetch: Fetch, clock: Clock) -> Scraping:
-    """A run whose endpoint is read by a function."""
+def make_scraping(fetch: Fetch, clock: Clock) -> Scraping:
+    """Build a scraping run with a custom fetch function."""
     endpoints = [Endpoint.parse("http://a")]
     return Scraping(endpoints, Access(), QUICK, None, reporter=SilentReporter(), clock=clock, fetch=fetch)
 
@@ -213,29 +209,29 @@ class TestFailures:
             send(handler, UP, 503 if failing else 200)
 
         with serving(behave) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))
-            (times,) = times_of(source.series(SELECTION)).values()
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))
+            (times,) = get_sample_times(source.series(SELECTION)).values()
         assert [round(time - times[0]) for time in times] == [0, 6, 8]
-        assert notes_of(source) == [Mentions("2 of 5 ... 503")]
+        assert get_notes(source) == [Mentions("2 of 5 ... 503")]
 
     def test_openmetrics_without_eof_is_discarded(self) -> None:
         whole = answer(UP + b"# EOF\n", kind="application/openmetrics-text")
         cut = answer(UP, kind="application/openmetrics-text")
         with serving(lambda handler: (cut if len(handler.server.requests) == 2 else whole)(handler)) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
-            (times,) = times_of(source.series(SELECTION)).values()
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(6.0, 2.0))
+            (times,) = get_sample_times(source.series(SELECTION)).values()
         assert len(times) == 3
-        assert "# EOF" in notes_of(source)[0]
+        assert "# EOF" in get_notes(source)[0]
 
     def test_malformed_lines_are_counted(self) -> None:
         with serving(answer(UP + b"workqueue_depth x\n")) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(4.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(4.0, 2.0))
             source.series(SELECTION)
-        assert notes_of(source) == ["malformed lines skipped: 3"]
+        assert get_notes(source) == ["malformed lines skipped: 3"]
 
     def test_constant_failure_ends_early_with_last_reason(self) -> None:
         with serving(answer(b"", 404)) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(3000.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(3000.0, 2.0))
             with pytest.raises(InputNotFoundError, match="status 404 Not Found") as failed:
                 source.series(SELECTION)
         assert failed.value.where == server.url
@@ -243,14 +239,14 @@ class TestFailures:
 
     def test_short_run_with_only_failures_is_an_error(self) -> None:
         with serving(answer(b"<html>", kind="")) as server, pytest.raises(InputNotFoundError, match="of 2, the last"):
-            source_of(server, clock=FastClock(), plan=ScrapePlan(2.0, 2.0)).series(SELECTION)
+            make_source(server, clock=FastClock(), plan=ScrapePlan(2.0, 2.0)).series(SELECTION)
 
     def test_unexpected_exception_in_thread_is_raised(self) -> None:
         def broken(*_: object) -> None:
             raise RuntimeError("bug")
 
         with pytest.raises(RuntimeError, match="bug"):
-            scraping_with(broken, FastClock()).run(lambda *_: None)
+            make_scraping(broken, FastClock()).run(lambda *_: None)
 
     @pytest.mark.usefixtures("real_timeouts")
     def test_stuck_thread_does_not_block_the_end(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -264,7 +260,7 @@ class TestFailures:
         monkeypatch.setattr(scraping_module, "_LATE_SECONDS", HANG_SECONDS)
         try:
             with pytest.raises(InputNotFoundError, match="no answer"):
-                scraping_with(stuck, Clock()).run(lambda *_: None)
+                make_scraping(stuck, Clock()).run(lambda *_: None)
         finally:
             released.set()
 
@@ -272,10 +268,10 @@ class TestFailures:
         monkeypatch.setattr(scraping_module, "_MAX_SERIES", 3)
         bodies = [b'workqueue_depth{x="%d"} 1\nworkqueue_depth 1\n' % number for number in range(5)]
         with serving(sequence(bodies)) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0))
             store = source.series(SELECTION)
         assert len(store.get("workqueue_depth")) == 3
-        assert notes_of(source) == [Mentions("3 series ... skipped: 3")]
+        assert get_notes(source) == [Mentions("3 series ... skipped: 3")]
 
 
 class TestEndingEarly:
@@ -284,27 +280,27 @@ class TestEndingEarly:
         before = signal.getsignal(number)
         reporter = RecordedProgress(interrupt_at(3, number))
         with serving(answer(UP)) as server:
-            source = source_of(server, plan=ScrapePlan(600.0, 0.02), reporter=reporter, clock=FastClock())
-            (times,) = times_of(source.series(SELECTION)).values()
+            source = make_source(server, plan=ScrapePlan(600.0, 0.02), reporter=reporter, clock=FastClock())
+            (times,) = get_sample_times(source.series(SELECTION)).values()
         assert len(times) >= 3
-        assert notes_of(source)[0] == Mentions("early ... 0 s ... 600 s")
+        assert get_notes(source)[0] == Mentions("early ... 0 s ... 600 s")
         assert reporter.said[-1] == Mentions("early ... 0 s ... 600 s ... succeeded")
         assert signal.getsignal(number) is before
 
     def test_second_ctrl_c_interrupts(self) -> None:
         reporter = RecordedProgress(lambda _: signal.raise_signal(signal.SIGINT))
         with serving(answer(UP)) as server, pytest.raises(KeyboardInterrupt):
-            source_of(server, plan=ScrapePlan(60.0, 0.02), reporter=reporter).series(SELECTION)
+            make_source(server, plan=ScrapePlan(60.0, 0.02), reporter=reporter).series(SELECTION)
 
     def test_interrupt_before_first_answer_is_an_error(self) -> None:
         reporter = RecordedProgress(interrupt_at(0))
         with serving(hang) as server, pytest.raises(InputNotFoundError, match="no scrape succeeded of 0"):
-            load_source(source_of(server, plan=ScrapePlan(600.0, 60.0), reporter=reporter))
+            load_source(make_source(server, plan=ScrapePlan(600.0, 60.0), reporter=reporter))
 
     def test_scraping_works_outside_the_main_thread(self) -> None:
         found: list[SeriesStore] = []
         with serving(answer(UP)) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(4.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(4.0, 2.0))
             thread = threading.Thread(target=lambda: found.append(source.series(SELECTION)))
             thread.start()
             thread.join()
@@ -315,7 +311,7 @@ class TestWhole:
     def test_progress_is_reported_while_scraping(self) -> None:
         reporter = RecordedProgress()
         with serving(answer(UP)) as server:
-            source_of(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0), reporter=reporter).series(SELECTION)
+            make_source(server, clock=FastClock(), plan=ScrapePlan(8.0, 2.0), reporter=reporter).series(SELECTION)
         assert reporter.said == [
             Mentions(f"{server.url} ... 2 s ... 8 s ... Ctrl-C"),
             Mentions("succeeded: 5 ... failed: 0"),
@@ -324,7 +320,7 @@ class TestWhole:
 
     def test_scrape_gives_the_same_figures_as_its_recording(self) -> None:
         with serving(sequence(snapshots())) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
             live = make_report(load_source(source), Options())
         recording = make_report(load_source(MetricsOnly()), Options())
         assert live.source.kind == "scrape"
@@ -339,13 +335,13 @@ class TestWhole:
             leader, other = (
                 stack.enter_context(serving(handler)) for handler in (sequence(snapshots()), answer(standby))
             )
-            source = source_of(leader, other, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
+            source = make_source(leader, other, clock=FastClock(), plan=ScrapePlan(36.0, 2.0))
             assert make_report(load_source(source), Options()).findings[0].code == "workers-saturated"
 
     def test_standby_alone_gives_not_leader_finding(self) -> None:
         body = b"leader_election_master_status 0\nprocess_start_time_seconds 1\nprocess_cpu_seconds_total 1\n"
         with serving(answer(body)) as server:
-            source = source_of(server, clock=FastClock(), plan=ScrapePlan(60.0, 2.0))
+            source = make_source(server, clock=FastClock(), plan=ScrapePlan(60.0, 2.0))
             report = make_report(load_source(source), Options())
         assert report.findings[0].code == "not-leader"
         assert (source.log(), source.changes(), source.log_lines) == ((), (), 0)

@@ -13,21 +13,19 @@ BODY = b"a 1\n" * 1000
 
 
 def get(server: Server, access: Access | None = None, seconds: float = 5.0) -> bytes:
-    """The body that the server gives."""
     pieces: list[bytes] = []
     fetch(server.endpoint, access or Access(), seconds, pieces.append)
     return b"".join(pieces)
 
 
 def failure(behave: Behaviour, seconds: float = 5.0) -> str:
-    """Why fetching from a server that behaves so fails."""
+    """Return the error text of a fetch from a server with this behaviour."""
     with serving(behave) as server, pytest.raises(ScrapeFailedError) as failed:
         get(server, seconds=seconds)
     return str(failed.value)
 
 
 def chunked(*chunks: bytes) -> bytes:
-    """A chunked body."""
     return b"".join(b"%x\r\n%s\r\n" % (len(chunk), chunk) for chunk in chunks)
 
 

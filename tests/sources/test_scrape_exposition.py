@@ -11,7 +11,7 @@ HERE = ("instance", "here:1")
 
 
 def parse(text: bytes, selection: Selection | None = SELECTION, piece: int = 1 << 16) -> Exposition:
-    """The text, fed in pieces."""
+    """Parse the text in chunks of ``piece`` bytes."""
     parser = ExpositionParser(selection, "here:1")
     for start in range(0, len(text), piece):
         parser.feed(text[start : start + piece])

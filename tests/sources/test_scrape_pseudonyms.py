@@ -18,8 +18,8 @@ RAYCLUSTERS = "/apis/ray.io/v1/namespaces/team-a/rayclusters"
 UUID = "24d3fe1b-51af-4825-b12b-cf0128d11c10"
 
 
-def one_name() -> Pseudonyms:
-    """Pseudonyms that know of a namespace and an object."""
+def make_pseudonyms() -> Pseudonyms:
+    """Return pseudonyms that have learned one namespace and one object name."""
     names = Pseudonyms(SECRET)
     names.learn(LogRecord(time=0.0, subject=Subject.LINE, namespace="team-a", name="rc-000"))
     return names
@@ -82,7 +82,7 @@ class TestNames:
 
 class TestTexts:
     def test_known_names_are_replaced_and_unknown_words_dropped(self) -> None:
-        names = one_name()
+        names = make_pseudonyms()
         text = 'pods "rc-000-head-x" is forbidden: exceeded quota: rc-000, in team-a/rc-000. code 403 at 10.0.0.1:6443'
         assert names.text(text) == (
             f'pods "…" is forbidden: exceeded quota: {names.get("rc-000")}, '
@@ -90,7 +90,7 @@ class TestTexts:
         )
 
     def test_conflict_is_still_recognised_after_anonymising(self) -> None:
-        names = one_name()
+        names = make_pseudonyms()
         names.get("object")
         text = f'Operation cannot be fulfilled on rayclusters.ray.io "rc-000": {CONFLICT_TEXT}'
         assert is_conflict(names.text(text))
@@ -99,13 +99,13 @@ class TestTexts:
     def test_control_flow_error_is_still_recognised_after_anonymising(self) -> None:
         assert CONTROL_FLOW_TEXTS.keys() == {error.name for error in CONTROL_FLOW_ERRORS}
         for name, text in CONTROL_FLOW_TEXTS.items():
-            found = control_flow_error(one_name().text(text + " rc-000"))
+            found = control_flow_error(make_pseudonyms().text(text + " rc-000"))
             assert found is not None
             assert found.name == name
 
     @given(st.text())
     def test_no_unknown_word_survives(self, text: str) -> None:
-        names = one_name()
+        names = make_pseudonyms()
         once = names.text(f"{text} rc-000 Grünau x_y-1234567")
         assert "rc-000" not in once
         assert "Grünau" not in once
@@ -138,11 +138,11 @@ class TestLines:
             ),
             Subject.EXPECTATION: (group, group if group == "head" else names.get(group)),
         }
-        told, shown = details.get(record.subject, ("", ""))
+        original, shown = details.get(record.subject, ("", ""))
         exact = record.subject is Subject.START or (verbose and record.subject is Subject.END)
         delayed = record.subject in (Subject.END, Subject.THROTTLED) and not exact
         record = msgspec.structs.replace(
-            record, exact=exact, detail=told, delay_seconds=record.delay_seconds if delayed else None
+            record, exact=exact, detail=original, delay_seconds=record.delay_seconds if delayed else None
         )
         line = names.line(record)
         (found,) = LogParser().records([line.encode()])

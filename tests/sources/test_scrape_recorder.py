@@ -50,7 +50,7 @@ def record(
     plan: ScrapePlan = PLAN,
     all_series: bool = False,
 ) -> tuple[Recorder, ScrapeSummary]:
-    """A recording of some servers, without waiting."""
+    """Record the servers with a clock that never waits."""
     recorder = Recorder(folder, beside, pseudonyms)
     endpoints = distinguish_endpoints([server.endpoint for server in servers])
     selection = None if all_series else SELECTION
@@ -58,13 +58,11 @@ def record(
     return recorder, recorder.record(scraping, plan)
 
 
-def analysed(folder: Path) -> Report:
-    """The report on a recording."""
+def analyse_recording(folder: Path) -> Report:
     return make_report(load_source(RecordingSource(folder)), Options())
 
 
-def numbers(report: Report) -> dict[str, float]:
-    """Every figure of a report."""
+def get_figures(report: Report) -> dict[str, float]:
     return {name: figure.value for name, figure in report.figures.items()}
 
 
@@ -75,8 +73,8 @@ def test_a_recording_gives_the_same_figures_as_the_live_scrape(tmp_path: Path) -
         # One address, so that all but the port is the same.
         source = ScrapeSource([second.endpoint], Access(), PLAN, clock=FastClock())
         live = make_report(load_source(source), Options())
-    recorded = analysed(tmp_path / "out")
-    assert numbers(recorded) == numbers(live)
+    recorded = analyse_recording(tmp_path / "out")
+    assert get_figures(recorded) == get_figures(live)
     assert [finding.code for finding in recorded.findings] == [finding.code for finding in live.findings]
     assert recorded.advice == live.advice
     assert recorded.source.notes == live.source.notes == ()
@@ -99,7 +97,7 @@ def test_folder_has_metrics_log_objects_and_setup(tmp_path: Path) -> None:
     assert (outcome.end - outcome.start, outcome.ok, recorder.problems) == (36.0, 19, [])
     for name in ("operator.log.gz", "objects.jsonl.gz"):
         assert gzip.decompress((folder / name).read_bytes()) == gzip.decompress((EXAMPLE / name).read_bytes())
-    report = analysed(folder)
+    report = analyse_recording(folder)
     assert report.findings[0].code == "workers-saturated"
     assert report.settings.qps.value == 100.0
 
@@ -121,7 +119,7 @@ def test_unused_series_are_recorded_only_on_request(tmp_path: Path) -> None:
 
 class TestPseudonyms:
     def names(self, folder: Path) -> set[str]:
-        """Every name that the example's log and objects hold."""
+        """Return all names in the recording's log and objects."""
         found: set[str] = set()
         for line in gzip.decompress((folder / "objects.jsonl.gz").read_bytes()).splitlines():
             change = json.loads(line)
@@ -139,11 +137,11 @@ class TestPseudonyms:
         with serving(sequence(bodies)) as first, serving(sequence(bodies)) as second:
             record(tmp_path / "plain", first, all_series=all_series)
             record(tmp_path / "clean", second, pseudonyms=pseudonyms, all_series=all_series)
-        text = everything(tmp_path / "clean")
+        text = read_files(tmp_path / "clean")
         survivors = [name for name in (*names, "rc-secret", "127.0.0.1", "10.0.0.", "/var/") if name in text]
         assert survivors == []
-        plain, clean = analysed(tmp_path / "plain"), analysed(tmp_path / "clean")
-        assert numbers(clean) == numbers(plain)
+        plain, clean = analyse_recording(tmp_path / "plain"), analyse_recording(tmp_path / "clean")
+        assert get_figures(clean) == get_figures(plain)
         for part in ("advice", "findings", "verdict"):
             shown = json.loads(msgspec.json.encode(getattr(clean, part)))
             assert without_names(getattr(plain, part), names, pseudonyms) == shown
@@ -165,13 +163,13 @@ class TestPseudonyms:
             for target, pseudonyms in (("plain", None), ("clean", Pseudonyms())):
                 record(tmp_path / target, server, beside=beside, pseudonyms=pseudonyms, plan=ScrapePlan(2.0, 2.0))
         for target in ("plain", "clean"):
-            # The samples of the operator itself, which hold no name of an object.
+            # Use the operator's real samples, which contain no object names.
             shutil.copy(folder / "metrics.om.gz", tmp_path / target / "metrics.om.gz")
             (tmp_path / target / "setup.json").unlink()
-        text = everything(tmp_path / "clean", ("operator.log.gz", "objects.jsonl.gz"))
+        text = read_files(tmp_path / "clean", ("operator.log.gz", "objects.jsonl.gz"))
         assert re.findall(r"rc-0|team-[a-z]|g0-worker|job-0|quota-", text) == []
-        plain, clean = analysed(tmp_path / "plain"), analysed(tmp_path / "clean")
-        assert numbers(clean) == numbers(plain)
+        plain, clean = analyse_recording(tmp_path / "plain"), analyse_recording(tmp_path / "clean")
+        assert get_figures(clean) == get_figures(plain)
         ranked = [[(finding.code, finding.severity) for finding in report.findings] for report in (plain, clean)]
         assert ranked[0] == ranked[1]
         knobs = [
@@ -187,7 +185,7 @@ class TestPseudonyms:
             record(
                 tmp_path / "out", server, beside=RecordingDetails(log, objects, "team-a", ()), pseudonyms=Pseudonyms()
             )
-        assert "team-a" not in everything(tmp_path / "out")
+        assert "team-a" not in read_files(tmp_path / "out")
 
     def test_version_number_survives_anonymising(self, tmp_path: Path) -> None:
         with serving(answer(UP)) as server:
@@ -195,8 +193,8 @@ class TestPseudonyms:
         assert json.loads((tmp_path / "out" / "setup.json").read_bytes())["version"] == "v1.7.0-rc.1"
 
 
-def everything(folder: Path, names: Sequence[str] = ()) -> str:
-    """The text of all files of a folder, or of some."""
+def read_files(folder: Path, names: Sequence[str] = ()) -> str:
+    """Concatenate the named files, or all files, decompressing as needed."""
     paths = [folder / name for name in names] or sorted(folder.iterdir())
     data = [path.read_bytes() for path in paths]
     return "\n".join(
@@ -205,7 +203,7 @@ def everything(folder: Path, names: Sequence[str] = ()) -> str:
 
 
 def without_names(part: object, names: set[str], pseudonyms: Pseudonyms) -> object:
-    """A part of a report with all names replaced."""
+    """Return part of a report as JSON data, with pseudonyms for names."""
     text = msgspec.json.encode(part).decode()
     for name in sorted(names, key=len, reverse=True):
         text = re.sub(rf"(?<![\w-]){re.escape(name)}(?![\w-])", pseudonyms.get(name), text)

@@ -22,37 +22,35 @@ h_count 3
 """
 
 
-def parsed(text: bytes) -> Exposition:
-    """Everything that the text holds."""
+def parse_exposition(text: bytes) -> Exposition:
     parser = ExpositionParser(None, "a:1")
     parser.feed(text)
     return parser.finish()
 
 
-def written(folder: Path, *texts: bytes) -> str:
-    """What becomes of some scrapes, two seconds apart."""
+def spool_scrapes(folder: Path, *texts: bytes) -> str:
+    """Spool the scrapes two seconds apart and return the sorted file's text."""
     path = folder / "metrics.om.gz"
     spool = SampleSpool(path)
     for number, text in enumerate(texts):
-        spool.take(1000.0 + 2.0 * number, parsed(text))
+        spool.take(1000.0 + 2.0 * number, parse_exposition(text))
     spool.sort()
     assert [entry.name for entry in folder.iterdir()] == [path.name]
     return gzip.decompress(path.read_bytes()).decode()
 
 
-def families_of(text: str) -> list[Metric]:
-    """What an independent parser of OpenMetrics sees; it fails on what is not valid."""
+def parse_families(text: str) -> list[Metric]:
+    """Parse with prometheus_client, an independent parser that rejects invalid OpenMetrics."""
     return list(text_string_to_metric_families(text))
 
 
-def types_of(text: str) -> dict[str, str]:
-    """Type by family."""
-    return {family.name: family.type for family in families_of(text)}
+def get_family_types(text: str) -> dict[str, str]:
+    return {family.name: family.type for family in parse_families(text)}
 
 
 def test_families_series_and_times_are_in_order(tmp_path: Path) -> None:
     text = b'# TYPE a_total counter\na_total{x="\\"\\n\\\\"} 1\n# TYPE b gauge\nb 2.5\na_total 3\nc 1e300\n'
-    assert written(tmp_path, text, text.replace(b"2.5", b"-2")).splitlines() == [
+    assert spool_scrapes(tmp_path, text, text.replace(b"2.5", b"-2")).splitlines() == [
         "# TYPE a counter",
         'a_total{instance="a:1",x="\\"\\n\\\\"} 1 1000.000',
         'a_total{instance="a:1",x="\\"\\n\\\\"} 1 1002.000',
@@ -86,14 +84,14 @@ UNKNOWN = dict.fromkeys(("h_bucket", "h_count", "h_sum"), "unknown")
     ],
 )
 def test_metric_type_is_kept_only_when_samples_fit_it(text: bytes, types: dict[str, str], tmp_path: Path) -> None:
-    assert types_of(written(tmp_path, text, text)) == types
+    assert get_family_types(spool_scrapes(tmp_path, text, text)) == types
 
 
 def test_real_scrapes_round_trip_as_valid_openmetrics(tmp_path: Path) -> None:
     texts = snapshots()
-    families = families_of(written(tmp_path, *texts))
+    families = parse_families(spool_scrapes(tmp_path, *texts))
     assert {family.type for family in families} == {"counter", "gauge", "unknown"}
-    served = [parsed(text).samples for text in texts]
+    served = [parse_exposition(text).samples for text in texts]
     assert sum(len(family.samples) for family in families) == sum(map(len, served))
     names = frozenset(sample.name for samples in served for sample in samples)
     store, notes = read_openmetrics(tmp_path / "metrics.om.gz", Selection(names, {}))
@@ -109,9 +107,9 @@ def test_real_scrapes_round_trip_as_valid_openmetrics(tmp_path: Path) -> None:
 def test_sorting_in_parts_gives_the_same_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "a").mkdir()
     (tmp_path / "b").mkdir()
-    whole = written(tmp_path / "a", *snapshots())
+    whole = spool_scrapes(tmp_path / "a", *snapshots())
     monkeypatch.setattr(openmetrics_writer, "_SAMPLES_AT_ONCE", 500)
-    parts = written(tmp_path / "b", *snapshots())
+    parts = spool_scrapes(tmp_path / "b", *snapshots())
     assert parts == whole
 
 
@@ -119,7 +117,7 @@ def test_a_killed_recording_can_be_read(tmp_path: Path) -> None:
     path = tmp_path / "metrics.om.gz"
     spool = SampleSpool(path)
     for number in range(3):
-        spool.take(1000.0 + number, parsed(b"b 1\n"))
+        spool.take(1000.0 + number, parse_exposition(b"b 1\n"))
         store, notes = read_openmetrics(path, Selection(frozenset({"b"}), {}))
         assert len(store.get("b")[0]) == number + 1
         assert "compressed" in notes[0].message
@@ -132,7 +130,7 @@ def test_a_failed_sort_leaves_the_samples(tmp_path: Path, monkeypatch: pytest.Mo
 
     path = tmp_path / "metrics.om.gz"
     spool = SampleSpool(path)
-    spool.take(1000.0, parsed(b"b 1\n"))
+    spool.take(1000.0, parse_exposition(b"b 1\n"))
     monkeypatch.setattr(openmetrics_writer, "_lines", full)
     with pytest.raises(OSError, match="No space"):
         spool.sort()
@@ -141,14 +139,14 @@ def test_a_failed_sort_leaves_the_samples(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 def test_no_scrape_gives_an_empty_file(tmp_path: Path) -> None:
-    assert written(tmp_path) == "# EOF\n"
+    assert spool_scrapes(tmp_path) == "# EOF\n"
 
 
 def test_too_many_series_are_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(openmetrics_writer, "_MAX_SERIES", 2)
     spool = SampleSpool(tmp_path / "metrics.om.gz")
-    spool.take(1.0, parsed(b"".join(b'b{x="%d"} 1\n' % number for number in range(5))))
-    spool.take(2.0, parsed(b'b{x="0"} 1\n'))
+    spool.take(1.0, parse_exposition(b"".join(b'b{x="%d"} 1\n' % number for number in range(5))))
+    spool.take(2.0, parse_exposition(b'b{x="0"} 1\n'))
     assert spool.refused == 3
     spool.close()
 
@@ -189,14 +187,14 @@ def test_any_scrape_is_written_as_valid_openmetrics(
         spool.take(1000.0 + number, Exposition(samples, types, 0, ended=False))
     spool.sort()
     text = gzip.decompress(path.read_bytes()).decode()
-    assert sum(len(family.samples) for family in families_of(text)) == total
+    assert sum(len(family.samples) for family in parse_families(text)) == total
 
 
 @given(st.binary(max_size=300))
 def test_any_label_bytes_round_trip(tmp_path_factory: pytest.TempPathFactory, noise: bytes) -> None:
     value = noise.replace(b"\\", b"").replace(b'"', b"").replace(b"\n", b"")
     try:
-        exposition = parsed(b'b{x="' + value + b'"} 1\n')
+        exposition = parse_exposition(b'b{x="' + value + b'"} 1\n')
     except UnusableExpositionError:
         return
     path = tmp_path_factory.mktemp("bytes") / "metrics.om.gz"

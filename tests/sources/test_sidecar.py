@@ -25,7 +25,7 @@ DEPTH: Final = Selection(frozenset({"workqueue_depth"}), {})
 
 
 def files(folder: Path = EXAMPLE) -> dict[str, bytes]:
-    """What a sidecar beside the operator of a recording would hold."""
+    """Convert a recording to the files that a sidecar would serve."""
     recording = RecordingSource(folder)
     series = recording.series(SELECTION)
     lines = "".join(f"{line}\n" for line in series_lines(series))
@@ -38,7 +38,7 @@ def files(folder: Path = EXAMPLE) -> dict[str, bytes]:
 
 
 def holding(held: dict[str, bytes], prefix: str = "") -> Behaviour:
-    """Answers as a sidecar that holds these; others are not found."""
+    """Serve these files like a sidecar; other paths give 404."""
 
     def behave(handler: Handler) -> None:
         name = handler.path.removeprefix(f"{prefix}/v1/recording/")
@@ -52,14 +52,13 @@ def holding(held: dict[str, bytes], prefix: str = "") -> Behaviour:
 
 
 @contextmanager
-def source_of(held: dict[str, bytes]) -> Iterator[SidecarSource]:
-    """A source on a sidecar that holds these."""
+def open_source(held: dict[str, bytes]) -> Iterator[SidecarSource]:
+    """Yield a source backed by a fake sidecar with these files."""
     with serving(holding(held)) as server, SidecarSource(parse_sidecar_url(root(server)), Access()) as source:
         yield source
 
 
 def root(server: Server) -> str:
-    """The URL without a path."""
     return server.url.removesuffix("/metrics")
 
 
@@ -89,7 +88,7 @@ class TestAddress:
 
 class TestReading:
     def test_sidecar_gives_the_same_report_as_its_recording(self) -> None:
-        with source_of(files()) as source:
+        with open_source(files()) as source:
             served = make_report(load_source(source), Options())
         recorded = make_report(load_source(RecordingSource(EXAMPLE)), Options())
         assert served.source.kind == "sidecar"
@@ -124,7 +123,7 @@ class TestReading:
             assert [handler.headers["X-Scope"] for handler in server.requests] == ["a"] * 4
 
     def test_temporary_folder_is_removed_on_exit(self) -> None:
-        with source_of({"metrics.om": TINY}) as source:
+        with open_source({"metrics.om": TINY}) as source:
             source.series(DEPTH)
             folder = source._folder
             assert folder is not None
@@ -134,7 +133,7 @@ class TestReading:
 
     def test_setup_is_known_after_samples_are_read(self) -> None:
         setup = Setup(version="1.7.0", args=("--qps=5",), start=1.0, end=2.0)
-        with source_of({"metrics.om": TINY, "setup.json": msgspec.json.encode(setup)}) as source:
+        with open_source({"metrics.om": TINY, "setup.json": msgspec.json.encode(setup)}) as source:
             assert (source.setup(), list(source.changes())) == (Setup(), [])
             source.series(DEPTH)
             assert source.setup() == setup
@@ -161,13 +160,13 @@ class TestProblems:
 
     def test_sidecar_without_samples_is_an_error(self) -> None:
         with (
-            source_of({"metrics.om": b"# EOF\n"}) as source,
+            open_source({"metrics.om": b"# EOF\n"}) as source,
             pytest.raises(InputFormatError, match="no sample"),
         ):
             source.series(DEPTH)
 
     def test_missing_log_objects_and_setup_are_noted(self) -> None:
-        with source_of({"metrics.om": TINY}) as source:
+        with open_source({"metrics.om": TINY}) as source:
             assert source.series(DEPTH).sample_count() == 1
             assert (list(source.log()), list(source.changes()), source.setup()) == ([], [], Setup())
             notes = {note.where: note.message for note in source.notes}
@@ -177,7 +176,7 @@ class TestProblems:
         held = files()
         held["log.jsonl"] = b'{"time":1.0,"subject":"start"}\n{"time":2.0,"subject":"of-a-later-version"}\n{"tim\n'
         held["objects.jsonl"] = b"[]\n" + held["objects.jsonl"]
-        with source_of(held) as source:
+        with open_source(held) as source:
             source.series(SELECTION)
             assert [record.time for record in source.log()] == [1.0]
             assert source.log_lines == 3

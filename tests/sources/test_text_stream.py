@@ -18,7 +18,6 @@ LINES = TEXT.split(b"\n")[:-1]
 
 
 def reader(folder: Path, content: bytes, chunk_bytes: int = 1 << 18) -> LineReader:
-    """A reader of a file that holds the content."""
     path = folder / "file"
     path.write_bytes(content)
     return LineReader(path, chunk_bytes=chunk_bytes)
@@ -26,7 +25,7 @@ def reader(folder: Path, content: bytes, chunk_bytes: int = 1 << 18) -> LineRead
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder whose files the examples of a property write over."""
+    """A folder that Hypothesis examples share and overwrite."""
     return tmp_path_factory.mktemp("textstream")
 
 

@@ -14,12 +14,10 @@ EXAMPLES: Final = sorted((ROOT / "advisor" / "examples" / "workloads").glob("*.y
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    """Where the test's file stands."""
     return tmp_path / "some.yaml"
 
 
 def read(path: Path, text: str) -> WorkloadFile:
-    """The file with this text."""
     path.write_text(text, encoding="utf-8")
     return read_workload(path)
 

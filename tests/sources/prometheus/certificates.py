@@ -40,8 +40,6 @@ _KEY: Final = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-no
 
 @dataclass(frozen=True)
 class Pair:
-    """A certificate and its key."""
-
     cert: Path
     key: Path
 
@@ -60,7 +58,7 @@ class Authority:
         self._run("req", "-x509", *_KEY, "-keyout", "ca.key", "-out", "ca.pem", "-subj", f"/CN={name}", "-days", "2")
 
     def sign(self, name: str, *, kind: str = "leaf", end: str = "20991231000000Z") -> Pair:
-        """A certificate of this name, which is its subject too."""
+        """Issue a certificate with ``name`` as file name and common name."""
         pair = Pair(self._folder / f"{name}.pem", self._folder / f"{name}.key")
         self._run("req", "-new", *_KEY, "-keyout", pair.key.name, "-out", f"{name}.csr", "-subj", f"/CN={name}")
         self._run(
@@ -76,7 +74,7 @@ class Authority:
 
 
 def server_context(pair: Pair, *, clients: Path | None = None) -> ssl.SSLContext:
-    """TLS of a server; with ``clients`` it wants a certificate that this authority has signed."""
+    """Build a server context; ``clients`` is the CA for required client certificates."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(pair.cert, pair.key)
     if clients is not None:

@@ -10,7 +10,7 @@ from tests.sources.prometheus.certificates import Authority, Pair
 
 @dataclass(frozen=True)
 class Certificates:
-    """An authority's certificate, and certificates that it or somebody else has signed."""
+    """A CA certificate, and certificates signed by it or another CA."""
 
     authority: Path
     server: Pair
@@ -23,7 +23,7 @@ class Certificates:
 
 @pytest.fixture(scope="session")
 def certificates(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
-    """Certificates for 127.0.0.1, and such as should not be taken."""
+    """Valid certificates for 127.0.0.1, and ones that must be rejected."""
     ours = Authority(tmp_path_factory.mktemp("authority"), "authority")
     theirs = Authority(tmp_path_factory.mktemp("stranger"), "stranger")
     return Certificates(

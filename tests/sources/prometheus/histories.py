@@ -30,7 +30,7 @@ def read_text(recording: Path) -> list[str]:
 def write_history(
     source: Path | Iterable[str], path: Path, labels: Mapping[str, str], *, late: float = 0.0, gap: Window | None = None
 ) -> Path:
-    """A recording's samples, or those of a text, with further labels, some seconds later and without those in a gap."""
+    """Write samples with extra labels, ``late`` seconds later, omitting those in ``gap``."""
     if isinstance(source, Path):
         source = read_text(source)
     with path.open("w", encoding="utf-8") as file:
@@ -45,7 +45,7 @@ def write_history(
 
 
 def span_of(recording: Path) -> Window:
-    """The time of a recording."""
+    """Return the recording's time range, with two seconds added at each end."""
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     return Window(setup["start"] - 2, setup["end"] + 2)
 
@@ -57,13 +57,13 @@ def report_on(url: str, span: Window, where: OperatorFilter | None = None, acces
 
 
 def report_with(client: PrometheusClient, span: Window, where: OperatorFilter | None = None) -> Report:
-    """The same by a client, which then knows what it cost."""
+    """Build the report with the caller's client, which records the query costs."""
     source = PrometheusSource(client, find_operator(client, where or OperatorFilter(), span), span)
     return make_report(load_source(source), UNSIMULATED)
 
 
 def numbers(report: Report) -> dict[str, object]:
-    """All that a report states in numbers, its findings and its advice."""
+    """Return a report's finding codes, advice and figures."""
     return {
         "findings": [finding.code.value for finding in report.findings],
         "advice": [(name, knob.direction, knob.value) for name, knob in report.advice.knobs()],
@@ -71,8 +71,7 @@ def numbers(report: Report) -> dict[str, object]:
     }
 
 
-def said(report: Report) -> str:
-    """All notes of the report."""
+def source_notes(report: Report) -> str:
     return "\n".join(note.message for note in report.source.notes)
 
 

@@ -32,7 +32,7 @@ Behaviour = Callable[["Handler"], None]
 
 @dataclass(frozen=True)
 class Request:
-    """One request as it came in; ``params`` are those of URL and form together."""
+    """A received request; ``params`` merges URL and form parameters."""
 
     method: str
     path: str
@@ -43,13 +43,12 @@ class Request:
 
 
 class Handler(BaseHTTPRequestHandler):
-    """Keeps connections, and leaves the answer to the store's behaviours."""
+    """Keep-alive handler that delegates responses to the store's behaviours."""
 
     server: "Store"
     protocol_version = "HTTP/1.1"
 
     def do_GET(self) -> None:
-        """Answer as scripted."""
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         url = urlsplit(self.path)
         params = parse_qs(url.query) | parse_qs(body.decode())
@@ -60,11 +59,11 @@ class Handler(BaseHTTPRequestHandler):
     do_POST = do_GET
 
     def log_message(self, format: str, *args: object) -> None:
-        """Keep quiet."""
+        pass
 
 
 class Store(ThreadingHTTPServer):
-    """The first request gets the first behaviour, and so on; those behind the last get the last."""
+    """Fake store that uses one behaviour per request and repeats the last."""
 
     daemon_threads = True
     block_on_close = False
@@ -81,14 +80,13 @@ class Store(ThreadingHTTPServer):
             self.scheme = "https"
 
     def answer(self, handler: Handler) -> None:
-        """Answer one request."""
         with self._lock:
             self.requests.append(handler.request_seen)
             behave = self._behaviours[min(len(self.requests), len(self._behaviours)) - 1]
         behave(handler)
 
     def finish_request(self, request: object, client_address: object) -> None:
-        """Shake hands first; with whom that fails, the connection stays, so that no word of TLS is lost with it."""
+        """Handshake first; on failure stay connected, so the TLS alert is not lost."""
         if isinstance(request, ssl.SSLSocket):
             try:
                 request.do_handshake()
@@ -98,67 +96,64 @@ class Store(ThreadingHTTPServer):
         self.RequestHandlerClass(request, client_address, self)
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away is no matter."""
+        """Ignore errors, such as client disconnects."""
 
     @property
     def host(self) -> str:
-        """Host and port."""
         return f"127.0.0.1:{self.server_address[1]}"
 
     @property
     def url(self) -> str:
-        """Where it serves."""
         return f"{self.scheme}://{self.host}"
 
 
 @contextmanager
 def serving(*behaviours: Behaviour, tls: ssl.SSLContext | None = None) -> Iterator[Store]:
-    """A store while the block lasts."""
     store = Store(behaviours, tls)
     with lasting(store, store.released):
         yield store
 
 
 def send(handler: Handler, body: bytes, status: int = 200, kind: str = JSON, **headers: str) -> None:
-    """One answer; keywords are headers, with _ for -."""
+    """Send one response; keywords are headers, with _ for -."""
     servers.send(handler, body, status, kind, **headers)
 
 
 def reply(body: bytes | str, status: int = 200, kind: str = JSON, **headers: str) -> Behaviour:
-    """Always the same answer."""
+    """Always send the same response."""
     data = body.encode() if isinstance(body, str) else body
     return lambda handler: send(handler, data, status, kind, **headers)
 
 
 def succeed(data: object, **more: object) -> Behaviour:
-    """A success with this data; keywords are further members."""
+    """Reply with a success envelope; keywords are extra JSON fields."""
     return reply(json.dumps({"status": "success", "data": data, **more}))
 
 
 def vector(*values: tuple[str, str], **more: object) -> Behaviour:
-    """A vector of series of these names and values, at one time."""
+    """Reply with an instant vector of (name, value) pairs."""
     result = [{"metric": {"__name__": name}, "value": [AT, value]} for name, value in values]
     return succeed({"resultType": "vector", "result": result}, **more)
 
 
 def refuse(kind: str, text: str, status: int, **headers: str) -> Behaviour:
-    """The API's own error."""
+    """Reply with a Prometheus API error."""
     return reply(json.dumps({"status": "error", "errorType": kind, "error": text}), status, **headers)
 
 
 def break_off(handler: Handler) -> None:
-    """Close the connection without a word."""
+    """Close the connection without a response."""
     handler.close_connection = True
 
 
 def hang(handler: Handler) -> None:
-    """Say nothing until the test is over."""
+    """Send nothing until the test ends."""
     handler.server.released.wait(HANG_SECONDS)
     handler.close_connection = True
 
 
 def raw(text: bytes) -> Behaviour:
-    """These bytes, then the end of the connection."""
+    """Send these bytes, then close the connection."""
 
     def behave(handler: Handler) -> None:
         handler.wfile.write(text)
@@ -168,7 +163,7 @@ def raw(text: bytes) -> Behaviour:
 
 
 def evaluate(handler: Handler) -> None:
-    """A range query of a series whose value is the time itself, evaluated at all steps from start to end."""
+    """Answer a range query with a series whose values equal their timestamps."""
     start, end, step = (round(float(handler.request_seen.params[name][0]) * 1000) for name in ("start", "end", "step"))
     values = [[time / 1000, str(time / 1000)] for time in range(start, end + 1, step)]
     matrix = [{"metric": {"__name__": "clock"}, "values": values}]
@@ -185,7 +180,7 @@ def ask(
     clock: Clock | None = None,
     query: Query = UP,
 ) -> Result:
-    """One instant query, with a clock that needs no waiting."""
+    """Run one instant query, by default with a clock that never waits."""
     with PrometheusClient(store.url, access, limits, clock=clock or FastClock()) as client:
         return client.instant(query, AT)
 
@@ -193,7 +188,7 @@ def ask(
 def failure(
     store: Store, access: Access | None = None, limits: Limits | None = None, clock: Clock | None = None
 ) -> AdvisorError:
-    """Why one instant query fails."""
+    """Run one instant query and return its error."""
     with pytest.raises(AdvisorError) as caught:
         ask(store, access, limits, clock)
     return caught.value
@@ -202,5 +197,5 @@ def failure(
 def message(
     store: Store, access: Access | None = None, limits: Limits | None = None, clock: Clock | None = None
 ) -> str:
-    """The whole text of the failure, with STORE for the address."""
+    """Return the query's error text, with STORE in place of the URL."""
     return str(failure(store, access, limits, clock)).replace(store.url, "STORE")

@@ -18,8 +18,7 @@ KEEP = " ... exclude each other"
 HEADER = "header ... ASCII"
 
 
-def basic(user: str, password: str) -> str:
-    """The header of basic authentication."""
+def encode_basic_auth(user: str, password: str) -> str:
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
@@ -127,9 +126,9 @@ class TestWhatIsSent:
                 client.instant(UP, AT)
                 assert client.name == store.url
         assert [request.headers["authorization"] for request in store.requests] == [
-            basic("me", "p:w"),
-            basic("me", "naïve pass"),
-            basic("me@x", "p/w"),
+            encode_basic_auth("me", "p:w"),
+            encode_basic_auth("me", "naïve pass"),
+            encode_basic_auth("me@x", "p/w"),
         ]
 
     def test_custom_headers_and_tenant_are_sent(self, tmp_path: Path) -> None:
@@ -170,7 +169,7 @@ class TestRefused:
 
     def test_refused_basic_auth_shows_user_but_not_password(self) -> None:
         access = Access(user="me", password=Secret("hidden"))
-        with serving(reply(f"who is {basic('me', 'hidden')} or hidden", 401, "text/plain")) as store:
+        with serving(reply(f"who is {encode_basic_auth('me', 'hidden')} or hidden", 401, "text/plain")) as store:
             text = message(store, access)
         assert text == Mentions("STORE/api/v1/query ... 401 ... password ... me ... who is Basic *** or ***")
         assert "hidden" not in text

@@ -78,17 +78,16 @@ def refused(why: str) -> str:
 
 
 def chunked(body: bytes) -> Behaviour:
-    """A body that says that it comes in chunks, and the end of the connection."""
+    """Send the body unchanged, declared as chunked, then close the connection."""
     return reply(body, Transfer_Encoding="chunked", Connection="close")
 
 
-def answering(kind: str, result: object) -> Behaviour:
-    """A success with a result of this type."""
+def reply_with_result(kind: str, result: object) -> Behaviour:
     return succeed({"resultType": kind, "result": result})
 
 
 def packed(body: bytes) -> Behaviour:
-    """A body that says that it is packed."""
+    """Send the body unchanged, declared as gzip."""
     return reply(body, Content_Encoding="gzip")
 
 
@@ -103,9 +102,12 @@ class TestWrongAnswers:
             (reply("{", kind=JSON), "cut off ... JSON"),
             (reply("[1]"), other("Expected `object`, got `array`")),
             (reply('{"status": "success", "data": []}'), other("Expected `object`, got `array`")),
-            (answering("string", [1, "a"]), other("'string'")),
-            (answering("scalar", [1, "a"]), other("float ... 'a'")),
-            (answering("vector", [{"metric": {"a": 1}}]), other("Expected `str`, got `int` - at `$.metric[...]`")),
+            (reply_with_result("string", [1, "a"]), other("'string'")),
+            (reply_with_result("scalar", [1, "a"]), other("float ... 'a'")),
+            (
+                reply_with_result("vector", [{"metric": {"a": 1}}]),
+                other("Expected `str`, got `int` - at `$.metric[...]`"),
+            ),
             (reply('{"status": "half"}'), other("'half'")),
             (reply("[" * 100_000), other("Expected `object`, got `array`")),
             (reply('{"message": "no page"}', 404), f"404 ... {HINT_API}"),
@@ -275,10 +277,10 @@ class TestSlow:
 
     def test_closing_the_client_aborts_running_requests(self) -> None:
         errors: list[AdvisorError] = []
-        asked = threading.Event()
+        request_received = threading.Event()
 
         def wait(handler: Handler) -> None:
-            asked.set()
+            request_received.set()
             hang(handler)
 
         with serving(wait) as store:
@@ -291,7 +293,7 @@ class TestSlow:
 
             thread = threading.Thread(target=query)
             thread.start()
-            asked.wait(HANG_SECONDS)
+            request_received.wait(HANG_SECONDS)
             client.close()
             thread.join(HANG_SECONDS)
         assert [error.message for error in errors] == ["the client was closed"]
@@ -335,7 +337,7 @@ class TestHuge:
 
 
 def _blanks() -> Iterator[bytes]:
-    """A hundred megabytes of blanks in one gzip stream, piece by piece."""
+    """Yield 100 MiB of spaces as one gzip stream, in chunks."""
     packer = zlib.compressobj(wbits=zlib.MAX_WBITS | 16)
     for _ in range(100):
         piece = packer.compress(b" " * (1 << 20)) + packer.flush(zlib.Z_SYNC_FLUSH)

@@ -34,8 +34,7 @@ from tests.sources.servers import FastClock
 
 
 @contextmanager
-def asking(*behaviours: Behaviour, **limits: Any) -> Iterator[tuple[Store, PrometheusClient]]:
-    """A store and its client."""
+def open_store_and_client(*behaviours: Behaviour, **limits: Any) -> Iterator[tuple[Store, PrometheusClient]]:
     with (
         serving(*behaviours) as store,
         PrometheusClient(store.url, None, Limits(**limits), clock=FastClock()) as client,
@@ -83,7 +82,7 @@ class TestAddresses:
 
 class TestInstant:
     def test_instant_query_posts_query_time_and_timeout(self) -> None:
-        with asking(OK) as (store, client):
+        with open_store_and_client(OK) as (store, client):
             result = client.instant(Query("up{a='b'}", "a test"), 1_796_000_000.1234)
         (request,) = store.requests
         assert (request.method, request.path) == ("POST", "/api/v1/query")
@@ -96,7 +95,7 @@ class TestInstant:
             "data": {"resultType": "vector", "result": [{"metric": {}, "value": [1, "2"]}] * 3},
         }
         text = json.dumps(body)
-        with asking(reply("", 503, ""), reply(text), refuse("bad_data", "no", 400)) as (_, client):
+        with open_store_and_client(reply("", 503, ""), reply(text), refuse("bad_data", "no", 400)) as (_, client):
             client.instant(UP, AT)
             with pytest.raises(StoreQueryError):
                 client.instant(Query("up{", "a typo"), AT)
@@ -110,7 +109,7 @@ class TestInstant:
 
 class TestRange:
     def test_short_range_is_one_request_aligned_to_the_step(self) -> None:
-        with asking(evaluate) as (store, client):
+        with open_store_and_client(evaluate) as (store, client):
             result = client.range(Query("clock", "time"), 1_000.0, 1_200.0, 60.0)
         assert [request.params for request in store.requests] == [
             {"query": ["clock"], "start": ["1020.000"], "end": ["1200.000"], "step": ["60.000"], "timeout": ["54.000"]}
@@ -120,7 +119,7 @@ class TestRange:
 
     @pytest.mark.parametrize("in_flight", [1, 2])
     def test_long_range_is_chunked_without_gaps_or_duplicates(self, in_flight: int) -> None:
-        with asking(evaluate, points=100, in_flight=in_flight) as (store, client):
+        with open_store_and_client(evaluate, points=100, in_flight=in_flight) as (store, client):
             result = client.range(Query("clock", "time"), 0.0, 999.0, 1.0)
         (series,) = result.series
         assert list(series.times) == list(series.values) == [float(second) for second in range(1000)]
@@ -153,7 +152,7 @@ class TestRange:
             start, end = (float(handler.request_seen.params[name][0]) for name in ("start", "end"))
             (refusal if end - start > 30.0 else evaluate)(handler)
 
-        with asking(limited, body_bytes=1800, attempts=1) as (store, client):
+        with open_store_and_client(limited, body_bytes=1800, attempts=1) as (store, client):
             result = client.range(Query("clock", "time"), 0.0, 99.0, 1.0)
         assert list(result.series[0].values) == [float(second) for second in range(100)]
         # 100, then 50, then four times 25.
@@ -161,18 +160,18 @@ class TestRange:
 
     def test_halving_gives_up_with_the_error_of_the_store(self) -> None:
         timed_out = refuse("timeout", "query timed out in expression evaluation", 503)
-        with asking(timed_out) as (store, client), pytest.raises(StoreQueryError) as caught:
+        with open_store_and_client(timed_out) as (store, client), pytest.raises(StoreQueryError) as caught:
             client.range(Query("clock", "a test"), 0.0, 9_999.0, 1.0)
         assert caught.value.message == Mentions("a test ... timeout: query timed out")
         assert len(store.requests) == 7
 
     def test_range_without_a_step_multiple_sends_no_request(self) -> None:
-        with asking(evaluate) as (store, client):
+        with open_store_and_client(evaluate) as (store, client):
             assert client.range(UP, 61.0, 119.0, 60.0).series == ()
         assert store.requests == []
 
     def test_reversed_range_is_refused(self) -> None:
-        with asking(evaluate) as (_, client), pytest.raises(ValueError, match=r"end.*start"):
+        with open_store_and_client(evaluate) as (_, client), pytest.raises(ValueError, match=r"end.*start"):
             client.range(UP, 2.0, 1.0, 1.0)
 
     def test_ctrl_c_closes_the_client(self) -> None:
@@ -201,7 +200,7 @@ class TestRange:
                 running -= 1
             evaluate(handler)
 
-        with asking(count, points=10) as (store, client):
+        with open_store_and_client(count, points=10) as (store, client):
             threads = [threading.Thread(target=client.range, args=(UP, 0.0, 99.0, 1.0)) for _ in range(3)]
             for thread in threads:
                 thread.start()
@@ -212,7 +211,7 @@ class TestRange:
 
 class TestIndex:
     def test_series_request_returns_label_sets(self) -> None:
-        with asking(succeed([{"__name__": "up", "job": "a"}])) as (store, client):
+        with open_store_and_client(succeed([{"__name__": "up", "job": "a"}])) as (store, client):
             assert client.series(["up"], 1.0, 2.0) == ({"__name__": "up", "job": "a"},)
         (request,) = store.requests
         assert (request.method, request.path) == ("POST", "/api/v1/series")
@@ -221,7 +220,7 @@ class TestIndex:
 
     def test_truncated_series_list_tries_narrower_selectors_then_warns(self) -> None:
         full, part = (succeed([{"a": str(number)} for number in range(count)]) for count in (7, 2))
-        with asking(full, part, full, series=5) as (store, client):
+        with open_store_and_client(full, part, full, series=5) as (store, client):
             assert len(client.series(["up"], 1.0, 2.0, narrower=["up{a='b'}"])) == 2
             assert client.warnings == ()
             assert len(client.series(["up"], 1.0, 2.0)) == 5

@@ -16,7 +16,15 @@ from advisor.sources.prometheus.operators import MARK, OperatorFilter, find_oper
 from tests.prometheusserver.server import served
 from tests.prometheusserver.synthetic import Fleet
 from tests.prometheusserver.tools import find_or_leave_out
-from tests.sources.prometheus.histories import numbers, read_text, report_on, report_with, said, span_of, write_history
+from tests.sources.prometheus.histories import (
+    numbers,
+    read_text,
+    report_on,
+    report_with,
+    source_notes,
+    span_of,
+    write_history,
+)
 
 
 @pytest.fixture(scope="module")
@@ -39,8 +47,8 @@ def test_ha_pair_gives_the_report_of_its_gapless_replica(label: str, recording: 
         pair = report_on(address, span)
     assert numbers(pair) == numbers(alone)
     assert pair.figures["api_server.rejected_per_second"].value == pytest.approx(2.0, rel=0.1)
-    assert f'those with {label}="b" are read' in said(pair)
-    assert label not in said(alone)
+    assert f'those with {label}="b" are read' in source_notes(pair)
+    assert label not in source_notes(alone)
 
 
 def api_server(span: Window) -> Iterator[str]:
@@ -68,7 +76,7 @@ def test_long_range_of_ha_pair_takes_at_most_twelve_requests(tmp_path: Path) -> 
     with served(tool, [whole, other]) as address, PrometheusClient(address) as client:
         pair = report_with(client, span)
         assert len(client.costs) <= 12
-    assert "as scraped" in said(pair)
+    assert "as scraped" in source_notes(pair)
     assert numbers(pair) == numbers(alone)
 
 

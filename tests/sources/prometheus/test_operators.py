@@ -94,7 +94,7 @@ def test_object_series_are_selected_without_namespace() -> None:
 
 
 class TestProfiles:
-    """With a profile its operators are meant, and none else unless somebody narrowed the choice."""
+    """A profile selects only its own operators, unless the user narrows the choice."""
 
     def test_profile_chooses_its_own_operator(self) -> None:
         operators = group_operators([*KUBERAY, FLUX])

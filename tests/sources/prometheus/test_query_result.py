@@ -17,7 +17,7 @@ INFINITE = float("inf")
 
 
 def bucket(low: float, high: float, count: float) -> Bucket:
-    """A bucket that holds its upper bound."""
+    """A bucket that includes its upper bound."""
     return Bucket(low, high, count, has_low=False, has_high=True)
 
 

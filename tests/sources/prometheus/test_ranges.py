@@ -16,7 +16,7 @@ STEPS = st.integers(1, 10**7)
 
 
 def times(chunk: Chunk) -> list[int]:
-    """Milliseconds of all times of a chunk."""
+    """Return the chunk's timestamps in milliseconds."""
     return [index * chunk.step_ms for index in range(chunk.first, chunk.first + chunk.count)]
 
 
@@ -60,17 +60,17 @@ def test_halving_covers_each_time_once(count: int, most: int, answered: int, in_
 
 
 def test_refused_chunk_size_is_not_tried_again() -> None:
-    asked: list[int] = []
+    requested_sizes: list[int] = []
 
     def ask(chunk: Chunk) -> int:
-        asked.append(chunk.count)
+        requested_sizes.append(chunk.count)
         if chunk.count > 30:
             raise StoreError("too much", too_much=True)
         return chunk.count
 
     assert sum(gather(Chunk(1000, 0, 400), 100, 6, 1, ask)) == 400
-    assert asked[:3] == [100, 50, 25]
-    assert set(asked[3:]) <= {25}
+    assert requested_sizes[:3] == [100, 50, 25]
+    assert set(requested_sizes[3:]) <= {25}
 
 
 @pytest.mark.parametrize("in_flight", [1, 2])

@@ -25,8 +25,8 @@ BY_HAND = f"run {sys.executable}"
 DENIED = reply("denied", 401, "text/plain")
 
 
-def wanting(token: str) -> Behaviour:
-    """Lets in who has this token."""
+def require_token(token: str) -> Behaviour:
+    """Accept only requests with this bearer token."""
 
     def behave(handler: Handler) -> None:
         (OK if handler.request_seen.headers.get("authorization") == f"Bearer {token}" else DENIED)(handler)
@@ -34,8 +34,8 @@ def wanting(token: str) -> Behaviour:
     return behave
 
 
-def printing(tmp_path: Path, text: str) -> tuple[Path, tuple[str, ...]]:
-    """A file, and a command that prints what is in it and notes that it ran."""
+def make_token_command(tmp_path: Path, text: str) -> tuple[Path, tuple[str, ...]]:
+    """Return a file, and a command that prints it and counts its runs."""
     file, runs = tmp_path / "printed", tmp_path / "runs"
     file.write_text(text, encoding="utf-8")
     program = f"print(open({str(file)!r}).read()); open({str(runs)!r}, 'a').write('x')"
@@ -65,7 +65,7 @@ class TestAgainstStores:
             os.utime(file, ns=(1, 1))
             DENIED(handler)
 
-        with serving(refuse, wanting("new")) as store, PrometheusClient(
+        with serving(refuse, require_token("new")) as store, PrometheusClient(
             store.url, Access(bearer_token_file=file)
         ) as client:  # fmt: skip
             assert client.instant(UP, AT).samples == 1
@@ -84,23 +84,29 @@ class TestAgainstStores:
         assert len(store.requests) == 2
 
     def test_token_command_is_rerun_on_401(self, tmp_path: Path) -> None:
-        file, command = printing(tmp_path, "old")
-        with serving(wanting("old")) as store, PrometheusClient(store.url, Access(token_command=command)) as client:
+        file, command = make_token_command(tmp_path, "old")
+        with (
+            serving(require_token("old")) as store,
+            PrometheusClient(store.url, Access(token_command=command)) as client,
+        ):
             client.instant(UP, AT)
             client.instant(UP, AT)
         assert (tmp_path / "runs").read_text(encoding="utf-8") == "x"
-        with serving(wanting("new")) as store, PrometheusClient(store.url, Access(token_command=command)) as client:
+        with (
+            serving(require_token("new")) as store,
+            PrometheusClient(store.url, Access(token_command=command)) as client,
+        ):
 
             def renew(handler: Handler) -> None:
                 file.write_text("new", encoding="utf-8")
                 DENIED(handler)
 
-            store._behaviours = (renew, wanting("new"))
+            store._behaviours = (renew, require_token("new"))
             client.instant(UP, AT)
         assert [request.headers["authorization"] for request in store.requests] == ["Bearer old", "Bearer new"]
 
     def test_refused_command_token_names_only_the_program(self, tmp_path: Path) -> None:
-        _, command = printing(tmp_path, "same-token")
+        _, command = make_token_command(tmp_path, "same-token")
         with serving(reply("no same-token", 401, "text/plain")) as store:
             text = message(store, Access(token_command=command))
         assert text == Mentions(f"STORE/api/v1/query ... 401 ... {sys.executable} ... no ***")
@@ -108,11 +114,11 @@ class TestAgainstStores:
         assert (tmp_path / "runs").read_text(encoding="utf-8") == "xx"
 
     def test_token_command_time_does_not_count_against_the_attempt(self, tmp_path: Path) -> None:
-        _, command = printing(tmp_path, "token")
+        _, command = make_token_command(tmp_path, "token")
 
         class Slow(FastClock):
             def monotonic(self) -> float:
-                # Running the command moves the hands by more than an attempt may take.
+                # Running the command advances the clock past the attempt's time limit.
                 return super().monotonic() + (1000.0 if (tmp_path / "runs").exists() else 0.0)
 
         limits = Limits(attempt_seconds=100.0, total_seconds=2000.0)
@@ -164,7 +170,7 @@ class TestFiles:
 
 
 def credential(token: str, end: float | None) -> bytes:
-    """What a program for kubectl prints."""
+    """Build the output of a kubectl credential plugin."""
     status = {"token": token}
     if end is not None:
         status["expirationTimestamp"] = dt.datetime.fromtimestamp(end, dt.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
@@ -265,5 +271,5 @@ class TestRunning:
         assert "hidden" not in str(caught.value)
         assert caught.value.__context__ is None
         with lock.open("w", encoding="utf-8") as file:
-            # Would wait for the inner program, had it been left alone.
+            # Blocks if the child process is still running.
             fcntl.flock(file, fcntl.LOCK_EX)

@@ -38,8 +38,7 @@ FORMS = (SECRET, BASIC)
 LIMITS = Limits(attempts=2, silence_seconds=0.4, first_pause_seconds=0.001)
 
 
-def in_a_file(folder: Path) -> Path:
-    """A file that holds the secret."""
+def write_secret(folder: Path) -> Path:
     path = folder / "secret"
     path.write_text(SECRET, encoding="utf-8")
     return path
@@ -47,18 +46,18 @@ def in_a_file(folder: Path) -> Path:
 
 WAYS: dict[str, Callable[[Path], Access]] = {
     "token": lambda _: Access(bearer_token=Secret(SECRET)),
-    "token file": lambda folder: Access(bearer_token_file=in_a_file(folder)),
+    "token file": lambda folder: Access(bearer_token_file=write_secret(folder)),
     "command": lambda _: Access(token_command=("echo", SECRET)),
     "user": lambda _: Access(user="me", password=Secret(SECRET)),
-    "password file": lambda folder: Access(user="me", password_file=in_a_file(folder)),
+    "password file": lambda folder: Access(user="me", password_file=write_secret(folder)),
     "header": lambda _: Access(headers={"X-Key": f"Key {SECRET}"}),
-    "header file": lambda folder: Access(header_files={"X-Key": in_a_file(folder)}),
+    "header file": lambda folder: Access(header_files={"X-Key": write_secret(folder)}),
     "url": lambda _: Access(),
 }
 
 
-def repeating(status: int, kind: str) -> Behaviour:
-    """A store that shows what it was sent."""
+def echo_credentials(status: int, kind: str) -> Behaviour:
+    """Echo the request's credentials in the response."""
 
     def behave(handler: Handler) -> None:
         seen = handler.request_seen.headers
@@ -75,14 +74,14 @@ def repeating(status: int, kind: str) -> Behaviour:
 
 STORES: dict[str, Behaviour] = {
     "good": OK,
-    "401": repeating(401, "text/plain"),
-    "403": repeating(403, "application/json"),
-    "500": repeating(500, "text/plain"),
-    "html": repeating(200, HTML),
-    "text": repeating(200, "text/plain"),
-    "error": repeating(400, "error"),
-    "warning": repeating(200, "warning"),
-    "json": repeating(200, "application/json"),
+    "401": echo_credentials(401, "text/plain"),
+    "403": echo_credentials(403, "application/json"),
+    "500": echo_credentials(500, "text/plain"),
+    "html": echo_credentials(200, HTML),
+    "text": echo_credentials(200, "text/plain"),
+    "error": echo_credentials(400, "error"),
+    "warning": echo_credentials(200, "warning"),
+    "json": echo_credentials(200, "application/json"),
     "cut": reply("{", Content_Length="99", Connection="close"),
     "break": break_off,
     "hang": hang,
@@ -94,7 +93,7 @@ STORES: dict[str, Behaviour] = {
 
 @pytest.fixture
 def log() -> Iterator[io.StringIO]:
-    """Everything that any library writes to its log, at its most detailed."""
+    """Capture the logs of all libraries at DEBUG level."""
     stream = io.StringIO()
     handler = logging.StreamHandler(stream)
     root = logging.getLogger()
@@ -106,19 +105,19 @@ def log() -> Iterator[io.StringIO]:
     root.setLevel(before)
 
 
-def texts_of(error: BaseException) -> Iterator[str]:
-    """All that an error shows, and all that it holds: causes, contexts, and the members of each."""
+def collect_error_texts(error: BaseException) -> Iterator[str]:
+    """Yield every text in an error, its causes, contexts and attributes."""
     seen: set[int] = set()
     waiting: list[BaseException | None] = [error]
     while waiting:
-        one = waiting.pop()
-        if one is None or id(one) in seen:
+        current = waiting.pop()
+        if current is None or id(current) in seen:
             continue
-        seen.add(id(one))
-        waiting += [one.__cause__, one.__context__]
-        yield from (str(one), repr(one), repr(one.args), repr(vars(one)))
-        for member in vars(one).values():
-            # As requests' errors hold the request with its headers.
+        seen.add(id(current))
+        waiting += [current.__cause__, current.__context__]
+        yield from (str(current), repr(current), repr(current.args), repr(vars(current)))
+        for member in vars(current).values():
+            # Errors from requests hold the request, including its headers.
             yield repr(getattr(member, "headers", ""))
             yield repr(getattr(member, "body", ""))
     yield "".join(traceback.format_exception(error))
@@ -136,7 +135,7 @@ def test_no_log_or_error_contains_a_secret(way: str, behaviour: str, tmp_path: P
             try:
                 texts.append(repr(client.instant(UP, AT)))
             except AdvisorError as error:
-                texts += texts_of(error)
+                texts += collect_error_texts(error)
             texts += [client.name, repr(client), str(client.costs), str(client.warnings), repr(vars(client))]
             texts += [repr(vars(part)) for part in vars(client).values() if hasattr(part, "__dict__")]
     sent = [f"{request.headers.get('authorization')} {request.headers.get('x-key')}" for request in store.requests]

@@ -26,7 +26,7 @@ KEY, SECRET = "AKIDEXAMPLE", "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"
 
 @pytest.fixture(autouse=True)
 def _own_aws(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[None]:
-    """Keys of AWS's own examples, and no files or machine roles of whoever runs the tests."""
+    """Use AWS's example keys; ignore the user's AWS files and instance role."""
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", KEY)
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", SECRET)
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
@@ -39,7 +39,7 @@ def _own_aws(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[None]:
 
 @pytest.fixture
 def fixed_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A clock that stands, for botocore's signatures."""
+    """Freeze the clock that botocore signs with."""
     monkeypatch.setattr("botocore.auth.get_current_datetime", lambda: NOW)
 
 
@@ -51,7 +51,7 @@ def test_signature_is_deterministic() -> None:
         "X-Amz-Date": "20261130T010203Z",
         "Authorization": (
             f"AWS4-HMAC-SHA256 Credential={KEY}/20261130/eu-west-1/aps/aws4_request, SignedHeaders=host;x-amz-date, "
-            f"Signature={_by_hand(url, body)}"
+            f"Signature={_compute_signature(url, body)}"
         ),
     }
     again = Signer("eu-west-1")
@@ -60,8 +60,8 @@ def test_signature_is_deterministic() -> None:
     assert "/us-east-1/execute-api/" in Signer("us-east-1", "execute-api").headers("GET", url, None)["Authorization"]
 
 
-def _by_hand(url: str, body: bytes) -> str:
-    """AWS Signature Version 4 from its description, without botocore."""
+def _compute_signature(url: str, body: bytes) -> str:
+    """Compute AWS Signature Version 4 from the specification, without botocore."""
 
     def mac(key: bytes, text: str) -> bytes:
         return hmac.new(key, text.encode(), hashlib.sha256).digest()

@@ -24,22 +24,21 @@ from tests.prometheusserver.tools import Tool, find_or_leave_out, installed
 from tests.support import shared_recordings
 
 LOOK_BACK = "--query.lookback-delta=2100ms"
-"""Imported blocks have no mark where a series ends, as a scrape would have left; one interval stands in for it."""
+"""Imported blocks have no staleness markers; a lookback of one scrape interval replaces them."""
 UNSIMULATED = override(Options(), ("policy.most_simulated_pods=0",))
 TOLERANCE = 0.02
 AT_SCRAPES_ONLY = ("demand.unready_cluster_seconds", "demand.unready_clusters_peak")
-"""A cluster is counted twice in the one interval in which its old condition still answers."""
+"""A cluster is counted twice in the one interval in which queries still return its old condition."""
 
 
 @pytest.fixture(params=installed(), scope="module")
 def tool(request: pytest.FixtureRequest) -> Tool:
-    """Each Prometheus that this machine has."""
     return find_or_leave_out(request.param)
 
 
 @contextmanager
-def source_of(tool: Tool, recording: Path, margin: float = 5.0) -> Iterator[PrometheusSource]:
-    """The recording's operator in a Prometheus of its own."""
+def open_source(tool: Tool, recording: Path, margin: float = 5.0) -> Iterator[PrometheusSource]:
+    """Yield a source for the recording's operator from a dedicated Prometheus."""
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     span = Window(setup["start"] - margin, setup["end"] + margin)
     with served(tool, recording, flags=[LOOK_BACK]) as address, PrometheusClient(address) as client:
@@ -47,7 +46,7 @@ def source_of(tool: Tool, recording: Path, margin: float = 5.0) -> Iterator[Prom
 
 
 def metrics_only(recording: Path, folder: Path) -> Path:
-    """The recording without what a Prometheus does not have."""
+    """Copy the recording without its log and objects, which Prometheus lacks."""
     folder.mkdir()
     for name in ("metrics.om.gz", "setup.json"):
         shutil.copy(recording / name, folder)
@@ -55,7 +54,7 @@ def metrics_only(recording: Path, folder: Path) -> Path:
 
 
 def differences(found: Report, wanted: Report) -> list[str]:
-    """What is said differently."""
+    """List the differences in findings, advice and figures."""
     wrong = []
     if [finding.code for finding in found.findings] != [finding.code for finding in wanted.findings]:
         wrong.append(f"findings {[finding.code.value for finding in found.findings]}")
@@ -72,25 +71,27 @@ def differences(found: Report, wanted: Report) -> list[str]:
     return wrong
 
 
-def compared(tool: Tool, recording: Path, folder: Path) -> list[str]:
-    """What is said differently of a recording once it is in a Prometheus."""
-    told = RecordingSource(recording).setup()
-    with source_of(tool, recording) as source:
-        found = make_report(load_source(source, overrides=told), UNSIMULATED)
+def compare_with_files(tool: Tool, recording: Path, folder: Path) -> list[str]:
+    """List how a recording's report differs when read from Prometheus."""
+    overrides = RecordingSource(recording).setup()
+    with open_source(tool, recording) as source:
+        found = make_report(load_source(source, overrides=overrides), UNSIMULATED)
     wanted = analyse(RecordingSource(metrics_only(recording, folder / recording.name)), UNSIMULATED)
     return [f"{recording.name}: {difference}" for difference in differences(found, wanted)]
 
 
 @pytest.mark.parametrize("name", ["throttled-one-worker", "standby-replica", "hot-key-big-scale-up"])
 def test_findings_and_figures_are_those_of_the_recording(tool: Tool, data: Path, tmp_path: Path, name: str) -> None:
-    assert compared(tool, data / "recordings" / name, tmp_path) == []
+    assert compare_with_files(tool, data / "recordings" / name, tmp_path) == []
 
 
 @pytest.mark.release
 @pytest.mark.slow
 def test_every_recording_gives_same_report_through_prometheus(tool: Tool, shared: Path, tmp_path: Path) -> None:
     wrong = [
-        difference for folder in shared_recordings(shared).values() for difference in compared(tool, folder, tmp_path)
+        difference
+        for folder in shared_recordings(shared).values()
+        for difference in compare_with_files(tool, folder, tmp_path)
     ]
     assert wrong == []
 

@@ -8,7 +8,6 @@ from advisor.sources.prometheus.source import splice
 
 
 def series(name: str, samples: dict[float, float], **labels: str) -> Series:
-    """A series of these samples."""
     return Series(name, labels, array("d", samples), array("d", samples.values()))
 
 

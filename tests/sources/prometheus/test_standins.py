@@ -30,7 +30,7 @@ from tests.sources.prometheus.histories import (
     read_written,
     report_on,
     report_with,
-    said,
+    source_notes,
     span_of,
     write_history,
 )
@@ -43,13 +43,12 @@ Ask = Callable[[dict[str, list[str]]], str]
 
 
 @contextmanager
-def before(
+def run_proxy(
     address: str, change: Change = dict, *, prefix: str = "", tenant: str | None = None, ask: Ask = lambda _: ""
 ) -> Iterator[str]:
-    """A store that answers what a Prometheus answers, changed.
+    """Run a proxy that applies ``change`` to the responses of a Prometheus.
 
-    It may have a path of its own, and want a tenant; ``ask`` changes the parameters of a request, or says why it is
-    refused.
+    It can require a path prefix and a tenant. ``ask`` edits a request's parameters or returns a reason to refuse it.
     """
 
     def behave(handler: Handler) -> None:
@@ -74,18 +73,18 @@ def test_thanos_partial_response_warning_is_in_the_report(data: Path) -> None:
     labelled = target({"cluster": "eu-1"}, "keep")
     with (
         served(find_or_leave_out("system"), recording, target=labelled) as address,
-        before(address, lambda answer: {**answer, "warnings": [warning]}) as url,
+        run_proxy(address, lambda answer: {**answer, "warnings": [warning]}) as url,
     ):
         report = report_on(url, span_of(recording), OperatorFilter(cluster="eu-1"))
     assert report.findings[0].code == "client-throttled"
-    assert warning in said(report)
+    assert warning in source_notes(report)
 
 
 def test_mimir_needs_path_prefix_and_tenant(data: Path) -> None:
     recording = data / "recordings" / NAME
     with (
         served(find_or_leave_out("system"), recording) as address,
-        before(address, prefix="/prometheus", tenant="team-a") as url,
+        run_proxy(address, prefix="/prometheus", tenant="team-a") as url,
     ):
         assert report_on(url, span_of(recording), access=Access(tenant="team-a")).findings[0].code == "client-throttled"
         with pytest.raises(StoreAccessError, match="401"):
@@ -100,11 +99,11 @@ def test_victoriametrics_partial_flag_is_in_the_report(data: Path) -> None:
 
     with (
         served(find_or_leave_out("system"), recording) as address,
-        before(address, partial, prefix="/select/0/prometheus") as url,
+        run_proxy(address, partial, prefix="/select/0/prometheus") as url,
     ):
         report = report_on(url, span_of(recording))
     assert report.findings[0].code == "client-throttled"
-    assert "partial" in said(report)
+    assert "partial" in source_notes(report)
 
 
 def test_an_operator_outside_the_filter_is_named(
@@ -141,7 +140,7 @@ def test_google_is_queried_without_name_regex(data: Path) -> None:
             "regular expressions on __name__ are not supported" if any("__name__=~" in text for text in texts) else ""
         )
 
-    with served(find_or_leave_out("system"), recording) as address, before(address, ask=ask) as url:
+    with served(find_or_leave_out("system"), recording) as address, run_proxy(address, ask=ask) as url:
         assert numbers(report_on(url, span_of(recording))) == numbers(report_on(address, span_of(recording)))
 
 
@@ -158,7 +157,7 @@ def test_azure_is_queried_by_single_name_in_twelve_hour_windows(data: Path, tmp_
         return "one name matcher is allowed" if " or " in params["query"][0] else ""
 
     both, before_it = Window(now.start - 13 * hour, now.end), Window(now.start - 14 * hour, now.end - hour / 2)
-    with served(find_or_leave_out("system"), [old, new]) as address, before(address, ask=ask) as url:
+    with served(find_or_leave_out("system"), [old, new]) as address, run_proxy(address, ask=ask) as url:
         assert numbers(report_on(url, both)) == numbers(report_on(address, both))
         assert numbers(report_on(url, before_it)) == numbers(report_on(address, before_it))
 
@@ -177,7 +176,7 @@ def test_label_with_dot_survives_recording(data: Path, tmp_path: Path) -> None:
         return cast("dict[str, Any]", json.loads(text))
 
     history = write_history(recording, tmp_path / "a.om", {"site": "eu"})
-    with served(find_or_leave_out("system"), history) as address, before(address, rename, ask=ask) as url:
+    with served(find_or_leave_out("system"), history) as address, run_proxy(address, rename, ask=ask) as url:
         alone = report_on(url, span, OperatorFilter(cluster="eu"))
         until = ("--until", f"{span.end}", "--last", f"{span.seconds}s")
         assert run("record", "--prometheus", url, "--cluster", "eu", *until, "--out", str(tmp_path / "out")) == 0
@@ -185,17 +184,17 @@ def test_label_with_dot_survives_recording(data: Path, tmp_path: Path) -> None:
 
 
 class Thanos:
-    """Answers raw data, unless ``max_source_resolution`` allows down-sampled data.
+    """Returns raw data, unless ``max_source_resolution`` allows downsampled data.
 
-    Of that it takes averages, unless ``max`` is around a selector (thanos-io/thanos, pkg/query/querier.go). Behind it
-    the label ``aggregate`` says which series are what.
+    Downsampled data is averages, unless ``max`` wraps the selector (thanos-io/thanos, pkg/query/querier.go). In the
+    backing Prometheus, the ``aggregate`` label marks each kind of series.
     """
 
     def __init__(self) -> None:
         self.functions: set[str] = set()
 
     def ask(self, params: dict[str, list[str]]) -> str:
-        """Select by the label."""
+        """Add an ``aggregate`` matcher to each selector."""
 
         def select(match: re.Match[str]) -> str:
             function = "max" if match[1] else "avg"
@@ -208,7 +207,7 @@ class Thanos:
 
     @staticmethod
     def strip(answer: dict[str, Any]) -> dict[str, Any]:
-        """The answer without the label."""
+        """Remove the ``aggregate`` label from the response."""
         return cast("dict[str, Any]", json.loads(re.sub(r'"aggregate": "\w+"(, )?', "", json.dumps(answer))))
 
 
@@ -216,9 +215,9 @@ def test_thanos_reads_down_sampled_data_on_request(tmp_path: Path) -> None:
     history, thanos, tool = Fleet(1, seconds=7200.0, step=15.0), Thanos(), find_or_leave_out("system")
     span = Window(history.start, history.end)
     kept = write_down_sampled(history, tmp_path / "kept.om", apart=True)
-    with served(tool, kept) as address, before(address, thanos.strip, ask=thanos.ask) as url:
+    with served(tool, kept) as address, run_proxy(address, thanos.strip, ask=thanos.ask) as url:
         report = report_on(url, span)
-    assert "300 s: down-sampled" in said(report)
+    assert "300 s: down-sampled" in source_notes(report)
     assert thanos.functions == {"max", "avg"}
     with served(tool, write_down_sampled(history, tmp_path / "alone.om", apart=False)) as address:
         alone = numbers(report_on(address, span))
@@ -232,17 +231,17 @@ def test_down_sampled_start_of_range_is_noted(tmp_path: Path) -> None:
     span, old = Window(history.start, history.end), Window(history.start, history.start + 3600.0)
     kept = write_down_sampled(history, tmp_path / "kept.om", apart=True)
     raw = write_history(chain(*history.texts()), tmp_path / "raw.om", {"aggregate": "raw"}, gap=old)
-    with served(tool, [kept, raw]) as address, before(address, thanos.strip, ask=thanos.ask) as url:
+    with served(tool, [kept, raw]) as address, run_proxy(address, thanos.strip, ask=thanos.ask) as url:
         report = report_on(url, span)
-    assert said(report) == Mentions("older ... down-sampled ... --until")
+    assert source_notes(report) == Mentions("older ... down-sampled ... --until")
     with served(tool, raw) as address:
-        assert "down-sampled" not in said(report_on(address, span))
+        assert "down-sampled" not in source_notes(report_on(address, span))
 
 
 def write_down_sampled(history: Fleet, path: Path, *, apart: bool) -> Path:
-    """Average and last value of each series in five minutes, at the end of each.
+    """Write each series' five-minute average and maximum at the window's end.
 
-    ``apart`` keeps both with a label; otherwise counters have the last value, and gauges the average.
+    ``apart`` keeps both, with a label; otherwise counters get the maximum (their last value), and gauges the average.
     """
     windows: dict[tuple[str, int], list[float]] = {}
     for line in "".join(chain(*history.texts())).splitlines():

@@ -188,6 +188,6 @@ def _text(path: Path, text: str) -> Path:
 
 
 def _name(connection: object) -> object:
-    """The common name in the certificate of whoever is at the other end."""
+    """Return the common name in the peer's certificate."""
     certificate = connection.getpeercert()
     return dict(pair for (pair,) in certificate["subject"])["commonName"]
