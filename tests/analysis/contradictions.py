@@ -36,7 +36,7 @@ WORKERS = re.compile(r"(\d+) (?:reconcile )?workers?\b")
 
 
 def find_contradictions(report):
-    """Return each contradiction in words; none for a report that is right."""
+    """Return a description of each contradiction in the report."""
     found = [*check_advice(report.advice, report.findings), *check_findings(report.findings)]
     for episode in report.episodes:
         found += (*check_findings(episode.findings), *check_shares(episode.findings))
@@ -115,7 +115,7 @@ def check_budget(report):
 
 
 def check_counts(report):
-    """A count of reconciles was counted, and the table of objects has no more errors than a sentence admits."""
+    """Check reconcile and error counts in texts against figures and key table."""
     counted = [round(f.value) for name, f in report.figures.items() if name.endswith(".counted_reconciles")]
     listed_errors = sum(key.errors for key in report.keys)
     measured = next(episode for episode in report.episodes if episode.is_verdict)
@@ -147,7 +147,7 @@ def check_reasons(report):
 
 
 def check_predictions(report):
-    """The present of a prediction is what the report measured."""
+    """Check that each prediction starts from the measured value."""
     if not (has_own_figures(report) and make_next_step(report).changes_settings):
         return
     for prediction in report.predictions:
@@ -162,7 +162,7 @@ def is_close(first, second):
 
 
 def check_headline(report):
-    """A bottleneck in the headline gets advice on its own setting, and not the reason of another period."""
+    """Check that the advice addresses the headline's bottleneck, not another episode's."""
     first = report.findings[0]
     rule = rule_for(first.code)
     if not (is_cause(first) and rule.is_bottleneck) or first.is_stated:

@@ -30,14 +30,14 @@ client: {qps: -1, request_seconds_mean: 0.02}
 
 
 def facts(folder: Path, name: str, text: str) -> FleetEntry:
-    """An operator with these facts, which are written into the folder."""
+    """Write a facts file and return its fleet entry."""
     path = folder / f"{name}.facts.yaml"
     path.write_text(text, encoding="utf-8")
     return FleetEntry(name=name, facts=str(path))
 
 
 def fleet_of(folder: Path) -> tuple[FleetEntry, ...]:
-    """One of each kind: calm, in need, in greater need, and one whose file is not there."""
+    """Return four entries: healthy, saturated, missing file, and more saturated."""
     return (
         facts(folder, "calm", CALM),
         facts(folder, "needy", SATURATED),
@@ -47,15 +47,14 @@ def fleet_of(folder: Path) -> tuple[FleetEntry, ...]:
 
 
 def plan_of(entries: Sequence[FleetEntry], folder: Path, **other: object) -> FleetPlan:
-    """A plan without anything special but what is given."""
     return FleetPlan(entries, folder, **{"options": Options(), **other})
 
 
 class Here:
-    """An engine that runs tasks in this process, one after the other.
+    """An engine that runs tasks sequentially in this process.
 
     Args:
-        after: how many tasks until somebody presses Ctrl-C.
+        after: number of tasks before a simulated Ctrl-C.
         between: called before each task.
     """
 
@@ -73,13 +72,13 @@ class Here:
         *,
         weigh: Callable[[_Task], float] = equal_weight,
     ) -> Iterator[tuple[int, _Result]]:
-        """Not what a fleet asks for."""
+        """Fleet analysis uses only ``attempt``."""
         raise NotImplementedError
 
     def attempt(
         self, function: Callable[[_Task], _Result], tasks: Sequence[_Task], seconds: Sequence[float]
     ) -> Generator[tuple[int, TaskOutcome[_Result]]]:
-        """Each task, the last one first."""
+        """Run the tasks in reverse order."""
         self.asked = list(tasks)
         self.seconds = list(seconds)
         for count, place in enumerate(reversed(range(len(tasks)))):

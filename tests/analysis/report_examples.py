@@ -70,7 +70,7 @@ def made(
     known: Mapping[str, float | None] | None = None,
     **parts: object,
 ) -> Report:
-    """A report with the figures of ``BURST`` but for those given; None takes a figure out.
+    """Build a report from ``BURST``, overridden by ``figures``; None removes a figure.
 
     ``known`` sets concurrency, qps or burst; ``parts`` replace parts of the report.
     """
@@ -100,14 +100,17 @@ def made(
 
 
 def scaled(**factors: float) -> dict[str, float | None]:
-    """Figures of ``BURST`` times a factor, by the last part of their name; the others stay."""
+    """Multiply figures of ``BURST``, selected by the last part of their name."""
     return {
         name: value * factors[name.split(".")[-1]] for name, value in BURST.items() if name.split(".")[-1] in factors
     }
 
 
 def moved(report: Report, begin: float) -> Report:
-    """The report as of another time: its verdict's episode, or what was read where it has none, begins then."""
+    """Shift the report so that its verdict episode starts at ``begin``.
+
+    Without such an episode, the source window starts then.
+    """
     start = next(
         (episode.episode.window.start for episode in report.episodes if episode.is_verdict), report.source.window.start
     )

@@ -28,13 +28,12 @@ EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 
 
 @cache
-def loaded(path: Path) -> OperatingPoint:
-    """The operating point of a recording."""
+def load_point(path: Path) -> OperatingPoint:
     return get_operating_point(path.name, load_source(RecordingSource(path))).point
 
 
 def row(quantity: str = "makespan_seconds", predicted: float = 10.0, measured: float = 8.0) -> BacktestRow:
-    """One row with an interval of two to either side."""
+    """Build a row whose interval is the prediction plus or minus 2."""
     return BacktestRow(
         recording="r",
         quantity=quantity,
@@ -47,7 +46,7 @@ def row(quantity: str = "makespan_seconds", predicted: float = 10.0, measured: f
 
 
 def test_simulator_reproduces_its_calibration_run_within_10_percent() -> None:
-    rows = {entry.quantity: entry for entry in backtest([loaded(EXAMPLE)], [loaded(EXAMPLE)], draws=4)}
+    rows = {entry.quantity: entry for entry in backtest([load_point(EXAMPLE)], [load_point(EXAMPLE)], draws=4)}
     for quantity in ("makespan_seconds", "ready_seconds_mean", "queue_wait_seconds_mean"):
         assert abs(rows[quantity].relative_error or 0.0) < 0.1
         assert rows[quantity].holds
@@ -72,7 +71,7 @@ def test_a_recording_without_objects_is_refused(tmp_path: Path) -> None:
         if not path.name.startswith("objects"):
             shutil.copy(path, tmp_path)
     with pytest.raises(NothingToAnalyseError, match="nothing was created"):
-        loaded(tmp_path)
+        load_point(tmp_path)
 
 
 class TestSummary:
@@ -101,16 +100,15 @@ class TestSummary:
 
 @pytest.mark.slow
 class TestAgainstTheRealOperator:
-    """Predictions of settings that the simulator has not seen, against what the operator did under them."""
+    """Predictions for settings outside the calibration, compared with real runs."""
 
     def rows(self, shared: Path, calibrated_on: list[str], targets: list[str], draws: int = 1) -> list[BacktestRow]:
-        """Rows above noise."""
+        """Run the backtest and drop the rows that are within noise."""
         folder = shared / "recordings"
-        points = [[loaded(folder / name) for name in names] for names in (calibrated_on, targets)]
+        points = [[load_point(folder / name) for name in names] for names in (calibrated_on, targets)]
         return drop_noise(backtest(points[0], points[1], draws=draws))
 
     def check(self, rows: list[BacktestRow]) -> None:
-        """Within 15 % in the median and 30 % at worst."""
         errors = [abs(entry.relative_error or 0.0) for entry in rows]
         assert median(errors) <= 0.15
         assert max(errors) <= 0.30
@@ -153,21 +151,21 @@ class TestAgainstTheRealOperator:
 
     def test_best_worker_count_is_found_within_one_doubling(self, shared: Path) -> None:
         folder = shared / "recordings"
-        one, many = (loaded(folder / f"grid-1.7.0-c{workers}-q100") for workers in (1, 16))
+        one, many = (load_point(folder / f"grid-1.7.0-c{workers}-q100") for workers in (1, 16))
         calibration = calibrate([one, many], random.Random)
 
         def makespan(workers: int) -> float:
-            made = forecast(
+            prediction = forecast(
                 make_forecast_task(replace(one, settings=replace(one.settings, concurrency=workers)), calibration, 0),
                 random.Random,
             )
-            return made.result.makespan_seconds or math.inf
+            return prediction.result.makespan_seconds or math.inf
 
         measured = {
-            workers: loaded(folder / f"grid-1.7.0-c{workers}-q100").measured.makespan_seconds or math.inf
+            workers: load_point(folder / f"grid-1.7.0-c{workers}-q100").measured.makespan_seconds or math.inf
             for workers in (1, 4, 16)
         }
         best = min((2**power for power in range(7)), key=makespan)
         assert abs(math.log2(best / min(measured, key=measured.__getitem__))) <= 1.0
-        # More than that is worse again: the API server answers no faster and the operator conflicts with itself.
+        # More workers are slower again: the API server is no faster, and the operator conflicts with itself.
         assert makespan(64) > 1.1 * makespan(best)

@@ -23,29 +23,28 @@ EVALUATION_KEYS = ("id", "title", "source", "stated", "expected")
 
 
 def cases(shared: Path) -> Iterator[tuple[Path, dict[str, Any]]]:
-    """Each case with its evaluation."""
+    """Yield each case's path and expected answer."""
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
         yield path.resolve(), yaml.safe_load(path.read_text(encoding="utf-8"))["expected"]
 
 
 @functools.cache
 def report(path: Path) -> Report:
-    """The report on one facts file."""
     return make_report(load_facts(read_facts(path)), Options())
 
 
-def faults(made: Report, expected: dict[str, Any]) -> list[str]:
-    """What is wrong about a report; empty where it is right."""
-    found = Answer.of(expected).faults(made)
+def list_faults(case_report: Report, expected: dict[str, Any]) -> list[str]:
+    """List the differences between the report and the expected answer."""
+    found = Answer.of(expected).faults(case_report)
     for figure in expected.get("figures", ()):
-        value = made.figures.get(figure["name"])
+        value = case_report.figures.get(figure["name"])
         if value is None or abs(value.value - figure["value"]) > figure["tolerance"] * figure["value"]:
             found.append(f"{figure['name']} is {value and value.value}, not {figure['value']}")
     return found
 
 
 def test_high_confidence_cases_are_right(all_shared: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    rows = [(path, expected["confidence"], faults(report(path), expected)) for path, expected in cases(all_shared)]
+    rows = [(path, expected["confidence"], list_faults(report(path), expected)) for path, expected in cases(all_shared)]
     with capsys.disabled():
         for path, confidence, wrong in rows:
             if wrong:
@@ -72,7 +71,7 @@ def test_reports_do_not_contradict_themselves(all_shared: Path) -> None:
 def test_no_forbidden_warning_is_given(all_shared: Path) -> None:
     for path, expected in cases(all_shared):
         if expected["confidence"] == "high":
-            wrong = [fault for fault in faults(report(path), expected) if fault.startswith("warns")]
+            wrong = [fault for fault in list_faults(report(path), expected) if fault.startswith("warns")]
             assert wrong == [], path.name
 
 
@@ -113,9 +112,9 @@ OF_KUBERAY = re.compile(r"Ray|--qps|--burst|--reconcile-concurrency|kuberay-oper
 def test_reports_on_other_operators_have_no_kuberay_terms(all_shared: Path) -> None:
     others = 0
     for path, _ in cases(all_shared):
-        made = report(path)
-        assert made.profile is not None
-        if made.profile.name != "kuberay":
+        case_report = report(path)
+        assert case_report.profile is not None
+        if case_report.profile.name != "kuberay":
             others += 1
-            assert OF_KUBERAY.findall(render_json(made)) == [], path.name
+            assert OF_KUBERAY.findall(render_json(case_report)) == [], path.name
     assert others

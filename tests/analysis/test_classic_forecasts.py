@@ -25,7 +25,6 @@ WORLD = WorldParameters(request_seconds={"POST": 0.01, "PUT": 0.01}, pod_start_s
 
 
 def record(folder: Path, workers: int, qps: float, burst: int) -> Path:
-    """Record a classic operator under the load."""
     settings = OperatorSettings(
         concurrency=workers, qps=qps, burst=burst, queue=QueueKind.CLASSIC, events_as_series=False
     )
@@ -35,7 +34,6 @@ def record(folder: Path, workers: int, qps: float, burst: int) -> Path:
 
 
 def read(path: Path) -> OperatingPoint:
-    """Read the operating point of a recording."""
     return get_operating_point(path.name, load_source(RecordingSource(path))).point
 
 

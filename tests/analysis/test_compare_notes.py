@@ -13,8 +13,7 @@ from tests.messages import Mentions
 RULES = ComparisonRules()
 
 
-def verdict(before: Report, after: Report) -> Comparison:
-    """The comparison with the default rules."""
+def compare(before: Report, after: Report) -> Comparison:
     return compare_reports(before, after, RULES)
 
 
@@ -23,7 +22,7 @@ PACED: dict[str, float | None] = {f"{CONTROLLER}depth_peak": 2.0}
 
 
 def test_settings_that_changed_are_listed() -> None:
-    result = verdict(made(known={"concurrency": 1.0, "qps": None}), made(known={"concurrency": 4.0, "qps": 50.0}))
+    result = compare(made(known={"concurrency": 1.0, "qps": None}), made(known={"concurrency": 4.0, "qps": 50.0}))
     found = {setting.name: setting for setting in result.settings}
     assert (found["concurrency"].before, found["concurrency"].after, found["concurrency"].changed) == (1.0, 4.0, True)
     assert (found["qps"].changed, found["burst"].changed, found["version"].changed) == (None, False, False)
@@ -43,11 +42,11 @@ def test_settings_that_changed_are_listed() -> None:
 def test_no_change_or_several_changes_are_noted(
     before: dict[str, float | None], after: dict[str, float | None], note: str
 ) -> None:
-    assert Mentions(note) in verdict(made(known=before), made(known=after)).notes
+    assert Mentions(note) in compare(made(known=before), made(known=after)).notes
 
 
 def test_qps_and_burst_count_as_one_change() -> None:
-    notes = verdict(made(known={"qps": 10.0, "burst": 20.0}), made(known={"qps": 100.0, "burst": 200.0})).notes
+    notes = compare(made(known={"qps": 10.0, "burst": 20.0}), made(known={"qps": 100.0, "burst": 200.0})).notes
     assert not any("changed" in note for note in notes)
 
 
@@ -59,12 +58,12 @@ def test_qps_and_burst_count_as_one_change() -> None:
     ],
 )
 def test_shifted_bottleneck_is_named(code: FindingCode, severity: Severity, note: str) -> None:
-    notes = verdict(made(), made(LESS_WAIT, code=code, severity=severity)).notes
+    notes = compare(made(), made(LESS_WAIT, code=code, severity=severity)).notes
     assert Mentions(note) in notes
 
 
 def test_info_finding_is_not_a_bottleneck() -> None:
-    notes = verdict(made(), made(LESS_WAIT, code=FindingCode.API_SERVER_SLOW, severity=Severity.INFO)).notes
+    notes = compare(made(), made(LESS_WAIT, code=FindingCode.API_SERVER_SLOW, severity=Severity.INFO)).notes
     assert not any("limit" in note for note in notes)
 
 
@@ -78,7 +77,7 @@ def test_info_finding_is_not_a_bottleneck() -> None:
 )
 def test_added_workers_with_little_gain_are_noted(factor: float, note: str | None) -> None:
     after = scaled(sustained_pods_per_second=factor)
-    notes = verdict(made(known={"concurrency": 1.0}), made(after, known={"concurrency": 8.0})).notes
+    notes = compare(made(known={"concurrency": 1.0}), made(after, known={"concurrency": 8.0})).notes
     assert [note for note in notes if "times the reconcile workers" in note] == (
         [] if note is None else [Mentions(note)]
     )
@@ -86,12 +85,12 @@ def test_added_workers_with_little_gain_are_noted(factor: float, note: str | Non
 
 def test_paced_load_gets_no_note_on_worker_gain() -> None:
     """Its throughput is the demand, whatever the number of workers."""
-    notes = verdict(made(PACED, known={"concurrency": 1.0}), made(PACED, known={"concurrency": 8.0})).notes
+    notes = compare(made(PACED, known={"concurrency": 1.0}), made(PACED, known={"concurrency": 8.0})).notes
     assert not any("times the reconcile workers" in note for note in notes)
 
 
-def predicting() -> Report:
-    """A report that advises four workers instead of one and predicts a wait of 2 to 9 s."""
+def make_report_with_prediction() -> Report:
+    """Build a report that advises four workers and predicts a shorter wait."""
     prediction = Prediction(
         quantity="queue_wait_seconds_mean", unit="seconds", now=9.0, then=2.25, low=2.25, high=9.0, method="made"
     )
@@ -107,7 +106,7 @@ def test_predictions_are_checked_where_the_advice_was_followed(
     wait: float, result: PredictionResult, workers: float
 ) -> None:
     after = made({f"{CONTROLLER}queue_wait_seconds_mean": wait}, known={"concurrency": workers})
-    (check,) = verdict(predicting(), after).predictions
+    (check,) = compare(make_report_with_prediction(), after).predictions
     assert (check.measured, check.result, check.reason) == (wait, result, "")
 
 
@@ -121,20 +120,20 @@ def test_predictions_are_checked_where_the_advice_was_followed(
     ],
 )
 def test_predictions_for_other_settings_are_not_checked(settings_after: dict[str, float | None], reason: str) -> None:
-    (check,) = verdict(predicting(), made(known=settings_after)).predictions
+    (check,) = compare(make_report_with_prediction(), made(known=settings_after)).predictions
     assert (check.measured, check.result, check.reason) == (9.0, PredictionResult.NOT_CHECKED, Mentions(reason))
 
 
 def test_unknown_kept_setting_does_not_block_the_check() -> None:
-    (check,) = verdict(predicting(), made(known={"concurrency": 4.0, "qps": None})).predictions
+    (check,) = compare(make_report_with_prediction(), made(known={"concurrency": 4.0, "qps": None})).predictions
     assert check.result is PredictionResult.INSIDE
 
 
 def test_limiter_off_does_not_match_an_advised_qps() -> None:
-    before = predicting()
+    before = make_report_with_prediction()
     qps = msgspec.structs.replace(before.advice.qps, direction=Direction.RAISE, current=10.0, value=50.0)
     before = msgspec.structs.replace(before, advice=msgspec.structs.replace(before.advice, qps=qps))
-    (check,) = verdict(before, made(known={"concurrency": 4.0, "qps": -1.0})).predictions
+    (check,) = compare(before, made(known={"concurrency": 4.0, "qps": -1.0})).predictions
     assert check.reason == Mentions("qps ... become 50 ... -1")
 
 
@@ -142,33 +141,33 @@ def test_limiter_off_does_not_match_an_advised_qps() -> None:
 def test_drain_time_is_checked_only_for_a_burst(load: dict[str, float | None], result: PredictionResult) -> None:
     drain = Prediction(quantity="drain_seconds", unit="seconds", now=30.0, then=9.0, low=8.0, high=12.0, method="made")
     after = made({**load, "demand.drain_seconds": 10.0}, known={"concurrency": 4.0})
-    (check,) = verdict(made(load, predictions=(drain,)), after).predictions
+    (check,) = compare(made(load, predictions=(drain,)), after).predictions
     assert check.result is result
 
 
 def test_a_prediction_without_a_measure_is_not_checked() -> None:
     after = made({f"{CONTROLLER}queue_wait_seconds_mean": None}, known={"concurrency": 4.0})
-    (check,) = verdict(predicting(), after).predictions
+    (check,) = compare(make_report_with_prediction(), after).predictions
     assert check.reason == Mentions("not measured after")
 
 
 def test_predictions_are_not_checked_against_another_load() -> None:
     after = made({"demand.clusters_created": 200.0, "demand.pods_created": 1200.0}, known={"concurrency": 4.0})
-    (check,) = verdict(predicting(), after).predictions
+    (check,) = compare(make_report_with_prediction(), after).predictions
     assert (check.result, check.reason) == (PredictionResult.NOT_CHECKED, Mentions("cannot be compared"))
 
 
 def test_predictions_are_checked_when_advice_keeps_everything() -> None:
-    before = predicting()
+    before = make_report_with_prediction()
     knob = msgspec.structs.replace(before.advice.concurrency, direction=Direction.KEEP, current=1.0, value=1.0)
     before = msgspec.structs.replace(before, advice=msgspec.structs.replace(before.advice, concurrency=knob))
-    (check,) = verdict(before, made(known={"concurrency": 1.0})).predictions
+    (check,) = compare(before, made(known={"concurrency": 1.0})).predictions
     assert check.result is PredictionResult.INSIDE
 
 
 def test_loads_differing_by_exactly_the_factor_are_alike() -> None:
     few, many = ({"demand.clusters_created": 72.0, "demand.pods_created": pods} for pods in (240.0, 360.0))
-    load = verdict(made(few), made(many)).load
+    load = compare(made(few), made(many)).load
     assert {quantity.name: quantity.alike for quantity in load if quantity.alike is not None} == {
         "clusters_created": True,
         "pods_created": True,

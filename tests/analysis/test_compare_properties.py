@@ -16,8 +16,7 @@ from tests.analysis.report_examples import BURST, made, scaled
 RULES = ComparisonRules()
 
 
-def verdict(before: Report, after: Report) -> Comparison:
-    """The comparison with the default rules."""
+def compare(before: Report, after: Report) -> Comparison:
     return compare_reports(before, after, RULES)
 
 
@@ -29,7 +28,6 @@ ANYTHING = st.one_of(AMOUNTS, st.floats(min_value=-1e3, max_value=-1e-3))
 
 
 def reports(values: st.SearchStrategy[float | None]) -> st.SearchStrategy[Report]:
-    """Reports with any figures, situations and lengths."""
     return st.builds(
         made,
         st.fixed_dictionaries(dict.fromkeys(BURST, values)),
@@ -44,7 +42,7 @@ def reports(values: st.SearchStrategy[float | None]) -> st.SearchStrategy[Report
 
 @given(before=reports(ANYTHING), after=reports(ANYTHING))
 def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
-    result = verdict(before, after)
+    result = compare(before, after)
     assert result.reasons
     assert msgspec.json.decode(format_json(result), type=Comparison) == result
     for quantity in result.quantities:
@@ -56,14 +54,14 @@ def test_any_two_reports_can_be_compared(before: Report, after: Report) -> None:
 
 @given(report=reports(AMOUNTS))
 def test_a_report_does_not_differ_from_itself(report: Report) -> None:
-    result = verdict(report, report)
+    result = compare(report, report)
     assert result.outcome in (Outcome.NO_CLEAR_CHANGE, Outcome.NOT_COMPARABLE)
     assert {quantity.trend for quantity in result.quantities} <= {Trend.SAME, Trend.UNKNOWN}
 
 
 @given(before=reports(AMOUNTS), after=reports(AMOUNTS))
 def test_swapping_the_sides_swaps_better_and_worse(before: Report, after: Report) -> None:
-    forth, back = verdict(before, after), verdict(after, before)
+    forth, back = compare(before, after), compare(after, before)
     assert back.outcome is SWAPPED.get(forth.outcome, forth.outcome)
     turned = {Trend.BETTER: Trend.WORSE, Trend.WORSE: Trend.BETTER}
     for forward, backward in zip(forth.quantities, back.quantities, strict=True):
@@ -85,6 +83,6 @@ def test_swapping_sides_with_similar_load_swaps_the_outcome(
             ready_seconds_p95=ready,
         )
     )
-    forth, back = verdict(one, other), verdict(other, one)
+    forth, back = compare(one, other), compare(other, one)
     assert forth.outcome is not Outcome.NOT_COMPARABLE
     assert back.outcome is SWAPPED.get(forth.outcome, forth.outcome)

@@ -18,25 +18,23 @@ from tests.messages import Mentions
 RULES = ComparisonRules()
 
 
-def verdict(before: Report, after: Report) -> Comparison:
-    """The comparison with the default rules."""
+def compare(before: Report, after: Report) -> Comparison:
     return compare_reports(before, after, RULES)
 
 
-def quantity(comparison: Comparison, name: str) -> Quantity:
-    """One quantity by its name."""
+def get_quantity(comparison: Comparison, name: str) -> Quantity:
     (found,) = (compared for compared in comparison.quantities if compared.name == name)
     return found
 
 
 def test_ten_workers_are_better_than_one_with_costs() -> None:
-    result = verdict(example(), after_ten())
+    result = compare(example(), after_ten())
     assert result.outcome is Outcome.BETTER
-    wait, ready = quantity(result, "queue_wait_seconds_mean"), quantity(result, "ready_seconds_mean")
+    wait, ready = get_quantity(result, "queue_wait_seconds_mean"), get_quantity(result, "ready_seconds_mean")
     assert (wait.before, wait.after) == pytest.approx((9.1, 1.89), abs=0.01)
     assert (ready.before, ready.after) == pytest.approx((24.0, 7.26), abs=0.01)
-    assert quantity(result, "write_api_seconds_mean").ratio == pytest.approx(5.37, abs=0.01)
-    assert quantity(result, "conflict_ratio").trend is Trend.WORSE
+    assert get_quantity(result, "write_api_seconds_mean").ratio == pytest.approx(5.37, abs=0.01)
+    assert get_quantity(result, "conflict_ratio").trend is Trend.WORSE
     assert result.notes == (
         Mentions("api-server-slow ... before ... workers-saturated"),
         Mentions("10 times ... 1.6 times"),
@@ -47,8 +45,8 @@ def test_ten_workers_are_better_than_one_with_costs() -> None:
 
 
 @cache
-def recorded(shared: Path, name: str, *, simulated: bool = False) -> Report:
-    """The report on a recording of the real operator; simulating the effect of its advice takes most of the time."""
+def analyse_recording(shared: Path, name: str, *, simulated: bool = False) -> Report:
+    """Analyse a real recording; simulation is optional because it is slow."""
     options = override(Options(), ("policy.cautious=true" if simulated else "policy.most_simulated_pods=0",))
     return analyse(RecordingSource(shared / "recordings" / name), options)
 
@@ -58,7 +56,9 @@ REPEATS = ("grid-1.7.0-c4-q100", "grid-1.7.0-c4-q100-repeat1", "grid-1.7.0-c4-q1
 
 @pytest.mark.parametrize(("before", "after"), list(itertools.permutations(REPEATS, 2)))
 def test_identical_runs_show_no_clear_change(shared: Path, before: str, after: str) -> None:
-    assert verdict(recorded(shared, before), recorded(shared, after)).outcome is Outcome.NO_CLEAR_CHANGE
+    assert (
+        compare(analyse_recording(shared, before), analyse_recording(shared, after)).outcome is Outcome.NO_CLEAR_CHANGE
+    )
 
 
 @pytest.mark.parametrize(
@@ -77,29 +77,29 @@ def test_identical_runs_show_no_clear_change(shared: Path, before: str, after: s
 )
 def test_outcome_agrees_with_measured_makespan(shared: Path, before: str, after: str, outcome: Outcome) -> None:
     names = [f"grid-1.7.0-{name}" for name in (before, after)]
-    before_report, after_report = (recorded(shared, name) for name in names)
-    assert verdict(before_report, after_report).outcome is outcome
-    took = [
+    before_report, after_report = (analyse_recording(shared, name) for name in names)
+    assert compare(before_report, after_report).outcome is outcome
+    makespans = [
         json.loads((shared / "recordings" / name / "expected.json").read_text(encoding="utf-8"))["measured"][
             "makespan_seconds"
         ]
         for name in names
     ]
     # Makespans of identical runs are up to 8 % apart, those of the short runs with 16 workers by 1.7 s.
-    same = abs(math.log(took[1] / took[0])) <= math.log(1.25)
+    same = abs(math.log(makespans[1] / makespans[0])) <= math.log(1.25)
     assert same == (outcome is Outcome.NO_CLEAR_CHANGE)
-    assert same or (took[1] < took[0]) == (outcome is Outcome.BETTER)
+    assert same or (makespans[1] < makespans[0]) == (outcome is Outcome.BETTER)
 
 
 def test_simulated_predictions_are_not_checked_for_a_smaller_step(shared: Path) -> None:
     before = analyse(RecordingSource(shared / "recordings" / "grid-1.7.0-c1-q100"), Options())
-    checks = verdict(before, recorded(shared, "grid-1.7.0-c4-q100")).predictions
+    checks = compare(before, analyse_recording(shared, "grid-1.7.0-c4-q100")).predictions
     assert {check.result for check in checks} == {PredictionResult.NOT_CHECKED}
 
 
 def test_predictions_for_four_workers_hold(shared: Path) -> None:
-    before = recorded(shared, "grid-1.7.0-c1-q100", simulated=True)
-    result = verdict(before, recorded(shared, "grid-1.7.0-c4-q100"))
+    before = analyse_recording(shared, "grid-1.7.0-c1-q100", simulated=True)
+    result = compare(before, analyse_recording(shared, "grid-1.7.0-c4-q100"))
     results = {prediction.quantity: prediction.result for prediction in result.predictions}
     assert results == {
         "queue_wait_seconds_mean": PredictionResult.INSIDE,
@@ -120,27 +120,27 @@ def test_predictions_for_four_workers_hold(shared: Path) -> None:
     ],
 )
 def test_runs_that_mean_different_things_are_not_comparable(shared: Path, before: str, after: str, words: str) -> None:
-    result = verdict(recorded(shared, before), recorded(shared, after))
+    result = compare(analyse_recording(shared, before), analyse_recording(shared, after))
     assert result.outcome is Outcome.NOT_COMPARABLE
     assert words in result.reasons[0]
 
 
 def test_later_clusters_are_not_better_whatever_the_load(shared: Path) -> None:
-    before, after = recorded(shared, "api-server-slow"), recorded(shared, "grid-1.7.0-c16-q10")
-    assert quantity(verdict(before, after), "ready_seconds_mean").change > 0.0
-    assert verdict(before, after).outcome is Outcome.NO_CLEAR_CHANGE
+    before, after = analyse_recording(shared, "api-server-slow"), analyse_recording(shared, "grid-1.7.0-c16-q10")
+    assert get_quantity(compare(before, after), "ready_seconds_mean").change > 0.0
+    assert compare(before, after).outcome is Outcome.NO_CLEAR_CHANGE
 
 
 def test_no_pair_of_settings_gets_an_outcome_against_its_makespan(shared: Path) -> None:
     """Makespans of identical runs differ by 8 %. Within that no change may be claimed; from 25 % on it must be."""
-    took = {
+    makespans = {
         folder.name: json.loads((folder / "expected.json").read_text(encoding="utf-8"))["measured"]["makespan_seconds"]
         for folder in sorted((shared / "recordings").glob("grid-1.7.0-*"))
     }
     wrong = []
-    for before, after in itertools.combinations(took, 2):
-        ratio = took[after] / took[before]
-        outcome = verdict(recorded(shared, before), recorded(shared, after)).outcome
+    for before, after in itertools.combinations(makespans, 2):
+        ratio = makespans[after] / makespans[before]
+        outcome = compare(analyse_recording(shared, before), analyse_recording(shared, after)).outcome
         moved = Outcome.BETTER if ratio < 1.0 else Outcome.WORSE
         apart = abs(math.log(ratio))
         allowed = {Outcome.NO_CLEAR_CHANGE} if apart <= math.log(1.25) else set()

@@ -7,15 +7,16 @@ from advisor.model.inputs.facts import ClientFacts, ControllerFacts, Facts, Proc
 
 
 def client(source: str, **figures: float) -> Evidence:
-    """What a source says of the client."""
     return Evidence(source, Facts(client=msgspec.convert(figures, ClientFacts)))
 
 
 def test_first_source_with_a_figure_wins() -> None:
-    made = combine((client("a", qps=20.0), client("b", qps=20.0, burst=30.0), client("c", burst=40.0, in_flight=1.0)))
-    assert made.facts.client == ClientFacts(qps=20.0, burst=30.0, in_flight=1.0)
-    assert made.sources == {"client.qps": "a", "client.burst": "b", "client.in_flight": "c"}
-    assert made.notes == ()
+    combined = combine(
+        (client("a", qps=20.0), client("b", qps=20.0, burst=30.0), client("c", burst=40.0, in_flight=1.0))
+    )
+    assert combined.facts.client == ClientFacts(qps=20.0, burst=30.0, in_flight=1.0)
+    assert combined.sources == {"client.qps": "a", "client.burst": "b", "client.in_flight": "c"}
+    assert combined.notes == ()
 
 
 def test_disagreeing_sources_are_noted() -> None:
@@ -27,7 +28,7 @@ def test_disagreeing_sources_are_noted() -> None:
 
 def test_controller_labels_of_two_releases_are_merged() -> None:
     labels = {"raycluster-controller": ControllerFacts(depth_mean=3.0)}
-    made = combine(
+    combined = combine(
         (
             Evidence("scrape", Facts(controllers=labels)),
             Evidence(
@@ -35,7 +36,7 @@ def test_controller_labels_of_two_releases_are_merged() -> None:
             ),
         )
     )
-    assert made.facts.controllers == {
+    assert combined.facts.controllers == {
         "raycluster": ControllerFacts(depth_mean=3.0, depth_max=9.0),
         "other": ControllerFacts(),
     }
@@ -43,8 +44,8 @@ def test_controller_labels_of_two_releases_are_merged() -> None:
 
 @given(st.lists(st.builds(ProcessFacts, restarts=st.none() | st.integers(0, 3), leader=st.none() | st.booleans())))
 def test_first_known_value_wins_even_if_zero_or_false(given_facts: list[ProcessFacts]) -> None:
-    made = combine([Evidence(str(at), Facts(process=fact)) for at, fact in enumerate(given_facts)]).facts.process
+    combined = combine([Evidence(str(at), Facts(process=fact)) for at, fact in enumerate(given_facts)]).facts.process
     for name in ("restarts", "leader"):
-        assert getattr(made, name) == next(
+        assert getattr(combined, name) == next(
             (value for fact in given_facts if (value := getattr(fact, name)) is not None), None
         )

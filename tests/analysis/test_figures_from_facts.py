@@ -18,7 +18,7 @@ FIGURES: Final = (
 def figures(
     *controllers: ControllerFacts, client: ClientFacts | None = None, demand: DemandFacts | None = None
 ) -> dict[str, object]:
-    """The figures that follow from several facts; controllers are RayClusters, then RayJobs."""
+    """Return the derived figures; the controllers are raycluster, then rayjob."""
     names = ("raycluster", "rayjob")
     facts = Facts(
         controllers=dict(zip(names, controllers, strict=False)),
@@ -105,9 +105,9 @@ def test_needed_qps_is_the_maximum_over_controllers() -> None:
 def test_limiter_wait_follows_from_workers_and_qps(qps: float, wait: float) -> None:
     """4 workers / QPS - 0.1 s for the write, and never negative."""
     client = ClientFacts(qps=qps, request_seconds_mean=0.1, limiter_wait_seconds_mean=0.0)
-    made = figures(WORKING, client=client)
-    assert made["limiter_wait_seconds"] == wait
-    assert made["bucket_demand_per_second"] == 40.0
+    derived = figures(WORKING, client=client)
+    assert derived["limiter_wait_seconds"] == wait
+    assert derived["bucket_demand_per_second"] == 40.0
 
 
 def test_limiter_off_or_unknown_gives_no_wait_figure() -> None:

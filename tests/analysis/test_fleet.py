@@ -42,18 +42,16 @@ _Result = TypeVar("_Result")
 RECORDINGS = ROOT / "tests" / "data" / "recordings"
 
 
-def asked(engine: Here) -> list[str]:
-    """Names of the operators that were analysed."""
+def list_analysed_names(engine: Here) -> list[str]:
     return [task.entry.name for task in engine.asked if isinstance(task, FleetTask)]
 
 
-def on_disk(folder: Path) -> Fleet:
-    """What ``fleet.json`` holds."""
+def read_fleet_json(folder: Path) -> Fleet:
     return msgspec.json.decode((folder / "fleet.json").read_bytes(), type=Fleet)
 
 
-def timeless(run: FleetRun) -> Fleet:
-    """The result without times of its own."""
+def strip_times(run: FleetRun) -> Fleet:
+    """Return the fleet with its timestamps set to zero."""
     operators = tuple(msgspec.structs.replace(operator, finished=0.0) for operator in run.fleet.operators)
     return msgspec.structs.replace(run.fleet, began=0.0, made=0.0, operators=operators)
 
@@ -74,7 +72,7 @@ def test_each_operator_gets_a_report_and_a_row_worst_first(tmp_path: Path) -> No
     assert (needy.qps.value, needy.burst.value, needy.version) == (100.0, 200.0, "1.7.0")
     assert (needy.queue_wait_seconds, needy.data_until) == (6.0, None)
     assert needy.lost_seconds > 0.0
-    assert on_disk(out) == run.fleet
+    assert read_fleet_json(out) == run.fleet
     assert run.reused == 0
 
 
@@ -87,10 +85,14 @@ def test_the_result_fits_its_schema(tmp_path: Path) -> None:
 def test_recording_row_has_data_time_and_stated_settings(tmp_path: Path) -> None:
     path = RECORDINGS / "grid-c1-q100" / "metrics.om.gz"
     entry = FleetEntry(name="one", recording=str(path), version="1.6.1", args=("--qps=30", "--burst=40"))
-    (one,) = analyse_fleet(plan_of([entry], tmp_path), Here()).fleet.operators
-    assert one.verdict is not None
-    assert one.verdict.data_until == pytest.approx(1795982672.0, abs=2.0)
-    assert (one.verdict.version, one.verdict.qps.current, one.verdict.burst.current) == ("1.6.1", 30.0, 40.0)
+    (operator,) = analyse_fleet(plan_of([entry], tmp_path), Here()).fleet.operators
+    assert operator.verdict is not None
+    assert operator.verdict.data_until == pytest.approx(1795982672.0, abs=2.0)
+    assert (operator.verdict.version, operator.verdict.qps.current, operator.verdict.burst.current) == (
+        "1.6.1",
+        30.0,
+        40.0,
+    )
 
 
 def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -102,7 +104,7 @@ def test_every_engine_gives_identical_results(tmp_path: Path, monkeypatch: pytes
     results, reports = [], []
     for name, engine in (("here", Here()), ("local", LocalEngine(2)), ("ray", get_engine("ray"))):
         out = tmp_path / name
-        results.append(timeless(analyse_fleet(plan_of(entries, out), engine)))
+        results.append(strip_times(analyse_fleet(plan_of(entries, out), engine)))
         reports.append({path.name: path.read_bytes() for path in out.glob("*.json") if path.name != "fleet.json"})
     assert results[0] == results[1] == results[2]
     assert reports[0] == reports[1] == reports[2]
@@ -127,7 +129,7 @@ def test_second_run_repeats_only_failed_operators(tmp_path: Path) -> None:
     first = analyse_fleet(plan_of(entries, tmp_path / "out"), Here(), clock=lambda: 1000.0)
     again = Here()
     second = analyse_fleet(plan_of(entries, tmp_path / "out"), again, clock=lambda: 2000.0)
-    assert asked(again) == ["gone"]
+    assert list_analysed_names(again) == ["gone"]
     assert second.reused == 3
     assert (second.fleet.began, second.fleet.made) == (1000.0, 2000.0)
     assert second.fleet.operators[:3] == first.fleet.operators[:3]
@@ -155,7 +157,7 @@ def test_changed_input_or_settings_are_analysed_again(change: str, tmp_path: Pat
         other[change] = {"options": options, "form": "text", "fresh": True}[change]
     engine = Here()
     run = analyse_fleet(plan_of(entries, out, **other), engine, clock=lambda: 2000.0)
-    assert asked(engine) == wanted
+    assert list_analysed_names(engine) == wanted
     assert run.fleet.began == (1000.0 if len(wanted) == 1 else 2000.0)
 
 
@@ -174,13 +176,13 @@ def test_ctrl_c_keeps_what_is_finished(tmp_path: Path) -> None:
     finished = error.value.finished.fleet
     assert [operator.name for operator in finished.operators] == ["needier", "gone"]
     assert finished.left == ("calm", "needy")
-    assert on_disk(plan.folder) == finished
+    assert read_fleet_json(plan.folder) == finished
     engine = Here()
     run = analyse_fleet(plan, engine, clock=lambda: 2000.0)
-    assert asked(engine) == ["calm", "needy", "gone"]
+    assert list_analysed_names(engine) == ["calm", "needy", "gone"]
     assert (run.reused, run.fleet.began, run.fleet.left) == (1, 1000.0, ())
     uninterrupted = analyse_fleet(plan_of(plan.entries, tmp_path / "other"), Here())
-    assert timeless(run) == timeless(uninterrupted)
+    assert strip_times(run) == strip_times(uninterrupted)
 
 
 def test_state_is_saved_during_the_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -189,7 +191,7 @@ def test_state_is_saved_during_the_run(tmp_path: Path, monkeypatch: pytest.Monke
     seen: list[tuple[int, int]] = []
 
     def look() -> None:
-        state = on_disk(out)
+        state = read_fleet_json(out)
         seen.append((len(state.operators), len(state.left)))
 
     analyse_fleet(plan_of(fleet_of(tmp_path), out), Here(between=look))
@@ -201,7 +203,7 @@ def test_interrupted_fresh_run_drops_old_rows(tmp_path: Path) -> None:
     analyse_fleet(plan, Here())
     with pytest.raises(FleetInterruptedError):
         analyse_fleet(plan_of(plan.entries, plan.folder, fresh=True), Here(after=1))
-    assert [operator.name for operator in on_disk(plan.folder).operators] == ["needier"]
+    assert [operator.name for operator in read_fleet_json(plan.folder).operators] == ["needier"]
 
 
 @pytest.mark.parametrize("content", [b"{", b'{"schema": "kuberay-advisor/report/v1"}', b"\xff", b"[]"])
@@ -254,7 +256,10 @@ def test_internal_error_becomes_a_failure_row(tmp_path: Path, monkeypatch: pytes
 
 
 class LimitsFirstTask(LocalEngine):
-    """Only the first task keeps its time limit, which would be too short for the others on a slow machine."""
+    """Applies the time limit to the first task only.
+
+    On a slow machine it would be too short for the others.
+    """
 
     def attempt(self, function, tasks, seconds):
         assert len(set(seconds)) == 1
@@ -282,13 +287,12 @@ def test_hanging_operator_times_out_without_affecting_others(tmp_path: Path) -> 
     assert sorted(path.name for path in out.glob(".*")) == [".mine.partial", ".other.json.1.partial"]
 
 
-class Breaks(Here):
-    """An engine that loses a worker with its first task, and breaks after the second."""
+class FailingEngine(Here):
+    """Loses a worker on the first task and fails after the second."""
 
     def attempt(
         self, function: Callable[[_Task], _Result], tasks: Sequence[_Task], seconds: Sequence[float]
     ) -> Generator[tuple[int, TaskOutcome[_Result]]]:
-        """Two of the tasks."""
         yield (
             0,
             TaskOutcome(error=AdvisorError("a worker process ended with signal 9", where="engine local", hint="so")),
@@ -300,8 +304,8 @@ class Breaks(Here):
 def test_worker_death_and_engine_failure_keep_finished_results(tmp_path: Path) -> None:
     plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
     with pytest.raises(AdvisorError, match=r"engine ray.*is gone"):
-        analyse_fleet(plan, Breaks())
-    state = on_disk(plan.folder)
+        analyse_fleet(plan, FailingEngine())
+    state = read_fleet_json(plan.folder)
     assert [operator.name for operator in state.operators] == ["needy", "calm"]
     assert state.failed()[0][1].error == Mentions("worker process ... signal 9")
     assert state.left == ("gone", "needier")
@@ -320,16 +324,16 @@ def test_report_missing_from_the_folder_is_a_failure(tmp_path: Path, monkeypatch
     """On Ray, the nodes must share the folder."""
     verdict = analyse_task(FleetTask(facts(tmp_path, "calm", CALM), 0.0, Options(), tmp_path))
     monkeypatch.setattr("advisor.analysis.fleet.analyse_task", lambda _: verdict)
-    (one,) = analyse_fleet(plan_of([facts(tmp_path, "calm", CALM)], tmp_path / "out"), Here()).fleet.operators
-    assert one.failure is not None
-    assert one.failure.hint == Mentions("share ... folder")
+    (operator,) = analyse_fleet(plan_of([facts(tmp_path, "calm", CALM)], tmp_path / "out"), Here()).fleet.operators
+    assert operator.failure is not None
+    assert operator.failure.hint == Mentions("share ... folder")
 
 
 def test_progress_counts_done_failed_and_left(tmp_path: Path) -> None:
     plan = plan_of(fleet_of(tmp_path), tmp_path / "out")
-    told: list[str] = []
-    analyse_fleet(plan, Here(), told.append)
-    assert told == [
+    progress: list[str] = []
+    analyse_fleet(plan, Here(), progress.append)
+    assert progress == [
         "operators: 0 done, 0 failed, 4 left",
         "operators: 1 done, 0 failed, 3 left",
         "operators: 1 done, 1 failed, 2 left",
@@ -358,7 +362,7 @@ def test_any_name_gets_its_own_report_file(tmp_path: Path) -> None:
 def test_sort_is_by_severity_then_lost_time_then_name(tmp_path: Path) -> None:
     verdict = analyse_task(FleetTask(facts(tmp_path, "a", CALM), 0.0, Options(), tmp_path))
     assert isinstance(verdict, FleetVerdict)
-    made = [
+    operators = [
         FleetOperator(
             name=name,
             settings="",
@@ -373,4 +377,4 @@ def test_sort_is_by_severity_then_lost_time_then_name(tmp_path: Path) -> None:
             ("d", Severity.WARNING, 70.0),
         )
     ]
-    assert [member.name for member in sort_by_severity(made)] == ["c", "d", "e", "b", "a"]
+    assert [member.name for member in sort_by_severity(operators)] == ["c", "d", "e", "b", "a"]

@@ -49,8 +49,8 @@ def test_missing_ca_file_fails_when_the_entry_is_loaded(tmp_path: Path) -> None:
         load_entry(FleetEntry(name="live", scrape=scrape), 0.0)
 
 
-class Asked:
-    """A store that only records its requests."""
+class FakeStore:
+    """A fake store that records its URL and credentials."""
 
     name = STORE
 
@@ -78,13 +78,13 @@ class Asked:
 def test_store_client_gets_the_spec_and_is_closed_afterwards(
     until: dt.datetime | float | None, end: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    found: list[tuple[Asked, OperatorFilter, Window]] = []
+    found: list[tuple[FakeStore, OperatorFilter, Window]] = []
 
-    def find(client: Asked, where: OperatorFilter, span: Window) -> Operator:
+    def find(client: FakeStore, where: OperatorFilter, span: Window) -> Operator:
         found.append((client, where, span))
         return RAY
 
-    monkeypatch.setattr(prometheus_source, "PrometheusClient", Asked)
+    monkeypatch.setattr(prometheus_source, "PrometheusClient", FakeStore)
     monkeypatch.setattr(prometheus_source, "find_operator", find)
     spec = PrometheusSpec(
         url=STORE, cluster="eu", namespace="ray", matchers=('env="prod"',), last="10m", until=until, tenant="t"
@@ -103,7 +103,7 @@ def test_store_entry_without_samples_is_nothing_to_analyse(monkeypatch: pytest.M
     def empty(self: PrometheusSource, selection: object) -> object:
         raise NothingToAnalyseError("no samples", where="here")
 
-    monkeypatch.setattr(prometheus_source, "PrometheusClient", Asked)
+    monkeypatch.setattr(prometheus_source, "PrometheusClient", FakeStore)
     monkeypatch.setattr(prometheus_source, "find_operator", lambda *_: RAY)
     monkeypatch.setattr(source_module.PrometheusSource, "series", empty)
     with pytest.raises(NothingToAnalyseError, match="here: no samples"):

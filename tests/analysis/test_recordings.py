@@ -28,7 +28,6 @@ OPERATORS_OWN = ("version", "args", "start", "end")
 
 
 def recordings_with_verdict(shared: Path) -> Iterator[tuple[Path, Answer]]:
-    """Each recording that has a verdict, with it."""
     for folder in shared_recordings(shared).values():
         key: dict[str, Any] = json.loads((folder / "expected.json").read_text(encoding="utf-8"))
         if "primary" in key:
@@ -37,12 +36,11 @@ def recordings_with_verdict(shared: Path) -> Iterator[tuple[Path, Answer]]:
 
 @functools.cache
 def report_on(folder: Path) -> Report:
-    """The report on a recording, made once for all tests."""
     return analyse(RecordingSource(folder), Options())
 
 
 def table(rows: list[tuple[str, Report, list[str]]]) -> str:
-    """One line a recording: what was said, what was advised, what is wrong about it."""
+    """Format one line per recording: finding, advice and faults."""
     lines = ["", f"{'recording':30} {'finding':22} {'concurrency':12} {'qps':10} {'burst':10} verdict"]
     for name, report, faults in rows:
         advice = report.advice
@@ -66,7 +64,10 @@ def test_recordings_get_their_expected_verdicts(all_shared: Path, capsys: pytest
 
 
 def select_reports(shared: Path, sample: slice) -> dict[str, Report]:
-    """The reports on recordings with a verdict, which are made anyway, and on a sample of the others."""
+    """Return reports on all recordings with a verdict and a sample of others.
+
+    Other tests need the former anyway, and they are cached.
+    """
     judged = [folder for folder, _ in recordings_with_verdict(shared)]
     others = [folder for folder in shared_recordings(shared).values() if folder not in judged]
     return {folder.name: report_on(folder) for folder in (*judged, *others[sample])}

@@ -14,35 +14,32 @@ FIRST, BUSY, LATER, IDLE = TIMES[6], TIMES[8], TIMES[13], TIMES[-1]
 LAST_GC: Final = "go_memstats_last_gc_time_seconds"
 
 
-def read(*files: Path) -> ScrapeEvidence:
-    """What files say of an operator of which nothing else is known."""
+def read_evidence(*files: Path) -> ScrapeEvidence:
     with open_files([FileSpec(path) for path in files]) as contents:
         assert contents.errors == ()
         return derive_scrape_evidence(contents.scrapes, Setup())
 
 
-def said(evidence: ScrapeEvidence) -> str:
-    """All notes."""
+def join_notes(evidence: ScrapeEvidence) -> str:
     return "; ".join(note.message for note in evidence.notes)
 
 
 def raycluster(evidence: ScrapeEvidence, *, average: bool = False) -> ControllerFacts:
-    """What is known of the busy controller."""
     return (evidence.average if average else evidence.exact).controllers["raycluster"]
 
 
 def test_one_scrape_gives_gauges_and_means_since_start(tmp_path: Path) -> None:
-    evidence = read(save(tmp_path / "now.txt", paste(BUSY), BUSY))
+    evidence = read_evidence(save(tmp_path / "now.txt", paste(BUSY), BUSY))
     average = raycluster(evidence, average=True)
     assert (average.depth_mean, average.active_workers_mean) == (100.0, 1.0)
     assert average.reconcile_seconds_mean == pytest.approx(0.225, rel=0.1)
     assert raycluster(evidence) == ControllerFacts(max_concurrent_reconciles=1.0)
-    assert "33.3 s since" in said(evidence)
-    assert "a second scrape" in said(evidence)
+    assert "33.3 s since" in join_notes(evidence)
+    assert "a second scrape" in join_notes(evidence)
 
 
 def test_rate_follows_from_currently_busy_workers(tmp_path: Path) -> None:
-    average = raycluster(read(save(tmp_path / "now.txt", paste(BUSY), BUSY)), average=True)
+    average = raycluster(read_evidence(save(tmp_path / "now.txt", paste(BUSY), BUSY)), average=True)
     assert average.reconciles_per_second == pytest.approx(1 / 0.225, rel=0.1)
     assert average.queue_wait_seconds_mean is None
 
@@ -51,13 +48,13 @@ def test_long_idle_uptime_gives_no_rate_for_a_busy_scrape(tmp_path: Path) -> Non
     text = paste(BUSY).replace(
         "process_start_time_seconds 1.79598066824e+09", f"process_start_time_seconds {BUSY - 86400}"
     )
-    average = raycluster(read(save(tmp_path / "now.txt", text, BUSY)), average=True)
+    average = raycluster(read_evidence(save(tmp_path / "now.txt", text, BUSY)), average=True)
     assert (average.reconciles_per_second, average.queue_wait_seconds_mean) == (None, None)
     assert average.active_workers_mean == 1.0
 
 
 def test_idle_scrape_gives_totals_over_uptime_as_rates(tmp_path: Path) -> None:
-    evidence = read(save(tmp_path / "idle.txt", paste(IDLE), IDLE))
+    evidence = read_evidence(save(tmp_path / "idle.txt", paste(IDLE), IDLE))
     total = sum(
         float(line.split()[1])
         for line in paste(IDLE).splitlines()
@@ -71,36 +68,36 @@ def test_idle_scrape_gives_totals_over_uptime_as_rates(tmp_path: Path) -> None:
 def test_last_gc_time_corrects_an_implausible_file_time(written: float, tmp_path: Path) -> None:
     start, now = STARTED - 40000.0, IDLE
     text = paste(IDLE).replace("1.79598066824e+09", str(start)) + f"{LAST_GC} {now - 60.0}\n"
-    rate = raycluster(read(save(tmp_path / "idle.txt", text, written)), average=True).reconciles_per_second
-    exact = raycluster(read(save(tmp_path / "idle.txt", text, now)), average=True).reconciles_per_second
+    rate = raycluster(read_evidence(save(tmp_path / "idle.txt", text, written)), average=True).reconciles_per_second
+    exact = raycluster(read_evidence(save(tmp_path / "idle.txt", text, now)), average=True).reconciles_per_second
     assert rate is not None
     assert rate == pytest.approx(exact, rel=0.01)
 
 
 def test_file_older_than_the_process_gives_no_rate(tmp_path: Path) -> None:
-    timed = raycluster(read(save(tmp_path / "idle.txt", paste(IDLE), IDLE)), average=True)
-    untimed = raycluster(read(save(tmp_path / "idle.txt", paste(IDLE), STARTED - 1e6)), average=True)
+    timed = raycluster(read_evidence(save(tmp_path / "idle.txt", paste(IDLE), IDLE)), average=True)
+    untimed = raycluster(read_evidence(save(tmp_path / "idle.txt", paste(IDLE), STARTED - 1e6)), average=True)
     assert untimed.reconciles_per_second is None
     assert untimed.reconcile_seconds_mean == timed.reconcile_seconds_mean is not None
 
 
 def test_two_scrapes_give_rates_between_them(tmp_path: Path) -> None:
     files = [save(tmp_path / f"{at}.txt", paste(at), at) for at in (LATER, FIRST)]
-    evidence = read(*files)
+    evidence = read_evidence(*files)
     exact = raycluster(evidence)
     assert exact.active_workers_mean == pytest.approx(1.0, abs=0.05)
     assert exact.reconciles_per_second == pytest.approx(4.4, abs=0.3)
     assert exact.queue_wait_seconds_mean is not None
     assert evidence.average.controllers == {}
-    assert "14 s between" in said(evidence)
+    assert "14 s between" in join_notes(evidence)
 
 
 def test_scrapes_without_times_give_means_but_no_rates(tmp_path: Path) -> None:
-    evidence = read(save(tmp_path / "both.txt", paste(FIRST) + paste(LATER), LATER))
+    evidence = read_evidence(save(tmp_path / "both.txt", paste(FIRST) + paste(LATER), LATER))
     exact = raycluster(evidence)
     assert exact.reconciles_per_second is None
     assert exact.reconcile_seconds_mean == pytest.approx(0.225, rel=0.1)
-    assert "curl --include" in said(evidence)
+    assert "curl --include" in join_notes(evidence)
 
 
 def test_date_headers_time_the_scrapes_in_one_file(tmp_path: Path) -> None:
@@ -108,16 +105,16 @@ def test_date_headers_time_the_scrapes_in_one_file(tmp_path: Path) -> None:
         f"HTTP/1.1 200 OK\nDate: {date}\n\n{paste(at)}"
         for at, date in ((FIRST, "Sun, 29 Nov 2026 19:31:37 GMT"), (LATER, "Sun, 29 Nov 2026 19:31:51 GMT"))
     ]
-    exact = raycluster(read(save(tmp_path / "both.txt", "".join(answers), 0.0)))
+    exact = raycluster(read_evidence(save(tmp_path / "both.txt", "".join(answers), 0.0)))
     assert exact.reconciles_per_second == pytest.approx(4.4, abs=0.3)
 
 
 def test_scrape_of_another_process_is_left_out(tmp_path: Path) -> None:
     other = paste(FIRST).replace("1.79598066824e+09", "1.79590000000e+09")
     files = save(tmp_path / "other.txt", other, FIRST), save(tmp_path / "now.txt", paste(LATER), LATER)
-    assert "another process: 1" in said(read(*files))
+    assert "another process: 1" in join_notes(read_evidence(*files))
 
 
 def test_duplicate_scrape_counts_once(tmp_path: Path) -> None:
-    evidence = read(save(tmp_path / "both.txt", paste(BUSY) * 2, BUSY))
-    assert "one scrape" in said(evidence)
+    evidence = read_evidence(save(tmp_path / "both.txt", paste(BUSY) * 2, BUSY))
+    assert "one scrape" in join_notes(evidence)

@@ -18,7 +18,6 @@ from tests.analysis.test_classic_forecasts import LOAD, REAL, WORLD, read
 
 
 def forecast_workers(name: str, workers: int) -> Forecast:
-    """Forecast a real recording's load with other workers."""
     point = read(REAL / name)
     settings = replace(point.settings, concurrency=workers)
     return forecast(ForecastTask(point.workload, settings, calibrate([point], random.Random)), random.Random)
@@ -34,11 +33,11 @@ def test_waits_for_the_cpu_quota_are_not_a_queue_at_the_server() -> None:
     """At 0.1 cores the operator is stopped during the arrivals. Real runs with 12 workers took 2.4 to 3 s."""
     point = read(REAL / "throttled-arrivals")
     settings = replace(point.settings, concurrency=12, cpu_limit_cores=1.0)
-    made = forecast(
+    prediction = forecast(
         replace(make_forecast_task(point, calibrate([point], random.Random), 0), settings=settings), random.Random
     )
     assert point.measured.burst is not None
-    assert made.result.ready_seconds_mean == pytest.approx(2.7, rel=0.3)
+    assert prediction.result.ready_seconds_mean == pytest.approx(2.7, rel=0.3)
 
 
 @pytest.mark.parametrize("lag_seconds", [0.002, 0.02])
@@ -65,10 +64,12 @@ def test_slow_pods_do_not_hide_an_assumed_capacity() -> None:
     point = read(REAL / "workers-70x5-run1")
     fitted = calibrate([point], random.Random)
     calibration = replace(fitted, world=replace(fitted.world, pod_start_seconds=120.0, pod_start_spread=(1.0,)))
-    made = forecast(ForecastTask(point.workload, replace(point.settings, concurrency=8), calibration), random.Random)
-    ready = made.estimate("ready_seconds_mean")
+    prediction = forecast(
+        ForecastTask(point.workload, replace(point.settings, concurrency=8), calibration), random.Random
+    )
+    ready = prediction.estimate("ready_seconds_mean")
     assert ready.high < 1.3 * ready.value
-    assert made.assumes_capacity
+    assert prediction.assumes_capacity
 
 
 def test_saturating_run_shows_what_fewer_workers_do() -> None:

@@ -19,8 +19,8 @@ SEEN = 5000.0
 RULES = ChangeRules(settle_seconds=60.0, watch_seconds=1000.0)
 
 
-def compared(after: Report) -> Comparison:
-    """The example compared with a report after it."""
+def compare_with_example(after: Report) -> Comparison:
+    """Compare the example report with a later one."""
     found = measure_change(example(), moved(after, SEEN + 60.0), SEEN, RULES)
     assert found is not None
     return found
@@ -52,7 +52,7 @@ class TestMeasure:
     def test_only_episodes_after_settling_measure_a_change(self) -> None:
         for begin in (SEEN - 100.0, SEEN, SEEN + 59.0):
             assert measure_change(example(), moved(after_ten(), begin), SEEN, RULES) is None
-        assert compared(after_ten()).outcome is Outcome.BETTER
+        assert compare_with_example(after_ten()).outcome is Outcome.BETTER
 
     def test_startup_episode_does_not_measure_a_change(self) -> None:
         start = made(kind=EpisodeKind.STARTUP)
@@ -65,7 +65,7 @@ class TestMeasure:
 
     def test_predictions_are_checked(self) -> None:
         advised = made({f"{CONTROLLER}queue_wait_seconds_mean": 3.0}, known={"concurrency": 4.0})
-        by_name = {prediction.quantity: prediction for prediction in compared(advised).predictions}
+        by_name = {prediction.quantity: prediction for prediction in compare_with_example(advised).predictions}
         wait = by_name["queue_wait_seconds_mean"]
         assert (wait.measured, wait.result.value) == (3.0, "inside")
 
@@ -78,7 +78,7 @@ class TestMeasure:
             },
             known={"concurrency": 4.0},
         )
-        found = compared(quiet)
+        found = compare_with_example(quiet)
         assert found.outcome is Outcome.NOT_COMPARABLE
         assert found.summary == Mentions("factor 1.5 ... clusters created 100 -> 10")
         assert {prediction.result.value for prediction in found.predictions} == {"not checked"}
@@ -101,7 +101,11 @@ class TestState:
     def test_change_state_follows_measurement_next_change_and_time(
         self, is_measured: bool | None, following: float | None, now: float, expected: ChangeState
     ) -> None:
-        outcomes = {True: compared(after_ten()), False: compared(made(refuses=True)), None: None}
+        outcomes = {
+            True: compare_with_example(after_ten()),
+            False: compare_with_example(made(refuses=True)),
+            None: None,
+        }
         assert get_change_state(outcomes[is_measured], SEEN, following, now, RULES) is expected
 
 

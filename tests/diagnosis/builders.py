@@ -39,7 +39,7 @@ EXTERNAL: Final = frozenset({"rayjob", "rayservice"})
 
 
 def signal(name: str, value: Value, *, quality: Quality = Quality.EXACT) -> Signal:
-    """A signal of that name: the value given, or missing with a reason."""
+    """Wrap a value in a signal; None gives a missing signal."""
     if isinstance(value, Signal):
         return value
     if value is None:
@@ -48,14 +48,13 @@ def signal(name: str, value: Value, *, quality: Quality = Quality.EXACT) -> Sign
 
 
 def estimated(name: str, value: float, *, low: float | None = None, high: float | None = None) -> Signal:
-    """A signal that rests on an assumption, with bounds."""
     return measured(
         value, unit_of(name), origin=f"series of {name}", window=WINDOW, quality=Quality.ESTIMATED, low=low, high=high
     )
 
 
 def _fill(kind: type[_S], values: Mapping[str, Any]) -> _S:
-    """A struct whose signals are missing unless given; other fields have to be given."""
+    """Build a struct; signals default to missing, other required fields need values."""
     names = {
         field.name: field.type
         for field in msgspec.structs.fields(kind)
@@ -63,14 +62,16 @@ def _fill(kind: type[_S], values: Mapping[str, Any]) -> _S:
     }
     unknown = set(values) - set(names)
     assert not unknown, f"{kind.__name__} has no {sorted(unknown)}"
-    made = {name: signal(name, values.get(name)) if found is Signal else values[name] for name, found in names.items()}
-    return kind(**made)
+    fields = {
+        name: signal(name, values.get(name)) if found is Signal else values[name] for name, found in names.items()
+    }
+    return kind(**fields)
 
 
 def controller(
     name: str = "raycluster", *, workers: float | None = 4.0, window: Window = WINDOW, **given: Given
 ) -> ControllerSignals:
-    """A controller that works little and makes nobody wait; figures that follow from those given are filled in."""
+    """Build an almost idle controller; dependent figures follow from the given ones."""
     values: dict[str, Given] = {
         "max_concurrent_reconciles": workers,
         "busy_workers_mean": 0.04,
@@ -115,7 +116,7 @@ def controller(
 
 
 def unknown_controller(name: str = "raycluster", **given: Value) -> ControllerSignals:
-    """A controller of which nothing is known but what is given."""
+    """Build a controller whose signals are missing unless given."""
     return _fill(ControllerSignals, {"controller": name, "depth_by_priority": (), "scaling": (), **given})
 
 
@@ -124,7 +125,10 @@ def _number(value: Value) -> float | None:
 
 
 def priorities(**peaks: float) -> tuple[PriorityDepth, ...]:
-    """Depth by priority; ``p0`` is priority 0, ``m100`` is -100, ``none`` the classic queue's empty label."""
+    """Build queue depths by priority from their peaks.
+
+    ``p0`` is priority 0, ``m100`` is -100, ``none`` the classic queue's empty label.
+    """
     names = {"p0": "0", "m100": "-100", "none": ""}
     return tuple(
         PriorityDepth(names[name], signal("depth_mean", peak / 2.0), signal("depth_peak", peak))
@@ -140,7 +144,7 @@ def points(**throughputs: float) -> tuple[ScalingPoint, ...]:
 
 
 def client(**given: Given) -> ClientSignals:
-    """A client with short requests, no limiter wait and no refusals."""
+    """Build a client with fast requests, no limiter wait and no rejections."""
     values: dict[str, Given] = {
         "requests_per_second": 5.0,
         "write_requests_per_second": 4.0,
@@ -164,7 +168,7 @@ def client(**given: Given) -> ClientSignals:
 
 
 def classic_client(**given: Given) -> ClientSignals:
-    """A client of a release before 1.7: request counts, but neither durations nor limiter waits."""
+    """Build a pre-1.7 client: request counts, but no durations or limiter waits."""
     absent = (
         "request_seconds_mean",
         "limiter_wait_seconds_mean",
@@ -178,12 +182,12 @@ def classic_client(**given: Given) -> ClientSignals:
 
 
 def unknown_client(**given: Given) -> ClientSignals:
-    """A client of which nothing is known but what is given."""
+    """Build a client whose signals are missing unless given."""
     return _fill(ClientSignals, {"requests_per_second_by_code": {}, "verbs": (), **given})
 
 
 def process(**given: Value) -> ProcessSignals:
-    """A process that leads and computes little; container figures are not known."""
+    """Build a leader process with low CPU use and no container metrics."""
     values: dict[str, Given] = {"cpu_cores": 0.01, "leader": 1.0, "restarts": 0.0, "uptime_seconds": 5000.0} | given
     cores = _number(values["cpu_cores"])
     if cores is not None:
@@ -192,17 +196,14 @@ def process(**given: Value) -> ProcessSignals:
 
 
 def demand(**given: Given) -> DemandSignals:
-    """No object timeline, unless something is given."""
     return _fill(DemandSignals, {"objects": {}} | given)
 
 
 def external(**given: Value) -> ExternalSignals:
-    """External calls, unknown unless given."""
     return _fill(ExternalSignals, given)
 
 
 def log(**given: Given) -> LogSignals:
-    """No log, unless something is given."""
     return _fill(LogSignals, {"throttled_kind": "", "commonest_error": ""} | given)
 
 
@@ -215,7 +216,7 @@ def key(
     conflicts: int = 0,
     pods_created: int = 7,
 ) -> KeyLoad:
-    """What one RayCluster cost, by the log."""
+    """Build the load of one RayCluster, as derived from the log."""
     return KeyLoad(
         controller="raycluster",
         namespace="team",
@@ -237,7 +238,7 @@ def budget(
     external: Value = None,
     busy_worker_seconds: Value = 100.0,
 ) -> TimeBudget:
-    """Shares of the busy time that are given outright."""
+    """Build a time budget from explicit shares of the busy time."""
     return _fill(
         TimeBudget,
         {
@@ -259,7 +260,7 @@ def settings(
     cpu_limit_cores: float | None = None,
     memory_limit_bytes: float | None = None,
 ) -> Settings:
-    """Settings as a known command line gives them."""
+    """Build settings that come from command-line arguments."""
 
     def setting(value: float | None) -> Setting:
         return Setting(value, SettingSource.UNKNOWN if value is None else SettingSource.ARGUMENT, "as given")
@@ -277,7 +278,7 @@ def settings(
 def signals(
     *parts: object, window: Window = WINDOW, queue: str = "priority", absent: tuple[str, ...] = ()
 ) -> OperatorSignals:
-    """An operator made of the given parts, in any order; healthy ones stand in for those that are not given.
+    """Combine parts, in any order, into signals; omitted parts are healthy.
 
     The time budget is computed from the others, as the product does, unless one is given. The settings' concurrency
     is the first controller's, unless settings are given.
@@ -326,11 +327,11 @@ def case(
     queue: str = "priority",
     absent: tuple[str, ...] = (),
 ) -> Case:
-    """One episode; the whole observation is the same unless given."""
-    made = signals(*parts, window=window, queue=queue, absent=absent)
+    """Build a case for one episode; ``whole`` defaults to the episode's signals."""
+    episode_signals = signals(*parts, window=window, queue=queue, absent=absent)
     return Case(
-        signals=made,
-        whole=whole or made,
+        signals=episode_signals,
+        whole=whole or episode_signals,
         episode=Episode(kind, window, "given by a test"),
         scrapes=scrapes,
         thresholds=thresholds or Thresholds(),
@@ -338,12 +339,12 @@ def case(
 
 
 def adjusted(**values: float) -> Thresholds:
-    """Thresholds that differ from the defaults in the given ones."""
+    """Return the default thresholds with these overrides."""
     return msgspec.structs.replace(Thresholds(), **values)
 
 
 def saturated(name: str = "raycluster", *, workers: float = 1.0, **given: Given) -> ControllerSignals:
-    """A controller whose workers are all busy while other keys wait for long."""
+    """Build a controller with all workers busy and a long queue wait."""
     values: dict[str, Given] = {
         "utilisation": 1.0,
         "active_workers_peak": workers,
@@ -358,7 +359,7 @@ def saturated(name: str = "raycluster", *, workers: float = 1.0, **given: Given)
 
 
 def loaded_client(**given: Given) -> ClientSignals:
-    """A client whose requests explain a saturated worker's time and are as quick as usual."""
+    """Build a client whose normal-speed requests fill a saturated worker's time."""
     values: dict[str, Given] = {
         "requests_per_second": 36.0,
         "write_requests_per_second": 35.0,
@@ -372,17 +373,16 @@ def loaded_client(**given: Given) -> ClientSignals:
 
 
 def found(diagnosis: Diagnosis, code: FindingCode) -> Finding | None:
-    """The finding of that code, if there is one."""
+    """Return the finding with this code, or None."""
     return next((finding for finding in diagnosis.findings if finding.code is code), None)
 
 
 def codes(diagnosis: Diagnosis) -> list[str]:
-    """Codes of all findings, in rank order."""
+    """Return the finding codes in rank order."""
     return [finding.code.value for finding in diagnosis.findings]
 
 
 def diagnosis_of(*findings: Finding, of: Case | None = None) -> Diagnosis:
-    """A diagnosis with exactly these findings."""
     return Diagnosis(of or case(), findings)
 
 
@@ -394,7 +394,6 @@ def a_finding(
     lost_seconds: float = 0.0,
     next_steps: tuple[str, ...] = (),
 ) -> Finding:
-    """A finding of which only the code, the severity and the lost time matter."""
     return Finding(
         code=code,
         severity=severity,
@@ -409,33 +408,31 @@ def a_finding(
 
 
 def diagnosed(*parts: object, **options: Given) -> Diagnosis:
-    """The diagnosis of one episode."""
     return diagnose(case(*parts, **options))
 
 
-def examine(code: FindingCode, one: Case) -> Finding | None:
-    """What the rule of that code says by itself, whatever the others say."""
-    return rule_for(code.value).examine(one)
+def examine(code: FindingCode, episode: Case) -> Finding | None:
+    """Run only the rule with this code."""
+    return rule_for(code.value).examine(episode)
 
 
-def must_find(code: FindingCode, one: Case) -> Finding:
-    """The finding of that code, which the case must have."""
-    made = examine(code, one)
-    assert made is not None, f"{code.value} does not hold"
-    assert_evident(made)
-    return made
+def must_find(code: FindingCode, episode: Case) -> Finding:
+    finding = examine(code, episode)
+    assert finding is not None, f"{code.value} does not hold"
+    assert_evident(finding)
+    return finding
 
 
-def assert_evident(one: Finding) -> None:
-    """Evidence has texts, and a number with unit and origin wherever something was measured."""
-    assert one.evidence
-    assert all(shown.text for shown in one.evidence)
-    numbers = [shown for shown in one.evidence if shown.value is not None]
-    assert all(shown.origin and shown.unit for shown in numbers), one.evidence
-    assert 0.0 <= one.lost_ratio <= 1.0
-    assert one.lost_seconds >= 0.0
+def assert_evident(finding: Finding) -> None:
+    """Assert that all evidence has text, and each value a unit and origin."""
+    assert finding.evidence
+    assert all(evidence.text for evidence in finding.evidence)
+    numbers = [evidence for evidence in finding.evidence if evidence.value is not None]
+    assert all(evidence.origin and evidence.unit for evidence in numbers), finding.evidence
+    assert 0.0 <= finding.lost_ratio <= 1.0
+    assert finding.lost_seconds >= 0.0
 
 
-def checks_of(one: Finding) -> dict[str, bool | None]:
-    """Question and whether it refutes the finding."""
-    return {made.question: made.refuted for made in one.checks}
+def checks_of(finding: Finding) -> dict[str, bool | None]:
+    """Map each check's question to whether it refutes the finding."""
+    return {check.question: check.refuted for check in finding.checks}

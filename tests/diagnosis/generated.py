@@ -26,7 +26,7 @@ def _operator(
     throttled: float = 0.0,
     errors: float = 0.0,
 ) -> Facts:
-    """All figures of an operator that reconciles at ``rate``, each reconcile with so many requests and other time."""
+    """Derive consistent facts from the reconcile rate and the cost per reconcile."""
     work = calls * (limiter + request) + rest
     busy = min(float(workers), rate * work)
     adds = rate if adds is None else adds
@@ -60,7 +60,7 @@ def _operator(
 
 
 def _backlog(draw: Random, rate: float) -> float:
-    """A queue whose keys wait for half a minute to some minutes."""
+    """Draw a backlog that gives a queue wait of 30 to 300 s."""
     return rate * draw.uniform(30.0, 300.0) + 2.0
 
 
@@ -115,7 +115,7 @@ def _slow_server(draw: Random) -> Facts:
     )
 
 
-def _short_cpu(draw: Random) -> Facts:
+def _cpu_limited(draw: Random) -> Facts:
     limit, workers, throttled = draw.choice([0.1, 0.5, 1.0, 4.0]), draw.randint(2, 10), draw.uniform(0.4, 0.9)
     rest = draw.uniform(0.5, 5.0)
     rate = workers / (0.04 + rest)
@@ -135,13 +135,16 @@ def _failing(draw: Random) -> Facts:
     return _operator(draw, workers=draw.randint(1, 10), rate=draw.uniform(0.5, 8.0), errors=draw.uniform(0.6, 1.0))
 
 
-def _at_ease(draw: Random) -> Facts:
+def _healthy(draw: Random) -> Facts:
     workers = draw.randint(1, 10)
     return _operator(draw, workers=workers, rate=workers * draw.uniform(0.2, 5.0))
 
 
 class Kind(NamedTuple):
-    """How a trouble is made, the findings that are right, and the setting without which no other may be raised."""
+    """A fault: its generator, the correct findings, and the setting that fixes it.
+
+    Other settings may be raised only together with that one.
+    """
 
     make: Callable[[Random], Facts]
     findings: frozenset[str]
@@ -152,14 +155,14 @@ KINDS: Final = {
     "too few workers": Kind(_too_few_workers, frozenset({"workers-saturated", "external-call-slow"}), "concurrency"),
     "a full limiter": Kind(_full_limiter, frozenset({"client-throttled"}), "qps"),
     "a slow API server": Kind(_slow_server, frozenset({"api-server-slow"}), ""),
-    "a CPU quota": Kind(_short_cpu, frozenset({"cpu-limited"}), "cpu_cores"),
+    "a CPU quota": Kind(_cpu_limited, frozenset({"cpu-limited"}), "cpu_cores"),
     "failures": Kind(_failing, frozenset({"error-retries"}), ""),
-    "nothing": Kind(_at_ease, frozenset({"healthy"}), ""),
+    "nothing": Kind(_healthy, frozenset({"healthy"}), ""),
 }
 
 
 def without_each(facts: Facts) -> Iterator[tuple[str, Facts]]:
-    """The facts with each single figure left out, settings excepted."""
+    """Yield the facts with each figure removed in turn; settings stay."""
     for part, figures in facts.items():
         groups = [figures["thing"]] if part == "controllers" else [figures]
         for key in groups[0]:
@@ -169,7 +172,7 @@ def without_each(facts: Facts) -> Iterator[tuple[str, Facts]]:
 
 
 def without_several(facts: Facts, draw: Random) -> Facts:
-    """The facts with two to eight figures left out, settings excepted."""
+    """Remove two to eight random figures; settings stay."""
     names = [name for name, _ in without_each(facts)]
     for name in draw.sample(names, draw.randint(2, 8)):
         facts = dict(without_each(facts))[name]

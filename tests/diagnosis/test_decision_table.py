@@ -40,7 +40,7 @@ QUIET: Final = EpisodeKind.QUIET
 
 
 class Row(msgspec.Struct, frozen=True):
-    """One row; directions are of concurrency, QPS and Burst."""
+    """A table row; ``directions`` are for concurrency, QPS and Burst."""
 
     situation: str
     case: Case

@@ -37,8 +37,8 @@ from tests.diagnosis.builders import (
 from tests.support import ROOT
 
 
-def ranked(*wanted: tuple[FindingCode, Severity, float], monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Codes in rank order of rules that always find the given."""
+def rank_codes(*wanted: tuple[FindingCode, Severity, float], monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Stub the rules to return these findings; return the ranked codes."""
     findings = {code: a_finding(code, severity, lost_seconds=lost) for code, severity, lost in wanted}
     rules = (dataclasses.replace(rule, examine=lambda _, code=rule.code: findings.get(code)) for rule in RULES)
     monkeypatch.setattr(engine, "RULES", tuple(rules))
@@ -46,7 +46,7 @@ def ranked(*wanted: tuple[FindingCode, Severity, float], monkeypatch: pytest.Mon
 
 
 def test_severity_comes_before_lost_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    order = ranked(
+    order = rank_codes(
         (FindingCode.HOT_KEY, Severity.INFO, 900.0),
         (FindingCode.CPU_LIMITED, Severity.WARNING, 500.0),
         (FindingCode.API_SERVER_SLOW, Severity.CRITICAL, 10.0),
@@ -57,7 +57,7 @@ def test_severity_comes_before_lost_time(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_ties_are_in_alphabetical_order(monkeypatch: pytest.MonkeyPatch) -> None:
-    order = ranked(
+    order = rank_codes(
         (FindingCode.WORKERS_SATURATED, Severity.WARNING, 5.0),
         (FindingCode.CPU_LIMITED, Severity.WARNING, 5.0),
         monkeypatch=monkeypatch,
@@ -66,14 +66,14 @@ def test_ties_are_in_alphabetical_order(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 def test_healthy_ranks_first_and_missing_metrics_last_within_severity(monkeypatch: pytest.MonkeyPatch) -> None:
-    order = ranked(
+    order = rank_codes(
         (FindingCode.METRICS_MISSING, Severity.INFO, 99.0),
         (FindingCode.HOT_KEY, Severity.INFO, 50.0),
         (FindingCode.HEALTHY, Severity.INFO, 0.0),
         monkeypatch=monkeypatch,
     )
     assert order == ["healthy", "hot-key", "metrics-missing"]
-    order = ranked(
+    order = rank_codes(
         (FindingCode.HOT_KEY, Severity.INFO, 50.0),
         (FindingCode.OVER_PROVISIONED, Severity.INFO, 0.0),
         (FindingCode.HEALTHY, Severity.INFO, 0.0),
@@ -83,7 +83,7 @@ def test_healthy_ranks_first_and_missing_metrics_last_within_severity(monkeypatc
 
 
 def test_healthy_is_kept_beside_missing_core_series(monkeypatch: pytest.MonkeyPatch) -> None:
-    order = ranked(
+    order = rank_codes(
         (FindingCode.METRICS_MISSING, Severity.WARNING, 0.0),
         (FindingCode.HEALTHY, Severity.INFO, 0.0),
         monkeypatch=monkeypatch,
@@ -93,7 +93,7 @@ def test_healthy_is_kept_beside_missing_core_series(monkeypatch: pytest.MonkeyPa
 
 @pytest.mark.parametrize("severity", [Severity.WARNING, Severity.CRITICAL])
 def test_healthy_gives_way_to_any_problem(severity: Severity, monkeypatch: pytest.MonkeyPatch) -> None:
-    order = ranked(
+    order = rank_codes(
         (FindingCode.HOT_KEY, severity, 0.0), (FindingCode.HEALTHY, Severity.INFO, 0.0), monkeypatch=monkeypatch
     )
     assert order == ["hot-key"]
@@ -111,47 +111,47 @@ def test_refusal_suppresses_all_but_missing_metrics() -> None:
 
 
 def test_no_matching_rule_gives_insufficient_data(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert ranked(monkeypatch=monkeypatch) == ["insufficient-data"]
+    assert rank_codes(monkeypatch=monkeypatch) == ["insufficient-data"]
 
 
 def test_waiting_with_only_info_findings_is_insufficient_data(monkeypatch: pytest.MonkeyPatch) -> None:
     rules = (rule if rule.code == "write-conflicts" else Rule(rule.page, role=rule.role) for rule in RULES)
     monkeypatch.setattr(engine, "RULES", tuple(rules))
-    one = case(saturated(), loaded_client(conflict_ratio=0.2, conflicts_per_second=1.0), key(share=0.1))
-    assert codes(diagnose(one)) == ["insufficient-data", "write-conflicts"]
+    episode = case(saturated(), loaded_client(conflict_ratio=0.2, conflicts_per_second=1.0), key(share=0.1))
+    assert codes(diagnose(episode)) == ["insufficient-data", "write-conflicts"]
 
 
 def test_controller_without_figures_is_insufficient_data() -> None:
-    made = diagnosed(unknown_controller(), absent=("workqueue_depth",))
-    assert made.refuses
-    assert set(codes(made)) == {"insufficient-data", "metrics-missing"}
+    diagnosis = diagnosed(unknown_controller(), absent=("workqueue_depth",))
+    assert diagnosis.refuses
+    assert set(codes(diagnosis)) == {"insufficient-data", "metrics-missing"}
 
 
 def test_primary_is_the_first_finding() -> None:
-    made = diagnosed(saturated(), classic_client(write_requests_per_second=35.0))
-    assert codes(made) == ["workers-saturated", "metrics-missing"]
-    assert made.primary is made.findings[0]
-    assert found(made, FindingCode.METRICS_MISSING) is made.findings[1]
+    diagnosis = diagnosed(saturated(), classic_client(write_requests_per_second=35.0))
+    assert codes(diagnosis) == ["workers-saturated", "metrics-missing"]
+    assert diagnosis.primary is diagnosis.findings[0]
+    assert found(diagnosis, FindingCode.METRICS_MISSING) is diagnosis.findings[1]
 
 
 def test_shares_of_lost_time_are_ratios() -> None:
     jobs = saturated("rayjob", workers=2.0)
-    made = diagnosed(jobs, loaded_client(), budget(external=estimated("external", 0.8, low=0.7, high=0.9)))
-    assert codes(made) == ["external-call-slow", "workers-saturated"]
-    assert all(0.0 < finding.lost_ratio <= 1.0 for finding in made.findings)
+    diagnosis = diagnosed(jobs, loaded_client(), budget(external=estimated("external", 0.8, low=0.7, high=0.9)))
+    assert codes(diagnosis) == ["external-call-slow", "workers-saturated"]
+    assert all(0.0 < finding.lost_ratio <= 1.0 for finding in diagnosis.findings)
 
 
 def episode(
     severity: Severity, *, lost: float = 0.0, seconds: float = 100.0, busy: float = 0.0, startup: bool = False
 ) -> Diagnosis:
-    """A diagnosis whose episode lost so much key time, with workers busy for so long in sum."""
+    """Build a diagnosis; ``lost`` is in key-seconds, ``busy`` in worker-seconds."""
     kind = EpisodeKind.STARTUP if startup else EpisodeKind.LOAD
     window = Window(1000.0, 1000.0 + seconds)
-    one = controller(
+    controller_signals = controller(
         window=window, busy_workers_mean=busy / seconds, busy_worker_seconds=busy, waiting_key_seconds=lost
     )
     code = FindingCode.HEALTHY if severity is Severity.INFO else FindingCode.HOT_KEY
-    return diagnosis_of(a_finding(code, severity), of=case(one, kind=kind, window=window))
+    return diagnosis_of(a_finding(code, severity), of=case(controller_signals, kind=kind, window=window))
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""A new finding is one file and one line: tried on a copy of the package."""
+"""Adding a finding takes one file and one line; tested on a package copy."""
 
 import json
 import os

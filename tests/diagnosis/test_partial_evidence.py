@@ -27,15 +27,15 @@ from tests.diagnosis.generated import KINDS, Kind, without_each, without_several
 REFUSALS = ("insufficient-data", "metrics-missing")
 
 
-def analysed(facts: generated.Facts) -> Report:
-    """The report on the facts of an operator that is not known."""
+def analyse_facts(facts: generated.Facts) -> Report:
+    """Analyse the facts of an unknown operator; assert there are no contradictions."""
     report = make_report(load_facts(msgspec.convert(facts | {"operator": {"name": "made-up"}}, Facts)), Options())
     assert find_contradictions(report) == [], facts
     return report
 
 
-def judged(report: Report, kind: Kind) -> str:
-    """``right``, ``narrowed`` to two causes of which one is right, ``open``, or ``wrong``."""
+def grade_report(report: Report, kind: Kind) -> str:
+    """Return ``right``, ``narrowed`` (two causes, one correct), ``open`` or ``wrong``."""
     knobs = {"concurrency": report.advice.concurrency, "qps": report.advice.qps}
     is_joint_step = bool(kind.setting) and getattr(report.advice, kind.setting).direction is Direction.RAISE
     if not is_joint_step and any(knob.direction is Direction.RAISE for knob in knobs.values()):
@@ -56,8 +56,8 @@ def test_one_missing_figure_never_gives_a_wrong_verdict(name: str) -> None:
     kind, tally = KINDS[name], Counter[str]()
     for seed in range(8):
         facts = kind.make(Random(seed))
-        assert judged(analysed(facts), kind) == "right", facts
-        tally.update(judged(analysed(less), kind) for _, less in without_each(facts))
+        assert grade_report(analyse_facts(facts), kind) == "right", facts
+        tally.update(grade_report(analyse_facts(less), kind) for _, less in without_each(facts))
     assert tally["wrong"] == 0
     assert tally["right"] >= 0.85 * tally.total()
     assert tally["open"] <= 0.05 * tally.total()
@@ -69,7 +69,7 @@ def test_several_missing_figures_rarely_give_a_wrong_verdict() -> None:
     for kind in KINDS.values():
         for seed in range(40):
             draw = Random(seed)
-            tally[judged(analysed(without_several(kind.make(draw), draw)), kind)] += 1
+            tally[grade_report(analyse_facts(without_several(kind.make(draw), draw)), kind)] += 1
     assert tally["wrong"] <= 0.02 * tally.total()
     assert tally["right"] >= 0.6 * tally.total()
     assert tally["right"] + tally["narrowed"] >= 0.85 * tally.total()
@@ -98,20 +98,20 @@ def test_answering_the_questions_leads_to_the_right_finding(shared: Path) -> Non
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
         case = yaml.safe_load(path.read_text(encoding="utf-8"))
         if case["expected"]["confidence"] == "high":
-            report, asked = _dialogue(case, _as_stated(case, tool))
+            report, answer_count = _answer_questions(case, _keep_stated(case, tool))
             expected, first = case["expected"], report.findings[0].code.value
             if first in tool["CAPACITY"] and first in expected["also_accept"]:
-                expected = expected | {"primary": first}  # other settings may rise with the one that it lacks
+                expected = expected | {"primary": first}  # other settings may rise together with the limiting one
             word, _ = tool["judge"](json.loads(render_json(report)), expected)
             tally[word] += 1
-            rounds.append(asked)
+            rounds.append(answer_count)
     assert tally["right"] >= 0.85 * tally.total()
     assert tally["wrong"] <= 0.05 * tally.total()
     assert sorted(rounds)[len(rounds) // 2] <= 4
 
 
-def _as_stated(case: dict[str, Any], tool: dict[str, Any]) -> dict[str, Any]:
-    """The settings of a case, and the figures that its source gives."""
+def _keep_stated(case: dict[str, Any], tool: dict[str, Any]) -> dict[str, Any]:
+    """Keep only the settings and the figures that the case's source states."""
     for figure in list(tool["figures"](case)):
         dotted = ".".join(figure)
         given = any(stated in (dotted, figure[-1]) or stated.startswith(f"{dotted}.") for stated in case["stated"])
@@ -120,19 +120,22 @@ def _as_stated(case: dict[str, Any], tool: dict[str, Any]) -> dict[str, Any]:
     return case
 
 
-def _dialogue(complete: dict[str, Any], known: dict[str, Any]) -> tuple[Report, int]:
-    """The last report, and how many questions were answered from the complete case before."""
+def _answer_questions(complete: dict[str, Any], known: dict[str, Any]) -> tuple[Report, int]:
+    """Answer questions from the complete case; return final report and answer count."""
     facts = {key: value for key, value in known.items() if key in Facts.__struct_fields__}
     report = make_report(load_facts(msgspec.convert(facts, Facts)), Options())
     is_open = report.findings[0].code == "insufficient-data"
     if is_open and any(_answer(question.figure, complete, known) for question in report.ask):
-        last, asked = _dialogue(complete, known)
-        return last, asked + 1
+        last, answer_count = _answer_questions(complete, known)
+        return last, answer_count + 1
     return report, 0
 
 
 def _answer(figure: str, complete: dict[str, Any], known: dict[str, Any]) -> bool:
-    """Copy a figure from the complete case; return whether it is there. Questions never name known figures."""
+    """Copy a figure from the complete case; return whether it exists.
+
+    Questions must not ask for known figures.
+    """
     part, _, rest = figure.partition(".")
     name, _, key = rest.rpartition(".")
     source, target = complete.get(part, {}), known.setdefault(part, {})

@@ -15,15 +15,13 @@ from tests.support import shared_recordings
 BOUND = re.compile(r'le="([^"]+)"')
 
 
-def catalogued(name: str) -> Metric:
-    """A series that the catalogue must have."""
+def require_metric(name: str) -> Metric:
     metric = find_metric(name)
     assert metric is not None, name
     return metric
 
 
 def recordings(shared: Path) -> list[Path]:
-    """Metric files of all recordings."""
     return [folder / "metrics.om.gz" for folder in shared_recordings(shared).values()]
 
 
@@ -64,7 +62,7 @@ def test_bucket_bounds_ascend(metric: Metric) -> None:
     ],
 )
 def test_find_resolves_sample_names(sample: str, name: str) -> None:
-    assert catalogued(sample).name == name
+    assert require_metric(sample).name == name
 
 
 @pytest.mark.parametrize(
@@ -104,8 +102,8 @@ def test_bucket_bounds_match_the_recordings(shared: Path) -> None:
                 bounds.setdefault(name, set()).add(float(match[1]))
     assert bounds
     for name, found in bounds.items():
-        assert sorted(found - {math.inf}) == pytest.approx(list(catalogued(name).buckets), rel=1e-9), name
+        assert sorted(found - {math.inf}) == pytest.approx(list(require_metric(name).buckets), rel=1e-9), name
 
 
 def test_limited_request_threshold_is_a_bucket_bound() -> None:
-    assert LIMITED_REQUEST_SECONDS in catalogued("rest_client_rate_limiter_duration_seconds").buckets
+    assert LIMITED_REQUEST_SECONDS in require_metric("rest_client_rate_limiter_duration_seconds").buckets

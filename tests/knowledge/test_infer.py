@@ -20,13 +20,13 @@ FROM_1_7 = ["1.7.0", "1.8.0"]
 LIMITER = "rest_client_rate_limiter_duration_seconds_sum"
 
 
-def inferred(
+def infer_first_releases(
     series: Collection[str] = (),
     priorities: Collection[str] | None = None,
     labelled: bool | None = None,
     controllers: Collection[str] = CORE,
 ) -> list[str]:
-    """First releases of what is compatible."""
+    """Return the first release of each compatible version."""
     versions = infer_releases(
         series=series, depth_priorities=priorities, queue_has_controller_label=labelled, controllers=controllers
     )
@@ -35,7 +35,7 @@ def inferred(
 
 def test_full_feature_set_means_1_7_or_newer() -> None:
     series = (*BASE, PANICS, TIMEOUTS, LATENCIES, CONVERSION, DURATION, LIMITER)
-    assert inferred(series, {"0", "-100"}, labelled=True) == FROM_1_7
+    assert infer_first_releases(series, {"0", "-100"}, labelled=True) == FROM_1_7
 
 
 @pytest.mark.parametrize(
@@ -51,28 +51,28 @@ def test_full_feature_set_means_1_7_or_newer() -> None:
 def test_one_feature_since_1_7_is_enough(
     series: Collection[str], priorities: Collection[str] | None, controllers: Collection[str]
 ) -> None:
-    assert inferred(series, priorities, controllers=controllers) == FROM_1_7
+    assert infer_first_releases(series, priorities, controllers=controllers) == FROM_1_7
 
 
 def test_a_limiter_that_is_off_does_not_exclude_1_7() -> None:
     series = (*BASE, PANICS, TIMEOUTS, LATENCIES, CONVERSION, DURATION)
-    assert inferred(series, {"0"}, labelled=True) == FROM_1_7
+    assert infer_first_releases(series, {"0"}, labelled=True) == FROM_1_7
 
 
 @pytest.mark.parametrize("priorities", [{""}, set()], ids=["scraped", "from a store that drops empty labels"])
 def test_series_of_1_6_fit_1_5_but_not_1_7(priorities: Collection[str]) -> None:
     """1.5 and 1.6 expose the same series, and a store may drop the empty priority label."""
     series = (*BASE, PANICS, LATENCIES, CONVERSION)
-    assert inferred(series, priorities, labelled=True) == ["1.5.0", "1.6.0"]
+    assert infer_first_releases(series, priorities, labelled=True) == ["1.5.0", "1.6.0"]
 
 
 def test_raycronjob_without_timeouts_means_1_6() -> None:
     series = (*BASE, PANICS, LATENCIES, CONVERSION)
-    assert inferred(series, {""}, labelled=True, controllers=(*CORE, "raycronjob")) == ["1.6.0"]
+    assert infer_first_releases(series, {""}, labelled=True, controllers=(*CORE, "raycronjob")) == ["1.6.0"]
 
 
 def test_node_event_forwarder_means_1_8() -> None:
-    assert inferred(BASE, {"0"}, labelled=True, controllers=(*CORE, "node-event-forwarder")) == ["1.8.0"]
+    assert infer_first_releases(BASE, {"0"}, labelled=True, controllers=(*CORE, "node-event-forwarder")) == ["1.8.0"]
 
 
 @pytest.mark.parametrize(
@@ -99,20 +99,22 @@ def test_no_compatible_release_has_no_version() -> None:
 
 
 def test_panics_without_full_go_metrics_mean_1_3_1() -> None:
-    assert inferred((*BASE, PANICS), set(), labelled=True) == ["1.3.1"]
+    assert infer_first_releases((*BASE, PANICS), set(), labelled=True) == ["1.3.1"]
 
 
 def test_missing_controller_label_means_1_1_to_1_3_0() -> None:
-    assert inferred(BASE, set(), labelled=False) == ["1.1.0", "1.2.0", "1.3.0"]
+    assert infer_first_releases(BASE, set(), labelled=False) == ["1.1.0", "1.2.0", "1.3.0"]
 
 
 def test_old_raycluster_controller_name_means_1_0() -> None:
-    assert inferred(BASE, set(), labelled=False, controllers=("raycluster-controller", "rayjob")) == ["1.0.0"]
+    assert infer_first_releases(BASE, set(), labelled=False, controllers=("raycluster-controller", "rayjob")) == [
+        "1.0.0"
+    ]
 
 
 def test_object_metric_names_separate_releases_at_1_4() -> None:
-    assert inferred(("ray_operator_clusters_created_total",)) == ["1.1.0", "1.2.0", "1.3.0", "1.3.1"]
-    assert inferred(("kuberay_cluster_info",))[0] == "1.4.0"
+    assert infer_first_releases(("ray_operator_clusters_created_total",)) == ["1.1.0", "1.2.0", "1.3.0", "1.3.1"]
+    assert infer_first_releases(("kuberay_cluster_info",))[0] == "1.4.0"
 
 
 def test_no_known_series_leaves_all_releases() -> None:
@@ -122,21 +124,21 @@ def test_no_known_series_leaves_all_releases() -> None:
 
 def test_standby_is_identified_by_client_histograms() -> None:
     series = ("leader_election_master_status", "rest_client_requests_total", DURATION)
-    assert inferred(series, controllers=()) == FROM_1_7
+    assert infer_first_releases(series, controllers=()) == FROM_1_7
 
 
 def test_present_feature_outweighs_missing_series() -> None:
     """A store may have dropped series that the release exposes."""
-    assert inferred(BASE, {"0"}, labelled=True) == FROM_1_7
+    assert infer_first_releases(BASE, {"0"}, labelled=True) == FROM_1_7
 
 
 def test_another_operator_is_no_kuberay_release() -> None:
-    assert inferred(BASE, {"0"}, labelled=True, controllers=("cronjobset",)) == []
+    assert infer_first_releases(BASE, {"0"}, labelled=True, controllers=("cronjobset",)) == []
 
 
 def test_foreign_controllers_beside_kuberay_are_ignored() -> None:
-    assert inferred((TIMEOUTS,), controllers=("advisor-raycluster", "raycluster")) == FROM_1_7
+    assert infer_first_releases((TIMEOUTS,), controllers=("advisor-raycluster", "raycluster")) == FROM_1_7
 
 
 def test_a_window_across_an_upgrade_fits_no_release() -> None:
-    assert inferred((), {"", "0"}) == []
+    assert infer_first_releases((), {"", "0"}) == []

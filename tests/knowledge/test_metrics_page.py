@@ -9,7 +9,7 @@ PAGE = ROOT / "docs" / "metrics.md"
 
 
 def series(name: str, **changes: object) -> Metric:
-    """A series with as little as a row needs."""
+    """Build a metric with the minimum fields for a table row."""
     fields: dict[str, Any] = {
         "name": name,
         "labels": (),

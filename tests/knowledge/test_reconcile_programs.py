@@ -11,8 +11,7 @@ from advisor.knowledge.reconcile_programs import (
 from advisor.knowledge.versions import latest
 
 
-def known(controller: str) -> ReconcileProgram:
-    """The program of a controller that must be known."""
+def require_program(controller: str) -> ReconcileProgram:
     program = find_program(controller)
     assert program is not None
     return program
@@ -63,16 +62,16 @@ def test_a_cluster_without_workers_still_has_a_head() -> None:
 
 
 def test_controllers_have_upstream_requeue_periods() -> None:
-    raycluster = known("raycluster")
+    raycluster = require_program("raycluster")
     assert (raycluster.requeue_seconds, raycluster.settle_requeue_seconds) == (300.0, 2.0)
-    assert known("rayjob").requeue_seconds == 3.0
-    assert known("rayservice").requeue_seconds == 2.0
-    assert known("networkpolicy").requeue_seconds is None
+    assert require_program("rayjob").requeue_seconds == 3.0
+    assert require_program("rayservice").requeue_seconds == 2.0
+    assert require_program("networkpolicy").requeue_seconds is None
 
 
 def test_only_jobs_and_services_call_ray_heads() -> None:
     assert sorted(EXTERNAL_CALLERS) == ["rayjob", "rayservice"]
-    assert not known("raycluster").makes_external_calls
+    assert not require_program("raycluster").makes_external_calls
 
 
 def test_unknown_controllers_have_no_program() -> None:

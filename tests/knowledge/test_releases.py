@@ -5,8 +5,7 @@ from advisor.knowledge.defaults import DEFAULT_CONCURRENCY
 from advisor.knowledge.versions import VERSIONS, KubeRayVersion, find_controller, latest, lookup, treated_as
 
 
-def known(text: str) -> KubeRayVersion:
-    """The record of a release that must be known."""
+def require_release(text: str) -> KubeRayVersion:
     version = lookup(text)
     assert version is not None
     return version
@@ -34,7 +33,7 @@ def known(text: str) -> KubeRayVersion:
     ],
 )
 def test_lookup_reads_versions_tags_charts_and_images(text: str, series: str) -> None:
-    assert known(text).series == series
+    assert require_release(text).series == series
 
 
 @pytest.mark.parametrize(
@@ -90,7 +89,7 @@ def test_newer_patch_release_maps_to_its_series() -> None:
 )
 def test_the_1_3_series_is_split_by_patch(text: str, controller_runtime: str, depth_labels: tuple[str, ...]) -> None:
     """1.3.1 moved to another controller-runtime than 1.3.0."""
-    version = known(text)
+    version = require_release(text)
     assert version.controller_runtime == controller_runtime
     assert version.depth_labels == depth_labels
 
@@ -117,7 +116,7 @@ def test_versions_are_in_order_and_the_last_is_the_latest() -> None:
     ],
 )
 def test_default_limits_match_the_series(series: str, qps: float, burst: int) -> None:
-    version = known(series)
+    version = require_release(series)
     assert (version.default_qps, version.default_burst) == (qps, burst)
 
 
@@ -150,9 +149,9 @@ def test_each_record_is_consistent(version: KubeRayVersion) -> None:
 
 
 def test_controller_labels_map_both_ways_by_release() -> None:
-    assert controller_label(known("1.0.0"), "raycluster") == "raycluster-controller"
-    assert controller_label(known("1.7.0"), "raycluster") == "raycluster"
-    assert controller_label(known("1.0.0"), "somebody-else") == "somebody-else"
+    assert controller_label(require_release("1.0.0"), "raycluster") == "raycluster-controller"
+    assert controller_label(require_release("1.7.0"), "raycluster") == "raycluster"
+    assert controller_label(require_release("1.0.0"), "somebody-else") == "somebody-else"
     assert find_controller("raycluster-controller") == "raycluster"
     assert find_controller("rayjob") == "rayjob"
     assert find_controller("somebody-else") == "somebody-else"
@@ -173,4 +172,4 @@ def test_effective_limits_follow_flags_and_release(
     version: str, qps: float | None, burst: int | None, expected: ClientLimits
 ) -> None:
     """0 means client-go's default and negative means no limit; releases without the flags ignore them."""
-    assert effective_limits(known(version), qps=qps, burst=burst) == expected
+    assert effective_limits(require_release(version), qps=qps, burst=burst) == expected

@@ -10,27 +10,27 @@ NUMBERS = st.floats(min_value=0.0, max_value=1e9)
 
 
 @st.composite
-def held(draw: st.DrawFn) -> tuple[Interval, float]:
-    """A range, which may be open to the top, and a value in it."""
+def intervals_with_value(draw: st.DrawFn) -> tuple[Interval, float]:
+    """Draw an interval, possibly unbounded above, and a value in it."""
     low, value, high = sorted(draw(st.tuples(NUMBERS, NUMBERS, NUMBERS)))
     return Interval(low, draw(st.sampled_from((high, math.inf)))), value
 
 
-def holds(known: Interval, value: float) -> bool:
-    """Whether the range holds the value, but for the last digits."""
+def contains(known: Interval, value: float) -> bool:
+    """Return whether the interval contains the value, allowing for rounding errors."""
     return known.low * (1 - 1e-9) <= value <= known.high * (1 + 1e-9) + 1e-9
 
 
-@given(one=held(), other=held())
+@given(one=intervals_with_value(), other=intervals_with_value())
 def test_result_interval_contains_every_possible_value(
     one: tuple[Interval, float], other: tuple[Interval, float]
 ) -> None:
     (first, x), (second, y) = one, other
-    assert holds(first.times(second), x * y)
-    assert holds(first.plus(second), x + y)
-    assert holds(first.less(second), max(0.0, x - y))
+    assert contains(first.times(second), x * y)
+    assert contains(first.plus(second), x + y)
+    assert contains(first.less(second), max(0.0, x - y))
     if y:
-        assert holds(first.over(second), x / y)
+        assert contains(first.over(second), x / y)
 
 
 @pytest.mark.parametrize(

@@ -11,8 +11,7 @@ ROOM = Relation(("width",), ("room",), "it fits the room", is_equal=False)
 TOTAL = Sum("total", ("area", "rest"), "total = area + rest")
 
 
-def exactly(**values: float) -> Ranges:
-    """Quantities that are known."""
+def exact_ranges(**values: float) -> Ranges:
     return Ranges({name: Interval(value, value) for name, value in values.items()})
 
 
@@ -25,28 +24,28 @@ def exactly(**values: float) -> Ranges:
     ],
 )
 def test_missing_figure_is_derived_from_the_others(known: dict[str, float], name: str, value: float) -> None:
-    ranges = exactly(**known)
+    ranges = exact_ranges(**known)
     assert narrow(ranges, (AREA, TOTAL)) == ()
     assert ranges[name] == pytest.approx((value, value))
     assert ranges.reasons[name] == AREA.text
 
 
 def test_an_inequality_bounds_one_side() -> None:
-    ranges = exactly(room=4.0)
+    ranges = exact_ranges(room=4.0)
     narrow(ranges, (ROOM,))
     assert ranges["width"] == (0.0, 4.0)
-    ranges = exactly(width=4.0)
+    ranges = exact_ranges(width=4.0)
     narrow(ranges, (ROOM,))
     assert ranges["room"] == (4.0, math.inf)
 
 
 def test_contradiction_is_reported_and_keeps_given_figure() -> None:
-    ranges = exactly(width=2.0, height=3.0, area=12.0)
+    ranges = exact_ranges(width=2.0, height=3.0, area=12.0)
     found = narrow(ranges, (AREA,))
     assert ranges["area"] == (12.0, 12.0)
     assert {bound.name for bound in found} == {"area", "width", "height"}
     assert {bound.text for bound in found} == {AREA.text}
-    assert narrow(exactly(width=2.0, height=3.0, area=6.6), (AREA,)) == ()
+    assert narrow(exact_ranges(width=2.0, height=3.0, area=6.6), (AREA,)) == ()
 
 
 @given(
@@ -57,7 +56,7 @@ def test_a_true_figure_never_widens_a_range(values: dict[str, float], data: st.D
     true = values | {"area": area, "total": area + values["rest"], "room": 2 * values["width"]}
     known = data.draw(st.sets(st.sampled_from(sorted(true))))
     more = data.draw(st.sampled_from(sorted(true)))
-    before, after = (exactly(**{name: true[name] for name in names}) for names in (known, known | {more}))
+    before, after = (exact_ranges(**{name: true[name] for name in names}) for names in (known, known | {more}))
     for ranges in (before, after):
         assert narrow(ranges, (AREA, ROOM, TOTAL)) == ()
     for name, value in true.items():

@@ -15,7 +15,6 @@ from tests.diagnosis.generated import KINDS, without_each
 
 
 def signals(facts: dict[str, Any]) -> OperatorSignals:
-    """The signals of a facts file."""
     observation = FactsObservation(msgspec.convert(facts, Facts))
     return observation.signals(observation.window)
 
@@ -35,14 +34,14 @@ def test_controller_figure_is_derived_from_facts(facts: dict[str, float], name: 
 
 
 def test_batch_gives_utilisation_and_queue_wait() -> None:
-    made = signals(
+    controller = signals(
         {
             "controllers": {"thing": {"max_concurrent_reconciles": 1, "reconcile_seconds_mean": 35}},
             "demand": {"items_in_burst": 1000, "drain_seconds": 36000},
         }
     ).controllers[0]
-    assert made.utilisation.value == pytest.approx(35 / 36)
-    assert made.queue_wait_seconds_mean.value == pytest.approx(18000)
+    assert controller.utilisation.value == pytest.approx(35 / 36)
+    assert controller.queue_wait_seconds_mean.value == pytest.approx(18000)
 
 
 def test_requests_follow_from_reconciles() -> None:
@@ -77,19 +76,19 @@ def test_contradicting_figure_is_named_in_a_note() -> None:
 @pytest.mark.parametrize("kind", KINDS)
 def test_scaling_time_scales_waits_and_keeps_ratios(kind: str) -> None:
     facts = KINDS[kind].make(Random(7))
-    slower = {part: _slower(group) for part, group in facts.items()}
+    slower = {part: _slow_down(group) for part, group in facts.items()}
     before, after = (derive_ranges(signals(variant))[0] for variant in (facts, slower))
     for name, factor in (("utilisation", 1.0), ("backlog_mean", 1.0), ("queue_wait_seconds_mean", 3.0)):
         known, scaled = (ranges[f"controllers.thing.{name}"] for ranges in (before, after))
         assert (scaled.low, scaled.high) == pytest.approx((known.low * factor, known.high * factor)), name
 
 
-def _slower(group: dict[str, Any]) -> dict[str, Any]:
-    """The same figures where everything takes three times as long."""
+def _slow_down(group: dict[str, Any]) -> dict[str, Any]:
+    """Scale the figures so that everything takes three times as long."""
     changed: dict[str, Any] = {}
     for key, value in group.items():
         if isinstance(value, dict):
-            changed[key] = _slower(value)
+            changed[key] = _slow_down(value)
         elif key in ("qps", "burst") or "_per_second" in key:
             changed[key] = value / 3.0
         else:

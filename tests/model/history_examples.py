@@ -13,7 +13,7 @@ from advisor.model.signal import Quality, Window
 
 
 def key_history() -> KeyHistory:
-    """One key, the rest, and their namespaces."""
+    """One key, the total of the other keys, and their namespaces."""
     key = KeyPast(
         controller="raycluster",
         namespace="team",
@@ -58,7 +58,7 @@ def key_history() -> KeyHistory:
 
 
 def priority_history() -> PriorityHistory:
-    """One priority that starves."""
+    """One starved priority."""
     past = PriorityPast(
         priority="-100",
         quality=Quality.ESTIMATED,

@@ -66,8 +66,8 @@ Names = dict[str, list[str]]
 """By path below a place: keys, with ``?`` where data may be without, or values, each behind ``=``."""
 
 
-def fields_of(kind: inspect.Type) -> dict[str, tuple[inspect.Type, bool]]:
-    """Type of each key of an object, and whether it must be there."""
+def get_fields(kind: inspect.Type) -> dict[str, tuple[inspect.Type, bool]]:
+    """Map each field name to its type and whether it is required."""
     match kind:
         case (
             inspect.StructType(fields=fields)
@@ -79,8 +79,8 @@ def fields_of(kind: inspect.Type) -> dict[str, tuple[inspect.Type, bool]]:
     return {}
 
 
-def items_of(kind: inspect.Type) -> Iterator[tuple[str, inspect.Type]]:
-    """What is in a type that has no keys of its own, with the step that leads there."""
+def iter_member_types(kind: inspect.Type) -> Iterator[tuple[str, inspect.Type]]:
+    """Yield the member types of a union or container, with path suffixes."""
     match kind:
         case inspect.UnionType(types=types):
             yield from (("", item_type) for item_type in types)
@@ -92,47 +92,47 @@ def items_of(kind: inspect.Type) -> Iterator[tuple[str, inspect.Type]]:
             yield from (("{key}", key), ("{}", value))
 
 
-def names_at(kind: inspect.Type) -> list[str]:
-    """Keys or values of a type, as they are pinned."""
+def list_names(kind: inspect.Type) -> list[str]:
+    """Return a type's field names or values in the pinned format."""
     if isinstance(kind, inspect.EnumType):
         return [f"={member.value}" for member in kind.cls]
     if isinstance(kind, inspect.LiteralType):
         return [f"={value}" for value in kind.values]
-    return [name if required else f"{name}?" for name, (_, required) in fields_of(kind).items()]
+    return [name if required else f"{name}?" for name, (_, required) in get_fields(kind).items()]
 
 
 def paths(kind: inspect.Type, path: str, seen: set[object]) -> Iterator[tuple[str, inspect.Type]]:
-    """Each type that has names, once, with where it is first met."""
-    if names_at(kind):
+    """Yield each type that has names once, with its first path."""
+    if list_names(kind):
         identity = getattr(kind, "cls", None) or repr(kind)
         if identity in seen:
             return
         seen.add(identity)
         yield path, kind
-    for name, (field, _) in fields_of(kind).items():
+    for name, (field, _) in get_fields(kind).items():
         yield from paths(field, f"{path}.{name}", seen)
-    for step, item in items_of(kind):
+    for step, item in iter_member_types(kind):
         yield from paths(item, f"{path}{step}", seen)
 
 
 def resolve(kinds: Iterable[inspect.Type], path: str) -> Iterator[inspect.Type]:
-    """The types at a path, whatever they are called."""
+    """Yield the types at a path, regardless of their class names."""
     for kind in kinds:
         if not path:
             yield kind
-        for name, (field, _) in fields_of(kind).items():
+        for name, (field, _) in get_fields(kind).items():
             step = f".{name}"
             if path.startswith(step) and path[len(step) : len(step) + 1] in ("", ".", "[", "{"):
                 yield from resolve([field], path[len(step) :])
-        for step, item in items_of(kind):
+        for step, item in iter_member_types(kind):
             if path.startswith(step):
                 yield from resolve([item], path[len(step) :])
 
 
-def broken(place: str, kind: inspect.Type, pinned: Names) -> Iterator[str]:
-    """What data that users have would lose, or could not be read for."""
+def find_breaking_changes(place: str, kind: inspect.Type, pinned: Names) -> Iterator[str]:
+    """Yield the changes that would lose stored data or make it unreadable."""
     for path, names in pinned.items():
-        now = {name.removesuffix("?"): name for found in resolve([kind], path) for name in names_at(found)}
+        now = {name.removesuffix("?"): name for found in resolve([kind], path) for name in list_names(found)}
         where = f"{place}, at {path or 'the top'}"
         for name in names:
             plain = name.removesuffix("?")
@@ -149,25 +149,24 @@ def broken(place: str, kind: inspect.Type, pinned: Names) -> Iterator[str]:
                     yield f"{where}: the new key {name!r} needs a default, as users have data without it"
 
 
-def present() -> dict[str, Names]:
-    """All names as they are now."""
+def collect_current_names() -> dict[str, Names]:
     seen: set[object] = set()
     return {
-        place: {path: names_at(kind) for path, kind in paths(inspect.type_info(root), "", seen)}
+        place: {path: list_names(kind) for path, kind in paths(inspect.type_info(root), "", seen)}
         for place, root in PLACES.items()
     }
 
 
-def pinned() -> dict[str, Names]:
-    """What the file has; with UPDATE_GOLDEN=1 after adding what is new."""
+def load_pinned_names() -> dict[str, Names]:
+    """Load the pinned names; with UPDATE_GOLDEN=1, add new ones first."""
     known: dict[str, Names] = msgspec.json.decode(PINNED.read_bytes()) if PINNED.exists() else {}
     if os.environ.get("UPDATE_GOLDEN") == "1":
-        for place, names in present().items():
+        for place, names in collect_current_names().items():
             for path, found in names.items():
                 before = known.setdefault(place, {}).setdefault(path, [])
                 plain = {field.removesuffix("?") for field in before}
                 is_read = bool(before) and place not in WRITTEN_ONLY and not before[0].startswith("=")
-                # What data of today lack needs a default for ever.
+                # A field that existing data lacks must always have a default.
                 new = [field.removesuffix("?") for field in found if field.removesuffix("?") not in plain]
                 before += (
                     [f"{field}?" for field in new] if is_read else [field for field in found if field.strip("?") in new]
@@ -178,15 +177,15 @@ def pinned() -> dict[str, Names]:
 
 @pytest.mark.parametrize("place", PLACES)
 def test_stored_names_are_unchanged(place: str) -> None:
-    problems = list(broken(place, inspect.type_info(PLACES[place]), pinned()[place]))
+    problems = list(find_breaking_changes(place, inspect.type_info(PLACES[place]), load_pinned_names()[place]))
     assert not problems, "\n".join(problems)
 
 
 def test_new_names_are_pinned() -> None:
-    known = pinned()
+    known = load_pinned_names()
     new = [
         f"{place}{path}: {name}"
-        for place, names in present().items()
+        for place, names in collect_current_names().items()
         for path, found in names.items()
         for name in found
         if name.removesuffix("?") not in {field.removesuffix("?") for field in known.get(place, {}).get(path, [])}
@@ -216,10 +215,12 @@ class _Grown(msgspec.Struct):
 
 
 def test_check_detects_renames_and_missing_defaults() -> None:
-    names = {"": names_at(inspect.type_info(_Old))}
+    names = {"": list_names(inspect.type_info(_Old))}
     assert names == {"": ["first", "second?"]}
-    assert list(broken("x", inspect.type_info(_Kept), names)) == []
-    renamed = "\n".join(broken("x", inspect.type_info(_Renamed), names))
+    assert list(find_breaking_changes("x", inspect.type_info(_Kept), names)) == []
+    renamed = "\n".join(find_breaking_changes("x", inspect.type_info(_Renamed), names))
     assert "msgspec.field(name='first')" in renamed
     assert "'other' needs a default" in renamed
-    assert [problem.count("needs a default") for problem in broken("x", inspect.type_info(_Grown), names)] == [1, 1]
+    assert [
+        problem.count("needs a default") for problem in find_breaking_changes("x", inspect.type_info(_Grown), names)
+    ] == [1, 1]

@@ -314,7 +314,6 @@ BASES = (Figures, Knob)
 
 
 def structs() -> list[type[msgspec.Struct]]:
-    """Every struct that the model defines."""
     found = {
         struct
         for module in pkgutil.walk_packages(advisor.model.__path__, "advisor.model.")
@@ -327,28 +326,28 @@ def structs() -> list[type[msgspec.Struct]]:
     return sorted(found, key=lambda struct: struct.__qualname__)
 
 
-def held(value: object) -> Iterator[msgspec.Struct]:
-    """A struct and every struct in it."""
+def walk_structs(value: object) -> Iterator[msgspec.Struct]:
+    """Yield all structs in a value, recursively."""
     if isinstance(value, msgspec.Struct):
         yield value
         for name in value.__struct_fields__:
-            yield from held(getattr(value, name))
+            yield from walk_structs(getattr(value, name))
     elif isinstance(value, dict):
         for item in value.values():
-            yield from held(item)
+            yield from walk_structs(item)
     elif isinstance(value, tuple):
         for item in value:
-            yield from held(item)
+            yield from walk_structs(item)
 
 
 def test_every_struct_has_an_example() -> None:
-    found = {type(value) for example in EXAMPLES for value in held(example)}
+    found = {type(value) for example in EXAMPLES for value in walk_structs(example)}
     assert {cls for cls in found if cls.__module__.startswith(advisor.model.__name__)} == set(structs())
 
 
 @pytest.mark.parametrize("struct", structs(), ids=lambda struct: struct.__qualname__)
 def test_is_frozen_and_slotted(struct: type[msgspec.Struct]) -> None:
-    example = next(value for example in EXAMPLES for value in held(example) if type(value) is struct)
+    example = next(value for example in EXAMPLES for value in walk_structs(example) if type(value) is struct)
     assert struct.__struct_config__.frozen
     assert not hasattr(example, "__dict__")
     field = struct.__struct_fields__[0]
@@ -413,9 +412,15 @@ def test_controller_is_found_by_name_or_none() -> None:
 
 
 def test_log_record_defaults_are_empty() -> None:
-    one = LogRecord(time=1.0, subject=Subject.LINE)
-    assert (one.controller, one.namespace, one.name, one.reconcile_id, one.detail) == ("", "", "", "", "")
-    assert (one.delay_seconds, one.exact) == (None, False)
+    log_record = LogRecord(time=1.0, subject=Subject.LINE)
+    assert (
+        log_record.controller,
+        log_record.namespace,
+        log_record.name,
+        log_record.reconcile_id,
+        log_record.detail,
+    ) == ("", "", "", "", "")
+    assert (log_record.delay_seconds, log_record.exact) == (None, False)
 
 
 def test_series_is_slotted() -> None:

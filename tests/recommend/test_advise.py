@@ -41,10 +41,10 @@ SATURATED: Final = diagnosis_of(
 )
 
 
-def verdict(
+def make_diagnosis(
     code: FindingCode, severity: Severity = Severity.WARNING, kind: EpisodeKind = EpisodeKind.LOAD
 ) -> Diagnosis:
-    """An episode with one finding."""
+    """Build a diagnosis with one finding."""
     return diagnosis_of(
         a_finding(code, severity, next_steps=(f"see to {code.value}",)), of=case(saturated(), kind=kind)
     )
@@ -62,8 +62,8 @@ def verdict(
     ],
 )
 def test_saturated_episode_drives_advice_if_verdict_changes_no_setting(code: FindingCode) -> None:
-    shown = verdict(code)
-    advice, basis = make_advice([shown, SATURATED], shown, POLICY, ARGS)
+    diagnosis = make_diagnosis(code)
+    advice, basis = make_advice([diagnosis, SATURATED], diagnosis, POLICY, ARGS)
     assert basis is SATURATED
     assert advice.concurrency.direction is Direction.RAISE
     assert advice.actions == (f"see to {code.value}",)
@@ -90,50 +90,50 @@ def test_refusal_gives_no_number_for_any_setting(code: FindingCode) -> None:
     ],
 )
 def test_blocking_verdict_is_not_overruled_by_another_episode(code: FindingCode) -> None:
-    shown = verdict(code)
-    _, basis = make_advice([shown, SATURATED], shown, POLICY, ARGS)
-    assert basis is shown
+    diagnosis = make_diagnosis(code)
+    _, basis = make_advice([diagnosis, SATURATED], diagnosis, POLICY, ARGS)
+    assert basis is diagnosis
 
 
 @pytest.mark.parametrize(
     "other",
     [
-        verdict(FindingCode.WORKERS_SATURATED, Severity.INFO),
-        verdict(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.STARTUP),
-        verdict(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.QUIET),
-        verdict(FindingCode.ERROR_RETRIES),
+        make_diagnosis(FindingCode.WORKERS_SATURATED, Severity.INFO),
+        make_diagnosis(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.STARTUP),
+        make_diagnosis(FindingCode.WORKERS_SATURATED, kind=EpisodeKind.QUIET),
+        make_diagnosis(FindingCode.ERROR_RETRIES),
     ],
 )
 def test_notes_startups_and_other_findings_do_not_drive_advice(other: Diagnosis) -> None:
-    shown = verdict(FindingCode.HEALTHY, Severity.INFO)
-    _, basis = make_advice([shown, other], shown, POLICY, ARGS)
-    assert basis is shown
+    diagnosis = make_diagnosis(FindingCode.HEALTHY, Severity.INFO)
+    _, basis = make_advice([diagnosis, other], diagnosis, POLICY, ARGS)
+    assert basis is diagnosis
 
 
 def test_episode_with_most_lost_time_drives_advice() -> None:
     mild = diagnosis_of(a_finding(FindingCode.WORKERS_SATURATED), of=case(saturated(backlog_mean=2.0), loaded_client()))
-    shown = verdict(FindingCode.HEALTHY, Severity.INFO)
-    _, basis = make_advice([shown, mild, SATURATED], shown, POLICY, ARGS)
+    diagnosis = make_diagnosis(FindingCode.HEALTHY, Severity.INFO)
+    _, basis = make_advice([diagnosis, mild, SATURATED], diagnosis, POLICY, ARGS)
     assert basis is SATURATED
 
 
 def test_actions_are_unique_and_at_most_six() -> None:
     steps = tuple(f"step {number}" for number in range(5))
     findings = [a_finding(code, next_steps=(*steps, code.value)) for code in list(FindingCode)[:4]]
-    made = diagnosis_of(*findings)
-    advice, _ = make_advice([made], made, POLICY, ())
+    diagnosis = diagnosis_of(*findings)
+    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ())
     assert advice.actions == (*steps, "workers-saturated")
 
 
 def test_nothing_to_change_gives_no_patch() -> None:
-    made = diagnose(case())
-    advice, _ = make_advice([made], made, POLICY, ARGS)
+    diagnosis = diagnose(case())
+    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ARGS)
     assert {knob.direction for _, knob in advice.knobs()} == {Direction.KEEP}
     assert advice.patches == ()
 
 
 def test_workers_cpu_and_qps_are_raised_together() -> None:
-    made = diagnose(
+    diagnosis = diagnose(
         case(
             saturated(oldest_wait_seconds_peak=90.0),
             loaded_client(),
@@ -142,7 +142,7 @@ def test_workers_cpu_and_qps_are_raised_together() -> None:
             settings(concurrency=1.0, qps=20.0, burst=30.0),
         )
     )
-    advice, _ = make_advice([made], made, POLICY, ("--qps=20", "--burst=30"))
+    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ("--qps=20", "--burst=30"))
     assert [knob.value for _, knob in advice.knobs()] == [4.0, 100.0, 200.0, 0.3, None]
     assert {patch.kind for patch in advice.patches} == {
         "helm-values",
@@ -153,7 +153,7 @@ def test_workers_cpu_and_qps_are_raised_together() -> None:
 
 
 def figures(most: float) -> st.SearchStrategy[float | None]:
-    """A figure that may be missing."""
+    """Strategy for a figure that may be missing."""
     return st.none() | st.just(0.0) | st.floats(min_value=1e-6, max_value=most)
 
 
@@ -162,10 +162,10 @@ MAYBE_WORKERS: Final = st.none() | st.integers(min_value=1, max_value=200).map(f
 
 
 class Sample:
-    """A case that shows only what is known of it."""
+    """Wraps a case so that its repr shows only known figures."""
 
-    def __init__(self, one: Case) -> None:
-        self.case = one
+    def __init__(self, episode: Case) -> None:
+        self.case = episode
 
     def __repr__(self) -> str:
         known, _ = collect_figures(self.case.signals, POLICY)
@@ -175,7 +175,7 @@ class Sample:
 
 @st.composite
 def cases(draw: st.DrawFn) -> Sample:
-    """Any episode: signals of any size, any of them missing, nothing consistent with anything else."""
+    """Draw an episode with arbitrary, possibly missing or inconsistent signals."""
 
     def share(name: str) -> Value:
         value = draw(RATIO)
@@ -345,12 +345,12 @@ def test_findings_have_unique_codes_and_valid_losses(sample: Sample) -> None:
 
 @pytest.mark.parametrize("workers", [1.0, 3.0, 50.0])
 def test_concurrency_rises_at_most_fourfold(workers: float) -> None:
-    made = diagnose(case(saturated(workers=workers, oldest_wait_seconds_peak=9000.0), loaded_client()))
-    advice, _ = make_advice([made], made, POLICY, ARGS)
+    diagnosis = diagnose(case(saturated(workers=workers, oldest_wait_seconds_peak=9000.0), loaded_client()))
+    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ARGS)
     assert advice.concurrency.value == 4.0 * workers
 
 
 def test_idle_operator_gets_no_actions() -> None:
-    made = diagnose(case(controller(), client()))
-    advice, _ = make_advice([made], made, POLICY, ARGS)
+    diagnosis = diagnose(case(controller(), client()))
+    advice, _ = make_advice([diagnosis], diagnosis, POLICY, ARGS)
     assert advice.actions == ()

@@ -31,19 +31,18 @@ SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 
 
 def policy(**values: float) -> Policy:
-    """The default policy but for the given values."""
     return msgspec.structs.replace(POLICY, **values)
 
 
-def advised(*parts: object, **options: Given) -> tuple[Direction, float | None, float | None]:
-    """Direction, current and value of the advice for a saturated operator."""
+def advise_saturated(*parts: object, **options: Given) -> tuple[Direction, float | None, float | None]:
+    """Return direction, current and advised concurrency for a saturated operator."""
     chosen = options.pop("policy", POLICY)
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(*parts, **options)), chosen)
-    return made.direction, made.current, made.value
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(*parts, **options)), chosen)
+    return advice.direction, advice.current, advice.value
 
 
 def polling(name: str, *, work: float, wait: float, workers: float, rate: float) -> object:
-    """A controller whose keys come back by a timer."""
+    """A controller whose keys are requeued by a timer."""
     return controller(
         name,
         workers=workers,
@@ -91,79 +90,79 @@ def test_polling_load_is_busy_time_without_rate_or_work(missing: str) -> None:
 
 
 def test_need_is_load_over_target_utilisation() -> None:
-    one = controller(busy_workers_mean=1.4)
-    assert needed_workers(one, POLICY) == pytest.approx(2.0)
-    assert needed_workers(one, policy(target_utilisation=0.5)) == pytest.approx(2.8)
+    controller_signals = controller(busy_workers_mean=1.4)
+    assert needed_workers(controller_signals, POLICY) == pytest.approx(2.0)
+    assert needed_workers(controller_signals, policy(target_utilisation=0.5)) == pytest.approx(2.8)
 
 
 def test_need_grows_with_wait_only_if_a_backlog_caused_it() -> None:
-    one = controller(workers=2.0, busy_workers_mean=0.5, backlog_peak=3.0, oldest_wait_seconds_peak=20.0)
-    assert needed_workers(one, POLICY) == pytest.approx(8.0)
-    assert needed_workers(one, policy(wait_target_seconds=20.0)) == pytest.approx(2.0)
+    controller_signals = controller(workers=2.0, busy_workers_mean=0.5, backlog_peak=3.0, oldest_wait_seconds_peak=20.0)
+    assert needed_workers(controller_signals, POLICY) == pytest.approx(8.0)
+    assert needed_workers(controller_signals, policy(wait_target_seconds=20.0)) == pytest.approx(2.0)
     itself = controller(workers=2.0, busy_workers_mean=0.5, backlog_peak=0.0, oldest_wait_seconds_peak=20.0)
     assert needed_workers(itself, POLICY) == pytest.approx(0.5 / 0.7)
 
 
 def test_advice_is_the_need_rounded_up() -> None:
     """Four busy workers at 70 % are six."""
-    one = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
-    assert advised(one) == (Direction.RAISE, 4.0, 6.0)
+    controller_signals = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
+    assert advise_saturated(controller_signals) == (Direction.RAISE, 4.0, 6.0)
 
 
 def test_raise_is_bounded_by_largest_step() -> None:
-    one = saturated(workers=2.0, oldest_wait_seconds_peak=600.0)
-    assert advised(one) == (Direction.RAISE, 2.0, 8.0)
-    assert advised(one, policy=policy(largest_step=2.0)) == (Direction.RAISE, 2.0, 4.0)
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(one)), POLICY)
-    assert "4 x" in made.reason
+    controller_signals = saturated(workers=2.0, oldest_wait_seconds_peak=600.0)
+    assert advise_saturated(controller_signals) == (Direction.RAISE, 2.0, 8.0)
+    assert advise_saturated(controller_signals, policy=policy(largest_step=2.0)) == (Direction.RAISE, 2.0, 4.0)
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(controller_signals)), POLICY)
+    assert "4 x" in advice.reason
 
 
 def test_raise_stops_where_one_more_worker_hardly_helps() -> None:
     """The n-th worker shortens a wait of 2 s at 10 workers by 20 / (n (n - 1)) s; the minimum gain is 0.25 s."""
     busy = saturated(workers=10.0, oldest_wait_seconds_peak=2.0)
-    assert advised(busy, settings(concurrency=10.0)) == (Direction.KEEP, 10.0, 10.0)
-    assert advised(busy, settings(concurrency=10.0), policy=policy(smallest_gain_ratio=0.02)) == (
+    assert advise_saturated(busy, settings(concurrency=10.0)) == (Direction.KEEP, 10.0, 10.0)
+    assert advise_saturated(busy, settings(concurrency=10.0), policy=policy(smallest_gain_ratio=0.02)) == (
         Direction.RAISE,
         10.0,
         14.0,
     )
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
-    assert re.search("raycluster .*briefly", made.reason)
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
+    assert re.search("raycluster .*briefly", advice.reason)
 
 
 def test_reason_names_the_point_of_diminishing_returns() -> None:
     busy = saturated(workers=10.0, oldest_wait_seconds_peak=4.0)
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
-    assert made.value == 13.0
-    assert "beyond 13 " in made.reason
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(busy, settings(concurrency=10.0))), POLICY)
+    assert advice.value == 13.0
+    assert "beyond 13 " in advice.reason
 
 
 def test_shared_flag_follows_the_neediest_controller() -> None:
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=11.0, reconciles_per_second=None)
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
-    assert made.value == 12.0
-    assert "wait of raycluster is 15 s" in made.reason
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
+    assert advice.value == 12.0
+    assert "wait of raycluster is 15 s" in advice.reason
     jobs = saturated("rayjob", workers=4.0, oldest_wait_seconds_peak=25.0)
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
-    assert made.value == 16.0
-    assert "wait of rayjob is 25 s" in made.reason
-    assert "about 20" in made.reason
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated(workers=4.0), jobs)), POLICY)
+    assert advice.value == 16.0
+    assert "wait of rayjob is 25 s" in advice.reason
+    assert "about 20" in advice.reason
 
 
 def test_controller_with_fixed_workers_does_not_affect_the_flag() -> None:
     mtls = saturated("raycluster-mtls", oldest_wait_seconds_peak=90.0)
     calm = controller(workers=4.0, busy_workers_mean=0.5)
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(calm, mtls)), POLICY)
-    assert (made.direction, made.value) == (Direction.KEEP, 4.0)
-    assert "does not reach raycluster-mtls" in made.reason
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(calm, mtls)), POLICY)
+    assert (advice.direction, advice.value) == (Direction.KEEP, 4.0)
+    assert "does not reach raycluster-mtls" in advice.reason
     busy = saturated(workers=4.0, oldest_wait_seconds_peak=2.0)
-    assert advised(mtls, busy, settings(concurrency=4.0)) == (Direction.RAISE, 4.0, 6.0)
+    assert advise_saturated(mtls, busy, settings(concurrency=4.0)) == (Direction.RAISE, 4.0, 6.0)
 
 
 def test_flag_is_kept_if_all_controllers_have_fixed_workers() -> None:
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated("raycluster-mtls"), settings())), POLICY)
-    assert (made.direction, made.value) == (Direction.KEEP, 4.0)
-    assert "does not reach" in made.reason
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(saturated("raycluster-mtls"), settings())), POLICY)
+    assert (advice.direction, advice.value) == (Direction.KEEP, 4.0)
+    assert "does not reach" in advice.reason
 
 
 @pytest.mark.parametrize(
@@ -188,32 +187,32 @@ def test_flag_is_not_raised_for_rayjobs_before_1_2() -> None:
     jobs = saturated("rayjob")
     calm = controller(workers=10.0, busy_workers_mean=1.0)
     known = settings(version="1.1.1", concurrency=1.0)
-    made = concurrency_advice(diagnosis_of(SATURATED, of=case(jobs, calm, known)), POLICY)
-    assert made.direction is Direction.KEEP
-    assert "does not reach rayjob" in made.reason
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=case(jobs, calm, known)), POLICY)
+    assert advice.direction is Direction.KEEP
+    assert "does not reach rayjob" in advice.reason
 
 
 def test_raise_starts_from_workers_of_the_neediest_controller() -> None:
     busy = saturated(workers=10.0, oldest_wait_seconds_peak=6.0)
     other = controller("rayjob", workers=1.0)
-    assert advised(busy, other, settings(concurrency=1.0)) == (Direction.RAISE, 10.0, 15.0)
+    assert advise_saturated(busy, other, settings(concurrency=1.0)) == (Direction.RAISE, 10.0, 15.0)
 
 
 def test_enough_workers_are_kept() -> None:
-    one = case(controller("rayjob", workers=8.0, busy_workers_mean=2.0))
+    episode = case(controller("rayjob", workers=8.0, busy_workers_mean=2.0))
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.WARNING)
-    made = concurrency_advice(diagnosis_of(slow, of=one), POLICY)
-    assert (made.direction, made.current, made.value) == (Direction.KEEP, 8.0, 8.0)
-    assert "enough" in made.reason
+    advice = concurrency_advice(diagnosis_of(slow, of=episode), POLICY)
+    assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 8.0, 8.0)
+    assert "enough" in advice.reason
 
 
 def test_an_unknown_number_of_workers_gives_a_direction_only() -> None:
-    one = saturated(max_concurrent_reconciles=None)
-    assert advised(one, settings(concurrency=None)) == (Direction.RAISE, None, None)
+    controller_signals = saturated(max_concurrent_reconciles=None)
+    assert advise_saturated(controller_signals, settings(concurrency=None)) == (Direction.RAISE, None, None)
 
 
 def test_unknown_busy_time_gives_no_number() -> None:
-    assert advised(unknown_controller(), settings(concurrency=2.0)) == (Direction.NO_NUMBER, 2.0, None)
+    assert advise_saturated(unknown_controller(), settings(concurrency=2.0)) == (Direction.NO_NUMBER, 2.0, None)
 
 
 @pytest.mark.parametrize(
@@ -239,9 +238,9 @@ def test_unknown_busy_time_gives_no_number() -> None:
     ],
 )
 def test_other_findings_keep_concurrency_with_their_reason(code: FindingCode, reason: str) -> None:
-    made = concurrency_advice(diagnosis_of(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
-    assert (made.direction, made.current, made.value) == (Direction.KEEP, 2.0, 2.0)
-    assert reason in made.reason
+    advice = concurrency_advice(diagnosis_of(a_finding(code), of=case(saturated(workers=2.0))), POLICY)
+    assert (advice.direction, advice.current, advice.value) == (Direction.KEEP, 2.0, 2.0)
+    assert reason in advice.reason
 
 
 def test_info_finding_keeps_concurrency() -> None:
@@ -252,48 +251,50 @@ def test_info_finding_keeps_concurrency() -> None:
 @pytest.mark.parametrize("code", [FindingCode.CPU_LIMITED, FindingCode.API_SERVER_SLOW, FindingCode.CLIENT_THROTTLED])
 def test_warning_of_another_bottleneck_forbids_a_raise(code: FindingCode) -> None:
     first = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
-    one = case(saturated("rayjob", workers=2.0))
-    held = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.WARNING), of=one), POLICY)
-    assert held.direction is Direction.KEEP
-    free = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.INFO), of=one), POLICY)
+    episode = case(saturated("rayjob", workers=2.0))
+    advice = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.WARNING), of=episode), POLICY)
+    assert advice.direction is Direction.KEEP
+    free = concurrency_advice(diagnosis_of(first, a_finding(code, Severity.INFO), of=episode), POLICY)
     assert free.direction is Direction.RAISE
 
 
 HOUR = Window(0.0, 3600.0)
 
 
-def lowered(
+def advise_over_provisioned(
     workers: float, peak: float, chosen: Policy = POLICY, window: Window = HOUR
 ) -> tuple[Direction, float | None]:
-    """Advice for an operator with far too many workers."""
-    one = case(controller(workers=workers, active_workers_peak=peak), window=window)
-    made = concurrency_advice(diagnosis_of(a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO), of=one), chosen)
-    return made.direction, made.value
+    """Return direction and advised concurrency for an over-provisioned operator."""
+    episode = case(controller(workers=workers, active_workers_peak=peak), window=window)
+    advice = concurrency_advice(
+        diagnosis_of(a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO), of=episode), chosen
+    )
+    return advice.direction, advice.value
 
 
 def test_lowering_leaves_headroom() -> None:
-    assert lowered(64.0, 3.0) == (Direction.LOWER, 12.0)
-    assert lowered(64.0, 1.0) == (Direction.LOWER, 4.0)
-    assert lowered(64.0, 3.0, policy(lower_headroom=2.0)) == (Direction.LOWER, 6.0)
-    assert lowered(64.0, 1.0, policy(fewest_workers=8.0)) == (Direction.LOWER, 8.0)
-    assert lowered(16.0, 4.0) == (Direction.KEEP, 16.0)
+    assert advise_over_provisioned(64.0, 3.0) == (Direction.LOWER, 12.0)
+    assert advise_over_provisioned(64.0, 1.0) == (Direction.LOWER, 4.0)
+    assert advise_over_provisioned(64.0, 3.0, policy(lower_headroom=2.0)) == (Direction.LOWER, 6.0)
+    assert advise_over_provisioned(64.0, 1.0, policy(fewest_workers=8.0)) == (Direction.LOWER, 8.0)
+    assert advise_over_provisioned(16.0, 4.0) == (Direction.KEEP, 16.0)
 
 
 def test_lowering_needs_a_long_observation_with_load() -> None:
-    assert lowered(64.0, 3.0, window=Window(0.0, 1799.0)) == (Direction.KEEP, 64.0)
-    assert lowered(64.0, 0.0) == (Direction.KEEP, 64.0)
+    assert advise_over_provisioned(64.0, 3.0, window=Window(0.0, 1799.0)) == (Direction.KEEP, 64.0)
+    assert advise_over_provisioned(64.0, 0.0) == (Direction.KEEP, 64.0)
 
 
 def test_an_unknown_setting_is_not_lowered() -> None:
-    one = case(controller(workers=64.0), settings(concurrency=None), window=HOUR)
+    episode = case(controller(workers=64.0), settings(concurrency=None), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
-    made = concurrency_advice(diagnosis_of(found, of=one), POLICY)
-    assert (made.direction, made.value) == (Direction.KEEP, None)
+    advice = concurrency_advice(diagnosis_of(found, of=episode), POLICY)
+    assert (advice.direction, advice.value) == (Direction.KEEP, None)
 
 
 def test_diagnosed_saturation_raises_concurrency() -> None:
-    made = concurrency_advice(diagnose(case(saturated(), loaded_client())), POLICY)
-    assert (made.direction, made.current, made.value) == (Direction.RAISE, 1.0, 3.0)
+    advice = concurrency_advice(diagnose(case(saturated(), loaded_client())), POLICY)
+    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, 1.0, 3.0)
 
 
 CONTENTION = a_finding(FindingCode.CONTENTION, Severity.CRITICAL)
@@ -301,10 +302,10 @@ MEMORY = a_finding(FindingCode.MEMORY_LIMITED, Severity.CRITICAL)
 
 
 def test_contention_lowers_to_the_best_measured_concurrency() -> None:
-    one = case(saturated(workers=8.0, scaling=points(w4=0.3, w8=0.22)))
-    made = concurrency_advice(diagnosis_of(CONTENTION, of=one), POLICY)
-    assert (made.direction, made.current, made.value) == (Direction.LOWER, 8.0, 4.0)
-    assert made.reason.startswith("4 reconcile workers ")
+    episode = case(saturated(workers=8.0, scaling=points(w4=0.3, w8=0.22)))
+    advice = concurrency_advice(diagnosis_of(CONTENTION, of=episode), POLICY)
+    assert (advice.direction, advice.current, advice.value) == (Direction.LOWER, 8.0, 4.0)
+    assert advice.reason.startswith("4 reconcile workers ")
 
 
 @pytest.mark.parametrize(
@@ -322,15 +323,15 @@ def test_oom_kill_lowers_to_what_the_load_needs(
     busy: float, kills: float | None, current: float | None, direction: Direction, value: float | None
 ) -> None:
     parts = (controller(workers=10.0, busy_workers_mean=busy), process(oom_kills=kills), settings(concurrency=current))
-    made = concurrency_advice(diagnosis_of(MEMORY, of=case(*parts)), POLICY)
-    assert (made.direction, made.current, made.value) == (direction, current, value)
+    advice = concurrency_advice(diagnosis_of(MEMORY, of=case(*parts)), POLICY)
+    assert (advice.direction, advice.current, advice.value) == (direction, current, value)
 
 
 def test_memory_warning_forbids_a_raise() -> None:
     short = a_finding(FindingCode.MEMORY_LIMITED, Severity.WARNING)
-    made = concurrency_advice(diagnosis_of(SATURATED, short, of=case(saturated())), POLICY)
-    assert (made.direction, made.value) == (Direction.KEEP, 1.0)
-    assert "memory limit" in made.reason
+    advice = concurrency_advice(diagnosis_of(SATURATED, short, of=case(saturated())), POLICY)
+    assert (advice.direction, advice.value) == (Direction.KEEP, 1.0)
+    assert "memory limit" in advice.reason
 
 
 @pytest.mark.parametrize(
@@ -342,10 +343,10 @@ def test_stuck_reconciles_forbid_a_raise(rate: float, longest: float, direction:
         "rayjob", workers=3.0, work_seconds_mean=2.0, reconciles_per_second=rate, longest_running_seconds=longest
     )
     slow = a_finding(FindingCode.EXTERNAL_CALL_SLOW, Severity.CRITICAL)
-    made = concurrency_advice(diagnosis_of(slow, of=case(stuck)), POLICY)
-    assert made.direction is direction
+    advice = concurrency_advice(diagnosis_of(slow, of=case(stuck)), POLICY)
+    assert advice.direction is direction
     if direction is Direction.KEEP:
-        assert re.search("never end block 1 ", made.reason)
+        assert re.search("never end block 1 ", advice.reason)
 
 
 @pytest.mark.parametrize(
@@ -366,18 +367,18 @@ def test_stuck_workers_are_busy_time_without_finished_work(given: Given, stuck: 
 
 
 def test_offered_load_includes_unfinished_arrivals() -> None:
-    one = controller(workers=4.0, busy_workers_mean=2.0, adds_per_second=10.0, work_seconds_mean=0.5)
-    assert offered_workers(one) == 5.0
+    controller_signals = controller(workers=4.0, busy_workers_mean=2.0, adds_per_second=10.0, work_seconds_mean=0.5)
+    assert offered_workers(controller_signals) == 5.0
     assert offered_workers(controller(busy_workers_mean=2.0, adds_per_second=None)) == 2.0
     assert offered_workers(controller(busy_workers_mean=2.0, work_seconds_mean=None)) == 2.0
 
 
 def test_lowering_estimates_an_unknown_peak_from_the_mean() -> None:
     """Two busy workers on average count as eight at the peak, each with a headroom of four."""
-    one = case(controller(workers=64.0, active_workers_peak=None, busy_workers_mean=2.0), window=HOUR)
+    episode = case(controller(workers=64.0, active_workers_peak=None, busy_workers_mean=2.0), window=HOUR)
     found = a_finding(FindingCode.OVER_PROVISIONED, Severity.INFO)
-    made = concurrency_advice(diagnosis_of(found, of=one), POLICY)
-    assert (made.direction, made.value) == (Direction.LOWER, 32.0)
+    advice = concurrency_advice(diagnosis_of(found, of=episode), POLICY)
+    assert (advice.direction, advice.value) == (Direction.LOWER, 32.0)
     unknown = case(unknown_controller(max_concurrent_reconciles=64.0), settings(concurrency=64.0))
     assert concurrency_advice(diagnosis_of(found, of=unknown), POLICY).direction is Direction.KEEP
 
@@ -397,8 +398,8 @@ def test_lowering_estimates_an_unknown_peak_from_the_mean() -> None:
 def test_flat_measured_throughput_forbids_a_raise(
     workers: float, scaling: tuple[ScalingPoint, ...], direction: Direction
 ) -> None:
-    one = case(saturated(workers=workers, scaling=scaling, oldest_wait_seconds_peak=60.0), loaded_client())
-    made = concurrency_advice(diagnosis_of(SATURATED, of=one), POLICY)
-    assert made.direction is direction
+    episode = case(saturated(workers=workers, scaling=scaling, oldest_wait_seconds_peak=60.0), loaded_client())
+    advice = concurrency_advice(diagnosis_of(SATURATED, of=episode), POLICY)
+    assert advice.direction is direction
     if direction is Direction.KEEP:
-        assert re.search("measured .*raycluster", made.reason)
+        assert re.search("measured .*raycluster", advice.reason)

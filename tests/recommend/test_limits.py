@@ -24,22 +24,20 @@ KEPT = KnobAdvice(direction=Direction.KEEP, current=4.0, value=4.0, reason="")
 
 
 def policy(**values: float) -> Policy:
-    """The default policy but for the given values."""
     return msgspec.structs.replace(POLICY, **values)
 
 
-def raised(current: float, value: float) -> KnobAdvice:
-    """Advice to raise concurrency."""
+def raise_advice(current: float, value: float) -> KnobAdvice:
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason="")
 
 
 def throttled_qps(
     *, current: float | None, workers: float | None, seconds: float | None, version: str = "1.7.0", **options: Given
 ) -> KnobAdvice:
-    """QPS advice where the limiter binds."""
+    """Return the QPS advice for a throttled client."""
     known = settings(version=version, concurrency=workers, qps=current)
-    one = case(controller(), client(write_api_seconds_mean=seconds), known)
-    return qps_advice(diagnosis_of(THROTTLED, of=one), KEPT, options.get("policy", POLICY))
+    episode = case(controller(), client(write_api_seconds_mean=seconds), known)
+    return qps_advice(diagnosis_of(THROTTLED, of=episode), KEPT, options.get("policy", POLICY))
 
 
 def test_bucket_demand_is_workers_over_write_time() -> None:
@@ -66,9 +64,9 @@ def test_bucket_demand_is_workers_over_write_time() -> None:
 def test_throttled_qps_rises_to_demand_within_step_or_default(
     current: float, workers: float, seconds: float | None, value: float
 ) -> None:
-    made = throttled_qps(current=current, workers=workers, seconds=seconds)
-    assert (made.direction, made.current, made.value) == (Direction.RAISE, current, value)
-    assert made.reason
+    advice = throttled_qps(current=current, workers=workers, seconds=seconds)
+    assert (advice.direction, advice.current, advice.value) == (Direction.RAISE, current, value)
+    assert advice.reason
 
 
 def test_qps_headroom_and_step_are_configurable() -> None:
@@ -82,25 +80,25 @@ def test_qps_reason_names_demand_or_step() -> None:
 
 
 def test_an_unknown_qps_gives_a_direction_only() -> None:
-    made = throttled_qps(current=None, workers=4.0, seconds=0.02)
-    assert (made.direction, made.value) == (Direction.RAISE, None)
-    assert "arguments" in made.reason
+    advice = throttled_qps(current=None, workers=4.0, seconds=0.02)
+    assert (advice.direction, advice.value) == (Direction.RAISE, None)
+    assert "arguments" in advice.reason
 
 
 def test_a_release_without_the_flag_gives_a_direction_only() -> None:
     """An operator before 1.5 exits when given --qps."""
-    made = throttled_qps(current=20.0, workers=4.0, seconds=None, version="1.3.0")
-    assert (made.direction, made.value) == (Direction.RAISE, None)
-    assert "fixed in KubeRay 1.3.0" in made.reason
-    assert "1.5" in made.reason
+    advice = throttled_qps(current=20.0, workers=4.0, seconds=None, version="1.3.0")
+    assert (advice.direction, advice.value) == (Direction.RAISE, None)
+    assert "fixed in KubeRay 1.3.0" in advice.reason
+    assert "1.5" in advice.reason
 
 
 @pytest.mark.parametrize("version", ["1.7.0", "9.9", "1.4.0"])
 def test_qps_rises_to_100_unless_release_lacks_the_flag(version: str) -> None:
     known = settings(version=version, concurrency=16.0, qps=20.0)
-    one = case(controller(), client(write_api_seconds_mean=0.02), known)
-    made = qps_advice(diagnosis_of(THROTTLED, of=one), KEPT, POLICY)
-    assert made.value == (None if version == "1.4.0" else 100.0)
+    episode = case(controller(), client(write_api_seconds_mean=0.02), known)
+    advice = qps_advice(diagnosis_of(THROTTLED, of=episode), KEPT, POLICY)
+    assert advice.value == (None if version == "1.4.0" else 100.0)
 
 
 @pytest.mark.parametrize(
@@ -132,12 +130,12 @@ def test_info_finding_keeps_qps() -> None:
 SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 
 
-def along(
+def advise_qps_with_workers(
     rate: float | None, qps: float | None, *, workers: KnobAdvice | None = None, version: str = "1.7.0"
 ) -> KnobAdvice:
-    """QPS advice beside more workers, Pods being created at ``rate``."""
-    one = case(controller(), settings(version=version, qps=qps), demand(sustained_pods_per_second=rate))
-    return qps_advice(diagnosis_of(SATURATED, of=one), workers or raised(1.0, 4.0), POLICY)
+    """Return the QPS advice when concurrency rises; ``rate`` is Pods per second."""
+    episode = case(controller(), settings(version=version, qps=qps), demand(sustained_pods_per_second=rate))
+    return qps_advice(diagnosis_of(SATURATED, of=episode), workers or raise_advice(1.0, 4.0), POLICY)
 
 
 @pytest.mark.parametrize(
@@ -145,39 +143,39 @@ def along(
     [(8.5, 10.0, 45.0), (10.0, 10.0, 55.0), (100.0, 100.0, 400.0), (30.0, 30.0, 120.0)],
 )
 def test_a_full_bucket_is_raised_along_with_the_workers(rate: float, qps: float, value: float) -> None:
-    made = along(rate, qps)
-    assert (made.direction, made.value) == (Direction.RAISE, value)
-    assert f"{rate:g}/s" in made.reason
-    assert f"QPS {qps:g} " in made.reason
+    advice = advise_qps_with_workers(rate, qps)
+    assert (advice.direction, advice.value) == (Direction.RAISE, value)
+    assert f"{rate:g}/s" in advice.reason
+    assert f"QPS {qps:g} " in advice.reason
 
 
 @pytest.mark.parametrize(("rate", "qps"), [(8.4, 10.0), (None, 10.0), (10.0, None), (10.0, -1.0)])
 def test_a_bucket_with_room_is_kept(rate: float | None, qps: float | None) -> None:
-    assert along(rate, qps).direction is Direction.KEEP
+    assert advise_qps_with_workers(rate, qps).direction is Direction.KEEP
 
 
 def test_bucket_full_ratio_is_configurable() -> None:
-    one = case(controller(), settings(qps=10.0), demand(sustained_pods_per_second=5.0))
-    diagnosis = diagnosis_of(SATURATED, of=one)
-    assert qps_advice(diagnosis, raised(1.0, 4.0), policy(bucket_full_ratio=0.5)).direction is Direction.RAISE
+    episode = case(controller(), settings(qps=10.0), demand(sustained_pods_per_second=5.0))
+    diagnosis = diagnosis_of(SATURATED, of=episode)
+    assert qps_advice(diagnosis, raise_advice(1.0, 4.0), policy(bucket_full_ratio=0.5)).direction is Direction.RAISE
 
 
 def test_qps_is_kept_without_a_known_raise_that_needs_it_or_a_flag() -> None:
-    assert along(10.0, 10.0, workers=KEPT).direction is Direction.KEEP
+    assert advise_qps_with_workers(10.0, 10.0, workers=KEPT).direction is Direction.KEEP
     unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
-    assert along(10.0, 10.0, workers=unknown).direction is Direction.KEEP
-    assert along(8.6, 12.0, version="1.3.0").direction is Direction.KEEP
-    assert along(20.0, 20.0, version="1.3.0").direction is Direction.KEEP
+    assert advise_qps_with_workers(10.0, 10.0, workers=unknown).direction is Direction.KEEP
+    assert advise_qps_with_workers(8.6, 12.0, version="1.3.0").direction is Direction.KEEP
+    assert advise_qps_with_workers(20.0, 20.0, version="1.3.0").direction is Direction.KEEP
     little = policy(qps_headroom=0.5)
-    one = case(controller(), settings(qps=10.0), demand(sustained_pods_per_second=9.0))
-    assert qps_advice(diagnosis_of(SATURATED, of=one), raised(4.0, 5.0), little).direction is Direction.KEEP
+    episode = case(controller(), settings(qps=10.0), demand(sustained_pods_per_second=9.0))
+    assert qps_advice(diagnosis_of(SATURATED, of=episode), raise_advice(4.0, 5.0), little).direction is Direction.KEEP
 
 
-def burst_for(qps: float, *, burst: float | None, fanout: float | None, **values: float) -> KnobAdvice:
-    """Burst advice beside a raised QPS."""
-    one = case(controller(), settings(qps=20.0, burst=burst), demand(largest_fanout_pods=fanout))
+def advise_burst(qps: float, *, burst: float | None, fanout: float | None, **values: float) -> KnobAdvice:
+    """Return the Burst advice when QPS is raised to ``qps``."""
+    episode = case(controller(), settings(qps=20.0, burst=burst), demand(largest_fanout_pods=fanout))
     knob = KnobAdvice(direction=Direction.RAISE, current=20.0, value=qps, reason="")
-    return burst_advice(diagnosis_of(THROTTLED, of=one), knob, policy(**values))
+    return burst_advice(diagnosis_of(THROTTLED, of=episode), knob, policy(**values))
 
 
 @pytest.mark.parametrize(
@@ -190,27 +188,27 @@ def burst_for(qps: float, *, burst: float | None, fanout: float | None, **values
     ],
 )
 def test_burst_is_twice_qps_or_largest_fanout_with_a_cap(fanout: float | None, value: float, reason: str) -> None:
-    made = burst_for(100.0, burst=30.0, fanout=fanout)
-    assert (made.direction, made.value) == (Direction.RAISE, value)
-    assert made.reason.startswith(reason)
+    advice = advise_burst(100.0, burst=30.0, fanout=fanout)
+    assert (advice.direction, advice.value) == (Direction.RAISE, value)
+    assert advice.reason.startswith(reason)
 
 
 def test_burst_bounds_are_configurable() -> None:
-    assert burst_for(100.0, burst=30.0, fanout=None, burst_of_qps=3.0).value == 300.0
-    assert burst_for(100.0, burst=30.0, fanout=9000.0, largest_burst_of_qps=5.0).value == 500.0
+    assert advise_burst(100.0, burst=30.0, fanout=None, burst_of_qps=3.0).value == 300.0
+    assert advise_burst(100.0, burst=30.0, fanout=9000.0, largest_burst_of_qps=5.0).value == 500.0
 
 
 def test_sufficient_burst_is_kept() -> None:
-    made = burst_for(100.0, burst=500.0, fanout=300.0)
-    assert (made.direction, made.value) == (Direction.KEEP, 500.0)
+    advice = advise_burst(100.0, burst=500.0, fanout=300.0)
+    assert (advice.direction, advice.value) == (Direction.KEEP, 500.0)
 
 
 def test_unknown_settings_give_a_direction_only() -> None:
-    assert burst_for(100.0, burst=None, fanout=None).value is None
-    one = case(controller(), settings(qps=None, burst=30.0))
+    assert advise_burst(100.0, burst=None, fanout=None).value is None
+    episode = case(controller(), settings(qps=None, burst=30.0))
     unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
-    made = burst_advice(diagnosis_of(THROTTLED, of=one), unknown, POLICY)
-    assert (made.direction, made.value) == (Direction.RAISE, None)
+    advice = burst_advice(diagnosis_of(THROTTLED, of=episode), unknown, POLICY)
+    assert (advice.direction, advice.value) == (Direction.RAISE, None)
 
 
 @pytest.mark.parametrize(
@@ -218,14 +216,14 @@ def test_unknown_settings_give_a_direction_only() -> None:
 )
 def test_qps_and_burst_are_kept_if_api_server_returns_429(ratio: float, direction: Direction) -> None:
     busy = client(write_api_seconds_mean=0.02, requests_per_second=20.0, too_many_requests_ratio=ratio)
-    one = diagnosis_of(THROTTLED, of=case(controller(), busy, settings(concurrency=4.0, qps=20.0, burst=40.0)))
-    qps = qps_advice(one, KEPT, POLICY)
-    burst = burst_advice(one, qps, POLICY)
+    diagnosis = diagnosis_of(THROTTLED, of=case(controller(), busy, settings(concurrency=4.0, qps=20.0, burst=40.0)))
+    qps = qps_advice(diagnosis, KEPT, POLICY)
+    burst = burst_advice(diagnosis, qps, POLICY)
     assert (qps.direction, burst.direction) == (direction, direction)
     assert ("429" in qps.reason) == ("429" in burst.reason) == (direction is Direction.KEEP)
 
 
 def test_few_429_responses_do_not_forbid_a_raise() -> None:
     rare = client(write_api_seconds_mean=0.02, requests_per_second=1.0, too_many_requests_ratio=0.04)
-    one = case(controller(), rare, settings(concurrency=4.0, qps=20.0))
-    assert qps_advice(diagnosis_of(THROTTLED, of=one), KEPT, POLICY).direction is Direction.RAISE
+    episode = case(controller(), rare, settings(concurrency=4.0, qps=20.0))
+    assert qps_advice(diagnosis_of(THROTTLED, of=episode), KEPT, POLICY).direction is Direction.RAISE

@@ -45,11 +45,11 @@ SETTINGS: Final = advice(concurrency=4.0, qps=100.0, burst=200.0)
 
 
 def patches(given: Advice, version: str | None, args: tuple[str, ...] = COMMAND) -> dict[str, Patch]:
-    """Patches by kind."""
-    made = render_patches(given, version, args)
-    assert len({patch.kind for patch in made}) == len(made)
-    assert all(patch.title and patch.text.endswith("\n") for patch in made)
-    return {patch.kind: patch for patch in made}
+    """Render the patches and return them by kind."""
+    rendered = render_patches(given, version, args)
+    assert len({patch.kind for patch in rendered}) == len(rendered)
+    assert all(patch.title and patch.text.endswith("\n") for patch in rendered)
+    return {patch.kind: patch for patch in rendered}
 
 
 @pytest.mark.parametrize(
@@ -73,8 +73,8 @@ def patches(given: Advice, version: str | None, args: tuple[str, ...] = COMMAND)
 def test_patches_match_golden(
     golden: Golden, name: str, given: Advice, version: str | None, args: tuple[str, ...]
 ) -> None:
-    made = render_patches(given, version, args)
-    text = "".join(f"# {patch.kind}: {patch.title}\n{patch.text}" for patch in made)
+    rendered = render_patches(given, version, args)
+    text = "".join(f"# {patch.kind}: {patch.title}\n{patch.text}" for patch in rendered)
     golden.check(f"patches/{name}.txt", text)
 
 
@@ -110,18 +110,18 @@ def test_unknown_release_gets_the_charts_that_read_the_values() -> None:
 def test_configuration_file_is_patched_instead_of_flags() -> None:
     """With a configuration file, the operator ignores its flags."""
     args = ("--config", "/etc/kuberay/config.yaml", "--qps=20")
-    made = patches(SETTINGS, "1.7.0", args)
-    assert set(made) == {"helm-values", "configuration"}
-    assert yaml.safe_load(made["configuration"].text) == {"reconcileConcurrency": 4, "qps": 100, "burst": 200}
+    by_kind = patches(SETTINGS, "1.7.0", args)
+    assert set(by_kind) == {"helm-values", "configuration"}
+    assert yaml.safe_load(by_kind["configuration"].text) == {"reconcileConcurrency": 4, "qps": 100, "burst": 200}
     assert set(patches(SETTINGS, "1.5.1", args)) == {"configuration"}
     assert set(patches(advice(cpu_cores=0.4), "1.7.0", args)) == {"helm-values", "deployment-resources", "kustomize"}
 
 
 def test_unknown_arguments_get_a_list_instead_of_a_patch() -> None:
     """An unseen later flag would override one that is put in front."""
-    made = patches(SETTINGS, "1.7.0", ())
-    assert set(made) == {"helm-values", "arguments"}
-    assert made["arguments"].text.splitlines() == ["--reconcile-concurrency=4", "--qps=100", "--burst=200"]
+    by_kind = patches(SETTINGS, "1.7.0", ())
+    assert set(by_kind) == {"helm-values", "arguments"}
+    assert by_kind["arguments"].text.splitlines() == ["--reconcile-concurrency=4", "--qps=100", "--burst=200"]
 
 
 @pytest.mark.parametrize(
@@ -181,8 +181,11 @@ def apply(document: Json, operations: list[dict[str, str]]) -> None:
                 pytest.fail(f"unexpected operation {other}")
 
 
-def values_in_force(args: list[str]) -> dict[str, str]:
-    """Flags as Go's flag package ends up with them, written anew here: the last one wins, a non-flag word ends it."""
+def parse_go_flags(args: list[str]) -> dict[str, str]:
+    """Parse flags like Go's flag package, independently of the product.
+
+    The last value wins, and parsing stops at the first non-flag word.
+    """
     switches = ("enable-leader-election", "enable-metrics", "use-kubernetes-proxy", "enable-batch-scheduler")
     found: dict[str, str] = {}
     words = list(args)
@@ -207,7 +210,6 @@ def deployment(path: Path) -> Json:
 
 
 def container(document: Json) -> Json:
-    """The operator's container."""
     return document["spec"]["template"]["spec"]["containers"][0]
 
 
@@ -224,14 +226,14 @@ FLAG_MANIFESTS: Final = (
 @pytest.mark.parametrize("name", FLAG_MANIFESTS)
 def test_patched_deployment_has_each_advised_flag_once(shared: Path, name: str) -> None:
     document = deployment(shared / "manifests" / name)
-    before = values_in_force(container(document)["args"])
-    made = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
-    apply(document, json.loads(made["deployment-args"].text))
+    before = parse_go_flags(container(document)["args"])
+    by_kind = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
+    apply(document, json.loads(by_kind["deployment-args"].text))
     args = container(document)["args"]
     for flag in FLAGS.values():
         assert sum(arg == flag or arg.startswith(f"{flag}=") for arg in args) == 1
     wanted = {"reconcile-concurrency": "4", "qps": "100", "burst": "200"}
-    assert values_in_force(args) == before | wanted
+    assert parse_go_flags(args) == before | wanted
 
 
 @pytest.mark.parametrize(
@@ -246,16 +248,16 @@ def test_patched_deployment_has_each_advised_flag_once(shared: Path, name: str) 
 )
 def test_patched_flags_take_effect_in_any_argument_list(args: list[str]) -> None:
     document = {"spec": {"template": {"spec": {"containers": [{"name": "kuberay-operator", "args": list(args)}]}}}}
-    made = patches(SETTINGS, "1.7.0", tuple(args))
-    apply(document, json.loads(made["deployment-args"].text))
-    force = values_in_force(container(document)["args"])
+    by_kind = patches(SETTINGS, "1.7.0", tuple(args))
+    apply(document, json.loads(by_kind["deployment-args"].text))
+    force = parse_go_flags(container(document)["args"])
     assert (force["reconcile-concurrency"], force["qps"], force["burst"]) == ("4", "100", "200")
 
 
 def test_patch_fails_on_a_different_deployment(shared: Path) -> None:
     document = deployment(shared / "manifests" / "default.yaml")
-    made = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
-    operations = json.loads(made["deployment-args"].text)
+    by_kind = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
+    operations = json.loads(by_kind["deployment-args"].text)
     changed = deployment(shared / "manifests" / "logging-limited.yaml")
     with pytest.raises(AssertionError):
         apply(changed, operations)
@@ -265,7 +267,7 @@ def test_patch_fails_on_a_different_deployment(shared: Path) -> None:
 
 
 def merge(target: Json, patch: Json) -> Json:
-    """Kubernetes' strategic merge, as far as the patches use it: mappings merge, containers merge by name."""
+    """Apply the needed subset of strategic merge: mappings, and containers by name."""
     if isinstance(patch, dict):
         merged = dict(target or {})
         for name, value in patch.items():
@@ -280,29 +282,29 @@ def merge(target: Json, patch: Json) -> Json:
 @pytest.mark.parametrize("resources", [None, {}, {"requests": {"cpu": "50m"}}, {"limits": {"cpu": "100m"}}])
 def test_limits_are_merged_with_existing_resources(shared: Path, resources: dict[str, Json] | None) -> None:
     document = deployment(shared / "manifests" / "default.yaml")
-    one = container(document)
-    del one["resources"]
+    operator_container = container(document)
+    del operator_container["resources"]
     if resources is not None:
-        one["resources"] = resources
-    made = patches(ALL, "1.7.0", tuple(one["args"]))
-    merged = merge(document, yaml.safe_load(made["deployment-resources"].text))
+        operator_container["resources"] = resources
+    by_kind = patches(ALL, "1.7.0", tuple(operator_container["args"]))
+    merged = merge(document, yaml.safe_load(by_kind["deployment-resources"].text))
     assert container(merged)["resources"] == (resources or {}) | {"limits": {"cpu": "400m", "memory": "768Mi"}}
-    assert container(merged)["args"] == one["args"]
+    assert container(merged)["args"] == operator_container["args"]
 
 
 def test_the_kustomization_holds_both_patches(shared: Path) -> None:
     args = tuple(container(deployment(shared / "manifests" / "default.yaml"))["args"])
-    made = patches(ALL, "1.7.0", args)
-    listed = yaml.safe_load(made["kustomize"].text)["patches"]
+    by_kind = patches(ALL, "1.7.0", args)
+    listed = yaml.safe_load(by_kind["kustomize"].text)["patches"]
     assert [entry["target"]["name"] for entry in listed] == ["kuberay-operator", "kuberay-operator"]
-    assert json.loads(listed[0]["patch"]) == json.loads(made["deployment-args"].text)
-    assert yaml.safe_load(listed[1]["patch"]) == yaml.safe_load(made["deployment-resources"].text)
+    assert json.loads(listed[0]["patch"]) == json.loads(by_kind["deployment-args"].text)
+    assert yaml.safe_load(listed[1]["patch"]) == yaml.safe_load(by_kind["deployment-resources"].text)
 
 
 def test_the_configuration_mode_deployment_gets_no_arguments(shared: Path) -> None:
     document = deployment(shared / "manifests" / "configuration-mode.yaml")
-    made = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
-    assert set(made) == {"helm-values", "configuration"}
+    by_kind = patches(SETTINGS, "1.7.0", tuple(container(document)["args"]))
+    assert set(by_kind) == {"helm-values", "configuration"}
 
 
 def test_helm_values_have_the_charts_structure_and_types() -> None:

@@ -20,44 +20,47 @@ UNKNOWN = KnobAdvice(direction=Direction.KEEP, current=None, value=None, reason=
 SATURATED = a_finding(FindingCode.WORKERS_SATURATED, Severity.CRITICAL)
 
 
-def raised(current: float | None, value: float | None) -> KnobAdvice:
-    """Advice to raise a setting."""
+def raise_advice(current: float | None, value: float | None) -> KnobAdvice:
     return KnobAdvice(direction=Direction.RAISE, current=current, value=value, reason="")
 
 
-def predicted(*parts: object, concurrency: KnobAdvice = KEPT, qps: KnobAdvice = UNKNOWN) -> dict[str, Prediction]:
-    """Predictions by quantity; each interval holds what is and what is expected."""
+def predict_by_quantity(
+    *parts: object, concurrency: KnobAdvice = KEPT, qps: KnobAdvice = UNKNOWN
+) -> dict[str, Prediction]:
+    """Return predictions by quantity; each interval must contain ``now`` and ``then``."""
     advice = Advice(concurrency=concurrency, qps=qps, burst=UNKNOWN, cpu_cores=UNKNOWN, memory_bytes=UNKNOWN)
-    made = predict(diagnosis_of(SATURATED, of=case(*parts)), advice)
-    for prediction in made:
+    predictions = predict(diagnosis_of(SATURATED, of=case(*parts)), advice)
+    for prediction in predictions:
         assert prediction.low <= prediction.then <= prediction.high
         assert prediction.low <= prediction.now <= prediction.high
         assert prediction.method
         assert prediction.unit
-    return {entry.quantity: entry for entry in made}
+    return {entry.quantity: entry for entry in predictions}
 
 
 def test_no_change_gives_no_prediction() -> None:
-    assert predicted(saturated(), loaded_client()) == {}
+    assert predict_by_quantity(saturated(), loaded_client()) == {}
 
 
 def test_more_workers_shorten_waits_and_raise_the_load() -> None:
-    made = predicted(saturated(), loaded_client(), process(cpu_cores=0.02), concurrency=raised(1.0, 4.0))
-    wait = made["queue_wait_seconds_mean"]
+    predictions = predict_by_quantity(
+        saturated(), loaded_client(), process(cpu_cores=0.02), concurrency=raise_advice(1.0, 4.0)
+    )
+    wait = predictions["queue_wait_seconds_mean"]
     assert (wait.now, wait.then, wait.low, wait.high, wait.unit) == (6.0, 1.5, 1.5, 6.0, "seconds")
-    assert made["oldest_wait_seconds"].then == pytest.approx(15.0 / 4.0)
-    requests = made["api_requests_per_second"]
+    assert predictions["oldest_wait_seconds"].then == pytest.approx(15.0 / 4.0)
+    requests = predictions["api_requests_per_second"]
     assert (requests.now, requests.then, requests.low, requests.high) == (36.0, 144.0, 36.0, 144.0)
-    assert made["cpu_cores"].then == pytest.approx(0.08)
+    assert predictions["cpu_cores"].then == pytest.approx(0.08)
 
 
 def test_unknown_figures_are_not_predicted() -> None:
     quiet = controller(queue_wait_seconds_mean=None, oldest_wait_seconds_peak=None, depth_mean=0.0)
     parts = (quiet, client(requests_per_second=None), process(cpu_cores=None))
-    assert predicted(*parts, concurrency=raised(1.0, 4.0)) == {}
-    assert predicted(saturated(), concurrency=raised(None, None)) == {}
+    assert predict_by_quantity(*parts, concurrency=raise_advice(1.0, 4.0)) == {}
+    assert predict_by_quantity(saturated(), concurrency=raise_advice(None, None)) == {}
     unmeasured = saturated(queue_wait_seconds_mean=None, oldest_wait_seconds_peak=None)
-    assert set(predicted(unmeasured, loaded_client(), concurrency=raised(1.0, 4.0))) == {
+    assert set(predict_by_quantity(unmeasured, loaded_client(), concurrency=raise_advice(1.0, 4.0))) == {
         "api_requests_per_second",
         "cpu_cores",
     }
@@ -74,23 +77,23 @@ THROTTLED = (
 def test_more_qps_shortens_the_limiter_wait(qps: float, then: float) -> None:
     """The wait is max(0, workers / QPS - request time), and never more than now."""
     stays = KnobAdvice(direction=Direction.KEEP, current=16.0, value=16.0, reason="")
-    made = predicted(*THROTTLED, qps=raised(20.0, qps), concurrency=stays)["limiter_wait_seconds_mean"]
+    made = predict_by_quantity(*THROTTLED, qps=raise_advice(20.0, qps), concurrency=stays)["limiter_wait_seconds_mean"]
     assert made.then == pytest.approx(then)
     assert (made.low, made.high) == (0.0, 0.7)
 
 
 def test_limiter_wait_uses_the_advised_workers() -> None:
-    made = predicted(*THROTTLED, qps=raised(20.0, 100.0), concurrency=raised(16.0, 32.0))
-    assert made["limiter_wait_seconds_mean"].then == pytest.approx(0.30)
+    predictions = predict_by_quantity(*THROTTLED, qps=raise_advice(20.0, 100.0), concurrency=raise_advice(16.0, 32.0))
+    assert predictions["limiter_wait_seconds_mean"].then == pytest.approx(0.30)
 
 
 def test_unknown_limiter_figures_predict_nothing() -> None:
     busy, requests, known = THROTTLED
     unmeasured = loaded_client(limiter_wait_seconds_mean=None)
-    assert predicted(busy, unmeasured, known, qps=raised(20.0, 100.0)) == {}
+    assert predict_by_quantity(busy, unmeasured, known, qps=raise_advice(20.0, 100.0)) == {}
     untimed = loaded_client(limiter_wait_seconds_mean=0.7, write_api_seconds_mean=None)
-    assert predicted(busy, untimed, known, qps=raised(20.0, 100.0)) == {}
-    assert predicted(busy, requests, known, qps=raised(None, None)) == {}
+    assert predict_by_quantity(busy, untimed, known, qps=raise_advice(20.0, 100.0)) == {}
+    assert predict_by_quantity(busy, requests, known, qps=raise_advice(None, None)) == {}
     nobody = KnobAdvice(direction=Direction.KEEP, current=None, value=None, reason="")
     uncounted = settings(concurrency=None, qps=20.0)
-    assert predicted(busy, requests, uncounted, qps=raised(20.0, 100.0), concurrency=nobody) == {}
+    assert predict_by_quantity(busy, requests, uncounted, qps=raise_advice(20.0, 100.0), concurrency=nobody) == {}

@@ -40,26 +40,26 @@ def advice(**values: float) -> Advice:
 ALL = advice(concurrency=4.0, qps=100.0, burst=200.0, cpu_cores=0.4, memory_bytes=768.0 * 1024**2)
 
 
-def named(name: str) -> Profile:
-    """A profile that comes with the program."""
+def require_profile(name: str) -> Profile:
     found = get_profile(name)
     assert found is not None
     return found
 
 
-def text_of(made: tuple[Patch, ...]) -> str:
-    """All of them, whole."""
-    return "".join(f"# {patch.kind}: {patch.title}\n{patch.text}" for patch in made)
+def join_patches(rendered: tuple[Patch, ...]) -> str:
+    return "".join(f"# {patch.kind}: {patch.title}\n{patch.text}" for patch in rendered)
 
 
 @pytest.mark.parametrize("name", ["flux", "argo-workflows", "generic"])
 def test_builtin_profile_patches_match_golden(golden: Golden, name: str) -> None:
-    golden.check(f"patches/profile-{name}.txt", text_of(profile_patches(ALL, named(name), (), "database")))
+    golden.check(
+        f"patches/profile-{name}.txt", join_patches(profile_patches(ALL, require_profile(name), (), "database"))
+    )
 
 
 def test_custom_profile_patches_match_golden(golden: Golden) -> None:
     args = ("--leader-elect", "--workers=1")
-    golden.check("patches/profile-own.txt", text_of(profile_patches(ALL, OWN, args, "database")))
+    golden.check("patches/profile-own.txt", join_patches(profile_patches(ALL, OWN, args, "database")))
 
 
 def test_nothing_to_change_gives_no_patch() -> None:
@@ -77,8 +77,8 @@ def test_nothing_to_change_gives_no_patch() -> None:
 def test_arguments_are_replaced_in_place_or_prepended(
     args: tuple[str, ...], operations: list[tuple[str, str, str]]
 ) -> None:
-    made = {patch.kind: patch for patch in profile_patches(advice(concurrency=4.0), OWN, args, "")}
-    first, *rest = json.loads(made["deployment-args"].text)
+    rendered = {patch.kind: patch for patch in profile_patches(advice(concurrency=4.0), OWN, args, "")}
+    first, *rest = json.loads(rendered["deployment-args"].text)
     assert first == {"op": "test", "path": "/spec/template/spec/containers/0/name", "value": "manager"}
     assert [
         (operation["op"], operation["path"].rpartition("/")[2], operation["value"]) for operation in rest
@@ -86,21 +86,21 @@ def test_arguments_are_replaced_in_place_or_prepended(
 
 
 def test_controller_specific_flag_is_used() -> None:
-    (made,) = profile_patches(advice(concurrency=4.0), OWN, (), "backup")
-    assert (made.kind, made.text) == ("arguments", "--backup-workers=4\n")
+    (rendered,) = profile_patches(advice(concurrency=4.0), OWN, (), "backup")
+    assert (rendered.kind, rendered.text) == ("arguments", "--backup-workers=4\n")
 
 
 def test_values_are_nested_as_deep_as_their_path() -> None:
-    made = {patch.kind: patch for patch in profile_patches(advice(qps=50.0), OWN, (), "")}
-    assert yaml.safe_load(made["helm-values"].text) == {"operator": {"client": {"qps": 50}}}
+    rendered = {patch.kind: patch for patch in profile_patches(advice(qps=50.0), OWN, (), "")}
+    assert yaml.safe_load(rendered["helm-values"].text) == {"operator": {"client": {"qps": 50}}}
 
 
 def test_instructions_name_the_controller() -> None:
-    (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "workload")
-    assert made.kind == "words"
-    assert made.text.startswith(f"reconcile workers of workload: 4 ({named('kueue').concurrency.words}")
-    (made,) = profile_patches(advice(concurrency=4.0), named("kueue"), (), "")
-    assert made.text.startswith("reconcile workers: 4 (")
+    (rendered,) = profile_patches(advice(concurrency=4.0), require_profile("kueue"), (), "workload")
+    assert rendered.kind == "words"
+    assert rendered.text.startswith(f"reconcile workers of workload: 4 ({require_profile('kueue').concurrency.words}")
+    (rendered,) = profile_patches(advice(concurrency=4.0), require_profile("kueue"), (), "")
+    assert rendered.text.startswith("reconcile workers: 4 (")
 
 
 def test_found_names_give_a_patch_where_the_profile_has_none():

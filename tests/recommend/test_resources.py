@@ -13,15 +13,14 @@ KEPT = KnobAdvice(direction=Direction.KEEP, current=4.0, value=4.0, reason="")
 LIMITED = a_finding(FindingCode.CPU_LIMITED, Severity.CRITICAL)
 
 
-def cpu(
+def advise_cpu(
     used: float | None, limit: float | None, throttled: float | None = None, workers: KnobAdvice = KEPT
 ) -> tuple[Direction, float | None]:
-    """CPU advice for these figures."""
     container = process(cpu_cores=used, cpu_limit_cores=limit, cpu_throttled_ratio=throttled)
-    made = cpu_advice(diagnosis_of(LIMITED, of=case(saturated(), container)), workers, POLICY)
-    assert made.current == limit
-    assert made.reason
-    return made.direction, made.value
+    advice = cpu_advice(diagnosis_of(LIMITED, of=case(saturated(), container)), workers, POLICY)
+    assert advice.current == limit
+    assert advice.reason
+    return advice.direction, advice.value
 
 
 @pytest.mark.parametrize(
@@ -33,58 +32,58 @@ def cpu(
         (0.1, 0.9, 0.4),  # at most four times
         (0.1, 1.0, 0.4),
         (0.5, 0.6, 1.3),
-        (0.1, None, 0.2),  # unknown: as if held up half of the time
+        (0.1, None, 0.2),  # unknown: assumed to be throttled half of the time
     ],
 )
 def test_throttled_cpu_limit_rises_two_to_fourfold(limit: float, throttled: float | None, value: float) -> None:
-    assert cpu(limit, limit, throttled) == (Direction.RAISE, value)
+    assert advise_cpu(limit, limit, throttled) == (Direction.RAISE, value)
 
 
 def test_more_workers_need_more_cpu() -> None:
     fourfold = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")
-    assert cpu(0.05, 0.1, 0.0, fourfold) == (Direction.RAISE, 0.3)
-    assert cpu(0.05, 1.0, 0.0, fourfold) == (Direction.KEEP, 1.0)
+    assert advise_cpu(0.05, 0.1, 0.0, fourfold) == (Direction.RAISE, 0.3)
+    assert advise_cpu(0.05, 1.0, 0.0, fourfold) == (Direction.KEEP, 1.0)
     unknown = KnobAdvice(direction=Direction.RAISE, current=None, value=None, reason="")
-    assert cpu(0.05, 0.1, 0.0, unknown) == (Direction.KEEP, 0.1)
+    assert advise_cpu(0.05, 0.1, 0.0, unknown) == (Direction.KEEP, 0.1)
 
 
 def test_cpu_headroom_is_configurable() -> None:
     container = process(cpu_cores=0.05, cpu_limit_cores=0.1, cpu_throttled_ratio=0.0)
     fourfold = KnobAdvice(direction=Direction.RAISE, current=1.0, value=4.0, reason="")
     full = msgspec.structs.replace(POLICY, cpu_headroom=1.0)
-    made = cpu_advice(diagnosis_of(LIMITED, of=case(saturated(), container)), fourfold, full)
-    assert made.value == 0.2
+    advice = cpu_advice(diagnosis_of(LIMITED, of=case(saturated(), container)), fourfold, full)
+    assert advice.value == 0.2
 
 
 @pytest.mark.parametrize(("used", "limit"), [(0.05, None), (None, 0.1), (None, None), (0.05, 0.0)])
 def test_unknown_cpu_is_kept(used: float | None, limit: float | None) -> None:
-    assert cpu(used, limit) == (Direction.KEEP, limit)
+    assert advise_cpu(used, limit) == (Direction.KEEP, limit)
 
 
-def memory(used: float | None, limit: float | None, policy: Policy = POLICY) -> tuple[Direction, float | None]:
-    """Memory advice for these figures of the whole observation."""
+def advise_memory(used: float | None, limit: float | None, policy: Policy = POLICY) -> tuple[Direction, float | None]:
+    """Return the memory advice; the figures apply to the whole observation."""
     whole = signals(controller(), process(memory_bytes=used, memory_limit_bytes=limit))
-    made = memory_advice(diagnosis_of(LIMITED, of=case(controller(), whole=whole)), policy)
-    assert made.current == limit
-    assert made.reason
-    return made.direction, made.value
+    advice = memory_advice(diagnosis_of(LIMITED, of=case(controller(), whole=whole)), policy)
+    assert advice.current == limit
+    assert advice.reason
+    return advice.direction, advice.value
 
 
 def test_memory_near_its_limit_is_raised() -> None:
     limit = 512 * MEBIBYTE
-    assert memory(0.9 * limit, limit) == (Direction.RAISE, 704 * MEBIBYTE)
-    assert memory(0.89 * limit, limit) == (Direction.KEEP, limit)
+    assert advise_memory(0.9 * limit, limit) == (Direction.RAISE, 704 * MEBIBYTE)
+    assert advise_memory(0.89 * limit, limit) == (Direction.KEEP, limit)
 
 
 def test_memory_bounds_are_configurable() -> None:
     limit = 512 * MEBIBYTE
     early = msgspec.structs.replace(POLICY, memory_used_ratio=0.5, memory_factor=4.0)
-    assert memory(0.5 * limit, limit, early) == (Direction.RAISE, 1024 * MEBIBYTE)
+    assert advise_memory(0.5 * limit, limit, early) == (Direction.RAISE, 1024 * MEBIBYTE)
 
 
 @pytest.mark.parametrize(("used", "limit"), [(1.0, None), (None, 512.0), (1.0, 0.0)])
 def test_unknown_memory_is_kept(used: float | None, limit: float | None) -> None:
-    assert memory(used, limit) == (Direction.KEEP, limit)
+    assert advise_memory(used, limit) == (Direction.KEEP, limit)
 
 
 @pytest.mark.parametrize(
@@ -100,6 +99,6 @@ def test_oom_kill_raises_the_limit_regardless_of_current_use(
     used: float | None, limit: float | None, advice: tuple[Direction, float | None]
 ) -> None:
     """A restarted process uses little memory."""
-    one = case(controller(), process(memory_bytes=used, memory_limit_bytes=limit, oom_kills=2.0))
-    made = memory_advice(diagnosis_of(LIMITED, of=one), POLICY)
-    assert (made.direction, made.value) == advice
+    episode = case(controller(), process(memory_bytes=used, memory_limit_bytes=limit, oom_kills=2.0))
+    knob = memory_advice(diagnosis_of(LIMITED, of=episode), POLICY)
+    assert (knob.direction, knob.value) == advice

@@ -47,17 +47,15 @@ def series(name: str, labels: Mapping[str, str], samples: Mapping[float, float])
 
 
 def every(step: float, *values: float, start: float = 0.0) -> dict[float, float]:
-    """Samples at equal distance: ``every(10, 1, 2)`` is ``{0: 1, 10: 2}``."""
+    """Evenly spaced samples: ``every(10, 1, 2)`` is ``{0: 1, 10: 2}``."""
     return {start + step * index: value for index, value in enumerate(values)}
 
 
 def store(*found: Series, origin: str = ORIGIN) -> SeriesStore:
-    """A store of these series."""
     return SeriesStore(found, origin=origin)
 
 
 def instances(*found: Series) -> Instances:
-    """What these series tell about processes."""
     return Instances(store(*found))
 
 
@@ -69,11 +67,13 @@ def controller(
     given: Mapping[str, Sequence[float]] | None = None,
     **columns: Sequence[float],
 ) -> list[Series]:
-    """Series of one controller, one column a series; a column shorter than ``times`` begins later.
+    """Build a controller's series, one per column.
+
+    A column shorter than ``times`` starts later.
 
     Columns: workers, active, success, error, requeue, requeue_after, errors, terminal, time_sum, time_count, depth
     (priority 0), initial (priority -100), classic (no priority), adds, retries, wait, gets, work, done, unfinished,
-    longest; ``given`` are more of them.
+    longest; ``given`` holds further columns.
     """
     found = []
     for column, numbers in {**(given or {}), **columns}.items():
@@ -89,7 +89,7 @@ def buckets(
     labels: Mapping[str, str],
     bounds: Mapping[str, Mapping[float, float]],
 ) -> list[Series]:
-    """The ``_bucket`` series of a histogram: cumulative samples by the text of the bound."""
+    """Build ``_bucket`` series; ``bounds`` maps each ``le`` label to cumulative samples."""
     return [series(f"{name}_bucket", {**labels, "le": bound}, samples) for bound, samples in bounds.items()]
 
 
@@ -101,7 +101,6 @@ def histogram(
     count: Mapping[float, float],
     bounds: Mapping[str, Mapping[float, float]] | None = None,
 ) -> list[Series]:
-    """All series of a histogram."""
     return [
         *buckets(name, labels, bounds or {}),
         series(f"{name}_sum", labels, total),
@@ -110,7 +109,6 @@ def histogram(
 
 
 def requests(code: str, method: str, samples: Mapping[float, float], **labels: str) -> Series:
-    """One ``rest_client_requests_total`` series."""
     return series("rest_client_requests_total", {"code": code, "method": method, **labels}, samples)
 
 
@@ -126,7 +124,6 @@ def record(
     detail: str = "",
     exact: bool = False,
 ) -> LogRecord:
-    """One log record of a key."""
     return LogRecord(
         time=time,
         subject=subject,
@@ -141,7 +138,6 @@ def record(
 
 
 def digest(*records: LogRecord) -> LogDigest:
-    """The condensed log of these records."""
     result = LogDigest()
     for log_record in records:
         result.add(log_record)
@@ -159,7 +155,6 @@ def cluster(
     generation: int | None = None,
     observed: int | None = None,
 ) -> ObjectChange:
-    """One change of a RayCluster."""
     return ObjectChange(
         t=t,
         event=event,
@@ -175,12 +170,10 @@ def cluster(
 
 
 def pod(t: float, event: str, name: str, *, of: str | None = "a", ready: bool | None = None) -> ObjectChange:
-    """One change of a Pod of a RayCluster."""
     return ObjectChange(t=t, event=event, kind="Pod", namespace="team", name=name, ready=ready, cluster=of)
 
 
 def timeline(*changes: ObjectChange) -> ObjectTimeline:
-    """The object timeline of these changes."""
     result = ObjectTimeline()
     for change in changes:
         result.add(change)
@@ -195,14 +188,13 @@ def observations(
     setup: Setup | None = None,
     origin: str = ORIGIN,
 ) -> Observations:
-    """Everything that was observed of one operator."""
     return Observations(store(*found, origin=origin), digest(*log), timeline(*changes), setup or Setup())
 
 
 def signals_in(value: object, path: str = "") -> dict[str, Signal]:
-    """Every signal of a structure by its dotted path, for example ``client.verbs.0.api_seconds_mean``.
+    """Return all signals by dotted path, such as ``client.verbs.0.api_seconds_mean``.
 
-    Those that only a facts file can hold are left out where there is none.
+    Signals that only a facts file can provide are omitted when unstated.
     """
     if isinstance(value, Signal):
         return {} if value.missing == UNSTATED else {path: value}
@@ -226,5 +218,5 @@ def values(value: object) -> dict[str, float | None]:
 
 
 def reasons(value: object) -> dict[str, str]:
-    """Why each missing signal is missing, by its dotted path."""
+    """Return the reason for each missing signal, by dotted path."""
     return {path: signal.missing for path, signal in signals_in(value).items() if signal.missing is not None}

@@ -12,7 +12,6 @@ WINDOW = Window(0.0, 100.0)
 
 
 def series(name: str, samples: dict[float, float], **labels: str) -> Series:
-    """A series of these samples."""
     return Series(name, labels, array("d", samples), array("d", samples.values()))
 
 

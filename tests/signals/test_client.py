@@ -16,13 +16,12 @@ LIMITER: Final = "rest_client_rate_limiter_duration_seconds"
 
 
 def client(*found: Series) -> ClientSeries:
-    """The client of these series."""
     samples = store(*found)
     return ClientSeries(samples, Instances(samples))
 
 
 def duration(verb: str, total: Mapping[float, float], count: Mapping[float, float]) -> list[Series]:
-    """Request durations of one verb, as exported: the client's own wait is in them."""
+    """Request durations of one verb; as exported, they include the limiter wait."""
     return histogram(DURATION, {"verb": verb}, total=total, count=count)
 
 
@@ -34,7 +33,7 @@ def limiter(
 
 
 def example() -> list[Series]:
-    """A client for which each figure can be computed in the head."""
+    """A client whose figures are easy to check by hand."""
     return [
         requests("200", "GET", every(10, 100, 110, 120)),
         requests("200", "PUT", every(10, 10, 13, 16)),
@@ -212,8 +211,8 @@ class TestAbsent:
     [([], (False, False)), (duration("GET", {0: 0}, {0: 0}), (True, False)), (example(), (True, True))],
 )
 def test_histograms_are_detected_by_their_series(found: list[Series], exposes: tuple[bool, bool]) -> None:
-    one = client(*found)
-    assert (one.exposes_durations, one.exposes_limiter) == exposes
+    client_series = client(*found)
+    assert (client_series.exposes_durations, client_series.exposes_limiter) == exposes
 
 
 def test_wait_longer_than_request_gives_zero_api_time() -> None:

@@ -69,7 +69,7 @@ def diagnose_changes(changes, window=WINDOW, **figures):
 
 
 def run_sidecar(changes, reconciles=()):
-    """Return the sidecar's view at the end; it reads of a reconcile two seconds after its begin."""
+    """Return the sidecar's final view; it sees each reconcile two seconds late."""
     state, objects = KeyState(), RecordedObjects()
     operator = ReplayOperator(state)
     for step in sorted((*changes, *reconciles), key=lambda step: step + 2.0 if isinstance(step, float) else step.t):
@@ -84,7 +84,7 @@ def run_sidecar(changes, reconciles=()):
 
 
 def get_finished_phases(changes, reconciles=()):
-    """Return the seconds of the one start, on which analysis and sidecar must agree."""
+    """Return the seconds per start phase; analysis and sidecar must agree."""
     seconds = {name: signal.value for name, signal in make_demand(changes, reconciles).start_seconds.items()}
     of_sidecar = run_sidecar(changes, reconciles).start_seconds
     assert {phase: histogram.sum_ns / 1e9 for phase, histogram in of_sidecar.items()} == pytest.approx(seconds)

@@ -15,20 +15,19 @@ COUNTS = st.lists(st.integers(0, 1000), min_size=1, max_size=30)
 
 
 def counter(samples: dict[float, float]) -> Series:
-    """A counter without labels."""
     return series("things_total", {}, samples)
 
 
 @st.composite
 def counters(draw: st.DrawFn) -> dict[float, float]:
-    """Samples at rising times whose values may fall anywhere."""
+    """Draw counter samples with increasing times and arbitrary resets."""
     steps = draw(STEPS)
     numbers = draw(st.lists(st.integers(0, 1000), min_size=len(steps), max_size=len(steps)))
     return {time: float(value) for time, value in zip(accumulate(steps), numbers, strict=True)}
 
 
-def naive(samples: dict[float, float], window: Window) -> float | None:
-    """What a counter counted in a window, sample by sample: a fall means that counting began again at zero."""
+def naive_increase(samples: dict[float, float], window: Window) -> float | None:
+    """Reference implementation of a counter's increase; a drop is a reset to zero."""
     before = [time for time in samples if time <= window.start]
     inside = [time for time in samples if window.start < time <= window.end]
     used = ([before[-1]] if before else []) + inside
@@ -125,7 +124,7 @@ class TestProperties:
     @given(counters(), st.lists(st.floats(-10.0, 4000.0), min_size=3, max_size=3))
     def test_increase_equals_the_naive_reference(self, samples: dict[float, float], ends: list[float]) -> None:
         start, _, end = sorted(ends)
-        assert Curve(counter(samples)).increase(Window(start, end)) == naive(samples, Window(start, end))
+        assert Curve(counter(samples)).increase(Window(start, end)) == naive_increase(samples, Window(start, end))
 
     @given(counters(), st.lists(st.floats(-10.0, 4000.0), min_size=3, max_size=3))
     def test_adjacent_windows_add_up(self, samples: dict[float, float], ends: list[float]) -> None:

@@ -16,13 +16,12 @@ PROVISIONED: Final = "kuberay_cluster_condition_provisioned"
 
 
 def demand(*found: Series, changes: tuple[ObjectChange, ...] = (), window: Window = WINDOW) -> DemandSignals:
-    """Load on the operator, by series and object changes."""
     samples = store(*found)
     return DemandSeries(samples, timeline(*changes), Instances(samples)).signals(window)
 
 
 def condition(value: str, samples: dict[float, float], **labels: str) -> Series:
-    """RayClusters by whether they are provisioned."""
+    """The number of RayClusters with this value of the provisioned condition."""
     return series(PROVISIONED, {"condition": value, **labels}, samples)
 
 

@@ -10,23 +10,22 @@ from tests.signals.builders import cluster, pod
 WINDOW = Window(10, 110)
 
 
-def traced(*changes: ObjectChange, window: Window = WINDOW) -> DemandTrace:
-    """The load of a window, from changes in order."""
+def build_trace(*changes: ObjectChange, window: Window = WINDOW) -> DemandTrace:
     builder = TraceBuilder()
     for change in changes:
         builder.add(change)
     return builder.trace(window)
 
 
-def other(time: float, kind: str, name: str) -> ObjectChange:
-    """A RayJob or RayService that is created."""
+def added(time: float, kind: str, name: str) -> ObjectChange:
+    """The creation of a RayJob or RayService."""
     return ObjectChange(t=time, event="ADDED", kind=kind, namespace="team", name=name)
 
 
 class TestClusters:
     def test_ready_workers_come_from_pods_where_the_status_has_no_count(self) -> None:
         worker = replace(pod(14, "ADDED", "a1"), node_type="worker")
-        found = traced(
+        found = build_trace(
             cluster(12, "ADDED"),
             worker,
             cluster(15, "MODIFIED", state="ready", desired=1),
@@ -36,7 +35,7 @@ class TestClusters:
         assert found.clusters[0].ready_seconds == 11
 
     def test_an_arrival_has_its_time_size_and_ready_time(self) -> None:
-        found = traced(
+        found = build_trace(
             cluster(12, "ADDED"),
             cluster(15, "MODIFIED", desired=4, ready_workers=0),
             cluster(32, "MODIFIED", state="ready", desired=4, ready_workers=4),
@@ -46,7 +45,7 @@ class TestClusters:
         assert (found.start, found.seconds) == (10, 100)
 
     def test_existing_cluster_is_not_an_arrival(self) -> None:
-        found = traced(
+        found = build_trace(
             cluster(0, "EXISTING", "old", state="ready", desired=2, ready_workers=2),
             cluster(5, "ADDED", "early"),
             cluster(20, "ADDED", "new"),
@@ -60,31 +59,35 @@ class TestClusters:
 
     def test_scaling_is_timed_by_the_generation_change(self) -> None:
         """The status has the new size only after the operator has acted."""
-        found = traced(
+        found = build_trace(
             cluster(0, "EXISTING", state="ready", desired=2, ready_workers=2, generation=1, observed=1),
             cluster(20, "MODIFIED", state="ready", desired=2, ready_workers=2, generation=2, observed=1),
             cluster(40, "MODIFIED", state="ready", desired=5, ready_workers=4, generation=2, observed=2),
             cluster(41, "MODIFIED", state="ready", desired=5, ready_workers=5, generation=2, observed=2),
         )
-        (one,) = found.clusters
-        assert (one.workers, one.scaled, one.settled_seconds) == (2, ((10.0, 5),), (31.0,))
+        (traced_cluster,) = found.clusters
+        assert (traced_cluster.workers, traced_cluster.scaled, traced_cluster.settled_seconds) == (
+            2,
+            ((10.0, 5),),
+            (31.0,),
+        )
         assert found.last_ready_seconds == 31.0
 
     def test_unready_cluster_leaves_no_makespan(self) -> None:
         ready = (cluster(12, "ADDED"), cluster(20, "MODIFIED", state="ready", desired=1, ready_workers=1))
-        assert traced(*ready).last_ready_seconds == 10.0
-        assert traced(*ready, cluster(30, "ADDED", "b")).last_ready_seconds is None
-        assert traced().last_ready_seconds is None
+        assert build_trace(*ready).last_ready_seconds == 10.0
+        assert build_trace(*ready, cluster(30, "ADDED", "b")).last_ready_seconds is None
+        assert build_trace().last_ready_seconds is None
 
     def test_recreated_cluster_is_a_second_arrival(self) -> None:
-        found = traced(cluster(12, "ADDED"), cluster(20, "DELETED"), cluster(30, "ADDED"))
+        found = build_trace(cluster(12, "ADDED"), cluster(20, "DELETED"), cluster(30, "ADDED"))
         assert [(entry.created_seconds, entry.deleted_seconds) for entry in found.clusters] == [
             (2.0, 10.0),
             (20.0, None),
         ]
 
     def test_jobs_and_services_are_listed(self) -> None:
-        found = traced(other(20, "RayJob", "j"), other(5, "RayJob", "before"), other(30, "RayService", "s"))
+        found = build_trace(added(20, "RayJob", "j"), added(5, "RayJob", "before"), added(30, "RayService", "s"))
         assert (found.jobs, found.services) == (((10.0, "team/j"),), ((20.0, "team/s"),))
 
 
@@ -105,7 +108,7 @@ class TestDemand:
 
 class TestPods:
     def test_pod_trace_has_start_times_pending_ratio_and_interval(self) -> None:
-        found = traced(
+        found = build_trace(
             pod(20, "ADDED", "p1"),
             pod(21, "MODIFIED", "p1"),
             pod(24, "MODIFIED", "p1", ready=True),
@@ -118,15 +121,15 @@ class TestPods:
         assert found.interval_quantiles == ()
 
     def test_long_pause_is_not_a_pod_interval(self) -> None:
-        assert traced(pod(20, "ADDED", "p1"), pod(90, "ADDED", "p2")).pods.interval_seconds is None
+        assert build_trace(pod(20, "ADDED", "p1"), pod(90, "ADDED", "p2")).pods.interval_seconds is None
 
     def test_enough_pods_give_interval_quantiles(self) -> None:
         changes = [pod(20 + index * 0.5, "ADDED", f"p{index}") for index in range(60)]
-        found = traced(*changes).pods
+        found = build_trace(*changes).pods
         assert len(found.interval_quantiles) == 16
         assert found.interval_quantiles == pytest.approx([0.5] * 16)
 
     def test_no_pods_give_unknown_times(self) -> None:
-        found = traced().pods
+        found = build_trace().pods
         assert (found.bound_seconds_mean, found.running_seconds_mean, found.interval_seconds) == (None, None, None)
         assert found.pending_ratio == 0.0

@@ -18,7 +18,6 @@ QUIET, LOAD, STARTUP = EpisodeKind.QUIET, EpisodeKind.LOAD, EpisodeKind.STARTUP
 
 
 def episodes(*found: Series, rules: CutRules = RULES) -> tuple[Episode, ...]:
-    """Episodes of these series."""
     return observations(found).episodes(rules)
 
 
@@ -28,13 +27,12 @@ def cuts(*found: Series, rules: CutRules = RULES) -> list[tuple[EpisodeKind, flo
 
 
 def depths(step: float, numbers: Sequence[float], column: str = "depth", start: float = 0.0) -> list[Series]:
-    """A controller whose depth is known, scraped every ``step`` seconds."""
+    """A controller with these queue depths, scraped every ``step`` seconds."""
     times = [start + step * index for index in range(len(numbers))]
     return controller(times=times, given={column: numbers}, active=[0.0] * len(numbers))
 
 
 def started(at: float, *times: float) -> Series:
-    """A process start as scraped."""
     return series("process_start_time_seconds", {}, dict.fromkeys(times, at))
 
 
@@ -166,7 +164,7 @@ class TestStartup:
 
 @st.composite
 def recordings(draw: st.DrawFn) -> list[Series]:
-    """A controller with any depths, work and restarts."""
+    """Draw a controller's series with arbitrary depths, work and restarts."""
     step = draw(st.sampled_from([1.0, 2.0, 15.0, 60.0]))
     count = draw(st.integers(2, 40))
     numbers = st.lists(st.sampled_from([0.0, 0.0, 3.0, 20.0]), min_size=count, max_size=count)

@@ -43,23 +43,20 @@ Group = ControllerSignals | ClientSignals | ProcessSignals | DemandSignals | Ext
 
 
 def signals(facts: Facts) -> OperatorSignals:
-    """All signals of a facts file."""
     observation = FactsObservation(facts)
     return observation.signals(observation.window)
 
 
 def controller(facts: ControllerFacts, name: str = "raycluster") -> ControllerSignals:
-    """The signals of one controller."""
     return signals(Facts(controllers={name: facts})).controllers[0]
 
 
 def client(**given: object) -> ClientSignals:
-    """The signals of a client of which so much is known."""
     return signals(Facts(client=msgspec.convert(given, ClientFacts))).client
 
 
-def known(group: Group) -> dict[str, float]:
-    """Values of the signals that are known; of each other one the reason is checked."""
+def known_values(group: Group) -> dict[str, float]:
+    """Return the known values; assert that each missing signal has a reason."""
     values: dict[str, float] = {}
     for name in group.__struct_fields__:
         found = getattr(group, name)
@@ -74,27 +71,39 @@ def known(group: Group) -> dict[str, float]:
 
 
 def test_empty_facts_give_only_missing_signals() -> None:
-    made = signals(Facts())
-    assert (made.controllers, made.keys, made.namespaces, made.absent_series, made.queue) == ((), (), (), (), "unknown")
-    for group in (made.client, made.process, made.demand, made.external, made.log):
+    operator_signals = signals(Facts())
+    assert (
+        operator_signals.controllers,
+        operator_signals.keys,
+        operator_signals.namespaces,
+        operator_signals.absent_series,
+        operator_signals.queue,
+    ) == ((), (), (), (), "unknown")
+    for group in (
+        operator_signals.client,
+        operator_signals.process,
+        operator_signals.demand,
+        operator_signals.external,
+        operator_signals.log,
+    ):
         found = [getattr(group, name) for name in group.__struct_fields__]
         reasons = {field.missing for field in found if isinstance(field, Signal)}
         assert all(reason in (UNTOLD, Mentions("no write")) for reason in reasons)
     unknown = Setting(None, SettingSource.UNKNOWN, UNTOLD)
-    assert (made.settings.qps, made.settings.burst) == (unknown, unknown)
-    assert made.settings.concurrency == Setting(None, SettingSource.UNKNOWN, "max_concurrent_reconciles")
-    assert made.settings.version is None
+    assert (operator_signals.settings.qps, operator_signals.settings.burst) == (unknown, unknown)
+    assert operator_signals.settings.concurrency == Setting(None, SettingSource.UNKNOWN, "max_concurrent_reconciles")
+    assert operator_signals.settings.version is None
 
 
 def test_controller_without_facts_has_no_signals() -> None:
-    made = controller(ControllerFacts())
-    assert known(made) == {}
-    assert (made.depth_by_priority, made.scaling) == ((), ())
+    controller_signals = controller(ControllerFacts())
+    assert known_values(controller_signals) == {}
+    assert (controller_signals.depth_by_priority, controller_signals.scaling) == ((), ())
 
 
 def test_controller_facts_become_stated_and_derived_signals() -> None:
     points = (ScalingPoint(workers=4.0, items_per_second=0.3),)
-    made = controller(
+    controller_signals = controller(
         ControllerFacts(
             max_concurrent_reconciles=4.0,
             configured_concurrency=5.0,
@@ -121,7 +130,7 @@ def test_controller_facts_become_stated_and_derived_signals() -> None:
             scaling=points,
         )
     )
-    assert known(made) == {
+    assert known_values(controller_signals) == {
         "max_concurrent_reconciles": 4.0,
         "configured_concurrency": 5.0,
         "busy_worker_seconds": 3.0 * HOUR,
@@ -152,16 +161,17 @@ def test_controller_facts_become_stated_and_derived_signals() -> None:
         "distinct_keys": 2.0,
         "api_calls_per_reconcile": 3.0,
     }
-    assert made.scaling == points
+    assert controller_signals.scaling == points
     assert [
-        (depth.priority, depth.mean.value, depth.peak.value, depth.peak.quality) for depth in made.depth_by_priority
+        (depth.priority, depth.mean.value, depth.peak.value, depth.peak.quality)
+        for depth in controller_signals.depth_by_priority
     ] == [
         ("0", 3.0, 3.0, Quality.LOWER_BOUND),
         ("-100", 7.0, 7.0, Quality.LOWER_BOUND),
     ]
-    assert isinstance(made.depth_by_priority[0], PriorityDepth)
-    assert made.adds_per_second.origin == "controllers.raycluster.adds_per_second [facts file]"
-    assert made.backlog_mean.quality is Quality.LOWER_BOUND
+    assert isinstance(controller_signals.depth_by_priority[0], PriorityDepth)
+    assert controller_signals.adds_per_second.origin == "controllers.raycluster.adds_per_second [facts file]"
+    assert controller_signals.backlog_mean.quality is Quality.LOWER_BOUND
 
 
 @pytest.mark.parametrize(
@@ -180,8 +190,8 @@ def test_controller_facts_become_stated_and_derived_signals() -> None:
 def test_busy_workers_and_utilisation_are_derived(
     facts: dict[str, float], active: float | None, utilisation: float | None
 ) -> None:
-    made = controller(msgspec.convert(facts, ControllerFacts))
-    assert (made.busy_workers_mean.value, made.utilisation.value) == (active, utilisation)
+    controller_signals = controller(msgspec.convert(facts, ControllerFacts))
+    assert (controller_signals.busy_workers_mean.value, controller_signals.utilisation.value) == (active, utilisation)
 
 
 @pytest.mark.parametrize(
@@ -198,8 +208,8 @@ def test_busy_workers_and_utilisation_are_derived(
     ],
 )
 def test_backlog_is_depth_minus_workers(facts: dict[str, float], mean: float | None, peak: float | None) -> None:
-    made = controller(msgspec.convert(facts, ControllerFacts))
-    assert (made.backlog_mean.value, made.backlog_peak.value) == (mean, peak)
+    controller_signals = controller(msgspec.convert(facts, ControllerFacts))
+    assert (controller_signals.backlog_mean.value, controller_signals.backlog_peak.value) == (mean, peak)
 
 
 @pytest.mark.parametrize(
@@ -222,7 +232,7 @@ def test_oldest_wait_is_mean_or_lower_bucket_bound(
 
 
 def test_hottest_keys_are_unnamed_and_sorted_by_time() -> None:
-    made = signals(
+    operator_signals = signals(
         Facts(
             controllers={
                 "raycluster": ControllerFacts(
@@ -233,7 +243,7 @@ def test_hottest_keys_are_unnamed_and_sorted_by_time() -> None:
             }
         )
     )
-    assert made.keys == (
+    assert operator_signals.keys == (
         KeyLoad(
             controller="rayjob",
             namespace="",
@@ -266,7 +276,7 @@ def test_single_controller_keeps_its_hottest_key_share(active: float | None, sha
 
 
 def test_client_facts_become_stated_and_derived_signals() -> None:
-    made = client(
+    client_signals = client(
         qps=20.0,
         burst=30.0,
         requests_per_second=40.0,
@@ -280,7 +290,7 @@ def test_client_facts_become_stated_and_derived_signals() -> None:
         conflict_ratio=0.25,
         in_flight=10.0,
     )
-    assert known(made) == {
+    assert known_values(client_signals) == {
         "requests_per_second": 40.0,
         "write_requests_per_second": 12.0,
         "post_requests_per_second": 5.0,
@@ -300,7 +310,7 @@ def test_client_facts_become_stated_and_derived_signals() -> None:
         "server_error_ratio": 0.025,
         "refused_ratio": 0.025,
     }
-    assert {code: signal.value for code, signal in made.requests_per_second_by_code.items()}["429"] == 2.0
+    assert {code: signal.value for code, signal in client_signals.requests_per_second_by_code.items()}["429"] == 2.0
 
 
 @pytest.mark.parametrize(
@@ -315,9 +325,9 @@ def test_client_facts_become_stated_and_derived_signals() -> None:
     ],
 )
 def test_api_time_needs_the_limiter_wait(facts: dict[str, float], net: float | None) -> None:
-    made = client(**facts)
-    assert made.api_seconds_mean.value == net
-    assert made.write_api_seconds_mean.value == net
+    client_signals = client(**facts)
+    assert client_signals.api_seconds_mean.value == net
+    assert client_signals.write_api_seconds_mean.value == net
 
 
 @pytest.mark.parametrize(
@@ -333,26 +343,26 @@ def test_api_time_needs_the_limiter_wait(facts: dict[str, float], net: float | N
 def test_conflicts_and_requests_in_flight_are_derived(
     facts: dict[str, object], conflicts: float | None, in_flight: float | None
 ) -> None:
-    made = client(**facts)
-    assert (made.conflicts_per_second.value, made.in_flight.value) == (conflicts, in_flight)
+    client_signals = client(**facts)
+    assert (client_signals.conflicts_per_second.value, client_signals.in_flight.value) == (conflicts, in_flight)
 
 
 def test_disabled_limiter_has_zero_wait() -> None:
-    made = client(qps=-1.0)
-    assert (made.limiter_wait_seconds_mean.value, made.limiter_wait_seconds.value) == (0.0, 0.0)
+    client_signals = client(qps=-1.0)
+    assert (client_signals.limiter_wait_seconds_mean.value, client_signals.limiter_wait_seconds.value) == (0.0, 0.0)
 
 
 def test_throttling_facts_become_log_signals() -> None:
-    made = signals(Facts(client=ClientFacts(throttle_lines_per_hour=12.0, limiter_wait_seconds_max=17.2)))
-    assert known(made.log) == {"throttle_lines": 12.0, "throttle_wait_seconds_peak": 17.2}
-    assert made.log.throttle_wait_seconds_peak.quality is Quality.LOWER_BOUND
+    operator_signals = signals(Facts(client=ClientFacts(throttle_lines_per_hour=12.0, limiter_wait_seconds_max=17.2)))
+    assert known_values(operator_signals.log) == {"throttle_lines": 12.0, "throttle_wait_seconds_peak": 17.2}
+    assert operator_signals.log.throttle_wait_seconds_peak.quality is Quality.LOWER_BOUND
 
 
 def test_concurrency_change_and_retry_bucket_are_kept() -> None:
     change = ConcurrencyChange(from_workers=1.0, to_workers=10.0, helped=False)
-    made = controller(ControllerFacts(concurrency_change=change, retry_qps=10.0, retry_burst=100.0))
-    assert made.concurrency_change == change
-    assert known(made) == {"retry_qps": 10.0, "retry_burst": 100.0}
+    controller_signals = controller(ControllerFacts(concurrency_change=change, retry_qps=10.0, retry_burst=100.0))
+    assert controller_signals.concurrency_change == change
+    assert known_values(controller_signals) == {"retry_qps": 10.0, "retry_burst": 100.0}
     assert controller(ControllerFacts()).concurrency_change is None
 
 
@@ -369,8 +379,8 @@ def test_process_facts_become_signals() -> None:
         leader=True,
         lease_errors_per_hour=0.5,
     )
-    made = signals(Facts(process=facts))
-    assert known(made.process) == {
+    operator_signals = signals(Facts(process=facts))
+    assert known_values(operator_signals.process) == {
         "cpu_seconds": 360.0,
         "cpu_cores": 0.1,
         "cpu_limit_cores": 0.2,
@@ -383,8 +393,10 @@ def test_process_facts_become_signals() -> None:
         "leader": 1.0,
         "lease_errors_per_hour": 0.5,
     }
-    assert made.settings.cpu_limit_cores == Setting(0.2, SettingSource.STATED, "process.cpu_limit_cores")
-    assert made.settings.memory_limit_bytes == Setting(512.0, SettingSource.STATED, "process.memory_limit_bytes")
+    assert operator_signals.settings.cpu_limit_cores == Setting(0.2, SettingSource.STATED, "process.cpu_limit_cores")
+    assert operator_signals.settings.memory_limit_bytes == Setting(
+        512.0, SettingSource.STATED, "process.memory_limit_bytes"
+    )
     assert signals(Facts(process=ProcessFacts(leader=False))).process.leader.value == 0.0
 
 
@@ -399,7 +411,7 @@ def test_demand_facts_become_signals() -> None:
         pods_pending=40,
         pending_seconds=900.0,
     )
-    made = signals(
+    operator_signals = signals(
         Facts(
             demand=demand,
             external=ExternalFacts(
@@ -408,7 +420,7 @@ def test_demand_facts_become_signals() -> None:
             missing_metrics=("x",),
         )
     )
-    assert known(made.demand) == {
+    assert known_values(operator_signals.demand) == {
         "resync_seconds": 300.0,
         "items_in_burst": 9.0,
         "drain_seconds": 4.0,
@@ -417,14 +429,14 @@ def test_demand_facts_become_signals() -> None:
         "pods_pending": 40.0,
         "pending_seconds": 900.0,
     }
-    assert {kind: obj.value for kind, obj in made.demand.objects.items()} == {"pod": 3.0}
-    assert known(made.external) == {
+    assert {kind: obj.value for kind, obj in operator_signals.demand.objects.items()} == {"pod": 3.0}
+    assert known_values(operator_signals.external) == {
         "call_seconds_mean": 2.0,
         "timeouts_per_second": 0.1,
         "refused_ratio": 0.8,
         "refused_per_second": 8.7,
     }
-    assert made.absent_series == ("x",)
+    assert operator_signals.absent_series == ("x",)
 
 
 @pytest.mark.parametrize(
@@ -442,9 +454,9 @@ def test_demand_facts_become_signals() -> None:
     ],
 )
 def test_qps_is_stated_or_fixed_by_the_release(version: str | None, qps: float | None, expected: Setting) -> None:
-    made = signals(Facts(operator=OperatorFacts(version=version), client=ClientFacts(qps=qps)))
-    assert made.settings.qps == expected
-    assert made.settings.version == version
+    operator_signals = signals(Facts(operator=OperatorFacts(version=version), client=ClientFacts(qps=qps)))
+    assert operator_signals.settings.qps == expected
+    assert operator_signals.settings.version == version
 
 
 def test_burst_is_stated_or_fixed_by_the_release() -> None:
@@ -455,8 +467,8 @@ def test_burst_is_stated_or_fixed_by_the_release() -> None:
 
 def test_concurrency_is_the_smallest_worker_count() -> None:
     one, other = ControllerFacts(max_concurrent_reconciles=10.0), ControllerFacts(max_concurrent_reconciles=2.0)
-    made = signals(Facts(controllers={"raycluster": one, "rayjob": other, "x": ControllerFacts()}))
-    assert made.settings.concurrency == Setting(2.0, SettingSource.STATED, "max_concurrent_reconciles")
+    operator_signals = signals(Facts(controllers={"raycluster": one, "rayjob": other, "x": ControllerFacts()}))
+    assert operator_signals.settings.concurrency == Setting(2.0, SettingSource.STATED, "max_concurrent_reconciles")
 
 
 @pytest.mark.parametrize(
@@ -478,10 +490,10 @@ def test_external_share_needs_busy_workers_and_reconcile_time() -> None:
 
 
 def test_facts_are_one_load_episode_of_an_hour() -> None:
-    made = FactsObservation(Facts())
-    (episode,) = made.episodes(CutRules())
+    observation = FactsObservation(Facts())
+    (episode,) = observation.episodes(CutRules())
     assert (episode.kind, episode.window) == (EpisodeKind.LOAD, Window(0.0, HOUR))
-    assert (made.scrapes, made.window) == (None, Window(0.0, HOUR))
+    assert (observation.scrapes, observation.window) == (None, Window(0.0, HOUR))
 
 
 def test_a_drained_queue_after_the_fact_is_not_read_as_healthy() -> None:
@@ -529,7 +541,7 @@ def _in_range(kind: msgspec.inspect.FloatType, value: float) -> bool:
 
 
 def parts(kind: type[msgspec.Struct]) -> st.SearchStrategy[dict[str, object]]:
-    """Facts of one part, each there or not, with numbers of all sizes in the field's range."""
+    """Strategy for one facts section: optional fields, any numbers in range."""
     optional: dict[str, st.SearchStrategy[object]] = {}
     for field in msgspec.inspect.type_info(kind).fields:
         types = getattr(field.type, "types", (field.type,))

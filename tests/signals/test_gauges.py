@@ -10,12 +10,10 @@ from tests.signals.builders import every, series
 
 
 def gauge(samples: dict[float, float]) -> Gauge:
-    """A gauge with these samples."""
     return Gauge(samples, samples.values())
 
 
-def content(found: Gauge) -> dict[float, float]:
-    """All samples of a gauge."""
+def get_samples(found: Gauge) -> dict[float, float]:
     return dict(zip(found.times, found.values, strict=True))
 
 
@@ -46,7 +44,7 @@ class TestGauge:
 
     def test_combine_takes_the_other_at_its_last_sample(self) -> None:
         depth, active = gauge(every(10, 5, 5, 5)), gauge({7: 1, 13: 2, 18: 4})
-        assert content(depth.combine(active, lambda left, right: left - right, 0.0)) == {0: 5.0, 10: 4.0, 20: 1.0}
+        assert get_samples(depth.combine(active, lambda left, right: left - right, 0.0)) == {0: 5.0, 10: 4.0, 20: 1.0}
 
     @given(st.lists(st.floats(0.0, 1e6), min_size=1, max_size=20))
     def test_mean_lies_between_the_extremes(self, numbers: list[float]) -> None:
@@ -73,27 +71,27 @@ class TestManyTimes:
 class TestSum:
     def test_series_of_one_process_are_summed_per_scrape(self) -> None:
         found = sum_gauges([series("depth", {}, every(10, 1, 2, 3)), series("depth", {}, {20: 40})])
-        assert content(found) == {0: 1.0, 10: 2.0, 20: 43.0}
+        assert get_samples(found) == {0: 1.0, 10: 2.0, 20: 43.0}
 
     def test_sum_of_no_series_is_empty(self) -> None:
-        assert content(sum_gauges([])) == {}
+        assert get_samples(sum_gauges([])) == {}
 
 
 class TestTogether:
     def test_staggered_processes_hold_their_value_between_scrapes(self) -> None:
         found = combine_gauges([gauge(every(10, 4, 4, 4)), gauge(every(10, 3, 2, 2, start=5))])
-        assert content(found) == {0: 4.0, 5: 7.0, 10: 7.0, 15: 6.0, 20: 6.0, 25: 2.0}
+        assert get_samples(found) == {0: 4.0, 5: 7.0, 10: 7.0, 15: 6.0, 20: 6.0, 25: 2.0}
 
     def test_simultaneous_samples_are_added(self) -> None:
-        assert content(combine_gauges([gauge(every(10, 4, 4)), gauge(every(10, 3, 2))])) == {0: 7.0, 10: 6.0}
+        assert get_samples(combine_gauges([gauge(every(10, 4, 4)), gauge(every(10, 3, 2))])) == {0: 7.0, 10: 6.0}
 
     def test_ended_process_stops_counting(self) -> None:
         found = combine_gauges([gauge(every(10, 4, 4, 4)), gauge(every(10, 1, 1, start=23))])
-        assert content(found) == {0: 4.0, 10: 4.0, 20: 4.0, 23: 1.0, 33: 1.0}
+        assert get_samples(found) == {0: 4.0, 10: 4.0, 20: 4.0, 23: 1.0, 33: 1.0}
 
     def test_long_pause_is_not_bridged(self) -> None:
         first = gauge({0: 4, 10: 4, 20: 4, 100: 4, 110: 4})
-        assert content(combine_gauges([first, gauge({50: 1, 60: 1})])) == {
+        assert get_samples(combine_gauges([first, gauge({50: 1, 60: 1})])) == {
             0: 4.0,
             10: 4.0,
             20: 4.0,
@@ -104,10 +102,10 @@ class TestTogether:
         }
 
     def test_single_sample_counts_only_at_its_time(self) -> None:
-        assert content(combine_gauges([gauge({5: 9}), gauge(every(10, 1, 1))])) == {0: 1.0, 5: 10.0, 10: 1.0}
+        assert get_samples(combine_gauges([gauge({5: 9}), gauge(every(10, 1, 1))])) == {0: 1.0, 5: 10.0, 10: 1.0}
 
     def test_gauges_can_be_combined_by_maximum(self) -> None:
-        assert content(combine_gauges([gauge(every(10, 4, 6)), gauge(every(10, 5, 2, start=5))], max)) == {
+        assert get_samples(combine_gauges([gauge(every(10, 4, 6)), gauge(every(10, 5, 2, start=5))], max)) == {
             0: 4.0,
             5: 5.0,
             10: 6.0,
@@ -119,4 +117,4 @@ class TestTogether:
         assert combine_gauges([alone]) is alone
 
     def test_combining_no_gauges_is_empty(self) -> None:
-        assert content(combine_gauges([])) == {}
+        assert get_samples(combine_gauges([])) == {}

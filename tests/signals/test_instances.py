@@ -9,12 +9,10 @@ ADDS = "workqueue_adds_total"
 
 
 def start_time(samples: dict[float, float], **labels: str) -> Series:
-    """When a process says that it started."""
     return series("process_start_time_seconds", labels, samples)
 
 
-def leads(samples: dict[float, float], **labels: str) -> Series:
-    """Whether a process leads."""
+def leader_status(samples: dict[float, float], **labels: str) -> Series:
     return series("leader_election_master_status", {"name": "ray-operator-leader", **labels}, samples)
 
 
@@ -115,27 +113,30 @@ class TestCurve:
 
 class TestLeader:
     def test_constant_leader_has_full_share(self) -> None:
-        assert instances(leads(every(10, 1, 1, 1))).leader(Window(0, 20)) == 1.0
+        assert instances(leader_status(every(10, 1, 1, 1))).leader(Window(0, 20)) == 1.0
 
     def test_a_standby_alone_does_not_lead(self) -> None:
-        assert instances(leads(every(10, 0, 0, 0))).leader(Window(0, 20)) == 0.0
+        assert instances(leader_status(every(10, 0, 0, 0))).leader(Window(0, 20)) == 0.0
 
     @pytest.mark.parametrize("offset", [0, 5])
     def test_leader_beside_standby_has_full_share(self, offset: float) -> None:
         found = instances(
-            leads(every(10, 1, 1, 1), instance="a"), leads(every(10, 0, 0, 0, start=offset), instance="b")
+            leader_status(every(10, 1, 1, 1), instance="a"),
+            leader_status(every(10, 0, 0, 0, start=offset), instance="b"),
         )
         assert found.leader(Window(0, 20)) == 1.0
 
     def test_leader_for_half_the_time_has_half_share(self) -> None:
-        assert instances(leads(every(10, 0, 0, 1, 1))).leader(Window(0, 30)) == 0.5
+        assert instances(leader_status(every(10, 0, 0, 1, 1))).leader(Window(0, 30)) == 0.5
 
     def test_vanished_leader_stops_leading(self) -> None:
-        found = instances(leads(every(10, 1, 1), instance="a"), leads(every(10, *[0] * 11), instance="b"))
+        found = instances(
+            leader_status(every(10, 1, 1), instance="a"), leader_status(every(10, *[0] * 11), instance="b")
+        )
         assert found.leader(Window(0, 100)) == pytest.approx(0.15)
 
     def test_leader_share_is_never_above_one(self) -> None:
-        found = instances(leads(every(10, 1, 1), instance="a"), leads(every(10, 1, 1), instance="b"))
+        found = instances(leader_status(every(10, 1, 1), instance="a"), leader_status(every(10, 1, 1), instance="b"))
         assert found.leader(Window(0, 10)) == 1.0
 
     def test_leader_share_is_unknown_without_the_series(self) -> None:

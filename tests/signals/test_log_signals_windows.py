@@ -13,7 +13,6 @@ WINDOW: Final = Window(0, 100)
 
 
 def key(name: str, namespace: str = "team") -> Key:
-    """A RayCluster's key."""
     return Key("raycluster", namespace, name)
 
 

@@ -21,18 +21,17 @@ LIMITS: Final = "kube_pod_container_resource_limits"
 
 
 def process(*found: Series) -> ProcessSeries:
-    """The process of these series."""
     samples = store(*found)
     return ProcessSeries(samples, Instances(samples))
 
 
 def signals(*found: Series, window: Window = WINDOW) -> ProcessSignals:
-    """Its signals, without limits from settings."""
+    """Return the process signals, without limits from settings."""
     return process(*found).signals(window, UNKNOWN, UNKNOWN)
 
 
 def example() -> list[Series]:
-    """A process for which each figure can be computed in the head."""
+    """A process whose figures are easy to check by hand."""
     return [
         series("process_cpu_seconds_total", {}, every(10, 100, 101, 106)),
         series("process_resident_memory_bytes", {}, every(10, 50, 60, 55)),
@@ -123,9 +122,9 @@ class TestMemory:
             found.append(series(MEMORY, labels, every(20, used, used)))
             found.append(series(LIMITS, {**labels, "resource": "cpu"}, every(20, 0.1, 0.1)))
             found.append(series(LIMITS, {**labels, "resource": "memory"}, every(20, 512, 512)))
-        one = process(*found)
-        assert (one.limit("cpu", WINDOW), one.limit("memory", WINDOW)) == (0.1, 512.0)
-        assert one.signals(WINDOW, UNKNOWN, UNKNOWN).memory_bytes.value == 400.0
+        process_series = process(*found)
+        assert (process_series.limit("cpu", WINDOW), process_series.limit("memory", WINDOW)) == (0.1, 512.0)
+        assert process_series.signals(WINDOW, UNKNOWN, UNKNOWN).memory_bytes.value == 400.0
 
 
 class TestLimit:
@@ -133,12 +132,12 @@ class TestLimit:
         cpu = series(LIMITS, {**OPERATOR, "resource": "cpu"}, every(10, 0.1, 0.5))
         memory = series(LIMITS, {**OPERATOR, "resource": "memory"}, every(10, 512, 512))
         sidecar = series(LIMITS, {"container": "sidecar", "resource": "cpu"}, every(10, 9, 9))
-        one = process(cpu, memory, sidecar)
-        assert (one.limit("cpu", WINDOW), one.limit("memory", WINDOW)) == (0.5, 512.0)
+        process_series = process(cpu, memory, sidecar)
+        assert (process_series.limit("cpu", WINDOW), process_series.limit("memory", WINDOW)) == (0.5, 512.0)
 
     def test_limit_holds_after_last_sample_but_not_before_first(self) -> None:
-        one = process(series(LIMITS, {**OPERATOR, "resource": "cpu"}, {50: 0.1, 60: 0.5}))
-        assert [one.limit("cpu", window) for window in (Window(70, 80), Window(0, 20))] == [0.5, None]
+        process_series = process(series(LIMITS, {**OPERATOR, "resource": "cpu"}, {50: 0.1, 60: 0.5}))
+        assert [process_series.limit("cpu", window) for window in (Window(70, 80), Window(0, 20))] == [0.5, None]
 
     def test_limit_of_a_replaced_pod_is_ignored(self) -> None:
         old = series(LIMITS, {**OPERATOR, "resource": "cpu"}, every(10, 0.1, 0.1))

@@ -11,7 +11,6 @@ ARGUMENT, DEFAULT, UNKNOWN = SettingSource.ARGUMENT, SettingSource.VERSION_DEFAU
 
 
 def settings(version: str | None = None, *args: str, workers: float | None = None) -> Settings:
-    """Settings from a version and arguments."""
     return resolve_settings(Setup(version=version, args=args), workers=workers, cpu_limit=None, memory_limit=None)
 
 
@@ -55,7 +54,7 @@ class TestClientLimits:
     @pytest.mark.parametrize(
         ("version", "args", "qps", "burst"),
         [
-            # Given: the argument counts, of a known version with the flags and of an unknown one.
+            # Given: the argument applies if the version has the flags or is unknown.
             (
                 "1.7.0",
                 ("--qps=50", "--burst=60"),
@@ -176,7 +175,7 @@ class TestVersionFromWhatIsExposed:
 
 
 class TestOtherOperators:
-    """Their profile says which flags they have, and what holds by default."""
+    """The operator's profile defines its flags and their defaults."""
 
     @pytest.mark.parametrize(
         ("args", "value", "source", "detail"),

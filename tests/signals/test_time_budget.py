@@ -20,31 +20,32 @@ PARTS: Final = ("api_server", "client_limiter", "cpu", "external")
 NOTHING: Final = observations(controller(workers=(1, 1, 1))).signals(WINDOW)
 
 
-def seconds(value: float | None, unit: Unit = Unit.SECONDS) -> Signal:
-    """A known or missing signal."""
+def make_signal(value: float | None, unit: Unit = Unit.SECONDS) -> Signal:
     return missing(unit, "not exposed", window=WINDOW) if value is None else measured(value, unit, origin="test")
 
 
 def busy(name: str, value: float | None) -> ControllerSignals:
-    """A controller of which only its busy time is known."""
+    """A controller with only its busy time known."""
     return msgspec.structs.replace(
-        NOTHING.controllers[0], controller=name, busy_worker_seconds=seconds(value, Unit.WORKER_SECONDS)
+        NOTHING.controllers[0], controller=name, busy_worker_seconds=make_signal(value, Unit.WORKER_SECONDS)
     )
 
 
 def client(api: float | None, limiter: float | None, writes: float | None = None) -> ClientSignals:
-    """A client of which only these times and writes are known."""
+    """A client with only these times and the write rate known."""
     return msgspec.structs.replace(
         NOTHING.client,
-        api_seconds=seconds(api),
-        limiter_wait_seconds=seconds(limiter),
-        write_requests_per_second=seconds(writes, Unit.PER_SECOND),
+        api_seconds=make_signal(api),
+        limiter_wait_seconds=make_signal(limiter),
+        write_requests_per_second=make_signal(writes, Unit.PER_SECOND),
     )
 
 
 def process(cpu: float | None, throttled: float | None = None) -> ProcessSignals:
-    """A process of which only CPU and throttled time are known."""
-    return msgspec.structs.replace(NOTHING.process, cpu_seconds=seconds(cpu), cpu_throttled_seconds=seconds(throttled))
+    """A process with only CPU time and throttled time known."""
+    return msgspec.structs.replace(
+        NOTHING.process, cpu_seconds=make_signal(cpu), cpu_throttled_seconds=make_signal(throttled)
+    )
 
 
 def budget(
@@ -56,14 +57,14 @@ def budget(
     cpu: float | None,
     throttled: float | None = None,
 ) -> TimeBudget:
-    """The budget of a controller without external calls and of one with them."""
+    """Return the budget of two controllers; only the ``outside`` one makes external calls."""
     controllers = (busy("raycluster", inside), busy("rayjob", outside))
     return time_budget(controllers, client(api, limiter), process(cpu, throttled), WINDOW, CALLERS)
 
 
 def shares(found: TimeBudget) -> dict[str, tuple[float | None, float | None, float | None]]:
     """Value and bounds of each part."""
-    return {part: ((one := getattr(found, part)).value, one.low, one.high) for part in PARTS}
+    return {part: ((signal := getattr(found, part)).value, signal.low, signal.high) for part in PARTS}
 
 
 class TestShares:

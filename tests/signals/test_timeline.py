@@ -8,22 +8,20 @@ from advisor.model.signal import Window
 from tests.signals.builders import controller, every, histogram, observations, series
 
 
-def timeline_of(*found: Series) -> Timeline:
-    """The timeline of these series."""
+def build_timeline(*found: Series) -> Timeline:
     timeline = observations(found).timeline()
     assert timeline is not None
     return timeline
 
 
 def values(timeline: Timeline, quantity: str, name: str = "raycluster") -> tuple[float | None, ...]:
-    """The values of one quantity."""
     found = timeline.find(quantity, name)
     assert found is not None
     return found.values
 
 
 def test_each_pause_between_scrapes_is_an_interval() -> None:
-    timeline = timeline_of(
+    timeline = build_timeline(
         *controller(
             workers=[2, 2, 4],
             depth=[5, 3, 0],
@@ -44,7 +42,7 @@ def test_each_pause_between_scrapes_is_an_interval() -> None:
 
 
 def test_unknown_values_are_none_not_zero() -> None:
-    timeline = timeline_of(*controller(workers=[1, 1, 1], wait=[0, 6, 6], gets=[0, 3, 3]))
+    timeline = build_timeline(*controller(workers=[1, 1, 1], wait=[0, 6, 6], gets=[0, 3, 3]))
     assert values(timeline, "queue_wait_seconds_mean") == (2.0, None)
     assert timeline.find("depth_peak", "raycluster") is None
 
@@ -52,7 +50,7 @@ def test_unknown_values_are_none_not_zero() -> None:
 def test_long_inputs_are_thinned_out_and_keep_their_peaks() -> None:
     depths = [0.0] * 1000
     depths[777] = 50.0
-    timeline = timeline_of(*controller(times=[2.0 * index for index in range(1000)], depth=depths))
+    timeline = build_timeline(*controller(times=[2.0 * index for index in range(1000)], depth=depths))
     assert len(timeline.bounds) - 1 == 200
     assert timeline.bounds[-1] == 1998.0
     lengths = [end - start for start, end in pairwise(timeline.bounds)]
@@ -70,19 +68,19 @@ def test_long_inputs_are_thinned_out_and_keep_their_peaks() -> None:
 def test_a_pause_in_scraping_leaves_a_gap(
     times: list[float], bounds: tuple[float, ...], known: tuple[bool, ...]
 ) -> None:
-    timeline = timeline_of(*controller(times=times, depth=[1.0] * len(times)))
+    timeline = build_timeline(*controller(times=times, depth=[1.0] * len(times)))
     assert timeline.bounds == bounds
     assert tuple(value is not None for value in values(timeline, "depth_peak")) == known
 
 
 def test_each_sample_counts_once_and_none_is_lost() -> None:
-    timeline = timeline_of(*controller(times=[0, 10, 20, 100, 110, 120], depth=[9, 2, 3, 8, 4, 5]))
+    timeline = build_timeline(*controller(times=[0, 10, 20, 100, 110, 120], depth=[9, 2, 3, 8, 4, 5]))
     assert values(timeline, "depth_peak") == (9.0, 3.0, None, 8.0, 5.0)
 
 
 def test_a_pause_ends_a_thinned_out_interval() -> None:
     times = [*(2.0 * index for index in range(500)), *(2000.0 + 2.0 * index for index in range(500))]
-    timeline = timeline_of(*controller(times=times, depth=[1.0] * len(times)))
+    timeline = build_timeline(*controller(times=times, depth=[1.0] * len(times)))
     assert {998.0, 2000.0} <= set(timeline.bounds)
     gap = timeline.bounds.index(998.0)
     depth = values(timeline, "depth_peak")
@@ -91,7 +89,7 @@ def test_a_pause_ends_a_thinned_out_interval() -> None:
 
 
 def test_request_times_are_split_into_server_and_limiter() -> None:
-    timeline = timeline_of(
+    timeline = build_timeline(
         *histogram(
             "rest_client_request_duration_seconds",
             {"verb": "GET"},
@@ -130,7 +128,7 @@ def test_without_limiter_samples_the_parts_are_known_only_if_it_is_off(
 
 def test_the_timeline_of_the_leader_has_its_own_scrape_times() -> None:
     standby = series("process_start_time_seconds", {"instance": "b"}, every(10, 1, 1, 1, start=5.0))
-    timeline = timeline_of(*controller(depth=[1, 2, 3], instance="a"), standby)
+    timeline = build_timeline(*controller(depth=[1, 2, 3], instance="a"), standby)
     assert timeline.bounds == (0.0, 10.0, 20.0)
 
 

@@ -15,15 +15,13 @@ LIMITER: Final = "rest_client_rate_limiter_duration_seconds"
 
 
 def signals(*found: Series, setup: Setup | None = None, window: Window = WINDOW) -> OperatorSignals:
-    """All signals of these series."""
     return observations(found, setup=setup).signals(window)
 
 
 def raycluster(*found: Series, window: Window = WINDOW) -> ControllerSignals:
-    """The RayCluster controller's signals."""
-    one = signals(*found, window=window).controller("raycluster")
-    assert one is not None
-    return one
+    controller_signals = signals(*found, window=window).controller("raycluster")
+    assert controller_signals is not None
+    return controller_signals
 
 
 def test_reading_01_retries_are_not_errors() -> None:

@@ -33,11 +33,11 @@ def slow(
 
 
 def test_slow_writes_filling_busy_time_are_critical() -> None:
-    made = must_find(CODE, case(*slow()))
-    assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.MEDIUM)
-    assert made.evidence[0].value == 0.2
-    assert made.lost_seconds == pytest.approx(0.9 * (1.0 - 0.03 / 0.2) * 2200.0)
-    assert list(checks_of(made).items()) == [(Mentions("limiter"), None), (Mentions("CPU limit"), False)]
+    finding = must_find(CODE, case(*slow()))
+    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.MEDIUM)
+    assert finding.evidence[0].value == 0.2
+    assert finding.lost_seconds == pytest.approx(0.9 * (1.0 - 0.03 / 0.2) * 2200.0)
+    assert list(checks_of(finding).items()) == [(Mentions("limiter"), None), (Mentions("CPU limit"), False)]
 
 
 def test_slow_writes_of_single_worker_are_info() -> None:
@@ -67,12 +67,12 @@ def test_thresholds_are_configurable() -> None:
 
 @pytest.mark.parametrize(("ratio", "holds"), [(0.05, True), (0.049, False)])
 def test_share_of_429_responses_is_enough(ratio: float, holds: bool) -> None:
-    made = examine(CODE, case(saturated(), loaded_client(too_many_requests_ratio=ratio)))
-    assert (made is not None) == holds
-    if made is not None:
-        assert "429" in made.summary
-        assert made.confidence is Confidence.HIGH
-        assert made.severity is Severity.CRITICAL
+    finding = examine(CODE, case(saturated(), loaded_client(too_many_requests_ratio=ratio)))
+    assert (finding is not None) == holds
+    if finding is not None:
+        assert "429" in finding.summary
+        assert finding.confidence is Confidence.HIGH
+        assert finding.severity is Severity.CRITICAL
 
 
 def test_few_429_responses_are_ignored() -> None:
@@ -86,16 +86,18 @@ def test_few_429_responses_are_ignored() -> None:
 
 
 def test_429_ratio_is_configurable() -> None:
-    one = case(
+    episode = case(
         saturated(), loaded_client(too_many_requests_ratio=0.02), thresholds=adjusted(too_many_requests_ratio=0.02)
     )
-    assert examine(CODE, one) is not None
+    assert examine(CODE, episode) is not None
 
 
 @pytest.mark.parametrize(("utilisation", "severity"), [(0.7, Severity.WARNING), (0.69, Severity.INFO)])
 def test_severity_without_waiting_follows_utilisation(utilisation: float, severity: Severity) -> None:
-    one = case(controller(utilisation=utilisation), loaded_client(write_api_seconds_mean=0.2), budget(api_server=0.9))
-    assert must_find(CODE, one).severity is severity
+    episode = case(
+        controller(utilisation=utilisation), loaded_client(write_api_seconds_mean=0.2), budget(api_server=0.9)
+    )
+    assert must_find(CODE, episode).severity is severity
 
 
 def test_cpu_quota_refutes_slow_writes_but_not_429() -> None:
@@ -109,42 +111,42 @@ def test_limiter_without_histogram_rules_out_api_server_slow() -> None:
     """Before 1.7 a saturated limiter stretches each write as a slow server would."""
     requests = classic_client(write_requests_per_second=5.0)
     known = settings(version="1.6.1", qps=20.0)
-    one = case(saturated(), requests, demand(sustained_pods_per_second=20.0), known)
-    assert examine(CODE, one) is None
+    episode = case(saturated(), requests, demand(sustained_pods_per_second=20.0), known)
+    assert examine(CODE, episode) is None
 
 
 def test_the_time_of_a_write_is_inferred_before_1_7() -> None:
     requests = classic_client(write_requests_per_second=5.0, post_requests_per_second=4.0)
     known = settings(version="1.6.1", concurrency=1.0)
-    made = must_find(CODE, case(saturated(), requests, known, queue="classic"))
-    assert made.confidence is Confidence.LOW
-    assert made.evidence[2].value == pytest.approx((100.0 - 1.0) / 500.0)
+    finding = must_find(CODE, case(saturated(), requests, known, queue="classic"))
+    assert finding.confidence is Confidence.LOW
+    assert finding.evidence[2].value == pytest.approx((100.0 - 1.0) / 500.0)
 
 
 def test_dashboard_polling_is_not_a_slow_api_server() -> None:
     requests = classic_client(write_requests_per_second=0.5, post_requests_per_second=0.2)
-    one = case(saturated("rayjob", workers=4.0), controller(utilisation=0.1), requests, settings(version="1.6.1"))
-    assert causes.external_bound(one)
-    assert examine(CODE, one) is None
+    episode = case(saturated("rayjob", workers=4.0), controller(utilisation=0.1), requests, settings(version="1.6.1"))
+    assert causes.external_bound(episode)
+    assert examine(CODE, episode) is None
 
 
 def test_unknown_qps_prevents_blaming_the_server() -> None:
     requests = classic_client(write_requests_per_second=5.0, post_requests_per_second=5.0)
-    one = case(saturated(), requests, settings(version="1.6.1", qps=None, burst=None), queue="classic")
-    assert causes.cause_hidden(one)
-    assert examine(CODE, one) is None
+    episode = case(saturated(), requests, settings(version="1.6.1", qps=None, burst=None), queue="classic")
+    assert causes.cause_hidden(episode)
+    assert examine(CODE, episode) is None
 
 
 def test_measured_limiter_and_quota_answer_the_checks() -> None:
     quota = process(cpu_cores=0.02, cpu_limit_cores=0.1, cpu_throttled_ratio=0.0)
     requests = loaded_client(write_api_seconds_mean=0.2)
-    one = case(saturated(), requests, quota, budget(api_server=0.9, client_limiter=0.0))
-    made = must_find(CODE, one)
-    assert set(checks_of(made).values()) == {False}
-    assert made.confidence is Confidence.HIGH
+    episode = case(saturated(), requests, quota, budget(api_server=0.9, client_limiter=0.0))
+    finding = must_find(CODE, episode)
+    assert set(checks_of(finding).values()) == {False}
+    assert finding.confidence is Confidence.HIGH
 
 
 def test_unknown_figures_give_no_finding() -> None:
-    one = case(unknown_controller(), classic_client(write_requests_per_second=None), process(cpu_cores=None))
-    assert examine(CODE, one) is None
-    assert causes.excess_share(one) == 0.0
+    episode = case(unknown_controller(), classic_client(write_requests_per_second=None), process(cpu_cores=None))
+    assert examine(CODE, episode) is None
+    assert causes.excess_share(episode) == 0.0

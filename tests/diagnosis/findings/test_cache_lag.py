@@ -22,8 +22,8 @@ from tests.messages import Mentions
 CODE = FindingCode.CACHE_LAG
 
 
-def lacking(seconds: float | None, **given: Given) -> object:
-    """Clusters that lacked Pods for so long, none pending."""
+def missing_pods(seconds: float | None, **given: Given) -> object:
+    """Demand with clusters that miss Pods while none is pending."""
     return demand(missing_pod_cluster_seconds=seconds, **given)
 
 
@@ -31,20 +31,20 @@ IDLE = controller(busy_workers_mean=0.01)
 
 
 def test_missing_pods_and_skipped_group_give_high_confidence() -> None:
-    made = must_find(CODE, case(IDLE, lacking(300.0), log(blocked_groups=1.0, blocked_seconds_peak=250.0)))
-    assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert [evidence.value for evidence in made.evidence[:3]] == [1.0, 250.0, 300.0]
-    assert made.lost_seconds == pytest.approx(299.0)
-    assert True not in checks_of(made).values()
+    finding = must_find(CODE, case(IDLE, missing_pods(300.0), log(blocked_groups=1.0, blocked_seconds_peak=250.0)))
+    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
+    assert [evidence.value for evidence in finding.evidence[:3]] == [1.0, 250.0, 300.0]
+    assert finding.lost_seconds == pytest.approx(299.0)
+    assert True not in checks_of(finding).values()
 
 
 @pytest.mark.parametrize(("seconds", "holds"), [(61.0, True), (60.9, False), (None, False)])
 def test_missing_pod_time_threshold_is_configurable(seconds: float | None, holds: bool) -> None:
-    made = examine(CODE, case(IDLE, lacking(seconds)))
-    assert (made is not None) == holds
-    if made is not None:
-        assert made.confidence is Confidence.MEDIUM
-    assert examine(CODE, case(IDLE, lacking(31.0), thresholds=adjusted(elsewhere_seconds=30.0))) is not None
+    finding = examine(CODE, case(IDLE, missing_pods(seconds)))
+    assert (finding is not None) == holds
+    if finding is not None:
+        assert finding.confidence is Confidence.MEDIUM
+    assert examine(CODE, case(IDLE, missing_pods(31.0), thresholds=adjusted(elsewhere_seconds=30.0))) is not None
 
 
 @pytest.mark.parametrize(("seconds", "holds"), [(30.0, True), (29.9, False)])
@@ -55,51 +55,51 @@ def test_without_objects_the_log_decides(seconds: float, holds: bool) -> None:
 
 
 def test_complete_clusters_refute_the_log() -> None:
-    assert examine(CODE, case(IDLE, lacking(0.0), log(blocked_seconds_peak=90.0))) is None
+    assert examine(CODE, case(IDLE, missing_pods(0.0), log(blocked_seconds_peak=90.0))) is None
 
 
 def test_many_ordinary_starts_do_not_add_up() -> None:
-    assert examine(CODE, case(IDLE, lacking(200.0, clusters_created=100.0))) is None
-    assert examine(CODE, case(IDLE, lacking(300.0, clusters_created=100.0))) is not None
+    assert examine(CODE, case(IDLE, missing_pods(200.0, clusters_created=100.0))) is None
+    assert examine(CODE, case(IDLE, missing_pods(300.0, clusters_created=100.0))) is not None
 
 
 @pytest.mark.parametrize(("busy", "holds"), [(0.49, True), (0.5, False)])
 def test_busy_workers_rule_out_cache_lag(busy: float, holds: bool) -> None:
     """A busy operator may not have reached the cluster yet."""
-    one = controller(busy_workers_mean=busy)
-    assert (examine(CODE, case(one, lacking(500.0))) is not None) == holds
-    assert examine(CODE, case(one, lacking(500.0), thresholds=adjusted(idle_workers=0.1))) is None
+    controller_signals = controller(busy_workers_mean=busy)
+    assert (examine(CODE, case(controller_signals, missing_pods(500.0))) is not None) == holds
+    assert examine(CODE, case(controller_signals, missing_pods(500.0), thresholds=adjusted(idle_workers=0.1))) is None
 
 
 def test_queue_wait_rules_out_cache_lag() -> None:
     waited = controller(busy_workers_mean=0.01, depth_mean=5.0, backlog_mean=2.0)
-    assert examine(CODE, case(waited, lacking(500.0))) is None
+    assert examine(CODE, case(waited, missing_pods(500.0))) is None
 
 
 def test_failures_rule_out_cache_lag() -> None:
     fails = controller(busy_workers_mean=0.01, errors_per_second=0.5)
-    assert examine(CODE, case(fails, lacking(500.0))) is None
-    assert examine(CODE, case(fails, lacking(500.0), thresholds=adjusted(error_ratio=0.5))) is not None
-    assert examine(CODE, case(fails, lacking(500.0), thresholds=adjusted(fewest_errors=100))) is not None
+    assert examine(CODE, case(fails, missing_pods(500.0))) is None
+    assert examine(CODE, case(fails, missing_pods(500.0), thresholds=adjusted(error_ratio=0.5))) is not None
+    assert examine(CODE, case(fails, missing_pods(500.0), thresholds=adjusted(fewest_errors=100))) is not None
 
 
 def test_unknown_figures_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller())) is None
-    assert examine(CODE, case(NO_CONTROLLERS, lacking(500.0))) is None
+    assert examine(CODE, case(NO_CONTROLLERS, missing_pods(500.0))) is None
 
 
-def created(rate: float | None = 10.0, **given: Given) -> tuple[object, object]:
-    """A batch of 100 items with a creation each, done in 20 s, and answers 201 at that rate."""
+def creation_batch(rate: float | None = 10.0, **given: Given) -> tuple[object, object]:
+    """A batch of 100 creations in 20 s, with 201 responses at ``rate``."""
     codes: Given = {} if rate is None else {"201": signal("requests_per_second", rate)}
     batch: Given = {"items_in_burst": 100.0, "drain_seconds": 20.0, "api_calls_per_item": 1.0}
     return client(requests_per_second_by_code=codes), demand(**(batch | given))
 
 
 def test_more_creations_than_requested_are_a_warning() -> None:
-    made = must_find(CODE, case(IDLE, *created()))
-    assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.MEDIUM)
-    assert made.summary == Mentions("200 ... created ... 100 ... requested")
-    assert [shown.value for shown in made.evidence] == [10.0, 100.0, 20.0]
+    finding = must_find(CODE, case(IDLE, *creation_batch()))
+    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.MEDIUM)
+    assert finding.summary == Mentions("200 ... created ... 100 ... requested")
+    assert [evidence.value for evidence in finding.evidence] == [10.0, 100.0, 20.0]
 
 
 @pytest.mark.parametrize(
@@ -115,9 +115,9 @@ def test_more_creations_than_requested_are_a_warning() -> None:
     ],
 )
 def test_creation_surplus_needs_its_threshold(rate: float | None, given: Given, holds: bool) -> None:
-    assert (examine(CODE, case(IDLE, *created(rate, **given))) is not None) == holds
+    assert (examine(CODE, case(IDLE, *creation_batch(rate, **given))) is not None) == holds
 
 
 def test_looser_surplus_setting_or_backlog_rules_out_cache_lag() -> None:
-    assert examine(CODE, case(IDLE, *created(), thresholds=adjusted(surplus_ratio=1.0))) is None
-    assert examine(CODE, case(saturated(), *created())) is None
+    assert examine(CODE, case(IDLE, *creation_batch(), thresholds=adjusted(surplus_ratio=1.0))) is None
+    assert examine(CODE, case(saturated(), *creation_batch())) is None

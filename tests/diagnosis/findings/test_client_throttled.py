@@ -35,19 +35,19 @@ def throttled(share: float, limited: float | None = 0.9, **options: Given) -> Ca
 
 
 def classic(*parts: object, qps: float | None = 20.0, **options: Given) -> Case:
-    """Saturated workers of a release that shows no limiter wait."""
+    """Saturated workers on a release that does not expose limiter waits."""
     requests = classic_client(write_requests_per_second=40.0, post_requests_per_second=30.0)
     known = settings(version="1.6.1", concurrency=1.0, qps=qps, burst=30.0)
     return case(saturated(), *parts, requests, known, queue="classic", **options)
 
 
 def test_measured_limiter_time_is_critical() -> None:
-    made = must_find(CODE, throttled(0.6))
-    assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert made.evidence[0].value == 0.6
-    assert [evidence for evidence in made.evidence if evidence.text.startswith("QPS 100, Burst 200")]
-    assert list(checks_of(made).items()) == [(Mentions("API server"), False)]
-    assert made.lost_seconds == pytest.approx(0.6 * (2000.0 + 100.0))
+    finding = must_find(CODE, throttled(0.6))
+    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
+    assert finding.evidence[0].value == 0.6
+    assert [evidence for evidence in finding.evidence if evidence.text.startswith("QPS 100, Burst 200")]
+    assert list(checks_of(finding).items()) == [(Mentions("API server"), False)]
+    assert finding.lost_seconds == pytest.approx(0.6 * (2000.0 + 100.0))
 
 
 @pytest.mark.parametrize(
@@ -82,8 +82,8 @@ def test_disabled_limiter_rules_out_client_throttled() -> None:
 
 
 def test_histogram_without_waits_rules_out_client_throttled() -> None:
-    one = case(saturated(), loaded_client(), settings(qps=20.0), demand(sustained_pods_per_second=20.0))
-    assert examine(CODE, one) is None
+    episode = case(saturated(), loaded_client(), settings(qps=20.0), demand(sustained_pods_per_second=20.0))
+    assert examine(CODE, episode) is None
 
 
 @pytest.mark.parametrize(
@@ -94,29 +94,29 @@ def test_idle_operator_is_warned_only_for_long_reconciles(
     share: float, longest: float | None, p99: float, severity: Severity
 ) -> None:
     idle = controller(longest_running_seconds=longest, reconcile_seconds_p99=p99)
-    one = case(idle, loaded_client(limited_share=0.9), budget(client_limiter=share))
-    assert must_find(CODE, one).severity is severity
+    episode = case(idle, loaded_client(limited_share=0.9), budget(client_limiter=share))
+    assert must_find(CODE, episode).severity is severity
 
 
 @pytest.mark.parametrize(("busy", "severity"), [(0.5, Severity.WARNING), (0.49, Severity.INFO)])
 def test_throttling_with_busy_workers_is_a_warning(busy: float, severity: Severity) -> None:
-    one = case(controller(busy_workers_mean=busy), loaded_client(), budget(client_limiter=0.5))
-    assert must_find(CODE, one).severity is severity
+    episode = case(controller(busy_workers_mean=busy), loaded_client(), budget(client_limiter=0.5))
+    assert must_find(CODE, episode).severity is severity
 
 
 @pytest.mark.parametrize(("wait", "severity"), [(5.0, Severity.CRITICAL), (4.9, Severity.WARNING)])
 def test_severity_follows_the_wait(wait: float, severity: Severity) -> None:
-    one = case(saturated(queue_wait_seconds_mean=wait), loaded_client(), budget(client_limiter=0.5))
-    assert must_find(CODE, one).severity is severity
+    episode = case(saturated(queue_wait_seconds_mean=wait), loaded_client(), budget(client_limiter=0.5))
+    assert must_find(CODE, episode).severity is severity
 
 
 @pytest.mark.parametrize(("rate", "holds"), [(20.0, True), (17.0, True), (16.9, False), (23.0, True), (23.1, False)])
 def test_pod_rate_at_qps_is_found_before_1_7(rate: float, holds: bool) -> None:
-    made = examine(CODE, classic(demand(sustained_pods_per_second=rate)))
-    assert (made is not None) == holds
-    if made is not None:
-        assert made.confidence is Confidence.MEDIUM
-        assert list(checks_of(made).items()) == [(Mentions("API server"), None)]
+    finding = examine(CODE, classic(demand(sustained_pods_per_second=rate)))
+    assert (finding is not None) == holds
+    if finding is not None:
+        assert finding.confidence is Confidence.MEDIUM
+        assert list(checks_of(finding).items()) == [(Mentions("API server"), None)]
 
 
 def test_plateau_tolerance_is_configurable() -> None:
@@ -128,17 +128,17 @@ def test_plateau_tolerance_is_configurable() -> None:
 def test_plateau_without_backlog_is_ignored() -> None:
     idle = controller(backlog_peak=0.0)
     known = settings(version="1.6.1", qps=20.0)
-    one = case(idle, classic_client(), demand(sustained_pods_per_second=20.0), known)
-    assert examine(CODE, one) is None
+    episode = case(idle, classic_client(), demand(sustained_pods_per_second=20.0), known)
+    assert examine(CODE, episode) is None
 
 
 @pytest.mark.parametrize(("lines", "holds"), [(1.0, True), (0.0, False), (None, False)])
 def test_throttling_lines_give_high_confidence(lines: float | None, holds: bool) -> None:
-    """One line stands for ten seconds of throttling."""
-    made = examine(CODE, classic(log(throttle_lines=lines, throttled_kind="pods"), qps=None))
-    assert (made is not None) == holds
-    if made is not None:
-        assert (made.confidence, made.subject) == (Confidence.HIGH, "pods")
+    """One log line represents ten seconds of throttling."""
+    finding = examine(CODE, classic(log(throttle_lines=lines, throttled_kind="pods"), qps=None))
+    assert (finding is not None) == holds
+    if finding is not None:
+        assert (finding.confidence, finding.subject) == (Confidence.HIGH, "pods")
 
 
 def test_too_few_throttling_lines_are_ignored() -> None:
@@ -154,8 +154,8 @@ def test_throttling_lines_without_backlog_are_ignored() -> None:
 def test_metrics_alone_give_low_confidence() -> None:
     known = settings(version="1.6.1", concurrency=1.0, qps=5.0, burst=10.0)
     slow = classic_client(write_requests_per_second=5.0, post_requests_per_second=4.5)
-    made = must_find(CODE, case(saturated(), slow, known, queue="classic"))
-    assert made.confidence is Confidence.LOW
+    finding = must_find(CODE, case(saturated(), slow, known, queue="classic"))
+    assert finding.confidence is Confidence.LOW
     fast = classic_client(write_requests_per_second=40.0, post_requests_per_second=30.0)
     assert examine(CODE, case(saturated(), fast, known, queue="classic")) is None
 
@@ -164,9 +164,9 @@ def test_metrics_alone_give_low_confidence() -> None:
 def test_post_rate_below_qps_rules_out_client_throttled(posts: float | None) -> None:
     known = settings(version="1.6.1", concurrency=1.0, qps=5.0, burst=10.0)
     slow = classic_client(write_requests_per_second=5.0, post_requests_per_second=posts)
-    one = case(saturated(), slow, known, queue="classic")
-    assert (causes.limiter_bound(one) is False) == (posts is not None)
-    assert (examine(CODE, one) is None) == (posts is not None)
+    episode = case(saturated(), slow, known, queue="classic")
+    assert (causes.limiter_bound(episode) is False) == (posts is not None)
+    assert (examine(CODE, episode) is None) == (posts is not None)
 
 
 def test_limiter_is_excluded_when_measured_off_or_barely_used() -> None:
@@ -184,10 +184,10 @@ def test_unknown_qps_without_throttling_lines_gives_no_finding() -> None:
 
 
 def test_unknown_settings_are_shown_as_unknown() -> None:
-    one = case(saturated(), loaded_client(), budget(client_limiter=0.5), settings(qps=None, burst=None))
-    made = must_find(CODE, one)
-    assert made.evidence[-1].text == "QPS unknown, Burst unknown"
-    assert made.evidence[-1].value is None
+    episode = case(saturated(), loaded_client(), budget(client_limiter=0.5), settings(qps=None, burst=None))
+    finding = must_find(CODE, episode)
+    assert finding.evidence[-1].text == "QPS unknown, Burst unknown"
+    assert finding.evidence[-1].value is None
 
 
 def test_unknown_figures_give_no_finding() -> None:
@@ -198,11 +198,11 @@ def test_unknown_figures_give_no_finding() -> None:
     ("share", "wait", "holds"), [(0.25, 1.0, True), (0.1, 1.0, True), (0.25, 0.99, False), (None, 9.0, True)]
 )
 def test_long_limiter_waits_are_found_without_a_controller(share: float | None, wait: float, holds: bool) -> None:
-    one = case(NO_CONTROLLERS, client(limited_share=share, limiter_wait_seconds_mean=wait), settings(qps=5.0))
-    made = examine(CODE, one)
-    assert (made is not None) == holds
-    if made is not None:
-        assert made.confidence is Confidence.HIGH
+    episode = case(NO_CONTROLLERS, client(limited_share=share, limiter_wait_seconds_mean=wait), settings(qps=5.0))
+    finding = examine(CODE, episode)
+    assert (finding is not None) == holds
+    if finding is not None:
+        assert finding.confidence is Confidence.HIGH
 
 
 @pytest.mark.parametrize(
@@ -211,5 +211,5 @@ def test_long_limiter_waits_are_found_without_a_controller(share: float | None, 
 def test_total_rate_at_qps_counts_only_for_unknown_operators(name: str, rate: float, holds: bool) -> None:
     """They may write a single kind and so use one bucket; KubeRay never does."""
     classic = classic_client(requests_per_second=rate, post_requests_per_second=None, write_requests_per_second=None)
-    one = case(saturated(name), classic, settings(version=None, qps=20.0, burst=30.0), queue="classic")
-    assert (examine(CODE, one) is not None) == holds
+    episode = case(saturated(name), classic, settings(version=None, qps=20.0, burst=30.0), queue="classic")
+    assert (examine(CODE, episode) is not None) == holds

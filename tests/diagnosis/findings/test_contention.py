@@ -25,12 +25,12 @@ FALLING = points(w4=0.3, w8=0.22)
 
 
 def test_higher_throughput_with_fewer_workers_is_critical() -> None:
-    made = must_find(CODE, case(saturated(workers=8.0, scaling=FALLING), loaded_client()))
-    assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
-    assert "most done with 4 " in made.summary
-    assert "8" in made.evidence[0].text
-    assert made.lost_seconds == 2000.0 + 800.0
-    assert list(checks_of(made).items()) == [(Mentions("throughput"), False)]
+    finding = must_find(CODE, case(saturated(workers=8.0, scaling=FALLING), loaded_client()))
+    assert (finding.severity, finding.confidence, finding.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
+    assert "most done with 4 " in finding.summary
+    assert "8" in finding.evidence[0].text
+    assert finding.lost_seconds == 2000.0 + 800.0
+    assert list(checks_of(finding).items()) == [(Mentions("throughput"), False)]
 
 
 def test_contention_excludes_workers_saturated() -> None:
@@ -43,8 +43,8 @@ def test_contention_without_waiting_is_a_warning() -> None:
 
 @pytest.mark.parametrize(("rate", "holds"), [(0.269, True), (0.271, False), (0.3, False), (0.4, False)])
 def test_small_throughput_loss_is_ignored(rate: float, holds: bool) -> None:
-    one = case(controller(workers=8.0, scaling=points(w4=0.3, w8=rate)))
-    assert (examine(CODE, one) is not None) == holds
+    episode = case(controller(workers=8.0, scaling=points(w4=0.3, w8=rate)))
+    assert (examine(CODE, episode) is not None) == holds
     looser = adjusted(slower_with_more_ratio=0.5)
     assert examine(CODE, case(controller(workers=8.0, scaling=points(w4=0.3, w8=rate)), thresholds=looser)) is None
 
@@ -67,8 +67,8 @@ def test_small_throughput_loss_is_ignored(rate: float, holds: bool) -> None:
 def test_best_workers_ignores_points_above_the_current_number(
     workers: float | None, scaling: tuple[ScalingPoint, ...], best: float | None
 ) -> None:
-    one = controller(workers=workers, scaling=scaling)
-    assert best_workers(one, Thresholds()) == best
+    controller_signals = controller(workers=workers, scaling=scaling)
+    assert best_workers(controller_signals, Thresholds()) == best
 
 
 def test_contended_controller_is_the_subject() -> None:

@@ -20,15 +20,14 @@ CODE = FindingCode.CPU_LIMITED
 
 
 def quota(used: float | None = 0.095, limit: float | None = 0.1, throttled: float | None = 0.6) -> object:
-    """A container with a CPU limit."""
     return process(cpu_cores=used, cpu_limit_cores=limit, cpu_throttled_ratio=throttled, cpu_throttled_seconds=50.0)
 
 
 def test_process_at_its_quota_is_critical() -> None:
-    made = must_find(CODE, case(saturated(), loaded_client(), quota()))
-    assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert [evidence.value for evidence in made.evidence[:3]] == [0.095, 0.1, 0.6]
-    assert list(checks_of(made).items()) == [(Mentions("seldom stopped"), False)]
+    finding = must_find(CODE, case(saturated(), loaded_client(), quota()))
+    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
+    assert [evidence.value for evidence in finding.evidence[:3]] == [0.095, 0.1, 0.6]
+    assert list(checks_of(finding).items()) == [(Mentions("seldom stopped"), False)]
 
 
 @pytest.mark.parametrize(
@@ -63,17 +62,17 @@ def test_idle_operator_at_quota_is_info(busy: float, severity: Severity) -> None
 
 
 def test_unknown_throttling_gives_medium_confidence() -> None:
-    made = must_find(CODE, case(saturated(), quota(0.1, 0.1, None)))
-    assert made.confidence is Confidence.MEDIUM
-    assert list(checks_of(made).items()) == [(Mentions("seldom stopped"), None)]
+    finding = must_find(CODE, case(saturated(), quota(0.1, 0.1, None)))
+    assert finding.confidence is Confidence.MEDIUM
+    assert list(checks_of(finding).items()) == [(Mentions("seldom stopped"), None)]
 
 
 def test_cpu_limited_is_found_without_a_controller() -> None:
-    made = must_find(CODE, case(NO_CONTROLLERS, quota()))
-    assert len(made.evidence) == 2
+    finding = must_find(CODE, case(NO_CONTROLLERS, quota()))
+    assert len(finding.evidence) == 2
 
 
 def test_unknown_cpu_limit_gives_no_finding() -> None:
-    one = case(saturated(), process(cpu_cores=3.0))
-    assert not causes.cpu_bound(one)
-    assert examine(CODE, one) is None
+    episode = case(saturated(), process(cpu_cores=3.0))
+    assert not causes.cpu_bound(episode)
+    assert examine(CODE, episode) is None

@@ -20,7 +20,7 @@ CODE = FindingCode.ERROR_RETRIES
 
 
 def failing(per_second: float | None, **given: Given) -> object:
-    """200 reconciles in the window, of which some fail."""
+    """A controller with 200 reconciles in the window and this error rate."""
     return controller(errors_per_second=per_second, **given)
 
 
@@ -28,21 +28,21 @@ LOG = log(control_flow_errors=0.0, conflicts=0.0, commonest_error="exceeded quot
 
 
 def test_half_of_reconciles_failing_is_critical() -> None:
-    made = must_find(CODE, case(failing(1.0), LOG))
-    assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert made.evidence[0].value == 0.5
-    assert "operator log" in made.evidence[0].origin
-    assert made.evidence[-1].text == Mentions("exceeded quota")
-    assert made.subject == "raycluster"
-    assert list(checks_of(made).items()) == [(Mentions("control flow"), False)]
+    finding = must_find(CODE, case(failing(1.0), LOG))
+    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
+    assert finding.evidence[0].value == 0.5
+    assert "operator log" in finding.evidence[0].origin
+    assert finding.evidence[-1].text == Mentions("exceeded quota")
+    assert finding.subject == "raycluster"
+    assert list(checks_of(finding).items()) == [(Mentions("control flow"), False)]
 
 
 @pytest.mark.parametrize(
     ("rate", "severity"), [(0.4, Severity.WARNING), (0.39, None), (0.98, Severity.WARNING), (1.0, Severity.CRITICAL)]
 )
 def test_severity_follows_the_error_ratio(rate: float, severity: Severity | None) -> None:
-    made = examine(CODE, case(failing(rate), LOG))
-    assert (made.severity if made else None) == severity
+    finding = examine(CODE, case(failing(rate), LOG))
+    assert (finding.severity if finding else None) == severity
 
 
 def test_thresholds_are_configurable() -> None:
@@ -63,12 +63,12 @@ def test_without_a_log_conflicts_come_from_the_client() -> None:
 
 
 def test_missing_log_lowers_confidence() -> None:
-    made = must_find(CODE, case(failing(0.5)))
-    assert made.confidence is Confidence.MEDIUM
-    assert list(checks_of(made).items()) == [(Mentions("control flow"), None)]
-    assert made.checks[0].answer == Mentions("control flow ... not known")
+    finding = must_find(CODE, case(failing(0.5)))
+    assert finding.confidence is Confidence.MEDIUM
+    assert list(checks_of(finding).items()) == [(Mentions("control flow"), None)]
+    assert finding.checks[0].answer == Mentions("control flow ... not known")
     assert must_find(CODE, case(failing(1.2))).confidence is Confidence.HIGH
-    assert not [evidence for evidence in made.evidence if evidence.text.startswith("most frequent error")]
+    assert not [evidence for evidence in finding.evidence if evidence.text.startswith("most frequent error")]
 
 
 def test_fifteen_per_cent_without_a_log_is_not_a_finding() -> None:
@@ -84,8 +84,8 @@ def test_a_ratio_stands_in_for_an_unknown_rate() -> None:
 
 def test_lost_time_comes_from_unready_clusters() -> None:
     """Keys in backoff appear in no gauge."""
-    made = must_find(CODE, case(failing(1.0), LOG, demand(unready_cluster_seconds=1000.0)))
-    assert made.lost_seconds == pytest.approx(500.0)
+    finding = must_find(CODE, case(failing(1.0), LOG, demand(unready_cluster_seconds=1000.0)))
+    assert finding.lost_seconds == pytest.approx(500.0)
 
 
 def test_unknown_figures_give_no_finding() -> None:

@@ -28,18 +28,18 @@ CODE = FindingCode.EXTERNAL_CALL_SLOW
 
 
 def polling(low: float | None = 0.8, *, busy: float = 2.0, **given: Given) -> tuple[object, ...]:
-    """RayJob workers whose time is, by the others' bounds, at least ``low`` outside."""
+    """RayJob workers that spend at least the share ``low`` in external calls."""
     values: Given = {"workers": 2.0, "busy_workers_mean": busy, "work_seconds_mean": 2.0}
     share = None if low is None else estimated("external", max(low, 0.85), low=low, high=1.0)
     return saturated("rayjob", **(values | given)), controller(busy_workers_mean=0.0), client(), budget(external=share)
 
 
 def test_unexplained_worker_time_is_critical() -> None:
-    made = must_find(CODE, case(*polling()))
-    assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert made.subject == "rayjob"
-    assert made.evidence[0].value == 0.85
-    assert list(checks_of(made).items()) == [(Mentions("API server"), None)]  # its share is not given
+    finding = must_find(CODE, case(*polling()))
+    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
+    assert finding.subject == "rayjob"
+    assert finding.evidence[0].value == 0.85
+    assert list(checks_of(finding).items()) == [(Mentions("API server"), None)]  # its share is not given
 
 
 @pytest.mark.parametrize(("low", "holds"), [(0.5, True), (0.49, False), (0.0, False)])
@@ -63,28 +63,28 @@ def test_idle_workers_rule_out_external_call_slow(busy: float, holds: bool) -> N
     ("wait", "severity"), [(5.0, Severity.CRITICAL), (1.0, Severity.WARNING), (0.9, Severity.INFO)]
 )
 def test_severity_follows_the_wait(wait: float, severity: Severity) -> None:
-    one = case(*polling(queue_wait_seconds_mean=wait, oldest_wait_seconds_peak=wait))
-    assert must_find(CODE, one).severity is severity
+    episode = case(*polling(queue_wait_seconds_mean=wait, oldest_wait_seconds_peak=wait))
+    assert must_find(CODE, episode).severity is severity
 
 
 def test_controllers_without_external_calls_rule_out_external_call_slow() -> None:
     """RayCluster reconciles call only the API server."""
-    one = case(saturated("raycluster"), client(), budget(external=estimated("external", 0.9, low=0.9, high=1.0)))
-    assert causes.external_controllers_busy_share(one) == 0.0
-    assert examine(CODE, one) is None
+    episode = case(saturated("raycluster"), client(), budget(external=estimated("external", 0.9, low=0.9, high=1.0)))
+    assert causes.external_controllers_busy_share(episode) == 0.0
+    assert examine(CODE, episode) is None
 
 
 def classic(writes: float | None = 1.0, *more: object, busy: float = 2.0) -> tuple[object, ...]:
-    """The same in a release without durations."""
+    """Saturated RayJob workers on a release without request durations."""
     requests = classic_client(write_requests_per_second=writes, post_requests_per_second=0.5)
     jobs = saturated("rayjob", workers=2.0, busy_workers_mean=busy)
     return (jobs, requests, settings(version="1.6.1", concurrency=2.0), *more)
 
 
 def test_before_1_7_few_writes_give_medium_confidence() -> None:
-    made = must_find(CODE, case(*classic(), queue="classic"))
-    assert made.confidence is Confidence.MEDIUM
-    assert list(checks_of(made).items()) == [(Mentions("API server"), None)]
+    finding = must_find(CODE, case(*classic(), queue="classic"))
+    assert finding.confidence is Confidence.MEDIUM
+    assert list(checks_of(finding).items()) == [(Mentions("API server"), None)]
 
 
 @pytest.mark.parametrize(("writes", "holds"), [(9.7, True), (9.9, False), (None, False)])
@@ -109,8 +109,8 @@ def test_before_1_7_cpu_quota_rules_out_external_call_slow() -> None:
 def test_before_1_7_saturated_limiter_rules_out_external_call_slow() -> None:
     known = settings(version="1.6.1", concurrency=2.0, qps=5.0)
     jobs = saturated("rayjob", workers=2.0)
-    one = case(jobs, classic_client(write_requests_per_second=1.0), known, demand(sustained_pods_per_second=5.0))
-    assert examine(CODE, one) is None
+    episode = case(jobs, classic_client(write_requests_per_second=1.0), known, demand(sustained_pods_per_second=5.0))
+    assert examine(CODE, episode) is None
 
 
 def test_unknown_figures_give_no_finding() -> None:
@@ -124,8 +124,8 @@ def test_unknown_figures_give_no_finding() -> None:
 def test_timeouts_are_a_warning_without_waiting_keys(timeouts: float | None, severity: Severity) -> None:
     """Each holds a worker for the whole timeout."""
     calm: Given = {"queue_wait_seconds_mean": 0.1, "oldest_wait_seconds_peak": 0.2}
-    one = case(*polling(**calm), external(timeouts_per_second=timeouts))
-    assert must_find(CODE, one).severity is severity
+    episode = case(*polling(**calm), external(timeouts_per_second=timeouts))
+    assert must_find(CODE, episode).severity is severity
 
 
 def test_unknown_controller_needs_stated_external_calls() -> None:

@@ -21,9 +21,9 @@ CODE = FindingCode.HEALTHY
 
 
 def test_short_waits_are_healthy() -> None:
-    made = must_find(CODE, case(controller(), controller("rayjob", busy_workers_mean=0.2)))
-    assert (made.severity, made.confidence) == (Severity.INFO, Confidence.HIGH)
-    assert made.evidence[1].text.startswith("reconcile workers of rayjob busy")
+    finding = must_find(CODE, case(controller(), controller("rayjob", busy_workers_mean=0.2)))
+    assert (finding.severity, finding.confidence) == (Severity.INFO, Confidence.HIGH)
+    assert finding.evidence[1].text.startswith("reconcile workers of rayjob busy")
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_no_controller_is_not_healthy() -> None:
 
 
 def test_metrics_of_1_6_alone_are_enough() -> None:
-    made = diagnosed(
+    diagnosis = diagnosed(
         controller(), classic_client(), process(cpu_cores=None), settings(version="1.6.1"), queue="classic"
     )
-    assert codes(made) == ["healthy", "metrics-missing"]
+    assert codes(diagnosis) == ["healthy", "metrics-missing"]

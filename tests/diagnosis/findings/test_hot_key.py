@@ -21,7 +21,7 @@ from tests.messages import Mentions
 CODE = FindingCode.HOT_KEY
 
 
-def waits_for_itself(**given: Given) -> object:
+def blocked_controller(**given: Given) -> object:
     """One of eight workers busy, a key waiting behind its own reconcile."""
     values: Given = {
         "busy_workers_mean": 0.95,
@@ -34,20 +34,20 @@ def waits_for_itself(**given: Given) -> object:
 
 
 def test_key_waiting_for_itself_is_critical_and_named() -> None:
-    made = must_find(CODE, case(waits_for_itself(), key(share=0.9)))
-    assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert made.subject == "team/big"
-    assert made.evidence[0].value == 0.9
-    assert "team/big" in made.summary
-    assert "--show-managed-fields" in made.next_steps[-1]
-    assert list(checks_of(made).items()) == [(Mentions("other objects"), False)]
+    finding = must_find(CODE, case(blocked_controller(), key(share=0.9)))
+    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
+    assert finding.subject == "team/big"
+    assert finding.evidence[0].value == 0.9
+    assert "team/big" in finding.summary
+    assert "--show-managed-fields" in finding.next_steps[-1]
+    assert list(checks_of(finding).items()) == [(Mentions("other objects"), False)]
 
 
 @pytest.mark.parametrize(("share", "holds"), [(0.5, True), (0.49, False)])
 def test_busy_share_threshold_is_configurable(share: float, holds: bool) -> None:
-    assert (examine(CODE, case(waits_for_itself(), key(share=share))) is not None) == holds
+    assert (examine(CODE, case(blocked_controller(), key(share=share))) is not None) == holds
     looser = adjusted(hot_key_share=0.4)
-    assert examine(CODE, case(waits_for_itself(), key(share=share), thresholds=looser)) is not None
+    assert examine(CODE, case(blocked_controller(), key(share=share), thresholds=looser)) is not None
 
 
 @pytest.mark.parametrize(
@@ -62,9 +62,9 @@ def test_busy_share_threshold_is_configurable(share: float, holds: bool) -> None
 def test_severity_without_waiting_follows_rate_and_busy_time(
     reconciles: int, busy: float, severity: Severity | None
 ) -> None:
-    one = case(controller(busy_workers_mean=busy), key(share=0.9, reconciles=reconciles))
-    made = examine(CODE, one)
-    assert (made.severity if made else None) == severity
+    episode = case(controller(busy_workers_mean=busy), key(share=0.9, reconciles=reconciles))
+    finding = examine(CODE, episode)
+    assert (finding.severity if finding else None) == severity
 
 
 def test_rate_threshold_is_configurable() -> None:
@@ -82,8 +82,8 @@ def test_rate_threshold_is_configurable() -> None:
     ("wait", "severity"), [(5.0, Severity.CRITICAL), (1.0, Severity.WARNING), (0.9, Severity.INFO)]
 )
 def test_severity_follows_its_own_wait(wait: float, severity: Severity) -> None:
-    one = case(waits_for_itself(queue_wait_seconds_mean=wait), key(reconciles=10))
-    assert must_find(CODE, one).severity is severity
+    episode = case(blocked_controller(queue_wait_seconds_mean=wait), key(reconciles=10))
+    assert must_find(CODE, episode).severity is severity
 
 
 def test_other_waiting_keys_rule_out_hot_key() -> None:
@@ -93,20 +93,20 @@ def test_other_waiting_keys_rule_out_hot_key() -> None:
 
 def test_brief_backlog_does_not_rule_out_hot_key() -> None:
     moment = controller(backlog_mean=0.01, backlog_peak=6.0, queue_wait_seconds_mean=0.05)
-    made = must_find(CODE, case(moment, key(share=0.9, reconciles=2000)))
-    assert made.severity is Severity.WARNING
-    assert "timer" in made.summary
+    finding = must_find(CODE, case(moment, key(share=0.9, reconciles=2000)))
+    assert finding.severity is Severity.WARNING
+    assert "timer" in finding.summary
 
 
 def test_keys_with_equal_shares_rule_out_hot_key() -> None:
-    assert examine(CODE, case(waits_for_itself(), key(share=0.04), key("next", share=0.04))) is None
+    assert examine(CODE, case(blocked_controller(), key(share=0.04), key("next", share=0.04))) is None
 
 
 def test_gauges_without_log_give_medium_confidence() -> None:
-    made = must_find(CODE, case(waits_for_itself()))
-    assert (made.confidence, made.subject) == (Confidence.MEDIUM, "")
-    assert "log" in made.next_steps[-1]
-    quiet = waits_for_itself(queue_wait_seconds_mean=0.1)
+    finding = must_find(CODE, case(blocked_controller()))
+    assert (finding.confidence, finding.subject) == (Confidence.MEDIUM, "")
+    assert "log" in finding.next_steps[-1]
+    quiet = blocked_controller(queue_wait_seconds_mean=0.1)
     assert must_find(CODE, case(quiet)).severity is Severity.WARNING
 
 
@@ -121,18 +121,18 @@ def test_gauges_without_log_give_medium_confidence() -> None:
     ],
 )
 def test_without_a_log_each_sign_is_needed(given: Given) -> None:
-    assert examine(CODE, case(waits_for_itself(**given))) is None
+    assert examine(CODE, case(blocked_controller(**given))) is None
 
 
 def test_gauge_thresholds_are_configurable() -> None:
-    less = waits_for_itself(blocked_ratio=0.4, longest_running_seconds=3.0, busy_workers_mean=1.8)
+    less = blocked_controller(blocked_ratio=0.4, longest_running_seconds=3.0, busy_workers_mean=1.8)
     moved = adjusted(hot_key_share=0.4, wait_target_seconds=3.0, idle_workers=0.8)
     assert examine(CODE, case(less, thresholds=moved)) is not None
 
 
 def test_unknown_backlog_leaves_the_check_open() -> None:
-    made = must_find(CODE, case(unknown_controller(), key(reconciles=500)))
-    assert list(checks_of(made).items()) == [(Mentions("other objects"), None)]
+    finding = must_find(CODE, case(unknown_controller(), key(reconciles=500)))
+    assert list(checks_of(finding).items()) == [(Mentions("other objects"), None)]
 
 
 def test_unknown_figures_give_no_finding() -> None:
@@ -144,21 +144,21 @@ def test_a_log_without_any_controller_series_is_not_enough() -> None:
 
 
 def test_scale_up_is_not_blamed_on_a_writer() -> None:
-    made = must_find(CODE, case(waits_for_itself(), key(share=0.9, reconciles=3, pods_created=498)))
-    (step,) = made.next_steps
+    finding = must_find(CODE, case(blocked_controller(), key(share=0.9, reconciles=3, pods_created=498)))
+    (step,) = finding.next_steps
     assert step == Mentions("team/big ... Pods ... 498")
 
 
-def nameless(share: float = 0.9, reconciles: int = 50) -> KeyLoad:
-    """The hottest key of a controller, from a facts file."""
+def unnamed_key(share: float = 0.9, reconciles: int = 50) -> KeyLoad:
+    """The hottest key as a facts file gives it: without a name."""
     return msgspec.structs.replace(key("", share=share, reconciles=reconciles), namespace="")
 
 
 def test_unnamed_key_suggests_adding_the_log() -> None:
-    made = must_find(CODE, case(waits_for_itself(), nameless()))
-    assert made.subject == Mentions("busiest object ... raycluster")
-    assert made.evidence[0].origin == "facts file"
-    assert made.next_steps == (Mentions("--log"),)
+    finding = must_find(CODE, case(blocked_controller(), unnamed_key()))
+    assert finding.subject == Mentions("busiest object ... raycluster")
+    assert finding.evidence[0].origin == "facts file"
+    assert finding.next_steps == (Mentions("--log"),)
 
 
 @pytest.mark.parametrize(("reconciles", "holds"), [(500, True), (499, False)])

@@ -30,33 +30,33 @@ def test_too_few_scrapes_are_insufficient(scrapes: int, holds: bool) -> None:
 
 
 def test_finding_is_a_warning_with_next_steps() -> None:
-    made = must_find(CODE, case(scrapes=2))
-    assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert made.evidence[0].text == Mentions("2 scrapes ... at least 4")
-    assert len(made.next_steps) == 2
+    finding = must_find(CODE, case(scrapes=2))
+    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
+    assert finding.evidence[0].text == Mentions("2 scrapes ... at least 4")
+    assert len(finding.next_steps) == 2
 
 
 @pytest.mark.parametrize(("leader", "holds"), [(0.0, False), (1.0, True), (None, True)])
 def test_no_controller_is_insufficient_unless_standby(leader: float | None, holds: bool) -> None:
-    made = examine(CODE, case(NO_CONTROLLERS, process(leader=leader)))
-    assert (made is not None) == holds
-    if made is not None:
-        assert "no controller" in made.evidence[0].text
+    finding = examine(CODE, case(NO_CONTROLLERS, process(leader=leader)))
+    assert (finding is not None) == holds
+    if finding is not None:
+        assert "no controller" in finding.evidence[0].text
 
 
 def test_ambiguous_causes_are_listed_with_the_deciding_figure() -> None:
-    one = unknown_controller(max_concurrent_reconciles=4.0, utilisation=1.0, backlog_mean=36.0)
-    made = diagnosed(one, unknown_client(), process(cpu_cores=None), settings(qps=20.0, burst=20.0))
-    assert made.refuses
-    assert_evident(made.primary)
-    assert {candidate.code for candidate in made.candidates[:2]} == {
+    controller_signals = unknown_controller(max_concurrent_reconciles=4.0, utilisation=1.0, backlog_mean=36.0)
+    diagnosis = diagnosed(controller_signals, unknown_client(), process(cpu_cores=None), settings(qps=20.0, burst=20.0))
+    assert diagnosis.refuses
+    assert_evident(diagnosis.primary)
+    assert {candidate.code for candidate in diagnosis.candidates[:2]} == {
         FindingCode.WORKERS_SATURATED,
         FindingCode.CLIENT_THROTTLED,
     }
-    asked = made.questions[0]
-    assert asked.figure == "client.limiter_wait_seconds_mean"
-    assert {FindingCode.WORKERS_SATURATED, FindingCode.CLIENT_THROTTLED} <= set(asked.tells_apart)
-    assert any(asked.how in step for step in made.primary.next_steps)
+    question = diagnosis.questions[0]
+    assert question.figure == "client.limiter_wait_seconds_mean"
+    assert {FindingCode.WORKERS_SATURATED, FindingCode.CLIENT_THROTTLED} <= set(question.tells_apart)
+    assert any(question.how in step for step in diagnosis.primary.next_steps)
 
 
 def test_oom_kills_take_precedence_over_missing_controllers() -> None:
@@ -72,9 +72,9 @@ def test_stated_figures_need_no_scrapes() -> None:
 
 def test_a_drained_queue_after_the_fact_is_not_healthy() -> None:
     drained = controller(depth_mean=0.0, depth_end=0.0, queue_wait_seconds_mean=30.0)
-    made = diagnosed(drained)
-    assert codes(made) == ["insufficient-data"]
-    assert made.primary.severity is Severity.CRITICAL
+    diagnosis = diagnosed(drained)
+    assert codes(diagnosis) == ["insufficient-data"]
+    assert diagnosis.primary.severity is Severity.CRITICAL
 
 
 def test_episode_is_judged_by_its_mean_not_its_last_scrape() -> None:

@@ -24,16 +24,15 @@ LIMIT = 512.0 * 1024 * 1024
 
 
 def memory(used: Value, limit: Value = LIMIT, **given: Value) -> object:
-    """A process that uses so much of its memory limit."""
     return process(memory_bytes=used, memory_limit_bytes=limit, **given)
 
 
 def test_oom_kills_are_critical() -> None:
-    made = must_find(CODE, case(saturated(), loaded_client(), memory(0.2 * LIMIT, oom_kills=3.0)))
-    assert (made.severity, made.confidence) == (Severity.CRITICAL, Confidence.HIGH)
-    assert [evidence.value for evidence in made.evidence] == [0.2 * LIMIT, LIMIT, 3.0, 0.0]
-    assert made.lost_ratio == 1.0
-    assert list(checks_of(made).items()) == [(Mentions("restarts"), None)]  # lease errors are not known
+    finding = must_find(CODE, case(saturated(), loaded_client(), memory(0.2 * LIMIT, oom_kills=3.0)))
+    assert (finding.severity, finding.confidence) == (Severity.CRITICAL, Confidence.HIGH)
+    assert [evidence.value for evidence in finding.evidence] == [0.2 * LIMIT, LIMIT, 3.0, 0.0]
+    assert finding.lost_ratio == 1.0
+    assert list(checks_of(finding).items()) == [(Mentions("restarts"), None)]  # lease errors are not known
 
 
 @pytest.mark.parametrize(
@@ -51,8 +50,8 @@ def test_oom_kills_are_critical() -> None:
 def test_severity_follows_kills_and_memory_use(
     used: Value, limit: Value, kills: Value, severity: Severity | None
 ) -> None:
-    made = examine(CODE, case(controller(), memory(used, limit, oom_kills=kills)))
-    assert (made.severity if made else None) == severity
+    finding = examine(CODE, case(controller(), memory(used, limit, oom_kills=kills)))
+    assert (finding.severity if finding else None) == severity
 
 
 def test_threshold_is_configurable() -> None:
@@ -60,9 +59,9 @@ def test_threshold_is_configurable() -> None:
 
 
 def test_high_memory_use_explains_no_lost_time() -> None:
-    made = diagnosed(saturated(queue_wait_seconds_mean=2.0), loaded_client(), memory(0.95 * LIMIT))
-    assert codes(made) == ["workers-saturated", "memory-limited"]
-    assert must_find(CODE, made.case).lost_seconds == 0.0
+    diagnosis = diagnosed(saturated(queue_wait_seconds_mean=2.0), loaded_client(), memory(0.95 * LIMIT))
+    assert codes(diagnosis) == ["workers-saturated", "memory-limited"]
+    assert must_find(CODE, diagnosis.case).lost_seconds == 0.0
 
 
 def test_kill_outside_the_episode_counts() -> None:

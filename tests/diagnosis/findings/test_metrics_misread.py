@@ -21,12 +21,12 @@ CODE = FindingCode.METRICS_MISREAD
 
 
 def test_quantile_inflated_by_wide_bucket_is_info() -> None:
-    made = diagnosed(controller(queue_wait_seconds_mean=0.05, queue_wait_seconds_p99=7.0))
-    assert codes(made) == ["healthy", "metrics-misread"]
-    one = must_find(CODE, made.case)
-    assert (one.severity, one.confidence) == (Severity.INFO, Confidence.HIGH)
-    assert one.summary == Mentions("bucket ... 10 s ... mean")
-    assert [shown.value for shown in one.evidence] == [7.0]
+    diagnosis = diagnosed(controller(queue_wait_seconds_mean=0.05, queue_wait_seconds_p99=7.0))
+    assert codes(diagnosis) == ["healthy", "metrics-misread"]
+    finding = must_find(CODE, diagnosis.case)
+    assert (finding.severity, finding.confidence) == (Severity.INFO, Confidence.HIGH)
+    assert finding.summary == Mentions("bucket ... 10 s ... mean")
+    assert [evidence.value for evidence in finding.evidence] == [7.0]
 
 
 @pytest.mark.parametrize(
@@ -44,16 +44,16 @@ def test_quantile_inflated_by_wide_bucket_is_info() -> None:
     ],
 )
 def test_quantile_must_be_long_and_far_above_the_mean(quantile: Value, mean: Value, holds: bool) -> None:
-    one = case(controller(queue_wait_seconds_mean=mean, queue_wait_seconds_p99=quantile))
-    assert (examine(CODE, one) is not None) == holds
+    episode = case(controller(queue_wait_seconds_mean=mean, queue_wait_seconds_p99=quantile))
+    assert (examine(CODE, episode) is not None) == holds
 
 
 def test_limiter_waits_with_idle_workers_are_info() -> None:
     """Events and lease renewals wait there too."""
-    made = must_find(CODE, case(controller(), client(limited_share=0.37, limiter_wait_seconds_mean=0.28)))
-    assert made.severity is Severity.INFO
-    assert made.evidence[0].value == 0.37
-    assert "other callers sent them" in made.summary
+    finding = must_find(CODE, case(controller(), client(limited_share=0.37, limiter_wait_seconds_mean=0.28)))
+    assert finding.severity is Severity.INFO
+    assert finding.evidence[0].value == 0.37
+    assert "other callers sent them" in finding.summary
 
 
 @pytest.mark.parametrize(
@@ -70,8 +70,8 @@ def test_busy_workers_rule_out_metrics_misread() -> None:
 
 
 def test_both_misreadings_share_one_finding() -> None:
-    one = case(controller(queue_wait_seconds_p99=7.0), client(limited_share=0.37))
-    assert len(must_find(CODE, one).evidence) == 2
+    episode = case(controller(queue_wait_seconds_p99=7.0), client(limited_share=0.37))
+    assert len(must_find(CODE, episode).evidence) == 2
 
 
 def test_thresholds_are_configurable() -> None:

@@ -21,29 +21,32 @@ CODE = FindingCode.METRICS_MISSING
 def test_absent_core_series_are_named() -> None:
     absent = ("workqueue_depth", "workqueue_adds_total")
     assert must_find(CODE, case(absent=absent)).severity is Severity.INFO
-    made = must_find(CODE, case(saturated(), absent=absent))
-    assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert [evidence.text for evidence in made.evidence] == ["absent: workqueue_depth", "absent: workqueue_adds_total"]
-    assert made.next_steps
+    finding = must_find(CODE, case(saturated(), absent=absent))
+    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
+    assert [evidence.text for evidence in finding.evidence] == [
+        "absent: workqueue_depth",
+        "absent: workqueue_adds_total",
+    ]
+    assert finding.next_steps
 
 
 def test_release_without_durations_is_info() -> None:
-    made = must_find(CODE, case(classic_client()))
-    assert made.severity is Severity.INFO
-    assert [evidence.text for evidence in made.evidence] == ["request duration: unknown", "limiter wait: unknown"]
-    assert "is not known here" in made.evidence[0].origin
-    assert not made.next_steps
+    finding = must_find(CODE, case(classic_client()))
+    assert finding.severity is Severity.INFO
+    assert [evidence.text for evidence in finding.evidence] == ["request duration: unknown", "limiter wait: unknown"]
+    assert "is not known here" in finding.evidence[0].origin
+    assert not finding.next_steps
 
 
 def test_disabled_limiter_is_not_reported_missing() -> None:
-    made = must_find(CODE, case(classic_client(), settings(qps=-1.0, burst=0.0)))
-    assert [evidence.text for evidence in made.evidence] == ["request duration: unknown"]
+    finding = must_find(CODE, case(classic_client(), settings(qps=-1.0, burst=0.0)))
+    assert [evidence.text for evidence in finding.evidence] == ["request duration: unknown"]
 
 
 def test_missing_series_and_durations_share_one_finding() -> None:
-    made = must_find(CODE, case(saturated(), classic_client(), absent=("workqueue_depth",)))
-    assert made.severity is Severity.WARNING
-    assert len(made.evidence) == 3
+    finding = must_find(CODE, case(saturated(), classic_client(), absent=("workqueue_depth",)))
+    assert finding.severity is Severity.WARNING
+    assert len(finding.evidence) == 3
 
 
 @pytest.mark.parametrize("requests", [0.0, None])

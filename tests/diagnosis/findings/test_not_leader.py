@@ -22,10 +22,10 @@ CODE = FindingCode.NOT_LEADER
 
 
 def test_standby_is_a_warning() -> None:
-    made = must_find(CODE, case(NO_CONTROLLERS, process(leader=0.0)))
-    assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert made.evidence[0].value == 0.0
-    assert list(checks_of(made).items()) == [(Mentions("reconcile"), False)]
+    finding = must_find(CODE, case(NO_CONTROLLERS, process(leader=0.0)))
+    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
+    assert finding.evidence[0].value == 0.0
+    assert list(checks_of(finding).items()) == [(Mentions("reconcile"), False)]
 
 
 @pytest.mark.parametrize(("leader", "holds"), [(0.0, True), (0.49, True), (0.5, False), (1.0, False), (None, False)])
@@ -39,19 +39,19 @@ def test_reconciles_rule_out_not_leader() -> None:
 
 
 def test_repeated_lease_loss_is_a_warning_without_refusal() -> None:
-    one = case(saturated(), loaded_client(), process(lease_errors_per_hour=4.0, restarts=3.0, oom_kills=0.0))
-    made = must_find(CODE, one)
-    assert (made.severity, made.confidence, made.refuses) == (Severity.WARNING, Confidence.HIGH, False)
-    assert "keeps losing its lease" in made.title
-    assert [shown.value for shown in made.evidence] == [4.0, None, 3.0, None, 0.0]
-    assert list(checks_of(made).items()) == [(Mentions("memory"), False)]
-    assert made.lost_ratio == 1.0
+    episode = case(saturated(), loaded_client(), process(lease_errors_per_hour=4.0, restarts=3.0, oom_kills=0.0))
+    finding = must_find(CODE, episode)
+    assert (finding.severity, finding.confidence, finding.refuses) == (Severity.WARNING, Confidence.HIGH, False)
+    assert "keeps losing its lease" in finding.title
+    assert [evidence.value for evidence in finding.evidence] == [4.0, None, 3.0, None, 0.0]
+    assert list(checks_of(finding).items()) == [(Mentions("memory"), False)]
+    assert finding.lost_ratio == 1.0
 
 
 @pytest.mark.parametrize(("errors", "holds"), [(1.0, True), (0.99, False), (0.0, False), (None, False)])
 def test_lease_error_rate_is_configurable(errors: Value, holds: bool) -> None:
-    one = case(controller(), process(lease_errors_per_hour=errors))
-    assert (examine(CODE, one) is not None) == holds
+    episode = case(controller(), process(lease_errors_per_hour=errors))
+    assert (examine(CODE, episode) is not None) == holds
     stricter = case(controller(), process(lease_errors_per_hour=errors), thresholds=adjusted(lease_errors_per_hour=9.0))
     assert examine(CODE, stricter) is None
 
@@ -61,15 +61,15 @@ def test_lease_error_rate_is_configurable(errors: Value, holds: bool) -> None:
 )
 def test_logged_lease_losses_count_by_rate(losses: float, hours: float, holds: bool) -> None:
     window = Window(0.0, 3600.0 * hours)
-    one = case(controller(window=window), log(lease_losses=losses), window=window)
-    assert (examine(CODE, one) is not None) == holds
+    episode = case(controller(window=window), log(lease_losses=losses), window=window)
+    assert (examine(CODE, episode) is not None) == holds
 
 
 @pytest.mark.parametrize(("kills", "refuted"), [(None, None), (0.0, False), (2.0, True)])
 def test_oom_kills_answer_the_memory_check(kills: Value, refuted: bool | None) -> None:
     """A killed process loses its lease too."""
-    made = must_find(CODE, case(controller(), process(lease_errors_per_hour=4.0, oom_kills=kills)))
-    assert list(checks_of(made).items()) == [(Mentions("memory"), refuted)]
+    finding = must_find(CODE, case(controller(), process(lease_errors_per_hour=4.0, oom_kills=kills)))
+    assert list(checks_of(finding).items()) == [(Mentions("memory"), refuted)]
 
 
 def test_standby_refuses_advice() -> None:

@@ -24,10 +24,10 @@ def idle(workers: float = 64.0, peak: float | None = 2.0, **given: Given) -> obj
 
 
 def test_many_idle_workers_are_info() -> None:
-    made = must_find(CODE, case(idle()))
-    assert (made.severity, made.confidence) == (Severity.INFO, Confidence.MEDIUM)
-    assert [evidence.value for evidence in made.evidence[:2]] == [64.0, 2.0]
-    assert set(checks_of(made).values()) == {False}
+    finding = must_find(CODE, case(idle()))
+    assert (finding.severity, finding.confidence) == (Severity.INFO, Confidence.MEDIUM)
+    assert [evidence.value for evidence in finding.evidence[:2]] == [64.0, 2.0]
+    assert set(checks_of(finding).values()) == {False}
 
 
 @pytest.mark.parametrize(
@@ -73,6 +73,6 @@ def test_unknown_figures_give_no_finding() -> None:
 
 @pytest.mark.parametrize(("mean", "holds"), [(4.0, True), (4.1, False), (None, False)])
 def test_unknown_peak_is_estimated_from_the_mean(mean: float | None, holds: bool) -> None:
-    one = idle(64.0, None, busy_workers_mean=mean)
-    assert (examine(CODE, case(one)) is not None) == holds
+    controller_signals = idle(64.0, None, busy_workers_mean=mean)
+    assert (examine(CODE, case(controller_signals)) is not None) == holds
     assert examine(CODE, case(idle(64.0, None, busy_workers_mean=1.0), thresholds=adjusted(peak_of_mean=17.0))) is None

@@ -19,22 +19,22 @@ CODE = FindingCode.PRIORITY_STARVATION
 
 
 def starving(high: float = 6.0, low: float = 180.0, **given: Given) -> object:
-    """Busy workers, keys waiting at both priorities; what is given are peaks, twice the mean."""
+    """Busy workers with backlog at both priorities; depths are peaks, twice the mean."""
     return saturated(depth_by_priority=priorities(p0=high, m100=low), **given)
 
 
 def test_starved_low_priority_is_critical() -> None:
-    made = must_find(CODE, case(starving()))
-    assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
-    assert [evidence.value for evidence in made.evidence] == [90.0, 3.0, 1.0]
-    assert made.lost_seconds == 9000.0
-    assert checks_of(made) == {"Is the queue of real changes empty?": False}
+    finding = must_find(CODE, case(starving()))
+    assert (finding.severity, finding.confidence, finding.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
+    assert [evidence.value for evidence in finding.evidence] == [90.0, 3.0, 1.0]
+    assert finding.lost_seconds == 9000.0
+    assert checks_of(finding) == {"Is the queue of real changes empty?": False}
 
 
 def test_starvation_is_a_warning_despite_short_mean_wait() -> None:
     """Keys that are never handed out are in no wait histogram."""
-    made = must_find(CODE, case(starving(queue_wait_seconds_mean=0.1, oldest_wait_seconds_peak=0.2)))
-    assert made.severity is Severity.WARNING
+    finding = must_find(CODE, case(starving(queue_wait_seconds_mean=0.1, oldest_wait_seconds_peak=0.2)))
+    assert finding.severity is Severity.WARNING
 
 
 @pytest.mark.parametrize(("high", "low", "holds"), [(2.0, 2.0, True), (1.9, 300.0, False), (300.0, 1.9, False)])
@@ -45,8 +45,8 @@ def test_depth_threshold_is_configurable(high: float, low: float, holds: bool) -
 
 @pytest.mark.parametrize(("utilisation", "holds"), [(0.7, True), (0.69, False), (None, True)])
 def test_idle_workers_rule_out_priority_starvation(utilisation: float | None, holds: bool) -> None:
-    one = case(starving(utilisation=utilisation, busy_workers_mean=0.5))
-    assert (examine(CODE, one) is not None) == holds
+    episode = case(starving(utilisation=utilisation, busy_workers_mean=0.5))
+    assert (examine(CODE, episode) is not None) == holds
 
 
 def test_startup_episode_gives_no_finding() -> None:

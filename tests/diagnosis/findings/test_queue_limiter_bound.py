@@ -19,7 +19,7 @@ CODE = FindingCode.QUEUE_LIMITER_BOUND
 
 
 def retrying(name: str = "sparkapplication", **given: Given) -> object:
-    """An idle controller whose adds come at ten a second, all of them rate limited."""
+    """An idle controller with ten adds a second, all rate limited."""
     values: Given = {
         "workers": 10.0,
         "busy_workers_mean": 1.0,
@@ -31,47 +31,50 @@ def retrying(name: str = "sparkapplication", **given: Given) -> object:
     return controller(name, **(values | given))
 
 
-def found(queue: str = "classic", name: str = "sparkapplication", **given: Given) -> Finding | None:
-    """What the rule says about such a controller."""
+def examine_retrying(queue: str = "classic", name: str = "sparkapplication", **given: Given) -> Finding | None:
     return examine(CODE, case(retrying(name, **given), queue=queue))
 
 
 def test_ten_retries_a_second_on_classic_queue_are_a_warning() -> None:
-    made = must_find(CODE, case(retrying(), queue="classic"))
-    assert (made.severity, made.confidence, made.subject) == (Severity.WARNING, Confidence.HIGH, "sparkapplication")
-    assert [evidence.value for evidence in made.evidence] == [10.0, 10.0, 0.0, 0.1]
-    assert made.lost_ratio == 1.0
-    assert set(checks_of(made).values()) == {False}
+    finding = must_find(CODE, case(retrying(), queue="classic"))
+    assert (finding.severity, finding.confidence, finding.subject) == (
+        Severity.WARNING,
+        Confidence.HIGH,
+        "sparkapplication",
+    )
+    assert [evidence.value for evidence in finding.evidence] == [10.0, 10.0, 0.0, 0.1]
+    assert finding.lost_ratio == 1.0
+    assert set(checks_of(finding).values()) == {False}
 
 
 def test_twenty_ray_services_on_the_classic_queue_are_healthy() -> None:
     """Each is polled every 2 s: ten adds a second, but timers do not pass the bucket."""
     polled: Given = {"workers": 10.0, "requeue_after_ratio": 0.98}
-    assert found(name="rayservice", **polled) is None
+    assert examine_retrying(name="rayservice", **polled) is None
     assert codes(diagnosed(retrying("rayservice", **polled), queue="classic"))[0] == "healthy"
 
 
 def test_uncounted_timers_are_not_taken_for_retries() -> None:
-    assert found(name="rayservice", requeue_after_ratio=None) is None
-    assert found(name="rayservice", reconciles_per_second=None, reconciles=None) is None
-    assert found(name="rayservice", requeue_after_ratio=None, errors_per_second=9.0) is not None
+    assert examine_retrying(name="rayservice", requeue_after_ratio=None) is None
+    assert examine_retrying(name="rayservice", reconciles_per_second=None, reconciles=None) is None
+    assert examine_retrying(name="rayservice", requeue_after_ratio=None, errors_per_second=9.0) is not None
 
 
 def test_unknown_operator_leaves_the_timer_check_open() -> None:
-    made = found(requeue_after_ratio=None)
-    assert made is not None
-    assert (Mentions("timers"), None) in list(checks_of(made).items())
+    finding = examine_retrying(requeue_after_ratio=None)
+    assert finding is not None
+    assert (Mentions("timers"), None) in list(checks_of(finding).items())
 
 
 @pytest.mark.parametrize(("queue", "confidence"), [("classic", Confidence.HIGH), ("unknown", Confidence.MEDIUM)])
 def test_unknown_queue_kind_lowers_confidence(queue: str, confidence: Confidence) -> None:
-    made = found(queue)
-    assert made is not None
-    assert made.confidence is confidence
+    finding = examine_retrying(queue)
+    assert finding is not None
+    assert finding.confidence is confidence
 
 
 def test_priority_queue_gives_no_finding() -> None:
-    assert found("priority") is None
+    assert examine_retrying("priority") is None
 
 
 @pytest.mark.parametrize(
@@ -81,7 +84,7 @@ def test_priority_queue_gives_no_finding() -> None:
         ({"adds_per_second": 8.4}, False),
         ({"adds_per_second": 11.5}, True),
         ({"adds_per_second": 11.6}, False),
-        ({"adds_per_second": None}, True),  # as many are added as are reconciled
+        ({"adds_per_second": None}, True),  # the add rate defaults to the reconcile rate
         ({"adds_per_second": None, "reconciles_per_second": None}, False),
         ({"delayed_adds_per_second": 8.5}, True),
         ({"delayed_adds_per_second": 8.4}, False),
@@ -96,12 +99,12 @@ def test_priority_queue_gives_no_finding() -> None:
     ],
 )
 def test_queue_limiter_bound_needs_ten_limited_adds_a_second_and_idle_workers(given: Given, holds: bool) -> None:
-    assert (found(**given) is not None) == holds
+    assert (examine_retrying(**given) is not None) == holds
 
 
 def test_tolerance_is_configurable() -> None:
-    one = case(retrying(adds_per_second=9.0), queue="classic", thresholds=adjusted(retry_bucket_tolerance=0.05))
-    assert examine(CODE, one) is None
+    episode = case(retrying(adds_per_second=9.0), queue="classic", thresholds=adjusted(retry_bucket_tolerance=0.05))
+    assert examine(CODE, episode) is None
 
 
 def test_unknown_figures_give_no_finding() -> None:

@@ -31,16 +31,16 @@ CODE = FindingCode.RESYNC_LOAD
 
 
 def starting(peak: float = 300.0, **given: Given) -> object:
-    """A controller that works its initial list off."""
+    """A controller that processes its initial list."""
     return saturated(depth_by_priority=priorities(p0=1.0, m100=peak), **given)
 
 
 def test_initial_list_at_startup_is_found() -> None:
-    made = must_find(CODE, case(starting(), controller("rayjob"), kind=EpisodeKind.STARTUP))
-    assert made.subject == "raycluster"
-    assert made.evidence[0].value == 300.0
-    assert made.lost_seconds == 2000.0
-    assert set(checks_of(made).values()) == {False}
+    finding = must_find(CODE, case(starting(), controller("rayjob"), kind=EpisodeKind.STARTUP))
+    assert finding.subject == "raycluster"
+    assert finding.evidence[0].value == 300.0
+    assert finding.lost_seconds == 2000.0
+    assert set(checks_of(finding).values()) == {False}
 
 
 @pytest.mark.parametrize(
@@ -53,8 +53,8 @@ def test_severity_follows_the_wait(wait: float, oldest: float, severity: Severit
 
 
 def test_resync_load_ranks_before_workers_saturated() -> None:
-    made = diagnosed(starting(5000.0, queue_wait_seconds_mean=90.0), loaded_client(), kind=EpisodeKind.STARTUP)
-    assert codes(made)[:2] == ["resync-load", "workers-saturated"]
+    diagnosis = diagnosed(starting(5000.0, queue_wait_seconds_mean=90.0), loaded_client(), kind=EpisodeKind.STARTUP)
+    assert codes(diagnosis)[:2] == ["resync-load", "workers-saturated"]
 
 
 @pytest.mark.parametrize(("peak", "holds"), [(10.0, True), (9.0, False)])
@@ -82,16 +82,20 @@ def test_classic_queue_shows_no_initial_list_by_priority() -> None:
 
 
 def objects(period: float | None = None, **counts: float) -> object:
-    """So many objects of each kind, coming round once in a period."""
+    """Demand with object counts by kind and a resync period in seconds."""
     return demand(objects={kind: signal("objects", count) for kind, count in counts.items()}, resync_seconds=period)
 
 
 def test_all_objects_queued_after_restart_are_found() -> None:
-    one = case(saturated(depth_peak=450.0), controller("rayjob"), process(restarts=2.0), objects(raycluster=500.0))
-    made = must_find(CODE, one)
-    assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.MEDIUM, "raycluster")
-    assert [shown.value for shown in made.evidence] == [2.0, 450.0, 6.0]
-    assert list(checks_of(made).items()) == [(Mentions("real changes"), False)]
+    episode = case(saturated(depth_peak=450.0), controller("rayjob"), process(restarts=2.0), objects(raycluster=500.0))
+    finding = must_find(CODE, episode)
+    assert (finding.severity, finding.confidence, finding.subject) == (
+        Severity.CRITICAL,
+        Confidence.MEDIUM,
+        "raycluster",
+    )
+    assert [evidence.value for evidence in finding.evidence] == [2.0, 450.0, 6.0]
+    assert list(checks_of(finding).items()) == [(Mentions("real changes"), False)]
 
 
 @pytest.mark.parametrize(
@@ -109,8 +113,8 @@ def test_all_objects_queued_after_restart_are_found() -> None:
 def test_resync_load_needs_restarts_and_most_objects_queued(
     peak: float, restarts: float | None, count: float, holds: bool
 ) -> None:
-    one = case(controller(depth_peak=peak), process(restarts=restarts), objects(raycluster=count))
-    assert (examine(CODE, one) is not None) == holds
+    episode = case(controller(depth_peak=peak), process(restarts=restarts), objects(raycluster=count))
+    assert (examine(CODE, episode) is not None) == holds
     never = adjusted(initial_list_ratio=1e6)
     stricter = case(
         controller(depth_peak=peak), process(restarts=restarts), objects(raycluster=count), thresholds=never
@@ -118,19 +122,23 @@ def test_resync_load_needs_restarts_and_most_objects_queued(
     assert examine(CODE, stricter) is None
 
 
-def late(asked: float = 3.0, **given: Given) -> object:
-    """RayClusters whose period asks for so many a second where two are done."""
+def overdue_resync(asked: float = 3.0, **given: Given) -> object:
+    """A case that needs the given resync rate but reconciles two a second."""
     values: Given = {"reconciles_per_second": 2.0, "utilisation": 0.1} | given
     return case(controller(**values), controller("rayjob"), objects(100.0, raycluster=100.0 * asked))
 
 
 def test_late_periodic_load_is_a_warning() -> None:
-    one = late()
-    assert isinstance(one, Case)
-    made = must_find(CODE, one)
-    assert (made.severity, made.confidence, made.subject) == (Severity.WARNING, Confidence.MEDIUM, "raycluster")
-    assert [shown.value for shown in made.evidence] == [300.0, 2.0, 0.1, None]
-    assert list(checks_of(made).items()) == [(Mentions("wait ... worker"), False)]
+    episode = overdue_resync()
+    assert isinstance(episode, Case)
+    finding = must_find(CODE, episode)
+    assert (finding.severity, finding.confidence, finding.subject) == (
+        Severity.WARNING,
+        Confidence.MEDIUM,
+        "raycluster",
+    )
+    assert [evidence.value for evidence in finding.evidence] == [300.0, 2.0, 0.1, None]
+    assert list(checks_of(finding).items()) == [(Mentions("wait ... worker"), False)]
 
 
 @pytest.mark.parametrize(
@@ -147,14 +155,14 @@ def test_late_periodic_load_is_a_warning() -> None:
     ],
 )
 def test_lateness_needs_idle_workers(asked: float, given: Given, holds: bool) -> None:
-    one = late(asked, **given)
-    assert isinstance(one, Case)
-    assert (examine(CODE, one) is not None) == holds
+    episode = overdue_resync(asked, **given)
+    assert isinstance(episode, Case)
+    assert (examine(CODE, episode) is not None) == holds
 
 
 def test_lateness_ratio_is_configurable() -> None:
-    one = case(controller(), objects(100.0, raycluster=300.0), thresholds=adjusted(late_periods_ratio=1.0))
-    assert examine(CODE, one) is None
+    episode = case(controller(), objects(100.0, raycluster=300.0), thresholds=adjusted(late_periods_ratio=1.0))
+    assert examine(CODE, episode) is None
     assert examine(CODE, case(controller(), objects(None, raycluster=300.0))) is None
 
 

@@ -19,21 +19,21 @@ CODE = FindingCode.SETTING_NOT_APPLIED
 
 
 def test_unapplied_concurrency_flag_is_critical() -> None:
-    made = must_find(CODE, case(saturated(configured_concurrency=10.0), loaded_client()))
-    assert (made.severity, made.confidence, made.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
-    assert [evidence.value for evidence in made.evidence] == [10.0, 1.0, 6.0]
-    assert made.next_steps == (Mentions("arguments ... --config ... rollout"),)
-    assert made.lost_seconds == 2100.0
-    assert list(checks_of(made).items()) == [(Mentions("metric ... flag"), False)]
+    finding = must_find(CODE, case(saturated(configured_concurrency=10.0), loaded_client()))
+    assert (finding.severity, finding.confidence, finding.subject) == (Severity.CRITICAL, Confidence.HIGH, "raycluster")
+    assert [evidence.value for evidence in finding.evidence] == [10.0, 1.0, 6.0]
+    assert finding.next_steps == (Mentions("arguments ... --config ... rollout"),)
+    assert finding.lost_seconds == 2100.0
+    assert list(checks_of(finding).items()) == [(Mentions("metric ... flag"), False)]
 
 
 @pytest.mark.parametrize(("version", "reached"), [("1.1.1", False), ("1.2.0", True), (None, True)])
 def test_release_that_ignores_the_flag_suggests_upgrade(version: str | None, reached: bool) -> None:
     """Up to KubeRay 1.1, RayJobs have one worker whatever the flag says."""
     jobs = saturated("rayjob", configured_concurrency=10.0)
-    made = must_find(CODE, case(jobs, loaded_client(), settings(version=version)))
-    assert ("does not reach it" in made.summary) is not reached
-    assert made.next_steps[0].startswith("look at the Deployment" if reached else "upgrade: from KubeRay 1.2")
+    finding = must_find(CODE, case(jobs, loaded_client(), settings(version=version)))
+    assert ("does not reach it" in finding.summary) is not reached
+    assert finding.next_steps[0].startswith("look at the Deployment" if reached else "upgrade: from KubeRay 1.2")
 
 
 @pytest.mark.parametrize(
@@ -43,8 +43,8 @@ def test_release_that_ignores_the_flag_suggests_upgrade(version: str | None, rea
 def test_setting_not_applied_needs_known_and_different_worker_counts(
     configured: Value, workers: float | None, holds: bool
 ) -> None:
-    one = controller(workers=workers, configured_concurrency=configured)
-    assert (examine(CODE, case(one)) is not None) == holds
+    controller_signals = controller(workers=workers, configured_concurrency=configured)
+    assert (examine(CODE, case(controller_signals)) is not None) == holds
 
 
 def test_unapplied_setting_without_waiting_is_a_warning() -> None:
@@ -56,10 +56,10 @@ def test_workers_that_are_fixed_by_design_are_no_fault() -> None:
 
 
 def test_controller_with_waiting_keys_is_the_subject() -> None:
-    made = must_find(
+    finding = must_find(
         CODE, case(controller(configured_concurrency=9.0), saturated("rayjob", configured_concurrency=9.0))
     )
-    assert made.subject == "rayjob"
+    assert finding.subject == "rayjob"
 
 
 def test_unknown_figures_give_no_finding() -> None:

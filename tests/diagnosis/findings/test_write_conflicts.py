@@ -23,19 +23,19 @@ CODE = FindingCode.WRITE_CONFLICTS
 
 
 def conflicting(ratio: float | None = 0.4, per_second: float | None = 0.2, *, writes: float | None = 0.5) -> object:
-    """A client whose updates are refused; two reconciles a second against ``writes``."""
+    """A client with write conflicts; the default controller reconciles twice a second."""
     return client(conflict_ratio=ratio, conflicts_per_second=per_second, write_requests_per_second=writes)
 
 
 def test_conflicts_with_another_writer_are_a_warning() -> None:
     parts: Given = (conflicting(), log(conflicts=20.0), key("busy", conflicts=15), key("calm", conflicts=0))
-    made = must_find(CODE, case(controller(), *parts))
-    assert (made.severity, made.confidence) == (Severity.WARNING, Confidence.HIGH)
-    assert "another client" in made.summary
-    assert made.evidence[0].value == 0.4
-    assert made.evidence[-1].text == "most conflicts: team/busy (15)"
-    assert made.lost_seconds == pytest.approx(20.0 * 4.0 / 200.0)
-    assert set(checks_of(made).values()) == {False}
+    finding = must_find(CODE, case(controller(), *parts))
+    assert (finding.severity, finding.confidence) == (Severity.WARNING, Confidence.HIGH)
+    assert "another client" in finding.summary
+    assert finding.evidence[0].value == 0.4
+    assert finding.evidence[-1].text == "most conflicts: team/busy (15)"
+    assert finding.lost_seconds == pytest.approx(20.0 * 4.0 / 200.0)
+    assert set(checks_of(finding).values()) == {False}
 
 
 @pytest.mark.parametrize(
@@ -55,19 +55,19 @@ def test_thresholds_are_configurable() -> None:
 
 @pytest.mark.parametrize(("writes", "foreign"), [(1.0, True), (1.01, False), (None, False)])
 def test_many_reconciles_per_write_indicate_another_writer(writes: float | None, foreign: bool) -> None:
-    one = case(controller(), conflicting(writes=writes))
-    assert causes.foreign_writer(one) == foreign
-    made = must_find(CODE, one)
-    assert made.confidence is (Confidence.HIGH if foreign else Confidence.MEDIUM)
-    assert next((answer for question, answer in checks_of(made).items() if "itself" in question), None) is (
+    episode = case(controller(), conflicting(writes=writes))
+    assert causes.foreign_writer(episode) == foreign
+    finding = must_find(CODE, episode)
+    assert finding.confidence is (Confidence.HIGH if foreign else Confidence.MEDIUM)
+    assert next((answer for question, answer in checks_of(finding).items() if "itself" in question), None) is (
         False if foreign else None
     )
 
 
 def test_conflicts_under_load_are_info() -> None:
-    made = must_find(CODE, case(saturated(), conflicting(writes=30.0)))
-    assert made.severity is Severity.INFO
-    assert "under load" in made.summary
+    finding = must_find(CODE, case(saturated(), conflicting(writes=30.0)))
+    assert finding.severity is Severity.INFO
+    assert "under load" in finding.summary
 
 
 def test_conflicts_without_load_are_a_warning() -> None:
@@ -76,13 +76,13 @@ def test_conflicts_without_load_are_a_warning() -> None:
 
 def test_unknown_conflicts_give_no_finding() -> None:
     assert examine(CODE, case(unknown_controller(), conflicting(None, None))) is None
-    made = must_find(CODE, case(unknown_controller(), conflicting()))
-    assert made.lost_seconds == 0.0
+    finding = must_find(CODE, case(unknown_controller(), conflicting()))
+    assert finding.lost_seconds == 0.0
 
 
 def test_second_operator_is_suggested_as_the_other_writer() -> None:
-    made = must_find(CODE, case(controller(), conflicting()))
-    assert made.next_steps[1] == Mentions("two operators")
+    finding = must_find(CODE, case(controller(), conflicting()))
+    assert finding.next_steps[1] == Mentions("two operators")
     page = rule_for(CODE.value).page
     assert "second operator" in page.meaning
     assert "watchNamespace" in page.what_to_do
