@@ -20,7 +20,7 @@ from tests.sources.servers import FastClock
 from tests.support import EXTERNAL, MISSING_PROGRAM, PATIENT_SCRAPES, ROOT, SHARED, Golden, golden_from, link_entries
 from tests.tracing import PROCESS_COVERAGE, untraced, without_tracing
 
-# Variables of the caller's shell that change what commands print or whom they ask.
+# Variables of the caller's shell that change what commands print or which servers they contact.
 _LEAKING: Final = frozenset(
     {
         "CLICOLOR",
@@ -50,7 +50,7 @@ if "scripts" not in sys.modules:
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
-# Processes that share the tests take whole files in this order: one that takes long must not be the last to begin.
+# Parallel workers take whole files in this order, so that no slow file starts last.
 _LONGEST: Final = (
     "image/test_build.py",
     "docs/test_commands.py",
@@ -67,7 +67,7 @@ _LONGEST: Final = (
 )
 
 # Property tests try the same examples in each run. `make test-all` tries more of them, and `make fuzz` new ones.
-# Times vary on busy machines, so nothing is judged by them.
+# Timing varies on busy machines, so deadlines and the speed check are off.
 _SEEDED: Final = hypothesis.settings(
     max_examples=25, derandomize=True, deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow]
 )
@@ -79,14 +79,14 @@ hypothesis.settings.load_profile("short")
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Begin with the files that take longest; the rest stays as it was shuffled."""
+    """Run the slowest files first; keep the shuffled order of the rest."""
     places = {ROOT / "tests" / name: place for place, name in enumerate(_LONGEST)}
     items.sort(key=lambda item: places.get(item.path, len(places)))
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Generator[None, object, object]:
-    """Keep the garbage collector from walking through all modules and tests again and again."""
+    """Keep the garbage collector from repeatedly scanning all modules and tests."""
     gc.disable()
     try:
         return (yield)
@@ -97,7 +97,7 @@ def pytest_collection() -> Generator[None, object, object]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    """Leave out coverage where it is costly: in slow tests, and in child processes unless a test asks for it."""
+    """Disable costly coverage: in slow tests and, unless marked, in child processes."""
     with contextlib.ExitStack() as stack:
         if item.get_closest_marker("slow"):
             stack.enter_context(without_tracing())
@@ -107,7 +107,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """Count the tests that a missing program has skipped; `make test` repeats the line at its end."""
+    """Count tests skipped for missing programs; `make test` repeats the line."""
     count = sum(MISSING_PROGRAM in str(report.longrepr) for report in terminalreporter.stats.get("skipped", ()))
     line = f"{count} tests were skipped because programs are missing. Run: sudo make system-deps\n" if count else ""
     terminalreporter.write(line, yellow=True)
@@ -166,7 +166,7 @@ def all_shared(tmp_path_factory: pytest.TempPathFactory) -> Path:
     params=[slice(None, None, 4), pytest.param(slice(None), marks=pytest.mark.release)], ids=["some", "all"]
 )
 def sample(request: pytest.FixtureRequest) -> slice:
-    """Which recordings a costly test takes: every fourth, and for a release all."""
+    """Select recordings for a costly test: every fourth, or all for releases."""
     return request.param
 
 

@@ -30,18 +30,18 @@ def _scrapes(path: Path) -> dict[float, list[str]]:
 
 
 def times_of(path: Path = EXAMPLE) -> list[float]:
-    """Times at which the operator was scraped."""
+    """Return the times at which the operator was scraped."""
     return sorted(_scrapes(path))
 
 
 def paste(at: float, path: Path = EXAMPLE) -> str:
-    """What the operator answered at the last scrape up to a time."""
+    """Return the text of the last scrape at or before ``at``."""
     time = max(scrape_time for scrape_time in times_of(path) if scrape_time <= at)
     return "".join(f"{line}\n" for line in _scrapes(path)[time])
 
 
 def save(file: Path, text: str, at: float) -> Path:
-    """The file, written at a time."""
+    """Write the file and set its modification time to ``at``."""
     file.write_text(text, encoding="utf-8")
     os.utime(file, (at, at))
     return file

@@ -14,12 +14,12 @@ _PORTS: Final = range(12_000, 30_000)
 _SHARES: Final = 18
 _WORKER: Final = os.environ.get("PYTEST_XDIST_WORKER", "").removeprefix("gw")
 _OWN_PORTS: Final = _PORTS[int(_WORKER) % _SHARES :: _SHARES] if _WORKER else _PORTS
-# Child processes and other runs begin elsewhere.
+# Start at a random position, so that child processes and other runs pick other ports.
 _POSITIONS: Final = itertools.count(secrets.randbelow(len(_OWN_PORTS)))
 
 
 def free_port() -> int:
-    """Return a port of loopback that nobody uses."""
+    """Return an unused loopback port."""
     for _ in _OWN_PORTS:
         port = _OWN_PORTS[next(_POSITIONS) % len(_OWN_PORTS)]
         with socket.socket() as probe:
@@ -32,5 +32,4 @@ def free_port() -> int:
 
 
 def free_ports(count: int) -> list[int]:
-    """Return several different ones."""
     return [free_port() for _ in range(count)]

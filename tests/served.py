@@ -19,7 +19,7 @@ process_start_time_seconds 1700000000
 
 
 def get(port: int, path: str, headers: Mapping[str, str] | None = None) -> tuple[int, str]:
-    """Status and text of a page; 0 where there is none."""
+    """Return a page's status and text; status 0 if the connection fails."""
     connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request("GET", path, headers=dict(headers or {}))
@@ -32,6 +32,6 @@ def get(port: int, path: str, headers: Mapping[str, str] | None = None) -> tuple
 
 
 def port_of(log: Path) -> int | None:
-    """Where a program serves, from what it tells; None as long as it does not say so."""
+    """Return the port from the log's "serving" line, or None before it."""
     line = next((line for line in log.read_text().splitlines() if line.startswith("serving ")), None)
     return None if line is None else int(line.partition(";")[0].rstrip("/").rpartition(":")[2])

@@ -12,7 +12,7 @@ from advisor.simulator.fitting import calibration
 from advisor.simulator.simulation import simulate
 
 CALLERS: Final = (calibration, forecast, load_fit, simulated_predictions)
-"""Modules that give each run a generator of its own, so a reused run need not advance it."""
+"""Modules that give each run its own random generator, so a reused run need not advance it."""
 _RUNS: Final = {}
 
 

@@ -32,7 +32,7 @@ PATIENT_MAIN: Final = (
 
 
 def run(*args: str) -> int:
-    """Run the command in this process; its exit code."""
+    """Run the command in this process and return its exit code."""
     with pytest.raises(SystemExit) as exit_request:
         main(list(args))
     code = exit_request.value.code
@@ -41,7 +41,7 @@ def run(*args: str) -> int:
 
 
 def until(holds: Callable[[], object], seconds: float = HANG_SECONDS) -> None:
-    """Wait for another thread or process; checks become rarer, so that they leave it the CPU."""
+    """Poll until a condition holds, backing off to leave others the CPU."""
     began = time.monotonic()
     while not holds():
         elapsed = time.monotonic() - began
@@ -65,7 +65,7 @@ class Golden:
             return
         if not path.is_file():
             pytest.fail(f"golden file {name} does not exist; UPDATE_GOLDEN=1 writes it", pytrace=False)
-        # Bytes, so that no line end is translated.
+        # Read bytes, so that line endings are not translated.
         wanted = path.read_bytes().decode()
         if text != wanted:
             lines = difflib.unified_diff(
@@ -81,7 +81,7 @@ class Golden:
 
 
 def golden_from(environ: Mapping[str, str], folder: Path) -> Golden:
-    """Golden files in ``folder``, rewritten if UPDATE_GOLDEN=1, which CI may not do."""
+    """Return the golden files; UPDATE_GOLDEN=1 rewrites them, and fails in CI."""
     update = environ.get("UPDATE_GOLDEN") == "1"
     if update and environ.get("CI") == "true":
         pytest.fail("UPDATE_GOLDEN=1 would accept anything; CI only compares", pytrace=False)
@@ -89,7 +89,10 @@ def golden_from(environ: Mapping[str, str], folder: Path) -> Golden:
 
 
 def leave_out(environ: Mapping[str, str], reason: str) -> NoReturn:
-    """Skip a test that needs a missing program. In CI (CI=true) fail it, so that no check drops out unnoticed."""
+    """Skip a test that needs a missing program.
+
+    In CI (CI=true), fail instead, so that no check is skipped unnoticed.
+    """
     if environ.get("CI") == "true":
         pytest.fail(reason, pytrace=False)
     pytest.skip(f"{MISSING_PROGRAM}: {reason}")
@@ -102,13 +105,13 @@ def skip_unless_linux() -> None:
 
 
 def find_tool(name: str) -> str:
-    """Return a program of `make tools` or on PATH, or leave the test out."""
+    """Find a program from `make tools` or PATH, or skip the test."""
     found = shutil.which(name, path=ROOT / ".venv-tools" / "bin") or shutil.which(name)
     return found or leave_out(os.environ, f"no {name} here; run: sudo make system-deps; make tools")
 
 
 def link_entries(folders: Iterable[Path], target: Path) -> Path:
-    """Merge the data sets of several folders in ``target``, as links; a later folder's entry replaces an earlier."""
+    """Link the data sets of several folders into ``target``; later folders win."""
     entries = {entry.relative_to(folder): entry for folder in folders for entry in folder.glob("*/*")}
     for name, entry in entries.items():
         (target / name.parent).mkdir(exist_ok=True)
@@ -117,5 +120,5 @@ def link_entries(folders: Iterable[Path], target: Path) -> Path:
 
 
 def shared_recordings(shared: Path) -> dict[str, Path]:
-    """Recordings of real operators, by name: those of ``recordings`` and of folders such as ``recordings-1.8.0``."""
+    """Return recordings by name, from ``recordings`` and folders such as ``recordings-1.8.0``."""
     return {folder.name: folder for folder in sorted(shared.glob("recordings*/*/"))}

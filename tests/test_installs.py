@@ -28,7 +28,7 @@ _STAMP: Final = re.compile(r"^(\.venv\S*/\.stamp): requirements/", re.MULTILINE)
 
 
 def find_installs() -> Iterator[tuple[str, str, str]]:
-    """Where a command installs from a lock file, the options of that pip, and the name of the lock."""
+    """Yield the source file, pip options and lock name of each install."""
     stamps = _STAMP.findall((ROOT / "Makefile").read_text(encoding="utf-8"))
     recipes = subprocess.run(
         ["make", "--dry-run", "--always-make", *stamps], cwd=ROOT, capture_output=True, text=True, check=True

@@ -18,16 +18,14 @@ class Described(importlib.metadata.Distribution):
         self._text = "\n".join(("Metadata-Version: 2.1", "Name: some.Thing", "Version: 1", *fields, "", ""))
 
     def read_text(self, filename: str) -> str | None:
-        """The metadata; there is no other file."""
         return self._text if filename == "METADATA" else None
 
     def locate_file(self, path: str | os.PathLike[str]) -> Path:
-        """Nowhere."""
         raise NotImplementedError
 
 
 def found(*fields: str) -> tuple[str, bool]:
-    """Licence of a distribution with these lines in its metadata."""
+    """Return the licence of a distribution with these metadata lines."""
     return licences.licence_of("some-thing", {"some-thing": Described(*fields)})
 
 
@@ -48,9 +46,9 @@ def test_licence_table_agrees_with_installed_metadata(name: str) -> None:
     if not environment:
         pytest.skip(f"no .venv-{name} here")
     for pin in pins(ROOT / "requirements" / f"{name}.txt"):
-        said, declared = licences.licence_of(pin.name, environment)
+        licence, declared = licences.licence_of(pin.name, environment)
         if declared and pin.name not in licences.installed():
-            assert (pin.name, said) == (pin.name, licences.licence_of(pin.name, {})[0])
+            assert (pin.name, licence) == (pin.name, licences.licence_of(pin.name, {})[0])
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ needs_wheel = pytest.mark.skipif(
 
 
 def source_files(folder: str) -> set[str]:
-    """Paths, relative to the repository, of the files that belong to a folder of the source tree."""
+    """Return a source folder's files, as paths relative to the repository."""
     return {
         path.relative_to(ROOT).as_posix()
         for path in (ROOT / folder).rglob("*")
@@ -30,7 +30,7 @@ def source_files(folder: str) -> set[str]:
 
 
 def only_in_dist(pattern: str) -> Path:
-    """The single file in dist/ that fits the pattern."""
+    """Return the only file in dist/ that matches the pattern."""
     (path,) = (ROOT / "dist").glob(pattern)
     return path
 

@@ -23,7 +23,7 @@ PURE_WITH_KEYWORD: Final = {"fromtimestamp": "tz"}
 
 
 def contract() -> dict[str, Any]:
-    """The import-linter contract that names the pure packages and what they may not import."""
+    """Return the import-linter contract for the pure packages."""
     with (ROOT / "pyproject.toml").open("rb") as file:
         contracts = tomllib.load(file)["tool"]["importlinter"]["contracts"]
     (pure,) = (candidate for candidate in contracts if candidate["id"] == "pure")
@@ -41,7 +41,7 @@ def pure_files() -> list[str]:
 
 
 def impurities(source: str, forbidden: frozenset[str]) -> Iterator[str]:
-    """What in the source does input or output, or could: "line: what"."""
+    """Yield "line: construct" for everything in the source that could do I/O."""
     for node in ast.walk(ast.parse(source)):
         match node:
             case ast.Import(names=names):

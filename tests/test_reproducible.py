@@ -24,14 +24,14 @@ NOT_SOURCE = shutil.ignore_patterns(
 
 
 def builder() -> str:
-    """The interpreter that `make build` builds with; where `make unit` runs there is one."""
+    """Return the interpreter of `make build`; it must exist under `make unit`."""
     if not BUILDER.exists() and os.environ.get("ADVISOR_EXPECT_WHEEL") != "1":
         pytest.skip("no .venv-build, which `make build` makes")
     return str(BUILDER)
 
 
 def start(tree: Path, *what: str, umask: int, **environment: str) -> subprocess.Popen[bytes]:
-    """A build of the tree into its own dist/, without network."""
+    """Start an offline build of the tree into its own dist/."""
     return subprocess.Popen(
         [builder(), "-m", "build", "--no-isolation", *what, "--outdir", "dist", "."],
         cwd=tree,
@@ -42,13 +42,13 @@ def start(tree: Path, *what: str, umask: int, **environment: str) -> subprocess.
 
 
 def digests(tree: Path) -> dict[str, str]:
-    """Digest of each file that a build has made."""
+    """Return the SHA-256 of each file in dist/."""
     return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in (tree / "dist").iterdir()}
 
 
 @pytest.fixture(scope="module")
 def trees(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, Path]]:
-    """The tree, built twice: as it is, and as somebody else has it, at another time and place."""
+    """Build two copies that differ in path, file times, modes and environment."""
     builder()
     ours = tmp_path_factory.mktemp("ours")
     theirs = tmp_path_factory.mktemp("\u00fcber there")
@@ -58,7 +58,7 @@ def trees(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, Path
         os.utime(path, (1_600_000_000, 1_600_000_000))
         executable = path.is_dir() or os.access(ours / path.relative_to(theirs), os.X_OK)
         path.chmod(0o700 if executable else 0o600)
-    # Wheels of both ways: straight from the tree, and from the sdist, as `make build` does it.
+    # Build the wheel both ways: directly from the tree, and from the sdist, as `make build` does.
     builds = (
         start(ours, "--sdist", "--wheel", umask=0o022, LC_ALL="C.UTF-8", TZ="UTC"),
         start(theirs, umask=0o077, LC_ALL="C", TZ="Asia/Tokyo", PYTHONHASHSEED="7"),

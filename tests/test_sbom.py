@@ -16,8 +16,8 @@ WRITER = ROOT / ".venv-sbom" / "bin" / "python"
 RUNTIME = list(pins(ROOT / "requirements" / "runtime.txt"))
 
 
-def written(out: Path, *arguments: str, **environment: str) -> str:
-    """The document that the script writes, which checks it against the schema."""
+def write_sbom(out: Path, *arguments: str, **environment: str) -> str:
+    """Run the script, which validates against the schema, and return its document."""
     if not WRITER.exists() and os.environ.get("ADVISOR_EXPECT_WHEEL") != "1":
         pytest.skip("no .venv-sbom, which `make sbom` makes")
     subprocess.run(
@@ -31,8 +31,8 @@ def written(out: Path, *arguments: str, **environment: str) -> str:
 
 @pytest.fixture(scope="module")
 def document(tmp_path_factory: pytest.TempPathFactory) -> Any:
-    """The bill of what an install brings."""
-    return json.loads(written(tmp_path_factory.mktemp("sbom") / "bill.json", SOURCE_DATE_EPOCH="1767225600"))
+    """The bill of materials of a default installation."""
+    return json.loads(write_sbom(tmp_path_factory.mktemp("sbom") / "bill.json", SOURCE_DATE_EPOCH="1767225600"))
 
 
 def test_document_is_cyclonedx_with_project_metadata(document: Any) -> None:
@@ -50,10 +50,10 @@ def test_every_locked_distribution_is_a_component(document: Any) -> None:
     components = {component["name"]: component for component in document["components"]}
     assert components.keys() == {pin.name for pin in RUNTIME} | {"uplot"}
     for pin in RUNTIME:
-        one = components[pin.name]
-        assert (one["version"], one["purl"]) == (pin.version, f"pkg:pypi/{pin.name}@{pin.version}")
-        assert {digest["content"] for digest in one["hashes"]} == set(pin.sha256)
-        (licence,) = one["licenses"]
+        entry = components[pin.name]
+        assert (entry["version"], entry["purl"]) == (pin.version, f"pkg:pypi/{pin.name}@{pin.version}")
+        assert {digest["content"] for digest in entry["hashes"]} == set(pin.sha256)
+        (licence,) = entry["licenses"]
         assert licence.get("expression") or licence["license"]["id"]
     assert components["uplot"]["purl"].startswith("pkg:npm/uplot@")
 
@@ -69,9 +69,9 @@ def test_dependency_graph_reaches_every_component(document: Any) -> None:
 def test_output_is_reproducible_and_depends_on_built_files(tmp_path: Path) -> None:
     wheel = tmp_path / "a.whl"
     wheel.write_bytes(b"wheel")
-    plain = written(tmp_path / "1.json", PYTHONHASHSEED="1", TZ="UTC")
-    assert written(tmp_path / "2.json", PYTHONHASHSEED="2", TZ="Asia/Tokyo") == plain
-    built = json.loads(written(tmp_path / "3.json", "--built", str(wheel)))
+    plain = write_sbom(tmp_path / "1.json", PYTHONHASHSEED="1", TZ="UTC")
+    assert write_sbom(tmp_path / "2.json", PYTHONHASHSEED="2", TZ="Asia/Tokyo") == plain
+    built = json.loads(write_sbom(tmp_path / "3.json", "--built", str(wheel)))
     assert built["serialNumber"] != json.loads(plain)["serialNumber"]
     (digest,) = built["metadata"]["component"]["hashes"]
     assert digest["content"] == hashlib.sha256(b"wheel").hexdigest()

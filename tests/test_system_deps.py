@@ -12,7 +12,7 @@ SCRIPT = ROOT / "scripts" / "system-deps.sh"
 
 @pytest.fixture
 def system_deps(tmp_path):
-    """Run the script as a user who is not root; apt-get and sudo only print that they were called."""
+    """Run the script as a non-root user, with fake apt-get and sudo."""
     scripts = {"id": "echo 1000", "apt-get": "echo CALLED apt-get", "sudo": 'echo CALLED sudo "$@"', "present": ""}
     for name, script in scripts.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")

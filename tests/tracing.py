@@ -14,7 +14,10 @@ PROCESS_COVERAGE: Final = "COVERAGE_PROCESS_CONFIG"
 
 @contextlib.contextmanager
 def without_tracing() -> Iterator[None]:
-    """Pause coverage in all threads if it traces; its monitoring on newer Pythons costs less than a restart."""
+    """Pause coverage in all threads if it uses tracing.
+
+    On newer Pythons it uses monitoring, which costs less than a restart.
+    """
     measurement = coverage.Coverage.current()
     if measurement is None or sys.gettrace() is None:
         yield

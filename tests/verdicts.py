@@ -18,7 +18,7 @@ SHORT_SETTINGS = {
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """A verdict: the finding that comes first or one as defensible, what must not be warned of, the advice."""
+    """Expected first finding, accepted alternatives, forbidden warnings and expected advice."""
 
     primary: str
     accepted: tuple[str, ...]
@@ -27,11 +27,11 @@ class Answer:
 
     @classmethod
     def of(cls, key: Mapping[str, Any]) -> "Answer":
-        """From the keys of an ``expected.json``."""
+        """Build from the contents of an ``expected.json``."""
         return cls(key["primary"], tuple(key["also_accept"]), tuple(key["must_not"]), key["advice"])
 
     def faults(self, report: Report) -> list[str]:
-        """What is wrong about a report; empty where it is right."""
+        """Return how the report differs from the expected verdict."""
         found = []
         first = report.findings[0].code.value
         if first not in (self.primary, *self.accepted):
@@ -49,6 +49,9 @@ class Answer:
         return found
 
     def _is_joint_step(self, report: Report) -> bool:
-        """Whether the setting that is short rises; the keys were written for steps of that one alone."""
+        """Whether the limiting setting rises.
+
+        The expected verdicts were written for advice that raises only that setting.
+        """
         short = SHORT_SETTINGS.get(self.primary)
         return short is not None and self.advice.get(short, "raise") == "raise" and getattr(report.advice, short).moves

@@ -1,4 +1,4 @@
-"""Finds helm."""
+"""The helm fixture."""
 
 import pytest
 
@@ -7,5 +7,5 @@ from tests.chart.helm import Helm, find_helm
 
 @pytest.fixture(scope="session")
 def helm(tmp_path_factory: pytest.TempPathFactory) -> Helm:
-    """Helm, with settings and caches of its own; where it is not built, the test is left out."""
+    """Helm with isolated settings and caches; skips if it is not built."""
     return Helm(find_helm(), tmp_path_factory.mktemp("helm"))

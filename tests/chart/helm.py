@@ -15,21 +15,20 @@ from tests.support import ROOT, leave_out
 
 CHART: Final = ROOT / "helm" / "kuberay-advisor"
 SETS: Final = tuple(sorted(path.name.removesuffix("-values.yaml") for path in (CHART / "ci").glob("*-values.yaml")))
-"""Names of the values sets: one for each mode, and some more."""
+"""Names of the values sets in ci/; each mode has at least one."""
 
 Manifest = dict[str, Any]
 
 
 def find_helm() -> Path:
-    """The lab's helm, or the end of the test."""
+    """Return the lab's helm; skip the test if it is not built."""
     try:
         return toolbox().path("helm")
     except BuildError:
         leave_out(os.environ, "helm is not built; run: make chart-tools")
 
 
-def values_of(name: str) -> Path:
-    """The file of a values set."""
+def values_path(name: str) -> Path:
     return CHART / "ci" / f"{name}-values.yaml"
 
 
@@ -37,8 +36,8 @@ class Helm:
     """Runs helm without a cluster, and without the user's settings.
 
     Args:
-        program: where it is.
-        folder: for its caches and settings.
+        program: path of helm.
+        folder: directory for its caches and settings.
     """
 
     def __init__(self, program: Path, folder: Path) -> None:
@@ -46,7 +45,7 @@ class Helm:
         self._rendered: dict[str, tuple[Manifest, ...]] = {}
 
     def run(self, *arguments: str, code: int = 0) -> subprocess.CompletedProcess[str]:
-        """Run it; its exit code has to be as expected."""
+        """Run helm and assert its exit code."""
         environ = {"PATH": os.environ["PATH"]} | {
             f"HELM_{what}_HOME": str(self._folder / what.lower()) for what in ("CACHE", "CONFIG", "DATA")
         }
@@ -57,9 +56,9 @@ class Helm:
         return done
 
     def text(self, name: str, *more: str, release: str = "advisor", namespace: str = "ray") -> str:
-        """What ``helm template`` writes for a values set."""
+        """Return the output of ``helm template`` for a values set."""
         return self.run(
-            "template", release, str(CHART), f"--namespace={namespace}", f"--values={values_of(name)}", *more
+            "template", release, str(CHART), f"--namespace={namespace}", f"--values={values_path(name)}", *more
         ).stdout
 
     def manifests(self, name: str) -> tuple[Manifest, ...]:
@@ -69,17 +68,24 @@ class Helm:
         return self._rendered[name]
 
     def rendered(self, values: Mapping[str, object], more: Sequence[str] = (), **where: str) -> tuple[Manifest, ...]:
-        """The objects of the default values with some changed, and with more arguments of helm."""
+        """Render the default values with overrides and extra helm arguments."""
         return parsed(self.text("default", *_set(values), *more, **where))
 
     def refused(self, values: Mapping[str, object]) -> str:
-        """What helm says of values that it does not take."""
+        """Return helm's error message for invalid values."""
         return self.run("template", "advisor", str(CHART), *_set(values), code=1).stderr
 
     def notes(self, name: str, *more: str) -> str:
-        """What a user reads after an installation."""
+        """Return the notes that helm prints after an installation."""
         done = self.run(
-            *("install", "advisor", str(CHART), "--namespace=ray", f"--values={values_of(name)}", "--dry-run=client"),
+            *(
+                "install",
+                "advisor",
+                str(CHART),
+                "--namespace=ray",
+                f"--values={values_path(name)}",
+                "--dry-run=client",
+            ),
             *more,
         )
         return done.stdout.partition("\nNOTES:\n")[2]
@@ -90,14 +96,13 @@ def _set(values: Mapping[str, object]) -> list[str]:
 
 
 def parsed(text: str) -> tuple[Manifest, ...]:
-    """The objects of a stream of YAML."""
-    # In C where there is one.
+    # Use the faster C loader if it is available.
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     return tuple(manifest for manifest in yaml.load_all(text, Loader=loader) if manifest)
 
 
 def named(manifests: tuple[Manifest, ...], kind: str, name: str | None = None) -> Manifest:
-    """The one object of a kind, or of a kind and a name."""
+    """Return the only object of this kind and, if given, name."""
     found = [
         manifest for manifest in manifests if manifest["kind"] == kind and name in (None, manifest["metadata"]["name"])
     ]
@@ -107,5 +112,4 @@ def named(manifests: tuple[Manifest, ...], kind: str, name: str | None = None) -
 
 @functools.cache
 def plain_values() -> Any:
-    """``values.yaml``."""
     return yaml.safe_load((CHART / "values.yaml").read_text(encoding="utf-8"))

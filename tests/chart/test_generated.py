@@ -13,7 +13,7 @@ import advisor
 from scripts.chart.__main__ import files, main
 from scripts.chart.commented import documented, read_values
 from scripts.chart.schema import NOT_IN_VALUES
-from tests.chart.helm import CHART, SETS, plain_values, values_of
+from tests.chart.helm import CHART, SETS, plain_values, values_path
 from tests.support import ROOT
 
 SCHEMA: Final = json.loads((CHART / "values.schema.json").read_text(encoding="utf-8"))
@@ -61,12 +61,12 @@ def test_the_readme_names_each_value() -> None:
     readme = (CHART / "README.md").read_text(encoding="utf-8")
     rows = re.findall(r"^\| `([\w.]+)` \| `(.*)` \| .+ \|$", readme, re.MULTILINE)
     wanted = [(value.name, json.dumps(value.value)) for value in documented(read_values())]
-    # Those without a section come first.
+    # The README lists values without a section first, so the order differs.
     assert sorted(rows) == sorted(wanted)
 
 
-def keys_of(shape: dict[str, Any], value: object, path: tuple[str, ...] = ()) -> list[str]:
-    """Where the schema and the values name different keys."""
+def find_key_mismatches(shape: dict[str, Any], value: object, path: tuple[str, ...] = ()) -> list[str]:
+    """Return the keys that only the schema or only the values have."""
     wrong: list[str] = []
     known = shape.get("properties")
     if known is None or not isinstance(value, dict):
@@ -74,15 +74,15 @@ def keys_of(shape: dict[str, Any], value: object, path: tuple[str, ...] = ()) ->
     extra = {("enabled",)} if not path else set()
     for key in {*known, *value}:
         here = (*path, key)
-        if key not in known or (key not in value and here not in extra and path not in WHOLE):
+        if key not in known or (key not in value and here not in extra and path not in SPARSE_DEFAULTS):
             wrong.append(".".join(here))
         elif key in value:
-            wrong += keys_of(known[key], value[key], here)
+            wrong += find_key_mismatches(known[key], value[key], here)
     return wrong
 
 
-# The schema knows all keys that these may have, and by default they have few.
-WHOLE: Final = {
+# The schema lists every allowed key of these mappings, but the defaults set only a few.
+SPARSE_DEFAULTS: Final = {
     ("serve", "config"),
     ("ingress",),
     ("persistence",),
@@ -93,11 +93,11 @@ WHOLE: Final = {
 
 def test_values_and_schema_name_the_same_keys() -> None:
     assert NOT_IN_VALUES == ("enabled",)
-    assert keys_of(SCHEMA, plain_values()) == []
+    assert find_key_mismatches(SCHEMA, plain_values()) == []
 
 
 def open_maps(shape: object, path: str = "") -> list[str]:
-    """Mappings with known keys that take any other as well."""
+    """Return the paths of mappings that list keys but also accept others."""
     found: list[str] = []
     if isinstance(shape, dict):
         if "properties" in shape and isinstance(shape["properties"], dict) and shape.get("additionalProperties", True):
@@ -124,12 +124,12 @@ def test_patterns_use_only_re2_syntax() -> None:
 
 @pytest.mark.parametrize("name", SETS)
 def test_values_sets_fit_the_schema(name: str) -> None:
-    values = merged(plain_values(), yaml.safe_load(values_of(name).read_text(encoding="utf-8")))
+    values = merged(plain_values(), yaml.safe_load(values_path(name).read_text(encoding="utf-8")))
     assert [error.message for error in Draft7Validator(SCHEMA).iter_errors(values)] == []
 
 
 def test_each_value_is_overridden_in_some_values_set() -> None:
-    sets = [yaml.safe_load(values_of(name).read_text(encoding="utf-8")) for name in SETS]
+    sets = [yaml.safe_load(values_path(name).read_text(encoding="utf-8")) for name in SETS]
     unseen = []
     for value in documented(read_values()):
         found = [override for override in (at(values, value.path) for values in sets) if override is not None]
@@ -139,7 +139,7 @@ def test_each_value_is_overridden_in_some_values_set() -> None:
 
 
 def merged(values: dict[str, Any], changes: dict[str, Any]) -> dict[str, Any]:
-    """As Helm does it: mappings key by key, all else as a whole."""
+    """Merge like Helm: mappings key by key; other values are replaced."""
     result = dict(values)
     for key, change in changes.items():
         old = values.get(key)
@@ -148,7 +148,7 @@ def merged(values: dict[str, Any], changes: dict[str, Any]) -> dict[str, Any]:
 
 
 def at(values: object, path: tuple[str, ...]) -> object:
-    """What stands at a path; None where nothing does."""
+    """Return the value at a path, or None."""
     for key in path:
         if not isinstance(values, dict) or key not in values:
             return None

@@ -17,8 +17,8 @@ from tests.support import ROOT
 from tests.web.running_service import World
 
 
-def groups_of(settings: Settings) -> Any:
-    """What the project's own script makes."""
+def generate_groups(settings: Settings) -> Any:
+    """Return the rule groups that the project's generator produces."""
     return yaml.safe_load(plain((*RECORDING_GROUPS, *ALERT_GROUPS), settings))["groups"]
 
 
@@ -37,7 +37,7 @@ def test_rule_values_set_selectors_labels_and_groups(helm: Helm) -> None:
         runbooks="https://runbooks.example.com/ray",
         interval="30s",
     )
-    wanted = groups_of(settings)
+    wanted = generate_groups(settings)
     for group in wanted:
         group["rules"] = [rule for rule in group["rules"] if rule.get("alert") != "KubeRayAdviceOpen"]
         for entry in group["rules"]:
@@ -51,27 +51,26 @@ def test_rule_values_set_selectors_labels_and_groups(helm: Helm) -> None:
 STACK: Final = "monitoring.kubePrometheusStack"
 
 
-def found_alerts(manifests: tuple[Manifest, ...]) -> dict[str, Manifest]:
-    """Alerts by name."""
+def index_alerts(manifests: tuple[Manifest, ...]) -> dict[str, Manifest]:
     groups = named(manifests, "PrometheusRule")["spec"]["groups"]
     return {rule["alert"]: rule for group in groups for rule in group["rules"] if "alert" in rule}
 
 
 def test_stack_value_enables_monitors_alerts_and_dashboards(helm: Helm) -> None:
-    made = helm.rendered({STACK: "prom"})
-    monitors = [manifest for manifest in made if manifest["kind"] == "ServiceMonitor"]
+    manifests = helm.rendered({STACK: "prom"})
+    monitors = [manifest for manifest in manifests if manifest["kind"] == "ServiceMonitor"]
     assert {monitor["metadata"]["name"].rpartition("-")[2] for monitor in monitors} == {
         "advisor",
         "watcher",
         "operator",
     }
-    assert {manifest["metadata"]["labels"]["release"] for manifest in (*monitors, named(made, "PrometheusRule"))} == {
-        "prom"
-    }
-    assert {name: alert["labels"]["severity"] for name, alert in found_alerts(made).items()} == {
+    assert {
+        manifest["metadata"]["labels"]["release"] for manifest in (*monitors, named(manifests, "PrometheusRule"))
+    } == {"prom"}
+    assert {name: alert["labels"]["severity"] for name, alert in index_alerts(manifests).items()} == {
         name: alert.essential.value for name, alert in ALERTS.items() if alert.essential is not None
     }
-    assert len([manifest for manifest in made if "grafana_dashboard" in manifest["metadata"]["labels"]]) == 4
+    assert len([manifest for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]) == 4
 
 
 @pytest.mark.parametrize(
@@ -88,9 +87,9 @@ def test_explicit_switches_override_stack_value(helm: Helm, values: dict[str, ob
 
 def test_explicit_labels_and_set_override_stack_value(helm: Helm) -> None:
     values = {STACK: "prom", "prometheusRule.set": "all", "prometheusRule.labels": {"release": "rules"}}
-    made = helm.rendered(values)
-    assert set(found_alerts(made)) == set(ALERTS)
-    assert named(made, "PrometheusRule")["metadata"]["labels"]["release"] == "rules"
+    manifests = helm.rendered(values)
+    assert set(index_alerts(manifests)) == set(ALERTS)
+    assert named(manifests, "PrometheusRule")["metadata"]["labels"]["release"] == "rules"
 
 
 def test_per_alert_values_override_set_and_disabled_list(helm: Helm) -> None:
@@ -100,9 +99,9 @@ def test_per_alert_values_override_set_and_disabled_list(helm: Helm) -> None:
         "KubeRayQueueStuck": {"enabled": False},
     }
     values = {"prometheusRule.enabled": True, "prometheusRule.alerts": alerts}
-    made = found_alerts(helm.rendered({**values, "prometheusRule.disabledAlerts": ["KubeRayNoLeader"]}))
-    assert set(made) == set(ALERTS) - {"KubeRayQueueStuck"}
-    assert (made["KubeRayHotKey"]["labels"]["severity"], made["KubeRayHotKey"]["for"]) == ("page", "1h")
+    manifests = index_alerts(helm.rendered({**values, "prometheusRule.disabledAlerts": ["KubeRayNoLeader"]}))
+    assert set(manifests) == set(ALERTS) - {"KubeRayQueueStuck"}
+    assert (manifests["KubeRayHotKey"]["labels"]["severity"], manifests["KubeRayHotKey"]["for"]) == ("page", "1h")
 
 
 @pytest.mark.parametrize(
@@ -117,27 +116,29 @@ def test_per_alert_values_override_set_and_disabled_list(helm: Helm) -> None:
     ids=["ingress", "route"],
 )
 def test_links_lead_to_the_service(helm: Helm, values: dict[str, object], address: str) -> None:
-    made = helm.rendered({STACK: "prom", "prometheusRule.set": "all", **values})
+    manifests = helm.rendered({STACK: "prom", "prometheusRule.set": "all", **values})
     service = World().client()
-    for alert in found_alerts(made).values():
+    for alert in index_alerts(manifests).values():
         page = alert["annotations"]["runbook_url"].replace("{{ $labels.code }}", "contention")
         assert page.startswith(f"{address}/")
         assert service.get(page.removeprefix(address)).status_code == 200
-    boards = [manifest for manifest in made if "grafana_dashboard" in manifest["metadata"]["labels"]]
+    boards = [manifest for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
     assert all(f'"query": "{address}"' in text for board in boards for text in board["data"].values())
 
 
 def test_links_without_an_address_lead_to_the_public_guide(helm: Helm) -> None:
-    made = helm.rendered({STACK: "prom"})
-    links = {alert["annotations"]["runbook_url"] for alert in found_alerts(made).values()}
+    manifests = helm.rendered({STACK: "prom"})
+    links = {alert["annotations"]["runbook_url"] for alert in index_alerts(manifests).values()}
     assert links == {GUIDE}
-    text = json.dumps([manifest["data"] for manifest in made if "grafana_dashboard" in manifest["metadata"]["labels"]])
+    text = json.dumps(
+        [manifest["data"] for manifest in manifests if "grafana_dashboard" in manifest["metadata"]["labels"]]
+    )
     assert "127.0.0.1" not in re.sub(r"such as http://127[^;]*;", "", text)
     assert "kuberay-advisor.example" not in text
 
 
-def plainly(expr: str) -> str:
-    """An expression without parentheses and spaces, of which some are left where an alternative was taken out."""
+def normalise_query(expr: str) -> str:
+    """Strip spaces and parentheses, which remain where an alternative was removed."""
     return re.sub(r"[()\s]", "", expr)
 
 
@@ -157,9 +158,9 @@ def test_native_histogram_functions_follow_store_and_value(
     """VictoriaMetrics rejects a whole expression for one function that it lacks."""
     found = helm.rendered({"prometheusRule.enabled": True, "dashboards.enabled": True, **values}, more)
     groups = named(found, "PrometheusRule")["spec"]["groups"]
-    wanted = groups_of(Settings(reads_native=reads_native))
-    assert [plainly(rule["expr"]) for group in groups for rule in group["rules"]] == [
-        plainly(rule["expr"]) for group in wanted for rule in group["rules"]
+    wanted = generate_groups(Settings(reads_native=reads_native))
+    assert [normalise_query(rule["expr"]) for group in groups for rule in group["rules"]] == [
+        normalise_query(rule["expr"]) for group in wanted for rule in group["rules"]
     ]
     boards = [
         text for manifest in found if manifest["kind"] == "ConfigMap" for text in manifest.get("data", {}).values()
@@ -187,7 +188,7 @@ def test_rules_match_the_job_of_a_renamed_release(helm: Helm) -> None:
     """A ServiceMonitor's job is the name of its Service."""
     values = {"prometheusRule.enabled": True, "fullnameOverride": "tuning"}
     rule = named(helm.rendered(values), "PrometheusRule")
-    assert rule["spec"]["groups"] == groups_of(Settings(advisor_job=".*tuning.*"))
+    assert rule["spec"]["groups"] == generate_groups(Settings(advisor_job=".*tuning.*"))
 
 
 def test_each_dashboard_is_a_labelled_config_map(helm: Helm) -> None:
@@ -208,7 +209,6 @@ def test_each_dashboard_is_a_labelled_config_map(helm: Helm) -> None:
 
 
 def read(path: Path) -> str:
-    """A file's text."""
     return path.read_text(encoding="utf-8")
 
 

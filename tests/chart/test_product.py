@@ -24,7 +24,6 @@ _POD_IPS: Final = "10.1.2.3,fd00::7"
 
 
 def deployments(manifests: tuple[Manifest, ...], component: str) -> list[Manifest]:
-    """Deployments of a part."""
     return [
         manifest
         for manifest in manifests
@@ -33,14 +32,13 @@ def deployments(manifests: tuple[Manifest, ...], component: str) -> list[Manifes
     ]
 
 
-def container_of(deployment: Manifest) -> Manifest:
-    """The part's own container."""
+def get_main_container(deployment: Manifest) -> Manifest:
     container: Manifest = deployment["spec"]["template"]["spec"]["containers"][0]
     return container
 
 
-def environment_of(container: Manifest) -> dict[str, str]:
-    """Variables as the kubelet makes them of names and values."""
+def expand_environment(container: Manifest) -> dict[str, str]:
+    """Return a container's environment, expanding ``$(NAME)`` as the kubelet does."""
     found: dict[str, str] = {}
     for variable in container.get("env", []):
         value = (
@@ -51,9 +49,9 @@ def environment_of(container: Manifest) -> dict[str, str]:
 
 
 def configuration(manifests: tuple[Manifest, ...], folder: Path) -> tuple[list[str], Config]:
-    """The arguments of the service, with the configuration where this machine has it, and what the service reads."""
+    """Write the ConfigMap to ``folder``; return the service's arguments and configuration."""
     (deployment,) = deployments(manifests, "service")
-    container = container_of(deployment)
+    container = get_main_container(deployment)
     spec = deployment["spec"]["template"]["spec"]
     mounted = {mount["mountPath"]: mount["name"] for mount in container["volumeMounts"]}
     (volume,) = [volume for volume in spec["volumes"] if volume["name"] == mounted["/etc/kuberay-advisor"]]
@@ -61,7 +59,9 @@ def configuration(manifests: tuple[Manifest, ...], folder: Path) -> tuple[list[s
     for name, text in texts.items():
         (folder / name).write_text(text, encoding="utf-8")
     arguments = [argument.replace("/etc/kuberay-advisor", str(folder)) for argument in container["args"]]
-    environ = {name: value for name, value in environment_of(container).items() if name.startswith("KUBERAY_ADVISOR_")}
+    environ = {
+        name: value for name, value in expand_environment(container).items() if name.startswith("KUBERAY_ADVISOR_")
+    }
     return arguments, load_config(folder / "config.toml", environ, {})
 
 
@@ -71,13 +71,13 @@ def test_service_accepts_its_rendered_configuration(
 ) -> None:
     arguments, config = configuration(helm.manifests(name), tmp_path)
     (deployment,) = deployments(helm.manifests(name), "service")
-    for variable, value in environment_of(container_of(deployment)).items():
+    for variable, value in expand_environment(get_main_container(deployment)).items():
         monkeypatch.setenv(variable, value)
     assert run(*arguments, "--print-config") == 0
-    said = capsys.readouterr().out
-    assert re.search(r"listen\.allowed_hosts.*KUBERAY_ADVISOR_LISTEN_ALLOWED_HOSTS", said)
+    output = capsys.readouterr().out
+    assert re.search(r"listen\.allowed_hosts.*KUBERAY_ADVISOR_LISTEN_ALLOWED_HOSTS", output)
     assert len(config.operators) >= 1
-    (port,) = container_of(deployment)["ports"]
+    (port,) = get_main_container(deployment)["ports"]
     assert config.listen.port == port["containerPort"]
     assert config.store.path == Path("/var/lib/kuberay-advisor/history.db")
 
@@ -89,15 +89,17 @@ def test_files_that_the_configuration_names_are_mounted(helm: Helm, name: str, t
         spec = deployment["spec"]["template"]["spec"]
         volumes = {volume["name"]: volume for volume in spec["volumes"]}
         there = set()
-        for mount in container_of(deployment)["volumeMounts"]:
+        for mount in get_main_container(deployment)["volumeMounts"]:
             source = volumes[mount["name"]].get("secret") or volumes[mount["name"]].get("configMap") or {}
             there |= {f"{mount['mountPath']}/{item['path']}" for item in source.get("items", [])}
-        asked = set(re.findall(r'"(/var/run/secrets/[^"]+)"', (tmp_path / "config.toml").read_text(encoding="utf-8")))
-        assert asked == there
+        secret_paths = set(
+            re.findall(r'"(/var/run/secrets/[^"]+)"', (tmp_path / "config.toml").read_text(encoding="utf-8"))
+        )
+        assert secret_paths == there
 
 
 def sidecar_settings(container: Manifest) -> Settings:
-    """What the sidecar's program makes of its Pod's arguments."""
+    """Parse a container's arguments as the sidecar command does."""
     # Click caches a command's help option on first use; without the group's settings it would lack -h in later tests.
     root = click.Context(cli, **cli.context_settings)
     command = cli.get_command(root, "sidecar")
@@ -110,21 +112,20 @@ def sidecar_settings(container: Manifest) -> Settings:
 @pytest.mark.parametrize("name", [name for name in SETS if name not in ("prometheus", "sidecar", "other")])
 def test_watcher_accepts_its_rendered_arguments(helm: Helm, name: str) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
-    container = container_of(deployment)
+    container = get_main_container(deployment)
     settings = sidecar_settings(container)
     assert settings.port == container["ports"][0]["containerPort"]
-    # The program keeps to its limit by and by, the kernel at once.
+    # The program enforces its limit with a delay, the kernel immediately.
     assert 3 * settings.memory_limit_bytes <= 2 * mebibytes(container["resources"]["limits"]["memory"]) << 20
 
 
 def mebibytes(quantity: str) -> int:
-    """MiB of a quantity."""
     return int(quantity.removesuffix("Mi"))
 
 
 def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> None:
     (deployment,) = deployments(helm.manifests("watcher"), "watcher")
-    settings = sidecar_settings(container_of(deployment))
+    settings = sidecar_settings(get_main_container(deployment))
     assert settings.log_pod is not None
     assert settings.log_pod.namespace == "ray-system"
     assert settings.log_pod.selector == "app.kubernetes.io/name=kuberay-operator"
@@ -133,7 +134,7 @@ def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> No
     assert settings.watch
     several = {"operator.selectorLabels": {"app": "ray", "example.com/role": "operator"}}
     (deployment,) = deployments(helm.rendered(several), "watcher")
-    pod = sidecar_settings(container_of(deployment)).log_pod
+    pod = sidecar_settings(get_main_container(deployment)).log_pod
     assert pod is not None
     assert pod.selector == "app=ray,example.com/role=operator"
 
@@ -143,7 +144,7 @@ def test_watcher_gets_operator_selector_metrics_and_namespaces(helm: Helm) -> No
 )
 def test_watcher_reads_only_what_its_roles_allow(helm: Helm, name: str, log: bool, watch: bool) -> None:
     (deployment,) = deployments(helm.manifests(name), "watcher")
-    settings = sidecar_settings(container_of(deployment))
+    settings = sidecar_settings(get_main_container(deployment))
     assert (settings.log_pod is not None, settings.watch) == (log, watch)
 
 
@@ -177,9 +178,14 @@ def test_prometheus_values_reach_the_configuration(helm: Helm, tmp_path: Path) -
     assert config.schedule.interval_seconds == 120.0
     assert config.schedule.at_a_time == 8
     _, config = configuration(helm.manifests("everything"), tmp_path)
-    one = config.operators[1].prometheus
-    assert one is not None
-    assert (one.user, one.job, one.namespace, one.last) == ("reader", "kuberay-operator", "ray-system", "2h")
+    prometheus = config.operators[1].prometheus
+    assert prometheus is not None
+    assert (prometheus.user, prometheus.job, prometheus.namespace, prometheus.last) == (
+        "reader",
+        "kuberay-operator",
+        "ray-system",
+        "2h",
+    )
 
 
 @pytest.mark.parametrize("name", [name for name in SETS if name != "watcher"])
@@ -222,7 +228,7 @@ def test_helm_test_pod_checks_service_and_watcher(helm: Helm) -> None:
         "http://advisor-kuberay-advisor-watcher.ray.svc:8090/v1/check",
     ]
     assert pod["metadata"]["annotations"]["helm.sh/hook"] == "test"
-    # No Service leads to it.
+    # With this label, no Service selects the test Pod.
     assert pod["metadata"]["labels"]["app.kubernetes.io/component"] == "test"
 
 

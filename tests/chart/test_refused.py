@@ -6,7 +6,7 @@ import pytest
 
 from tests.chart.helm import Helm
 
-# What is set, and where the schema's complaint is.
+# Values, and the expected error from the schema.
 BY_SCHEMA: Final[list[tuple[dict[str, Any], str]]] = [
     ({"serv.enabled": True}, "at '': additional properties 'serv' not allowed"),
     ({"serve.enable": True}, "at '/serve': additional properties 'enable' not allowed"),
@@ -106,7 +106,7 @@ BY_SCHEMA: Final[list[tuple[dict[str, Any], str]]] = [
     ({"extraManifests": [1]}, "at '/extraManifests/0': got number, want"),
 ]
 
-# What is set, and what the chart itself says.
+# Values, and the expected error from the templates.
 BY_TEMPLATE: Final[list[tuple[dict[str, Any], str]]] = [
     ({"serve.enabled": False, "watcher.enabled": False}, "serve.enabled, watcher.enabled and sidecar.enabled"),
     ({"sidecar.enabled": True}, "watcher.enabled=false"),
@@ -151,15 +151,14 @@ BY_TEMPLATE: Final[list[tuple[dict[str, Any], str]]] = [
 
 
 def ids(cases: list[tuple[dict[str, Any], str]]) -> list[str]:
-    """A name for each case."""
     return [",".join(f"{key}={value}" for key, value in values.items())[:80] for values, _ in cases]
 
 
 def without_conflict(cases: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """As few sets of values as the cases fit in together: Helm tells all that is wrong at once."""
+    """Merge cases into few batches; Helm reports all errors in one run."""
     batches: list[dict[str, Any]] = []
     for values in cases:
-        fits = (batch for batch in batches if not any(meet(old, new) for old in batch for new in values))
+        fits = (batch for batch in batches if not any(paths_overlap(old, new) for old in batch for new in values))
         batch = next(fits, None)
         if batch is None:
             batches.append(batch := {})
@@ -167,26 +166,26 @@ def without_conflict(cases: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return batches
 
 
-def meet(one: str, other: str) -> bool:
-    """Whether one is the other, or part of it."""
-    return f"{one}.".startswith(f"{other}.") or f"{other}.".startswith(f"{one}.")
+def paths_overlap(path: str, other: str) -> bool:
+    """Whether two dotted paths are equal, or one contains the other."""
+    return f"{path}.".startswith(f"{other}.") or f"{other}.".startswith(f"{path}.")
 
 
 @pytest.fixture(scope="module")
 def complaints(helm: Helm) -> list[tuple[dict[str, Any], str]]:
-    """Wrong values, and what helm says of them."""
+    """Batches of invalid values, each with helm's error message."""
     return [(values, helm.refused(values)) for values in without_conflict([values for values, _ in BY_SCHEMA])]
 
 
-@pytest.mark.parametrize(("values", "said"), BY_SCHEMA, ids=ids(BY_SCHEMA))
+@pytest.mark.parametrize(("values", "message"), BY_SCHEMA, ids=ids(BY_SCHEMA))
 def test_schema_rejects_invalid_value_and_names_it(
-    complaints: list[tuple[dict[str, Any], str]], values: dict[str, Any], said: str
+    complaints: list[tuple[dict[str, Any], str]], values: dict[str, Any], message: str
 ) -> None:
     answer = next(answer for batch, answer in complaints if all(item in batch.items() for item in values.items()))
     assert "schema(s)" in answer
-    assert said in answer
+    assert message in answer
 
 
-@pytest.mark.parametrize(("values", "said"), BY_TEMPLATE, ids=ids(BY_TEMPLATE))
-def test_templates_reject_conflicting_values(helm: Helm, values: dict[str, Any], said: str) -> None:
-    assert said in helm.refused(values)
+@pytest.mark.parametrize(("values", "message"), BY_TEMPLATE, ids=ids(BY_TEMPLATE))
+def test_templates_reject_conflicting_values(helm: Helm, values: dict[str, Any], message: str) -> None:
+    assert message in helm.refused(values)

@@ -19,9 +19,9 @@ _RULES: Final = re.compile(r"(^kind: PrometheusRule\n(?:.+\n)*?spec:\n)(?:.*\n)+
 
 
 def shortened(text: str) -> str:
-    """Without the texts of dashboards and rules, which tests of their own hold.
+    """Remove the texts of dashboards and rules, which have their own tests.
 
-    Whether an empty line stands before the next object depends on the release of Helm.
+    Also remove empty lines between objects, which depend on the Helm version.
     """
     text = re.sub(r"\n+(?=---\n)", "\n", text)
     return _RULES.sub(r"\1  # as test_monitoring.py says\n", _DASHBOARD.sub(r"\1    # as in files/dashboards\n", text))
@@ -42,16 +42,16 @@ def test_notes_match_golden(helm: Helm, golden: Golden, name: str) -> None:
 
 @pytest.mark.parametrize("name", SETS)
 def test_strict_lint_passes(helm: Helm, name: str) -> None:
-    said = helm.run("lint", "--strict", str(CHART), f"--values={CHART / 'ci' / name}-values.yaml").stdout
-    assert "[WARNING]" not in said
-    assert "1 chart(s) linted, 0 chart(s) failed" in said
+    output = helm.run("lint", "--strict", str(CHART), f"--values={CHART / 'ci' / name}-values.yaml").stdout
+    assert "[WARNING]" not in output
+    assert "1 chart(s) linted, 0 chart(s) failed" in output
 
 
 def test_package_excludes_ci_values(helm: Helm, tmp_path: Path) -> None:
-    said = helm.run("package", str(CHART), "--destination", str(tmp_path)).stdout
+    output = helm.run("package", str(CHART), "--destination", str(tmp_path)).stdout
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text(encoding="utf-8"))
     package = tmp_path / f"kuberay-advisor-{chart['version']}.tgz"
-    assert str(package) in said
+    assert str(package) in output
     with tarfile.open(package) as archive:
         names = {name.removeprefix("kuberay-advisor/") for name in archive.getnames()}
     wanted = {path.relative_to(CHART).as_posix() for path in CHART.rglob("*") if path.is_file()}
@@ -107,8 +107,8 @@ def test_releases_share_no_names_outside_their_namespace(helm: Helm) -> None:
 
 
 def test_old_kubernetes_is_rejected_and_vendor_suffix_accepted(helm: Helm) -> None:
-    said = helm.run("template", "advisor", str(CHART), "--kube-version=1.24.9", code=1).stderr
-    assert "chart requires kubeVersion: >=1.25.0-0" in said
+    output = helm.run("template", "advisor", str(CHART), "--kube-version=1.24.9", code=1).stderr
+    assert "chart requires kubeVersion: >=1.25.0-0" in output
     helm.run("template", "advisor", str(CHART), "--kube-version=v1.25.3-eks-0a21954")
 
 

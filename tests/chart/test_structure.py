@@ -28,16 +28,16 @@ _KINDS: Final = {
     "ServiceAccount": "v1",
     "ServiceMonitor": "monitoring.coreos.com/v1",
 }
-"""Everything that the chart makes; a Secret is not among it."""
+"""Every kind that the chart creates; Secret is not one of them."""
 _CLUSTER: Final = {"ClusterRole", "ClusterRoleBinding"}
 _READ: Final = {"get", "list", "watch"}
 _OPERATOR: Final = {"app.kubernetes.io/name": "kuberay-operator", "app.kubernetes.io/instance": "kuberay"}
-"""Labels of the operator's Pods, as KubeRay's chart makes them."""
+"""Labels that KubeRay's chart gives the operator's Pods."""
 _SIDECAR: Final = {"name": "advisor"}
 
 
 def templates(manifests: tuple[Manifest, ...]) -> Iterator[tuple[str, Manifest]]:
-    """Namespace and template of each Pod: of Deployments, and those that stand alone."""
+    """Yield the namespace and Pod template of each Deployment and standalone Pod."""
     for manifest in manifests:
         if manifest["kind"] == "Deployment":
             yield manifest["metadata"]["namespace"], manifest["spec"]["template"]
@@ -46,19 +46,17 @@ def templates(manifests: tuple[Manifest, ...]) -> Iterator[tuple[str, Manifest]]
 
 
 def own_containers(template: Manifest) -> list[Manifest]:
-    """Containers of the chart's, without those that users add."""
+    """Return the chart's containers, without those that users add."""
     return [
         container for container in template["spec"]["containers"] if container["name"] in ("service", "watcher", "ask")
     ]
 
 
 def selects(selector: dict[str, str], labels: dict[str, str]) -> bool:
-    """Whether a selector takes an object with these labels."""
     return bool(selector) and selector.items() <= labels.items()
 
 
 def port_names(template: Manifest) -> set[str]:
-    """Names of a Pod's ports."""
     return {port["name"] for container in template["spec"]["containers"] for port in container.get("ports", [])}
 
 
@@ -99,7 +97,7 @@ def test_services_target_existing_ports(helm: Helm, name: str) -> None:
         if port["name"] == "advisor":
             assert manifest["spec"]["clusterIP"] == "None"
             assert selects(manifest["spec"]["selector"], _OPERATOR)
-            # What has no address of its own is asked at the container's port.
+            # A headless Service does not map ports: clients connect to the container's port.
             assert port["port"] == port["targetPort"]
             continue
         pods = [
@@ -148,7 +146,7 @@ def test_policies_and_budgets_select_existing_pods(helm: Helm, name: str) -> Non
         if manifest["kind"] == "PodDisruptionBudget":
             selector = manifest["spec"]["selector"]["matchLabels"]
             assert len([pod for pod in pods if selects(selector, pod["metadata"]["labels"])]) == 1
-            # One Pod that may not be evicted would hold up each drain.
+            # A single Pod that cannot be evicted would block every node drain.
             assert manifest["spec"]["maxUnavailable"] == 1
         elif manifest["kind"] == "NetworkPolicy":
             selector = manifest["spec"]["podSelector"]["matchLabels"]
@@ -185,7 +183,7 @@ def test_containers_meet_the_restricted_profile(helm: Helm, name: str) -> None:
         assert pod["runAsNonRoot"] is True
         assert pod["seccompProfile"] == {"type": "RuntimeDefault"}
         if name == "narrow":
-            # OpenShift gives user and group.
+            # OpenShift assigns the user and group.
             assert not {"runAsUser", "runAsGroup", "fsGroup"} & set(pod)
         else:
             assert pod["runAsUser"] != 0
@@ -209,10 +207,10 @@ def test_probes_use_health_and_ready_paths_with_allowed_host(helm: Helm, name: s
         (container,) = own_containers(manifest["spec"]["template"])
         paths = {}
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
-            asked = container[probe]["httpGet"]
-            paths[probe] = asked["path"]
-            assert asked["port"] in port_names(manifest["spec"]["template"])
-            assert asked["httpHeaders"] == [{"name": "Host", "value": "localhost"}]
+            http_get = container[probe]["httpGet"]
+            paths[probe] = http_get["path"]
+            assert http_get["port"] in port_names(manifest["spec"]["template"])
+            assert http_get["httpHeaders"] == [{"name": "Host", "value": "localhost"}]
         assert paths == {"startupProbe": "/healthz", "livenessProbe": "/healthz", "readinessProbe": "/readyz"}
 
 
@@ -230,7 +228,7 @@ def test_roles_are_read_only_and_bound_to_known_accounts(helm: Helm, name: str) 
                 assert set(rule["verbs"]) <= _READ
                 assert not {"*", "secrets"} & set(rule["resources"])
                 assert "*" not in rule["apiGroups"]
-                # Not even those that the client knows: what is asked for by name is not used here.
+                # Only logs need "get": no other object is fetched by name.
                 assert "pods/log" in rule["resources"] or "get" not in rule["verbs"]
         elif manifest["kind"] in ("RoleBinding", "ClusterRoleBinding"):
             (subject,) = manifest["subjects"]
@@ -258,8 +256,8 @@ def test_no_secret_is_created_or_put_in_the_environment(helm: Helm, name: str) -
                 assert "secretKeyRef" not in variable.get("valueFrom", {})
 
 
-def rules_of(manifests: tuple[Manifest, ...]) -> dict[tuple[str, str], list[Any]]:
-    """Rules by kind and namespace."""
+def index_rbac_rules(manifests: tuple[Manifest, ...]) -> dict[tuple[str, str], list[Any]]:
+    """Return the RBAC rules by kind and namespace."""
     return {
         (manifest["kind"], manifest["metadata"].get("namespace", "")): manifest["rules"]
         for manifest in manifests
@@ -315,7 +313,7 @@ _SIDECAR: Final = {"watcher.enabled": False, "sidecar.enabled": True, "sidecar.r
 def test_roles_grant_only_what_the_values_need(
     helm: Helm, values: dict[str, object], wanted: dict[tuple[str, str], list[Any]]
 ) -> None:
-    assert rules_of(helm.rendered(values)) == wanted
+    assert index_rbac_rules(helm.rendered(values)) == wanted
 
 
 def test_existing_cluster_role_is_bound_clusterwide_and_in_namespace(helm: Helm) -> None:

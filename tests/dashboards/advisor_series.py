@@ -19,7 +19,7 @@ from tests.web.running_service import target as schedule
 from tests.web.sidecar_history import text_of, views
 
 STEP_SECONDS: Final = 2.0
-"""From one scrape of the sidecar to the next, as the recordings have it."""
+"""The sidecar's scrape interval, the same as in the recordings."""
 OPERATOR: Final = "kuberay"
 _SIDECAR: Final = target(
     {
@@ -35,12 +35,12 @@ _SAMPLE: Final = re.compile(r"^[^#].*$", re.MULTILINE)
 
 
 def write_history(recording: Path, path: Path, report: Report | None = None) -> None:
-    """One history of the operator of a recording, its sidecar and the service, for `prometheusserver`.
+    """Write the metrics of operator, sidecar and service for `prometheusserver`.
 
     Args:
-        recording: its folder.
-        path: the file that is written.
-        report: what the service found; else it knows the shipped example.
+        recording: the recording's folder.
+        path: the output file.
+        report: the service's report; by default that of the shipped example.
     """
     with (
         gzip.open(recording / "metrics.om.gz", "rt", encoding="utf-8") as operator,
@@ -68,7 +68,7 @@ def _service(times: Iterable[float], report: Report) -> Iterator[str]:
 
 
 def _timed(text: str, time: float) -> Iterator[str]:
-    """Samples of one scrape; when a series was created is none of them."""
+    """Yield a scrape's samples with a timestamp, without ``_created`` series."""
     for line in _SAMPLE.findall(text):
         if not line.partition("{")[0].partition(" ")[0].endswith("_created"):
             yield f"{line} {time:.3f}\n"

@@ -16,7 +16,7 @@ _LABEL_VALUES: Final = re.compile(r"label_values\((.+), [a-z_]+\)")
 _UNITS: Final = frozenset(
     {"none", "short", "percent", "percentunit", "bytes", "decbytes", "Bps", "binBps", "s", "ms", "ops", "reqps", "rps"}
 )
-"""Of Grafana's units, those that figures of an operator can have."""
+"""The Grafana units that suit an operator's figures."""
 _WITH_UNIT: Final = frozenset(
     {"stat", "timeseries", "gauge", "graph", "singlestat", "table", "heatmap", "state-timeline"}
 )

@@ -18,19 +18,15 @@ _VARIABLE: Final = re.compile(r"\$\{?([a-z]+)\}?")
 
 @dataclass(frozen=True, slots=True)
 class Panel:
-    """One panel and where it is."""
-
     dashboard: str
     json: dict[str, Any]
 
     @property
     def title(self) -> str:
-        """What stands above it."""
         return str(self.json["title"])
 
     @property
     def type(self) -> str:
-        """Its kind."""
         return str(self.json["type"])
 
     def __str__(self) -> str:
@@ -39,8 +35,6 @@ class Panel:
 
 @dataclass(frozen=True, slots=True)
 class Query:
-    """One query of a panel, by its place there."""
-
     panel: Panel
     index: int
     expr: str
@@ -50,7 +44,7 @@ class Query:
 
 
 def panels(*, with_rows: bool = False) -> Iterator[Panel]:
-    """All panels of all dashboards; titles of rows are panels too for Grafana."""
+    """Yield the panels of all dashboards; Grafana also treats rows as panels."""
     for name, dashboard in DASHBOARDS.items():
         for panel in flat_panels(dashboard):
             if with_rows or panel["type"] != "row":
@@ -58,14 +52,13 @@ def panels(*, with_rows: bool = False) -> Iterator[Panel]:
 
 
 def queries() -> Iterator[Query]:
-    """All queries."""
     for panel in panels():
         for index, target in enumerate(panel.json.get("targets", ())):
             yield Query(panel, index, target["expr"])
 
 
 def filled(expr: str, interval: str = "1m", span: str = "1h") -> str:
-    """A query as Grafana sends it with All chosen everywhere."""
+    """Fill in a query's variables as Grafana does with All selected."""
     expr = expr.replace("$__rate_interval", interval).replace("$__range", span)
     all_values = {
         variable["name"]: variable["allValue"]

@@ -8,13 +8,13 @@ from typing import Final
 import promql_parser
 
 RANGES: Final = {"$__rate_interval": "11m", "$__range": "13m"}
-"""Grafana's ranges as ones that nobody would write; all its other variables stand in strings, which is PromQL."""
+"""Unusual durations that stand in for Grafana's ranges; its other variables are inside strings, so they parse."""
 _WRITTEN: Final = {timedelta(minutes=11): "$__rate_interval", timedelta(minutes=13): "$__range"}
 
 
 @dataclass(frozen=True, slots=True)
 class Selected:
-    """One selector: the name, its matchers as written, its range and the function that takes it; "" where none does."""
+    """A selector's name, matchers, enclosing function and range; "" where absent."""
 
     name: str
     matchers: tuple[str, ...]
@@ -23,10 +23,10 @@ class Selected:
 
 
 def tree(expr: str) -> promql_parser.Expr:
-    """A query of a panel, parsed.
+    """Parse a panel's query.
 
     Raises:
-        ValueError: it is no PromQL.
+        ValueError: the query is not valid PromQL.
     """
     for name, duration in RANGES.items():
         expr = expr.replace(name, duration)
@@ -44,7 +44,6 @@ def _nodes(expr: str) -> list[promql_parser.Expr]:
 
 
 def selected(expr: str) -> Iterator[Selected]:
-    """All selectors of a query."""
     nodes = _nodes(expr)
     functions: dict[str, str] = {}
     for node in nodes:
@@ -63,16 +62,14 @@ def selected(expr: str) -> Iterator[Selected]:
             yield _selected(node, "", "")
 
 
-def _selected(one: promql_parser.VectorSelector, function: str, over: str) -> Selected:
-    name = one.name or next(matcher.value for matcher in one.matchers.matchers if matcher.name == "__name__")
-    return Selected(name, tuple(str(matcher) for matcher in one.matchers.matchers), function, over)
+def _selected(selector: promql_parser.VectorSelector, function: str, over: str) -> Selected:
+    name = selector.name or next(matcher.value for matcher in selector.matchers.matchers if matcher.name == "__name__")
+    return Selected(name, tuple(str(matcher) for matcher in selector.matchers.matchers), function, over)
 
 
 def calls(expr: str) -> Iterator[promql_parser.Call]:
-    """All function calls of a query."""
     return (node for node in _nodes(expr) if isinstance(node, promql_parser.Call))
 
 
 def divisions(expr: str) -> Iterator[promql_parser.BinaryExpr]:
-    """All divisions of a query."""
     return (node for node in _nodes(expr) if isinstance(node, promql_parser.BinaryExpr) and str(node.op) == "/")

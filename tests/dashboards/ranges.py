@@ -7,14 +7,14 @@ import httpx
 INTERVAL: Final = "10s"
 """In place of $__rate_interval: recordings are scraped every 2 s."""
 LOOKBACK: Final = ("--query.lookback-delta=5s",)
-"""Blocks made from text have no marks where a series ends, as a scrape leaves them."""
+"""Blocks created from text lack the staleness markers that scraping writes when a series ends."""
 RANGE: Final = "1m"
 """In place of $__range."""
 STEP_SECONDS: Final = 2.0
 
 
 def ranged(client: httpx.Client, query: str, start: float, end: float) -> tuple[list[dict[str, Any]], str]:
-    """Curves of a query, without values that are no numbers, and what the store complains of."""
+    """Return a query's curves without non-finite values, and any error or warnings."""
     answer = client.post(
         "/api/v1/query_range", data={"query": query, "start": f"{start}", "end": f"{end}", "step": f"{STEP_SECONDS}"}
     ).json()

@@ -10,8 +10,8 @@ from tests.support import ROOT
 
 
 def script(name: str) -> ModuleType:
-    """One of them, by its name in scripts/dashboards."""
+    """Import a module of scripts/dashboards."""
     with pytest.MonkeyPatch.context() as patch:
-        # Behind everything else, so that the product is still the installed one.
+        # Last on the path, so that the installed product is still the one imported.
         patch.setattr(sys, "path", [*sys.path, str(ROOT)])
         return importlib.import_module(f"scripts.dashboards.{name}")

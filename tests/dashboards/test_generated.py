@@ -14,7 +14,7 @@ BUILDER = ROOT / ".venv-dashboards" / "bin" / "python"
 def test_the_dashboards_are_not_stale() -> None:
     if not BUILDER.exists():
         leave_out(os.environ, f"no {BUILDER}; make dashboards-check installs the builder")
-    # The builder's interpreter has to see the source tree, which the tests' own must not.
+    # The builder's interpreter must import from the source tree; the tests' interpreter must not.
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONSAFEPATH"}
     command = [str(BUILDER), "-m", "scripts.dashboards", "--check"]
     done = subprocess.run(command, cwd=ROOT, env=environ, capture_output=True, text=True, check=False)
@@ -41,15 +41,15 @@ def test_the_builder_is_not_shipped() -> None:
 
 
 def panel(span: int, height: int, finding: str | None = None) -> dict[str, object]:
-    """A panel as a component makes it."""
-    made: dict[str, object] = {"type": "text", "title": "", "span": span, "height": height}
+    """Return a panel in the form that a component produces."""
+    fields: dict[str, object] = {"type": "text", "title": "", "span": span, "height": height}
     if finding is None:
-        return made
-    return {**made, "finding": finding, "targets": [{"expr": "a\n  b"}, {"expr": "c", "instant": True}]}
+        return fields
+    return {**fields, "finding": finding, "targets": [{"expr": "a\n  b"}, {"expr": "c", "instant": True}]}
 
 
 def built(*panels: dict[str, object]) -> dict[str, object]:
-    """A dashboard as the builder makes it."""
+    """Return a dashboard in the form that the builder produces."""
     variables = [{"name": "cluster", "hide": 2}, {"name": "job", "hide": 0}]
     rows = [{"title": "one", "panels": list(panels)}, {"title": "two", "panels": [panel(12, 2)]}]
     return {"title": "T", "refresh": "1m", "time": {}, "rows": rows, "templating": {"list": variables}}

@@ -12,23 +12,23 @@ from tests.prometheusserver.remote_write import FLAGS, write
 from tests.prometheusserver.server import running
 from tests.prometheusserver.tools import Tool
 from tests.rules.cases import BAD
-from tests.rules.histogram_forms import FORMS, START, WHOLE, series_of
+from tests.rules.histogram_forms import FORMS, START, WHOLE, make_series
 from tests.support import HANG_SECONDS
 
-READING: Final = [query for query in queries() if re.search(r"_(sum|count|bucket)\{", query.expr)]
-"""Queries of histograms."""
+HISTOGRAM_QUERIES: Final = [query for query in queries() if re.search(r"_(sum|count|bucket)\{", query.expr)]
+"""Queries that read a histogram."""
 
 
 @pytest.fixture(scope="module")
 def address(prometheus_tool: Tool, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """A server that holds one operator three times, each in a cluster named by the form."""
     with running(prometheus_tool, tmp_path_factory.mktemp("tsdb"), flags=FLAGS) as found:
-        write(found, [series for form in FORMS for series in series_of(WHOLE, form, form)])
+        write(found, [series for form in FORMS for series in make_series(WHOLE, form, form)])
         yield found
 
 
 def results(address: str, query: Query, form: str) -> list[dict[str, Any]]:
-    """What a panel's query gives for one of the operators."""
+    """Run a panel's query on the operator with this histogram form."""
     expr = filled(query.expr.replace("$cluster", form), "5m", "10m")
     answer = httpx.post(
         f"{address}/api/v1/query",
@@ -42,7 +42,7 @@ def results(address: str, query: Query, form: str) -> list[dict[str, Any]]:
 
 
 def figures(found: list[dict[str, Any]]) -> dict[frozenset[tuple[str, str]], float]:
-    """Values by labels, but for those that name the operator."""
+    """Return values by label set, ignoring the cluster and namespace labels."""
     return {
         frozenset(
             (key, value) for key, value in series["metric"].items() if key not in {"cluster", "namespace"}
@@ -51,7 +51,7 @@ def figures(found: list[dict[str, Any]]) -> dict[frozenset[tuple[str, str]], flo
     }
 
 
-@pytest.mark.parametrize("query", READING, ids=str)
+@pytest.mark.parametrize("query", HISTOGRAM_QUERIES, ids=str)
 def test_panel_works_with_classic_native_or_both_histograms(address: str, query: Query) -> None:
     classic, native, both = (results(address, query, form) for form in FORMS)
     assert classic

@@ -13,27 +13,26 @@ from tests.dashboards.panels import DASHBOARDS, FOLDER
 
 MATCHERS = ("target-job-rule", "target-instance-rule")
 FOREIGN = ("kuberay_advisor_", "container_", "kube_pod_")
-"""Series of other targets than the operator: the sidecar, the service, the kubelet, kube-state-metrics."""
+"""Prefixes of series from the sidecar, the service, the kubelet and kube-state-metrics."""
 
 
 def variable(dashboard: Json, name: str) -> Json:
-    """One variable."""
     return next(entry for entry in dashboard["templating"]["list"] if entry["name"] == name)
 
 
 def panel(dashboard: Json) -> Json:
-    """A panel with a query of a counter of the operator."""
+    """Return a panel that queries one of the operator's counters."""
     return next(candidate for candidate in flat_panels(dashboard) if candidate["title"] == "Reconciles by result")
 
 
 def target(dashboard: Json) -> Json:
-    """Its query."""
+    """Return the first query of `panel`."""
     found: Json = panel(dashboard)["targets"][0]
     return found
 
 
 def put(place: Callable[[Json], Json], key: str, value: Any) -> Callable[[Json], None]:
-    """A change of one value somewhere in a dashboard."""
+    """Return a function that sets one value in a dashboard."""
     return lambda dashboard: place(dashboard).__setitem__(key, value)
 
 
@@ -60,12 +59,12 @@ BREAKS = {
 
 
 def excluded() -> dict[str, set[str]]:
-    """Queries that the file for the outside linter leaves out, by rule."""
+    """Return the queries that the .lint file excludes, by rule."""
     file = yaml.safe_load((FOLDER / ".lint").read_text(encoding="utf-8"))["exclusions"]
     return {
-        rule: {f"{entry['dashboard']}: {entry['panel']} [{entry['targetIdx']}]" for entry in told["entries"]}
-        for rule, told in file.items()
-        if told["reason"]
+        rule: {f"{entry['dashboard']}: {entry['panel']} [{entry['targetIdx']}]" for entry in exclusion["entries"]}
+        for rule, exclusion in file.items()
+        if exclusion["reason"]
     }
 
 

@@ -34,8 +34,8 @@ each_panel = pytest.mark.parametrize("panel", PANELS, ids=str)
 each_query = pytest.mark.parametrize("query", QUERIES, ids=str)
 
 
-def kind_of(name: str) -> str:
-    """The type of a series, by the catalogue and the sidecar's families; what is in neither is the service's."""
+def get_metric_type(name: str) -> str:
+    """Return a series' metric type; "service" unless operator or sidecar exposes it."""
     if name in KINDS:
         return KINDS[name]
     return "counter" if PART.search(name) and PART.sub("", name) in KINDS else "service"
@@ -46,14 +46,16 @@ def test_each_series_is_known(query: Query) -> None:
     service = set(SERVICE.findall((ROOT / "docs" / "service.md").read_text(encoding="utf-8")))
     service.add("kuberay_advisor_analysis_failures_in_a_row")
     for selector in selected(query.expr):
-        assert kind_of(selector.name) != "service" or selector.name in {*service, EMBEDDED_RECORD}, selector.name
+        assert get_metric_type(selector.name) != "service" or selector.name in {*service, EMBEDDED_RECORD}, (
+            selector.name
+        )
 
 
 @each_query
 def test_rate_and_increase_are_used_exactly_on_counters(query: Query) -> None:
     for selector in selected(query.expr):
-        kind = kind_of(selector.name)
-        # A histogram without a suffix is a native one, which counts too.
+        kind = get_metric_type(selector.name)
+        # A histogram without a suffix is a native one, which is cumulative like a counter.
         counts = kind in {"counter", "histogram"}
         assert selector.function in ({"rate", "increase"} if counts else {"", "deriv"}), selector
 
@@ -146,7 +148,7 @@ def test_dashboard_uses_current_schema_without_overlaps_or_duplicate_ids(name: s
     known = {"row", "text", "stat", "table", "timeseries", "heatmap", "state-timeline"}
     every = list(flat_panels(dashboard))
     assert {panel["type"] for panel in every} <= known
-    # What is in a collapsed row has its place when that is opened.
+    # Panels in a collapsed row take up space only when the row is expanded.
     for shown in (dashboard["panels"], *(panel["panels"] for panel in dashboard["panels"] if panel.get("collapsed"))):
         cells = Counter(
             (x, y)
@@ -200,7 +202,7 @@ def test_variables_are_ordered_and_all_defined(name: str) -> None:
     variables = {variable["name"]: variable for variable in DASHBOARDS[name]["templating"]["list"]}
     assert list(variables)[:6] == ["datasource", "cluster", "namespace", "job", "instance", "controller"]
     assert variables["cluster"]["hide"] == 2
-    # Where a store has no such label, all is chosen still.
+    # "All" must also match in a store that lacks the label.
     assert {variables[label]["allValue"] for label in ("cluster", "namespace")} == {".*"}
     used = set(re.findall(r"\$\{?([a-z_]+)\}?", str(DASHBOARDS[name])))
     assert used - set(variables) <= {"__all", "__rate_interval", "__range", "__value"}

@@ -16,7 +16,6 @@ SVG = "{http://www.w3.org/2000/svg}"
 
 @pytest.fixture(scope="module")
 def drawing() -> ModuleType:
-    """The module that draws."""
     return script("drawing")
 
 
@@ -55,7 +54,7 @@ def test_each_picture_shows_every_panel(name: str) -> None:
 class TestDrawing:
     @staticmethod
     def drawn(drawing: ModuleType, **what: object) -> str:
-        """A dashboard of one panel."""
+        """Draw a dashboard with one panel."""
         cells = [
             drawing.Cell(kind="row", title="row"),
             drawing.Cell(**{"title": "panel", "bounds": (0.0, 2.0, 4.0), **what}),

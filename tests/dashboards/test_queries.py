@@ -34,7 +34,7 @@ OPERATOR_ALONE: Final = ("api-server-overloaded-429", "cpu-limited", "saturated-
 
 
 class Answer(NamedTuple):
-    """How many curves a query has, what the store complains of, and the largest value of all."""
+    """A query's number of curves, error or warnings, and highest value."""
 
     curves: int
     complaint: str
@@ -42,25 +42,25 @@ class Answer(NamedTuple):
 
 
 Answers = Mapping[str, Answer]
-"""By the name of the query."""
+"""Answers by query name."""
 SINCE_17: Final = "KubeRay exposes this from 1.7 on."
 
 
 def answers(address: str, recording: Path) -> Answers:
-    """What a store says to every query over a recording."""
+    """Run every query over a recording."""
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     found = {}
     with httpx.Client(base_url=address, trust_env=False, timeout=HANG_SECONDS) as client:
         for query in queries():
-            asked = filled(query.expr, INTERVAL, RANGE)
-            curves, complaint = ranged(client, asked, setup["start"], setup["end"])
+            expr = filled(query.expr, INTERVAL, RANGE)
+            curves, complaint = ranged(client, expr, setup["start"], setup["end"])
             highest = max((value for curve in curves for _, value in curve["values"]), default=0.0)
             found[str(query)] = Answer(len(curves), complaint, highest)
     return found
 
 
 class Played:
-    """Recordings in servers, each with what the advisor's own targets tell beside it where there is a log."""
+    """Serves recordings; those in `WITH_SIDECAR` also get sidecar and service metrics."""
 
     def __init__(self, prometheus_of: PrometheusOf, recordings: Path, folder: Path) -> None:
         self._prometheus_of = prometheus_of
@@ -79,7 +79,7 @@ class Played:
 
 @pytest.fixture(scope="module")
 def played(system_prometheus_of: PrometheusOf, shared: Path, tmp_path_factory: pytest.TempPathFactory) -> Played:
-    """What the store answers for a recording; each is played once."""
+    """Query results by recording; each recording is replayed once."""
     return Played(system_prometheus_of, shared / "recordings", tmp_path_factory.mktemp("histories"))
 
 
@@ -97,11 +97,13 @@ def test_each_query_has_data_on_some_recording(played: Played) -> None:
 
 def test_empty_panels_on_kuberay_1_6_give_a_reason(played: Played) -> None:
     empty = empty_panels(played.of("saturated-classic-queue"))
-    told = {str(panel): panel.json["fieldConfig"]["defaults"]["noValue"] for panel in panels() if panel.type != "text"}
+    no_value_texts = {
+        str(panel): panel.json["fieldConfig"]["defaults"]["noValue"] for panel in panels() if panel.type != "text"
+    }
     for panel in empty:
         reasons = (SINCE_17, "sidecar", "service", "No RayCluster", "was busy", "were busy", "no CPU limit")
-        assert any(reason in told[panel] for reason in reasons), panel
-    since = {panel for panel, text in told.items() if SINCE_17 in text}
+        assert any(reason in no_value_texts[panel] for reason in reasons), panel
+    since = {panel for panel, text in no_value_texts.items() if SINCE_17 in text}
     assert since <= empty
     assert {"operator-overview: Utilisation of the workers", "operator-overview: Queue wait"} & empty == set()
 
@@ -134,7 +136,7 @@ def test_panels_show_the_injected_faults(played: Played) -> None:
 
 
 def _replicas() -> str:
-    """Two replicas for a minute, one of which leads; only the leader has controllers. Both have a memory limit."""
+    """Return a minute of two memory-limited replicas; only the leader has controllers."""
     lines = []
     for step in range(31):
         time = 1_796_000_000 + 2 * step
@@ -174,7 +176,7 @@ def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of
     assert "advisor-raycluster" not in str(found)
     assert [labels["instance"] for labels, _ in found["operator-overview: CPU [0]"]] == ["a:8080"]
     assert [value for _, value in found["operator-overview: Memory [2]"]] == [1000.0]
-    # Half a worker in finished runs, one in a run that goes on for ever: of two.
+    # Of two workers, half a worker is busy with finished reconciles and one with a reconcile that never ends.
     assert [value for _, value in found["operator-overview: Utilisation of the workers [0]"]] == [pytest.approx(0.75)]
     assert found["operator-overview: Throttled periods [0]"] == []
     assert [value for _, value in found["operator-overview: Backlog [0]"]] == [1.0]
@@ -182,7 +184,7 @@ def test_panels_ignore_standby_cpu_and_embedded_controllers(system_prometheus_of
 
 
 def empty_panels(found: Answers) -> set[str]:
-    """Panels none of whose queries has a curve."""
+    """Return the panels for which no query returns a curve."""
     full = {_panel(query) for query, answer in found.items() if answer.curves}
     return {_panel(query) for query in found} - full
 
@@ -208,13 +210,13 @@ def test_no_query_fails_on_any_recording(shared: Path, tmp_path: Path) -> None:
             write_history(recording, source)
         with served(tool, source, target=OPERATOR_TARGET, flags=LOOKBACK) as address:
             found[recording.name] = answers(address, recording)
-    said = {
+    complaints = {
         f"{name}: {query}": answer.complaint
         for name, all_of in found.items()
         for query, answer in all_of.items()
         if answer.complaint
     }
-    assert said == {}
+    assert complaints == {}
     (ROOT / "docs" / "validation" / "dashboards-data.md").write_text(_page(found, with_log), encoding="utf-8")
 
 

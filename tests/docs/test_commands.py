@@ -38,11 +38,11 @@ SIDECAR_PORT: Final = 8090
 PORTS: Final = (8080, SIDECAR_PORT, 8095, 9090)
 TIMEOUT_SECONDS: Final = 2 * HANG_SECONDS
 RETRIES: Final = 20
-"""Of a command that reads a sidecar, which needs longer to collect its data on a slow machine."""
+"""Retries for a command that reads a sidecar, which needs longer to collect its data on a slow machine."""
 
 
 def matches(shown: str, printed: str, mark: str) -> bool:
-    """Whether the output has exactly the lines shown, where ``...`` stands for any lines."""
+    """Whether the output equals the lines shown; ``...`` matches any lines."""
     if mark == "numbers vary":
         shown, printed = (re.sub(r"\d[\d,.]*", "0", text) for text in (shown, printed))
     pattern = "".join(r"(?:.*\n)*" if line == "..." else rf"{re.escape(line)} *\n" for line in shown.splitlines())
@@ -61,7 +61,10 @@ def interrupt(process: subprocess.Popen[bytes]) -> None:
 
 
 def run_command(command: str, shown: str, mark: str, log: Path, background: ExitStack) -> None:
-    """Run a command in the folder of its log, to its end or, with ``&``, until it has printed what is shown."""
+    """Run a command in its log's folder and check its output.
+
+    Wait until it exits or, if it ends with ``&``, until it has printed the lines shown.
+    """
     # The package that these tests import, be it the wheel or the source tree.
     environ = {**os.environ, "COLUMNS": "120", "PYTHONPATH": str(Path(sys.modules["advisor"].__path__[0]).parent)}
     shell = ["bash", "-c", PROGRAM + command.removesuffix("&")]

@@ -18,7 +18,7 @@ WANTED: Final = {"PQ": 28, "ML": 5, "CT": 56, "WU": 19, "ID": 2, "CF": 24, "HD":
 
 
 def functions() -> dict[str, str]:
-    """Every function of the tests of queues and driver, as file::function, and its name."""
+    """Map ``file::function`` to the name, for tests/queueing and tests/runtime."""
     return {
         f"{path.relative_to(ROOT / 'tests').as_posix()}::{node.name}": node.name
         for folder in ("queueing", "runtime")

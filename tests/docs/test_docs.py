@@ -28,13 +28,13 @@ CODE = re.compile(r"^```.*?^```$|`[^`\n]+`", re.MULTILINE | re.DOTALL)
 
 
 def without_code(text: str) -> str:
-    """A page without its blocks and words of code, whose brackets are no links."""
+    """Remove code blocks and inline code, whose brackets are not links."""
     return CODE.sub("", text)
 
 
 @cache
 def anchors(page: Path) -> set[str]:
-    """The headings of a page as a forge names them."""
+    """Return the anchors that a Git host generates for a page's headings."""
     return set(split_sections(page.read_text(encoding="utf-8")))
 
 
@@ -42,7 +42,7 @@ def anchors(page: Path) -> set[str]:
 def generator() -> ModuleType:
     """The script that writes the generated pages."""
     with pytest.MonkeyPatch.context() as patch:
-        # Behind everything else, so that the product is still the installed one.
+        # Last on the path, so that the installed product is still the one imported.
         patch.setattr(sys, "path", [*sys.path, str(ROOT)])
         return importlib.import_module("scripts.generate_docs")
 

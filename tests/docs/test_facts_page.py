@@ -23,7 +23,7 @@ PARTS: Final = tuple(
 
 
 def example(folder: Path) -> Path:
-    """The example of the page, as a file."""
+    """Write the page's example to a file."""
     path = folder / "example.facts.yaml"
     path.write_text(EXAMPLE, encoding="utf-8")
     return path
@@ -35,11 +35,19 @@ def test_every_key_is_in_the_example(kind: type[msgspec.Struct], field: str) -> 
 
 
 def test_the_example_is_complete_and_leads_to_advice(tmp_path: Path) -> None:
-    made = read_facts(example(tmp_path))
-    parts = (made, made.operator, *made.controllers.values(), made.client, made.external, made.process, made.demand)
+    parsed = read_facts(example(tmp_path))
+    parts = (
+        parsed,
+        parsed.operator,
+        *parsed.controllers.values(),
+        parsed.client,
+        parsed.external,
+        parsed.process,
+        parsed.demand,
+    )
     absent = [name for part in parts for name in part.__struct_fields__ if getattr(part, name) in (None, (), {})]
     assert absent == []
-    report = make_report(load_facts(made), Options())
+    report = make_report(load_facts(parsed), Options())
     assert report.findings[0].code.value == "workers-saturated"
     assert [(name, knob.direction.value) for name, knob in report.advice.knobs()][:3] == [
         ("concurrency", "raise"),
@@ -54,13 +62,13 @@ def test_every_key_of_the_example_affects_the_signals(tmp_path: Path) -> None:
     places += [(name, controller) for name, controller in document["controllers"].items()]
     complete = observed(document)
     for part, place in places:
-        for key in place.keys() - {"profile"}:  # it says what is recognised here anyway
+        for key in place.keys() - {"profile"}:  # the example's profile is also detected automatically
             value = place.pop(key)
             assert observed(document) != complete, (part, key)
             place[key] = value
 
 
 def observed(document: dict[str, Any]) -> tuple[object, ...]:
-    """All that is taken from a facts file."""
+    """Return the signals and the profile choice derived from a facts file."""
     observation = FactsObservation(msgspec.convert(document, Facts))
     return observation.signals(observation.window), observation.choice

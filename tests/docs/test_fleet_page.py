@@ -28,7 +28,7 @@ SECTIONS: Final[dict[str, type[msgspec.Struct]]] = {
 
 
 def keys(kind: type[msgspec.Struct]) -> set[str]:
-    """The keys of a part as they are written."""
+    """Return a struct's keys as they are spelled in files."""
     return {field.encode_name for field in msgspec.structs.fields(kind)}
 
 
@@ -49,9 +49,9 @@ def test_keys_of_defaults_are_documented() -> None:
 def test_example_is_valid_and_has_every_key(tmp_path: Path) -> None:
     path = tmp_path / "fleet.yaml"
     path.write_text(EXAMPLE, encoding="utf-8")
-    made = read_fleet(path)
-    assert len(made) == 8
-    assert [member.name for member in made][:2] == ["prod/eu", "prod/us"]
+    members = read_fleet(path)
+    assert len(members) == 8
+    assert [member.name for member in members][:2] == ["prod/eu", "prod/us"]
     kinds: list[type[msgspec.Struct]] = [*SECTIONS.values(), fleet_file.DefaultsSpec]
     for kind in kinds:
         missing = [key for key in keys(kind) if not re.search(rf"\b{key}:", EXAMPLE)]

@@ -24,7 +24,7 @@ MAX_BYTES: Final = 16_000
 
 
 def linked(page: Path) -> list[Path]:
-    """The pages that a page leads to."""
+    """Return the pages that a page links to."""
     found = re.findall(r"\]\(([^)#:]+\.md)", page.read_text(encoding="utf-8"))
     return [(page.parent / link).resolve() for link in found]
 

@@ -17,12 +17,11 @@ from tests.web.running_service import World
 DOCS: Final = ROOT / "docs"
 TROUBLE: Final = read_section("operations", "troubleshooting")
 CELL: Final = re.compile(r"^\| (.+?) \| ", re.MULTILINE)
-LEAST: Final = 12
-"""Characters between dots or figures of a message that tell it from others."""
+MIN_FRAGMENT_CHARS: Final = 12
+"""Minimum length of a message fragment that is distinctive enough to search for."""
 
 
 def page(name: str) -> str:
-    """The text of a page."""
     return (DOCS / name).read_text(encoding="utf-8")
 
 
@@ -30,9 +29,9 @@ def test_each_page_of_the_service_is_documented() -> None:
     rules = {rule.rule for rule in World().app().url_map.iter_rules()}
     pages = {re.sub(r"/<[^>]+>", "", rule) for rule in rules if not rule.startswith(("/api/", "/assets/"))}
     assert {"/", "/operators", "/what-if", "/metrics", "/healthz"} <= pages
-    told = page("service.md")
-    assert [rule for rule in sorted(pages) if not re.search(rf"`{re.escape(rule)}[/`]", told)] == []
-    assert "/api/v1/openapi.json" in told
+    page_text = page("service.md")
+    assert [rule for rule in sorted(pages) if not re.search(rf"`{re.escape(rule)}[/`]", page_text)] == []
+    assert "/api/v1/openapi.json" in page_text
 
 
 def test_each_api_route_is_in_the_openapi_document() -> None:
@@ -46,18 +45,18 @@ def test_each_api_route_is_in_the_openapi_document() -> None:
 
 
 def test_each_series_of_the_service_is_documented() -> None:
-    told = page("service.md")
+    page_text = page("service.md")
     (text,) = World().app().test_client().get("/metrics").iter_encoded()
     names = re.findall(r"^# TYPE (\w+)", text.decode(), re.MULTILINE)
     assert names
-    assert [name for name in names if f"`{name}`" not in told] == []
+    assert [name for name in names if f"`{name}`" not in page_text] == []
 
 
 def test_each_sidecar_route_is_documented() -> None:
     paths = re.findall(r"^``(/[\w./]*)``", server.__doc__ or "", re.MULTILINE)
     assert "/metrics" in paths
-    told = page("sidecar.md")
-    assert [path for path in paths if path.rpartition("/")[2] not in told] == []
+    page_text = page("sidecar.md")
+    assert [path for path in paths if path.rpartition("/")[2] not in page_text] == []
 
 
 @pytest.mark.parametrize("name", ["alerts.yaml", "recording.yaml"])
@@ -65,14 +64,14 @@ def test_each_rule_is_documented(name: str) -> None:
     groups = yaml.safe_load((ROOT / "rules" / name).read_text(encoding="utf-8"))["groups"]
     rules = [rule.get("alert") or rule["record"] for group in groups for rule in group["rules"]]
     assert rules
-    told = page("alerts.md")
-    assert [rule for rule in rules if rule not in told] == []
+    page_text = page("alerts.md")
+    assert [rule for rule in rules if rule not in page_text] == []
 
 
 def test_each_dashboard_is_documented() -> None:
-    told = page("dashboards.md")
+    page_text = page("dashboards.md")
     for path in (ROOT / "dashboards").glob("*.json"):
-        assert json.loads(path.read_text(encoding="utf-8"))["title"].partition(" / ")[2] in told
+        assert json.loads(path.read_text(encoding="utf-8"))["title"].partition(" / ")[2] in page_text
 
 
 def test_troubleshooting_quotes_messages_that_exist_in_the_code() -> None:
@@ -87,5 +86,5 @@ def test_troubleshooting_quotes_messages_that_exist_in_the_code() -> None:
         parts = [
             part.strip(" .,?") for part in re.split(r"\.\.\.|: |controller_runtime_max_concurrent_reconciles", message)
         ]
-        long = [part for part in parts if len(part) >= LEAST] or [max(parts, key=len)]
+        long = [part for part in parts if len(part) >= MIN_FRAGMENT_CHARS] or [max(parts, key=len)]
         assert [part for part in long if part not in code] == [], message

@@ -40,14 +40,14 @@ def test_every_key_is_in_the_example(kind: type[msgspec.Struct], field: str) -> 
 def test_example_is_a_valid_workload(tmp_path: Path) -> None:
     path = tmp_path / "example.yaml"
     path.write_text(EXAMPLE, encoding="utf-8")
-    made = read_workload(path)
-    workload = made.workload
+    scenario = read_workload(path)
+    workload = scenario.workload
     assert (len(workload.existing), len(workload.arrivals)) == (21, 25)
     assert (len(workload.scalings), len(workload.deletions)) == (1, 5)
     assert (len(workload.writers), len(workload.restarts)) == (1, 1)
-    assert (made.settings.concurrency, made.settings.cpu_limit_cores) == (2, 1.0)
-    assert ([job.key for job in workload.cron_jobs], len(made.settings.gates)) == (["default/hourly-0"], 3)
-    assert made.world.faults.pod_refused_namespace == "team-b"
+    assert (scenario.settings.concurrency, scenario.settings.cpu_limit_cores) == (2, 1.0)
+    assert ([job.key for job in workload.cron_jobs], len(scenario.settings.gates)) == (["default/hourly-0"], 3)
+    assert scenario.world.faults.pod_refused_namespace == "team-b"
     assert workload.duration_seconds == 600.0
 
 
@@ -56,6 +56,8 @@ def test_documented_defaults_match_the_code() -> None:
     for part in ("operator", "world", "faults"):
         section = read_section("formats", part)
         for name, default in re.findall(r"^\| `(\w+)` \| ([^|]+) \|", section, flags=re.MULTILINE):
-            told = yaml.safe_load(default.strip().strip("`"))
+            documented_default = yaml.safe_load(default.strip().strip("`"))
             if default.strip() not in ("none", "all", "never", ""):
-                assert defaults[part][name] == told or list(defaults[part][name]) == told, name
+                assert defaults[part][name] == documented_default or list(defaults[part][name]) == documented_default, (
+                    name
+                )

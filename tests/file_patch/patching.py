@@ -34,7 +34,7 @@ def diff(before: str, after: str) -> list[str]:
 
 
 def split_settings(text: str) -> tuple[dict[str, str], object, list[Any]]:
-    """The tuning flags in effect and the CPU limit of the operator in a stream, and everything else."""
+    """Split manifests into the operator's tuning flags, CPU limit and the rest."""
     objects = [item for document in yaml.safe_load_all(text) if document for item in document.get("items", [document])]
     pods = [obj["spec"]["template"]["spec"] for obj in objects if "template" in obj.get("spec", {})]
     (container,) = (
@@ -53,7 +53,10 @@ def open_files(files: dict[str, str], path: str) -> Checkout:
 
 
 def patch_files(files: dict[str, str], running: str | None = None, args: tuple[str, ...] = (), **values: float):
-    """Patch the first file; return the changed texts and all notes. A second run must change nothing."""
+    """Patch the first file; return the changed texts and all notes.
+
+    A second run must change nothing.
+    """
     path, advice = next(iter(files)), advise(**values or {"concurrency": 4})
     checkout = open_files(files, path)
     notes = "\n".join(edit.note for edit in checkout.apply(advice, running, args)).strip()

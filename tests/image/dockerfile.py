@@ -1,4 +1,4 @@
-"""A Dockerfile parser that rejects every instruction that these tests do not follow."""
+"""A Dockerfile parser that rejects every instruction that these tests cannot run."""
 
 import json
 import re
@@ -13,7 +13,7 @@ _NUMERIC_USER: Final = re.compile(r"(\d+):(\d+)")
 
 
 class DockerfileError(Exception):
-    """The file has something that these tests do not know; the text says what and in which line."""
+    """The Dockerfile uses unsupported syntax; the message names it and its line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,15 +37,15 @@ class Copy:
 
 @dataclass(slots=True)
 class Stage:
-    """One stage: its steps in order, and what a container of it would be started with."""
+    """A stage's steps in order, and its container's start settings."""
 
     name: str
     base: str
     steps: list[Run | Copy] = field(default_factory=list)
     environ: dict[str, str] = field(default_factory=dict)
-    """ENV: what a container has."""
+    """ENV variables, which a container also gets."""
     arguments: dict[str, str] = field(default_factory=dict)
-    """ARG: what RUN has besides."""
+    """ARG variables, which only RUN gets."""
     labels: dict[str, str] = field(default_factory=dict)
     folder: str = "/"
     user: tuple[int, int] | None = None
@@ -55,14 +55,14 @@ class Stage:
 
 
 def read_dockerfile(text: str, given: Mapping[str, str]) -> list[Stage]:
-    """The stages, the last one being the image.
+    """Parse the stages; the last one is the image.
 
     Args:
-        text: the file.
-        given: what ``--build-arg`` would give.
+        text: the Dockerfile's content.
+        given: the ``--build-arg`` values.
 
     Raises:
-        DockerfileError: an instruction, or a form of one, that is not known here.
+        DockerfileError: an instruction, or its form, is not supported.
     """
     reader = _Reader(given)
     for number, name, rest in _instructions(text):
@@ -77,8 +77,6 @@ def read_dockerfile(text: str, given: Mapping[str, str]) -> list[Stage]:
 
 
 class _Reader:
-    """Takes one instruction after the other."""
-
     def __init__(self, given: Mapping[str, str]) -> None:
         self.stages: list[Stage] = []
         self._given = given
@@ -157,12 +155,12 @@ class _Reader:
 
 
 def substituted(text: str, known: Mapping[str, str]) -> str:
-    """Text with variables in place; what is not known is empty, as an engine has it."""
+    """Expand variables; unknown ones become empty, as in a container engine."""
     return _VARIABLE.sub(lambda match: known.get(match[1] or match[2], ""), text)
 
 
 def _instructions(text: str) -> Iterator[tuple[int, str, str]]:
-    """Line number, name and the rest of each, with continued lines joined and comments left out."""
+    """Yield each instruction's line number, name and arguments, joining continued lines."""
     parts: list[str] = []
     began = 0
     for number, line in enumerate(text.splitlines(), 1):
@@ -179,7 +177,10 @@ def _instructions(text: str) -> Iterator[tuple[int, str, str]]:
 
 
 def ignored(path: str, patterns: str) -> bool:
-    """Whether a .dockerignore keeps a file from the engine: the last pattern that fits it or a folder of it decides."""
+    """Whether .dockerignore excludes a file.
+
+    The last pattern that matches the file or one of its parent folders decides.
+    """
     result = False
     for line in patterns.splitlines():
         pattern = line.strip()
@@ -197,8 +198,8 @@ def _fits(path: str, pattern: str) -> bool:
     return re.fullmatch(f"{expression}(?:/.*)?", path) is not None
 
 
-def sources_of(root: Path, source: str, patterns: str) -> list[str]:
-    """The files, relative to the root, that a COPY of a file or folder of the context takes."""
+def select_copied_files(root: Path, source: str, patterns: str) -> list[str]:
+    """Return the files that COPY takes from ``source``, relative to the root."""
     place = root / source
     found = [place] if place.is_file() else [path for path in place.rglob("*") if path.is_file()]
     names = sorted(path.relative_to(root).as_posix() for path in found)

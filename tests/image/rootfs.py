@@ -13,11 +13,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from tests.image.dockerfile import Copy, Run, Stage, sources_of
+from tests.image.dockerfile import Copy, Run, Stage, select_copied_files
 
 _PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _PASSED_ON: Final = ("PIP_", "SSL_CERT_", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY")
-"""How this machine reaches an index, which an engine is told by build arguments."""
+"""Variables for reaching a package index; a container engine gets them as build arguments."""
 _MOUNTS: Final = """
 set -e
 mount -t overlay overlay -o "lowerdir=/,upperdir=$LAYER/root,workdir=$LAYER/root.work" "$ROOT"
@@ -44,11 +44,11 @@ exec chroot "$ROOT" setpriv --reuid "$USER_ID" --regid "$GROUP_ID" --clear-group
 
 
 class StepError(Exception):
-    """A step failed; the text is what it wrote."""
+    """A step failed; the message includes its output."""
 
 
-def why_not() -> str:
-    """Why stages cannot be followed here, or ""."""
+def find_skip_reason() -> str:
+    """Return why stages cannot run on this machine, or ""."""
     if sys.platform != "linux":
         return "mount namespaces are Linux's"
     if os.geteuid() != 0:
@@ -58,14 +58,14 @@ def why_not() -> str:
 
 
 def base_python(release: str) -> Path:
-    """The installation of a Python of this release beside the one on PATH, as pyenv keeps them; else that one."""
+    """Return the pyenv-style sibling installation of this release, else PATH's Python."""
     own = Path(subprocess.check_output(["python3", "-c", "import sys; print(sys.base_prefix)"], text=True).strip())
     beside = sorted(path for path in own.parent.glob(f"{release}.*") if (path / "bin" / f"python{release}").exists())
     return beside[-1] if beside else own
 
 
 class Machine:
-    """Stages of one Dockerfile, each with its layer in a folder; ``root`` is what COPY takes files from."""
+    """Builds a Dockerfile's stages as layers in ``folder``; ``root`` is the context."""
 
     def __init__(self, folder: Path, python: Path, root: Path, patterns: str) -> None:
         self._folder = folder
@@ -74,11 +74,11 @@ class Machine:
         self._patterns = patterns
 
     def layer(self, stage: Stage) -> Path:
-        """What a stage has written, as it lies below ``/``; ``/usr/local`` has a layer of its own."""
+        """Return the folder of a stage's files; ``/usr/local`` has a separate layer."""
         return self._folder / (stage.name or "image") / "root"
 
     def is_able(self) -> str:
-        """Why the overlays cannot be mounted here, or ""."""
+        """Return why overlays cannot be mounted here, or ""."""
         stage = Stage("probe", "")
         try:
             self._step(stage, Run("true", "/", {}))
@@ -87,7 +87,7 @@ class Machine:
         return ""
 
     def build(self, stages: Sequence[Stage]) -> None:
-        """Follow all steps of all stages.
+        """Run all steps of all stages.
 
         Raises:
             StepError: a RUN fails, or a COPY has nothing to copy.
@@ -99,14 +99,14 @@ class Machine:
                     self._step(stage, step)
                 else:
                     self._copy(stage, step, names)
-            # WORKDIR makes what is not there.
+            # WORKDIR creates a missing directory.
             self._below(stage, stage.folder).mkdir(parents=True, exist_ok=True)
 
     def started(self, image: Stage, arguments: Sequence[str], volume: str) -> tuple[list[str], dict[str, str]]:
-        """A command, and the environment for it, that is the image's entry point with these arguments.
+        """Return the command and environment that run ``arguments`` in the image.
 
-        As its user, without any right, below a root that nobody can write to but at ``/tmp`` and the volume; with the
-        image's variables and no others. It replaces itself all the way, so signals reach the program.
+        The program runs as the image's user, without privileges, and with only the image's variables. The root is
+        read-only except for ``/tmp`` and the volume. Every wrapper uses exec, so signals reach the program.
         """
         assert image.user is not None
         words = [f"{name}={value}" for name, value in image.environ.items()]
@@ -152,11 +152,11 @@ class Machine:
             shutil.copytree(self._below(names[step.stage], source), target, symlinks=True, dirs_exist_ok=True)
             return
         for source in step.sources:
-            files = sources_of(self._root, source, self._patterns)
+            files = select_copied_files(self._root, source, self._patterns)
             if not files:
                 raise StepError(f"COPY {source}: nothing of it goes to the engine")
             for name in files:
-                # A folder's content goes into the target; a file into it under its own name.
+                # COPY puts a folder's contents into the target, and a file under its own name.
                 below = Path(name).relative_to(source) if Path(name) != Path(source) else Path(Path(name).name)
                 place = target / below
                 place.parent.mkdir(parents=True, exist_ok=True)

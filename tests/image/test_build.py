@@ -16,7 +16,7 @@ import pytest
 
 import advisor
 from tests.image.dockerfile import Stage, read_dockerfile
-from tests.image.rootfs import Machine, base_python, why_not
+from tests.image.rootfs import Machine, base_python, find_skip_reason
 from tests.served import OPERATOR_METRICS, get, port_of
 from tests.sources.servers import answer, serving
 from tests.support import ROOT, until
@@ -24,7 +24,7 @@ from tests.support import ROOT, until
 # The first test waits for the build.
 pytestmark = [
     pytest.mark.release,
-    pytest.mark.skipif(bool(why_not()), reason=why_not() or "can be followed here"),
+    pytest.mark.skipif(bool(find_skip_reason()), reason=find_skip_reason() or "can be followed here"),
     pytest.mark.timeout(900),
 ]
 
@@ -34,22 +34,21 @@ _MEMORY: Final = Path("/dev/shm")
 
 @dataclass(frozen=True, slots=True)
 class Built:
-    """The image: its last stage, and what runs it."""
+    """The built image: its last stage and the machine that runs it."""
 
     machine: Machine
     stage: Stage
 
     @property
     def environment(self) -> Path:
-        """The virtual environment."""
         return self.machine.layer(self.stage) / "opt" / "kuberay-advisor"
 
     def command(self, *words: str) -> tuple[list[str], dict[str, str]]:
-        """Its entry point with these arguments, as its user; see `Machine.started`."""
+        """Return the command and environment for the entry point with these arguments."""
         return self.machine.started(self.stage, [*self.stage.entrypoint, *words], VOLUME)
 
     def run(self, *words: str, entry: Sequence[str] | None = None) -> "subprocess.CompletedProcess[str]":
-        """Run it, or something else in its place, to the end."""
+        """Run the entry point, or ``entry`` instead, and wait for it."""
         entry = self.stage.entrypoint if entry is None else entry
         command, environ = self.machine.started(self.stage, [*entry, *words], VOLUME)
         return subprocess.run(command, env=environ, capture_output=True, text=True, check=False)
@@ -57,7 +56,7 @@ class Built:
 
 @pytest.fixture(scope="module")
 def built() -> Iterator[Built]:
-    """All stages followed once, with the version as `make image` gives it."""
+    """Build all stages once, passing the version as `make image` does."""
     arguments = {"VERSION": advisor.__version__, "MYPYC_OPT_LEVEL": "0"}
     stages = read_dockerfile((ROOT / "Dockerfile").read_text(encoding="utf-8"), arguments)
     release = stages[-1].base.split(":")[1].split("-")[0]
@@ -96,7 +95,7 @@ def test_process_is_unprivileged_and_writes_only_to_tmp_and_volume(built: Built)
     assert (uid, gid, groups, rights, folder) == (65532, 65532, [], 0, VOLUME)
     assert (etc, own) == ("OSError 30", "OSError 30")
     assert (temporary, volume) == ("", "")
-    # PWD and such come of the shell that changes to WORKDIR.
+    # The shell that changes to WORKDIR sets PWD and the like.
     assert set(environ) - {"PWD", "OLDPWD", "SHLVL", "_"} == set(built.stage.environ)
 
 
@@ -146,7 +145,7 @@ def test_image_has_package_and_licence_but_no_build_tools(built: Built) -> None:
         for path in (packages / "advisor").rglob("*")
         if path.is_file() and path.suffix not in (".pyc", ".so")
     }
-    # What tools leave in the folders of a source tree is not part of it.
+    # Caches that tools leave in the source tree are not part of the package.
     wanted = {
         path.relative_to(ROOT).as_posix()
         for path in (ROOT / "advisor").rglob("*")
@@ -166,7 +165,7 @@ def test_every_module_has_hash_based_bytecode(built: Built) -> None:
     (packages,) = built.environment.glob("lib/python3.*/site-packages")
     compiled = list((packages / "advisor").rglob("*.pyc"))
     assert len(compiled) == len(list((packages / "advisor").rglob("*.py")))
-    # The second word says how it is checked: 1 for by hash, and never (PEP 552).
+    # The second word holds the flags: 1 means hash-based and unchecked (PEP 552).
     assert {path.read_bytes()[4:8] for path in compiled} == {(1).to_bytes(4, "little")}
 
 

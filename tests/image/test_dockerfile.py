@@ -9,7 +9,7 @@ from typing import Final
 import pytest
 
 import advisor
-from tests.image.dockerfile import Copy, DockerfileError, Run, Stage, ignored, read_dockerfile, sources_of
+from tests.image.dockerfile import Copy, DockerfileError, Run, Stage, ignored, read_dockerfile, select_copied_files
 from tests.support import ROOT
 
 TEXT: Final = (ROOT / "Dockerfile").read_text(encoding="utf-8")
@@ -74,7 +74,7 @@ def test_every_copy_source_is_in_the_build_context() -> None:
             if isinstance(step, Copy) and step.stage:
                 assert step.stage in seen
             elif isinstance(step, Copy):
-                assert all(sources_of(ROOT, source, IGNORE) for source in step.sources), step
+                assert all(select_copied_files(ROOT, source, IGNORE) for source in step.sources), step
         seen.append(stage.name)
 
 
@@ -95,8 +95,8 @@ def test_tests_and_secrets_are_outside_the_build_context() -> None:
         "kubeconfig",
     ):
         assert ignored(path, IGNORE), path
-    # A rule for which folders a wheel may hold is hatchling's; what it needs is there.
-    assert "advisor/py.typed" in sources_of(ROOT, "advisor", IGNORE)
+    # Hatchling decides which folders go into the wheel; the files that it needs must be in the context.
+    assert "advisor/py.typed" in select_copied_files(ROOT, "advisor", IGNORE)
 
 
 def test_installs_are_pinned_by_hash() -> None:
@@ -127,7 +127,7 @@ def test_image_pins_match_the_tested_pins() -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "message"),
     [
         ("FROM base\nHEALTHCHECK NONE\n", "line 2: HEALTHCHECK is not known"),
         ("FROM base\nADD x /x\n", "line 2: ADD is not known"),
@@ -140,8 +140,8 @@ def test_image_pins_match_the_tested_pins() -> None:
         ("FROM base\nRUN a \\\n", "line 2: is continued"),
     ],
 )
-def test_unknown_instruction_is_rejected_with_its_line(text: str, said: str) -> None:
-    with pytest.raises(DockerfileError, match=re.escape(said)):
+def test_unknown_instruction_is_rejected_with_its_line(text: str, message: str) -> None:
+    with pytest.raises(DockerfileError, match=re.escape(message)):
         read_dockerfile(text, {})
 
 
@@ -157,8 +157,8 @@ def test_parser_scopes_arguments_like_docker() -> None:
     assert given.arguments == {"A": "2", "B": "3", "C": "2"}
 
 
-def made(folder: Path, engine: str, *args: str) -> "subprocess.CompletedProcess[str]":
-    """`make image` where this script is the only engine."""
+def run_make_image(folder: Path, engine: str, *args: str) -> "subprocess.CompletedProcess[str]":
+    """Run `make image` with the script ``engine`` as the only working engine."""
     for name in ("docker", "podman"):
         path = folder / name
         path.write_text(f"#!/bin/sh\n{engine if name == 'podman' else 'exit 1'}\n")
@@ -169,22 +169,24 @@ def made(folder: Path, engine: str, *args: str) -> "subprocess.CompletedProcess[
 
 
 def test_make_image_fails_without_a_running_engine(tmp_path: Path) -> None:
-    done = made(tmp_path, "exit 1")
+    done = run_make_image(tmp_path, "exit 1")
     assert done.returncode != 0
     assert re.search(r"^image: .*docker.*podman", done.stderr, re.MULTILINE)
 
 
 def test_make_image_passes_version_date_and_arguments(tmp_path: Path) -> None:
-    done = made(tmp_path, 'echo "$@" "$SOURCE_DATE_EPOCH"', "IMAGE=x/y", "IMAGE_ARGS=--build-arg BASE_IMAGE=b@sha256:0")
+    done = run_make_image(
+        tmp_path, 'echo "$@" "$SOURCE_DATE_EPOCH"', "IMAGE=x/y", "IMAGE_ARGS=--build-arg BASE_IMAGE=b@sha256:0"
+    )
     assert done.returncode == 0, done.stderr
-    said = done.stdout.splitlines()[0]
-    assert said.startswith("build ")
+    message = done.stdout.splitlines()[0]
+    assert message.startswith("build ")
     for part in (
         f"--build-arg VERSION={advisor.__version__} ",
         f"--tag x/y:{advisor.__version__} ",
         " --build-arg BASE_IMAGE=b@sha256:0 . ",
     ):
-        assert part in said
-    when = re.search(r"SOURCE_DATE_EPOCH=(\d+) ", said)
+        assert part in message
+    when = re.search(r"SOURCE_DATE_EPOCH=(\d+) ", message)
     assert when is not None
-    assert said.endswith(f" {when[1]}")
+    assert message.endswith(f" {when[1]}")

@@ -26,7 +26,10 @@ Shell = Callable[..., str]
 
 @pytest.fixture
 def shell(tmp_path: Path) -> Shell:
-    """Runs a command in a copy of what the steps read, without the user's logins; ``bin`` is first on PATH."""
+    """Run commands in a temporary checkout, without the user's logins.
+
+    ``bin`` is first on PATH.
+    """
     skip_unless_linux()  # the steps use GNU make and coreutils
     for name in ("Makefile", "release.mk", "Dockerfile", "advisor", "helm"):
         (tmp_path / name).symlink_to(ROOT / name)
@@ -125,7 +128,7 @@ def test_published_release_can_be_installed_and_verified(shell: Shell, registry:
         save_image(tmp_path, architecture)
     for name in ("a.whl", "a.tar.gz", "image.cdx.json"):
         (tmp_path / "dist" / name).write_text('{"bomFormat": "CycloneDX"}')
-    # A key, and lists without any service, keep cosign away from the public Sigstore.
+    # A local key and configuration files without services keep cosign from contacting the public Sigstore.
     shell("COSIGN_PASSWORD= cosign generate-key-pair")
     shell("cosign signing-config create --out services.json; cosign trusted-root create --out root.json")
     make = f"COSIGN_PASSWORD= {MAKE} REGISTRY={registry}/team HELM_ARGS=--plain-http"

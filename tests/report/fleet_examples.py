@@ -18,12 +18,11 @@ DOWN: Final = FleetFailure(
 
 
 def raised(current: float, value: float) -> FleetKnob:
-    """A setting that is to be higher."""
     return FleetKnob(direction=Direction.RAISE, current=current, value=value)
 
 
 def verdict(finding: FindingCode, severity: Severity, lost_seconds: float = 0.0, **other: object) -> FleetVerdict:
-    """A verdict where nothing is to be set, but for what is given."""
+    """Return a verdict that keeps all settings, unless ``other`` overrides them."""
     parts: dict[str, object] = {
         "version": "1.7.0",
         "verdict": "So it is.",
@@ -39,17 +38,15 @@ def verdict(finding: FindingCode, severity: Severity, lost_seconds: float = 0.0,
 
 
 def analysed(name: str, made: FleetVerdict) -> FleetOperator:
-    """An operator with this verdict."""
     return FleetOperator(name=name, settings="0" * 32, finished=BEGAN + 3.0, report=f"{name}.json", verdict=made)
 
 
 def failed(name: str, failure: FleetFailure = DOWN) -> FleetOperator:
-    """An operator that could not be analysed."""
     return FleetOperator(name=name, settings="1" * 32, finished=BEGAN + 4.0, failure=failure)
 
 
 def example() -> Fleet:
-    """Every severity, advice up and down, what is not known, failures of one reason and of another."""
+    """Return a fleet with every severity, advice direction and two failure reasons."""
     saturated = verdict(
         FindingCode.WORKERS_SATURATED,
         Severity.CRITICAL,

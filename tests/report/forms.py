@@ -1,4 +1,4 @@
-"""Each kind of result in each form, as the commands render it."""
+"""Render each kind of result in each format, as the commands do."""
 
 from advisor.analysis.whatif.rendering import make_whatif_document
 from advisor.report.documents.backtest import make_backtest_document

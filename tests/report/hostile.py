@@ -15,14 +15,14 @@ Value = TypeVar("Value")
 
 
 def hostile(report: Report) -> Report:
-    """The report with such text in every place."""
+    """Return the report with `TEXT` in every free-text field."""
     changed = hostile_value(report)
     source = msgspec.structs.replace(changed.source, notes=(ReadNote(where=TEXT, message=TEXT),))
     return msgspec.structs.replace(changed, source=source)
 
 
 def hostile_value(value: Value) -> Value:
-    """The value with every free text replaced; enumerations, units, times and numbers stay."""
+    """Replace all free text; keep enumerations, units, times and numbers."""
     if type(value) is str:
         return TEXT
     if isinstance(value, tuple):

@@ -1,4 +1,4 @@
-"""What every default report must be: short, and in the reader's words."""
+"""Checks that a default report is short and free of jargon."""
 
 import re
 
@@ -15,7 +15,7 @@ BANNED = re.compile(
 
 
 def list_faults(report):
-    """Return what is wrong with the length or the words of the default text; quoted text may say anything."""
+    """Return the default text's faults of length and wording, ignoring quoted text."""
     text = render(report, "text")
     own = " ".join(text.split())
     for quoted in (*(reason.message for reason in report.reasons), *(note.where for note in report.source.notes)):

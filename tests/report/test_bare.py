@@ -1,4 +1,4 @@
-"""Reports with few data, in every format."""
+"""Reports with little data, in every format."""
 
 import json
 
@@ -14,13 +14,13 @@ from tests.support import ROOT
 
 
 def _rendered(report: Report, form: str) -> str:
-    """The report in any form that ``--output`` takes."""
+    """Render the report in any format that ``--output`` accepts."""
     return plain_report(report, width=120, verbose=True) if form == "text" else render(report, form)
 
 
 @pytest.fixture(scope="module")
 def bare() -> Report:
-    """A report on facts alone, without anything that may be absent."""
+    """A report from facts only, with all optional parts removed."""
     report = analyse(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"), Options())
     advice = msgspec.structs.replace(
         report.advice,

@@ -3,7 +3,7 @@ from tests.report.test_html import Document
 
 
 def bars(before: float | None, after: float | None, predicted: Interval | None = None) -> list[dict[str, str]]:
-    """Its bars and lines."""
+    """Return the attributes of the chart's bars and lines."""
     document = Document(draw_before_after(before, after, predicted))
     return [attributes for tag, attributes in document.elements if tag in ("rect", "line")]
 

@@ -33,7 +33,7 @@ def chart(*values: float | None, episodes: tuple[EpisodeReport, ...] = EPISODES)
 
 
 def path(drawn: str) -> str:
-    """The way of the curve."""
+    """Return the SVG path data of the curve."""
     found = re.search(r'<path class="line first" d="([^"]*)"', drawn)
     assert found is not None
     return found[1]

@@ -35,7 +35,7 @@ def worked() -> Comparison:
 
 @pytest.fixture(scope="module")
 def refused() -> Comparison:
-    """An analysis that refuses, with less known, before one that does not."""
+    """Compares a refused analysis that has fewer figures with a normal one."""
     before = made(dict.fromkeys(DEMAND), code=FindingCode.NOT_LEADER, refuses=True, version=None)
     return compare_reports(before, made(known={"qps": -1.0}), ComparisonRules())
 

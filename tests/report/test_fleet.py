@@ -61,7 +61,7 @@ def test_fleet_without_verdicts_has_no_table(fleet: Fleet | None) -> None:
 
 
 def on_a_terminal(fleet: Fleet, width: int) -> str:
-    """What a terminal of this width gets."""
+    """Return the output for a colour terminal of this width."""
     console = Console(file=StringIO(), force_terminal=True, color_system="standard", width=width)
     with console.capture() as capture:
         print_document(make_fleet_document(fleet), console)
@@ -85,8 +85,8 @@ def test_narrow_terminal_drops_columns_and_names_them(width: int, missing: list[
     (head,) = (line for line in lines if line.startswith("operator "))
     assert [name for name in HEADS if name not in head] == sorted(missing, key=HEADS.index)
     assert any(line.startswith("prod/eu        critical  workers-saturated") for line in lines)
-    said = [line.rstrip() for line in lines if line.startswith("A wider terminal shows")]
-    assert said == ([Mentions(f"wider ... {', '.join(missing)}")] if missing else [])
+    hints = [line.rstrip() for line in lines if line.startswith("A wider terminal shows")]
+    assert hints == ([Mentions(f"wider ... {', '.join(missing)}")] if missing else [])
 
 
 def test_long_names_are_not_truncated() -> None:
@@ -104,10 +104,10 @@ def test_long_names_are_not_truncated() -> None:
 
 
 def test_summary_counts_severities_and_failures() -> None:
-    one = Fleet(
+    single_operator = Fleet(
         began=BEGAN, made=BEGAN, operators=(analysed("a", verdict(FindingCode.HEALTHY, Severity.INFO)),), left=()
     )
-    assert summarise_fleet(one) == "1 operator at 2026-11-29 20:05:00 UTC: 1 info"
+    assert summarise_fleet(single_operator) == "1 operator at 2026-11-29 20:05:00 UTC: 1 info"
     assert summarise_fleet(example()) == Mentions("2 critical ... 1 warning ... 2 info ... 8 could not")
     assert (
         summarise_fleet(Fleet(began=BEGAN, made=BEGAN, operators=(), left=()))

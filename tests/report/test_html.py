@@ -26,7 +26,7 @@ ALLOWED = {
 
 
 class Document(HTMLParser):
-    """The elements of a document with their attributes, and its text; fails where elements do not nest."""
+    """Collects a document's elements, attributes and text; fails on bad nesting."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -38,21 +38,17 @@ class Document(HTMLParser):
         assert self._open == []
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """An element begins."""
         self.elements.append((tag, {key: value or "" for key, value in attrs}))
         if tag not in VOID:
             self._open.append(tag)
 
     def handle_startendtag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """An element without content."""
         self.elements.append((tag, {key: value or "" for key, value in attrs}))
 
     def handle_endtag(self, tag: str) -> None:
-        """An element ends: the one that began last."""
         assert self._open.pop() == tag
 
     def handle_data(self, data: str) -> None:
-        """Text."""
         self.text.append(data)
 
     def all(self, tag: str) -> list[dict[str, str]]:
@@ -68,7 +64,7 @@ def example() -> Report:
 
 @pytest.fixture(scope="module", params=["as it is", "hostile"])
 def document(request: pytest.FixtureRequest, example: Report) -> Document:
-    """The document of the example, and of one in which every text tries to become markup."""
+    """The example's document, unchanged and with markup injected into every text."""
     return Document(render_html(hostile(example) if request.param == "hostile" else example))
 
 

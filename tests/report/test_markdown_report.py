@@ -32,7 +32,7 @@ def example() -> Report:
 
 
 def tokens(text: str) -> list[Token]:
-    """Everything in the text, also what stands inside lines."""
+    """Return all tokens, including inline ones."""
     return [inner for token in PARSER.parse(text) for inner in (token, *(token.children or ()))]
 
 

@@ -11,14 +11,14 @@ from advisor.report.rendering.json_report import render_json
 from advisor.sources.files.facts import read_facts
 from tests.report.forms import plain_report
 
-OF_KUBERAY: Final = re.compile(
+KUBERAY_TERMS: Final = re.compile(
     r"KubeRay|(?<!-)kuberay(?!-advisor)|raycluster|rayjob|rayservice|reconcileConcurrency|kubeClient|--reconcile-concurrency",
     re.IGNORECASE,
 )
 
 
 def texts(value: Any) -> Iterator[str]:
-    """All texts of a part."""
+    """Yield every string in a JSON value."""
     if isinstance(value, str):
         yield value
     for item in value.values() if isinstance(value, dict) else value if isinstance(value, list) else ():
@@ -34,9 +34,9 @@ def test_advice_for_other_operators_has_no_kuberay_terms(shared: Path) -> None:
         seen += 1
         report = make_report(loaded, Options())
         document = json.loads(render_json(report))
-        said = {text for part in (document["findings"], document["advice"]["actions"]) for text in texts(part)}
+        phrases = {text for part in (document["findings"], document["advice"]["actions"]) for text in texts(part)}
         text = plain_report(report, width=10_000, verbose=True)
-        for phrase in sorted(said, key=len, reverse=True):
+        for phrase in sorted(phrases, key=len, reverse=True):
             text = text.replace(phrase, "")
-        assert OF_KUBERAY.findall(text) == [], path.name
+        assert KUBERAY_TERMS.findall(text) == [], path.name
     assert seen

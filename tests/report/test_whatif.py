@@ -23,7 +23,6 @@ from tests.support import ROOT, Golden
 
 
 def changed(**parts: object) -> WhatIf:
-    """The example with some parts changed."""
     return msgspec.structs.replace(example(), **parts)
 
 
@@ -118,7 +117,7 @@ def test_cpu_limit_column_appears_only_when_used() -> None:
 
 
 def pictures(result: WhatIf) -> list[ET.Element]:
-    """The pictures of a result, read as XML."""
+    """Return a result's heat maps, parsed as XML."""
     return [ET.fromstring(str(heat_map)) for heat_map in draw_heat_maps(result)]
 
 

@@ -22,7 +22,7 @@ SECONDS: Final = (
 
 
 def cell(concurrency: int, qps: float, wait: float, **other: object) -> SettingsCell:
-    """A cell whose times go with its queue wait; a limiter that is on makes a fifth of it."""
+    """Return a cell whose times are proportional to its queue wait."""
     times = [
         Interval(
             quantity=name, unit=Unit.SECONDS, value=wait * factor, low=wait * factor * 0.8, high=wait * factor * 1.3
@@ -57,7 +57,7 @@ def cell(concurrency: int, qps: float, wait: float, **other: object) -> Settings
 
 
 def example() -> WhatIf:
-    """Three concurrencies by three QPS, the largest beyond what is calibrated."""
+    """Return three concurrencies by three QPS; the largest exceeds the calibrated range."""
     cells = (
         cell(1, 20.0, 14.0),
         cell(1, 100.0, 9.0, is_now=True),

@@ -11,7 +11,7 @@ from typing import Final
 
 Level = float | None
 BAD: Final = 60
-"""Minute in which it becomes bad; for as long."""
+"""Minute at which the fault starts, and also its length in minutes."""
 END: Final = 190
 
 _COUNTER: Final = re.compile(r"_(total|sum|count|bucket)$")
@@ -19,13 +19,13 @@ _COUNTER: Final = re.compile(r"_(total|sum|count|bucket)$")
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """Series by short name, with the level while quiet and while bad, or their very values.
+    """Input series of one alert, and when it must fire and resolve.
 
     Attributes:
-        series: what the alert reads.
-        fires: minutes after it became bad in which it fires at the latest.
-        optional: series without which it fires as well.
-        resolves: minute in which it has resolved at the latest.
+        series: by short name, the levels while quiet and during the fault, or values in promtool's notation.
+        fires: the alert fires at most this many minutes after the fault starts.
+        optional: series that the alert does not need in order to fire.
+        resolves: minute by which the alert must have resolved.
     """
 
     series: Mapping[str, tuple[Level, Level] | str]
@@ -54,7 +54,7 @@ def values(name: str, levels: tuple[Level, Level] | str) -> str:
 
 
 def labelled(name: str, namespace: str) -> str:
-    """A series with the labels that it has in a cluster; the cluster is named as the namespace is."""
+    """Add target labels to a series; the cluster gets the namespace's name."""
     metric, _, own = name.partition("{")
     labels = dict(re.findall(r'(\w+)="([^"]*)"', own))
     common = {"cluster": namespace, "namespace": namespace}
@@ -71,7 +71,7 @@ def labelled(name: str, namespace: str) -> str:
 
 
 def _busy(quiet: float, bad: float, controller: str = "raycluster") -> dict[str, tuple[Level, Level] | str]:
-    """Busy worker seconds a minute."""
+    """Return the series for the given busy worker seconds per minute."""
     return {
         f'workqueue_work_duration_seconds_sum{{controller="{controller}"}}': (quiet, bad),
         f'workqueue_unfinished_work_seconds{{controller="{controller}"}}': (0, 0),
@@ -264,11 +264,11 @@ CASES: Final[Mapping[str, Case]] = {
         {'kuberay_advisor_finding{operator="one",code="contention",severity="warning"}': (None, 1)}, fires=31
     ),
 }
-"""By alert; those that need a time of their own are in the tests."""
+"""Cases by alert name; alerts that need other timing are in the tests."""
 
 
 def without(case: Case) -> Iterator[tuple[str, Case]]:
-    """The same with each series missing in turn, by its name."""
+    """Yield each required series' name, and the case without that series."""
     for missing in case.series:
         if missing not in case.optional:
             left = {name: levels for name, levels in case.series.items() if name != missing}

@@ -16,7 +16,7 @@ _LABEL: Final = re.compile(r'(\w+)="([^"]*)"')
 
 
 def _histogram(name: str, labels: str, seconds: float) -> dict[str, tuple[float, float]]:
-    """Sixty observations a minute, a third of them fast while it is bad."""
+    """Return 60 observations a minute; a third are fast during the fault."""
     return {
         f"{name}_sum{{{labels}}}": (1, seconds),
         f"{name}_count{{{labels}}}": (60, 60),
@@ -41,7 +41,7 @@ WHOLE: Final = Case(
         **_histogram("kuberay_advisor_cluster_start_seconds", 'phase="operator_queue"', 90),
         **_histogram("rest_client_request_size_bytes", 'verb="PUT"', 5000),
         **_histogram("kuberay_advisor_workqueue_queue_duration_seconds", 'controller="raycluster",priority="0"', 90),
-        # Nothing of this verb is asked in all the time.
+        # This verb has no requests at any time.
         'rest_client_rate_limiter_duration_seconds_sum{verb="GET"}': (0, 0),
         'rest_client_rate_limiter_duration_seconds_count{verb="GET"}': (0, 0),
         'rest_client_rate_limiter_duration_seconds_bucket{verb="GET",le="0.005"}': (0, 0),
@@ -59,8 +59,8 @@ WHOLE: Final = Case(
 """An operator with every histogram that rules and dashboards read."""
 
 
-def samples_of(name: str, case: Case) -> dict[int, float]:
-    """The samples of a series by minute: of a counter the sum of its increases."""
+def make_samples(name: str, case: Case) -> dict[int, float]:
+    """Return a series' samples by minute; a counter's increases are accumulated."""
     levels = case.series[name]
     assert not isinstance(levels, str)
     is_counter = re.search(r"_(total|sum|count|bucket)$", name.partition("{")[0]) is not None
@@ -73,13 +73,13 @@ def samples_of(name: str, case: Case) -> dict[int, float]:
     return found
 
 
-def series_of(case: Case, cluster: str, form: str) -> Iterator[WrittenSeries]:
-    """An operator's series with its histograms in a form."""
+def make_series(case: Case, cluster: str, form: str) -> Iterator[WrittenSeries]:
+    """Yield an operator's series with histograms in the given form."""
     parts: dict[frozenset[tuple[str, str]], dict[str, dict[int, float]]] = defaultdict(dict)
     for name in case.series:
         text = labelled(name, cluster)
         labels = {"__name__": text.partition("{")[0], **dict(_LABEL.findall(text))}
-        samples = samples_of(name, case)
+        samples = make_samples(name, case)
         part = _PART.search(labels["__name__"])
         if part is None or form != "native":
             yield WrittenSeries(labels, [(START + 60 * minute, value) for minute, value in samples.items()])

@@ -1,4 +1,4 @@
-"""PromQL as a tree, for checks of rules."""
+"""PromQL syntax trees and known metrics, for static checks of the rules."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -19,14 +19,14 @@ _SERVICE_ROW: Final = re.compile(r"^\| (`kuberay_advisor_.*?`) \| (.*?) \|", re.
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """A series that somebody exposes: its type and its own labels."""
+    """Type and labels of an exposed metric, without the target's labels."""
 
     type: str
     labels: frozenset[str]
 
 
 def known() -> Mapping[str, Known]:
-    """Every family that is documented: the operator's, the sidecar's, the service's."""
+    """Return the documented metric families of operator, sidecar and service."""
     found = {exposed.family.name: Known(exposed.family.type, frozenset(exposed.family.labels)) for exposed in EXPOSED}
     for metric in METRICS:
         found[metric.name] = Known(metric.kind, frozenset(metric.labels))
@@ -36,11 +36,11 @@ def known() -> Mapping[str, Known]:
     return found
 
 
-def metric_of(name: str, families: Mapping[str, Known]) -> Known:
-    """The family of a series; parts of a histogram are counters.
+def lookup_family(name: str, families: Mapping[str, Known]) -> Known:
+    """Return the family of a series; parts of histograms are counters.
 
     Raises:
-        KeyError: nobody exposes it.
+        KeyError: no component exposes the series.
     """
     if name in families:
         return families[name]
@@ -50,12 +50,12 @@ def metric_of(name: str, families: Mapping[str, Known]) -> Known:
 
 
 def is_a(node: object, kind: type) -> bool:
-    """Whether a node is of a kind; what it has is not narrowed, as the parser's types know little of their parts."""
+    """Like `isinstance`, but without narrowing: the parser's type hints are incomplete."""
     return isinstance(node, kind)
 
 
 def walk(node: Any, above: tuple[Any, ...] = ()) -> Iterator[tuple[Any, tuple[Any, ...]]]:
-    """Every node with those above it, nearest last."""
+    """Yield every node with its ancestors, nearest last."""
     yield node, above
     below: list[Any] = []
     match node:

@@ -54,20 +54,20 @@ def _rules(scale: float) -> Rules:
 
 
 def firings(tool: Tool, folder: Path, scale: float, *, sidecar: bool) -> list[Firing]:
-    """What fires over a recording, in order."""
+    """Return the alerts that fire over a recording, earliest first."""
     setup = json.loads((folder / "setup.json").read_text(encoding="utf-8"))
     with tempfile.TemporaryDirectory(prefix="rules-") as name:
         tsdb = Path(name) / "tsdb"
         texts = [with_sidecar(folder, _SIDECAR_SECONDS[scale]) if sidecar else folder, *_up(folder)]
         create_tsdb(tool, texts, tsdb, target=OPERATOR_TARGET)
-        # Blocks have no marks where a series ended, so that it is seen for as long as this.
+        # Blocks have no staleness markers, so a series that ended stays visible for this long.
         lookback = f"--query.lookback-delta={round(60000 / min(scale, 12))}ms"
         with running(tool, tsdb, flags=(lookback,)) as address:
             return fired(address, _rules(scale), setup["start"], setup["end"])
 
 
 def _up(folder: Path) -> Iterator[list[str]]:
-    """The series ``up`` that a Prometheus adds for each scrape, where the recording has none."""
+    """Yield the ``up`` series that Prometheus adds, if the recording lacks it."""
     with gzip.open(folder / "metrics.om.gz", "rt", encoding="utf-8") as file:
         lines = file.readlines()
     if not any(line.startswith("up{") for line in lines):
@@ -76,20 +76,19 @@ def _up(folder: Path) -> Iterator[list[str]]:
 
 
 def expected(folder: Path) -> dict[str, Any]:
-    """The answer of a recording; empty where it has none."""
+    """Return a recording's expected verdict, or {} if it has none."""
     found: dict[str, Any] = json.loads((folder / "expected.json").read_text(encoding="utf-8"))
     return found if found.get("primary") else {}
 
 
 def row(name: str, *cells: str, found: Iterable[Firing]) -> str:
-    """A line of the table."""
     names = ", ".join(f"`{name}`" for name in dict.fromkeys(firing.alert for firing in found))
     return f"| {' | '.join((f'`{name}`', *cells, names or 'nothing'))} |"
 
 
 @contextmanager
 def simulated(workload: Path) -> Iterator[Path]:
-    """An hour of a workload, as a recording."""
+    """Simulate an hour of a workload and yield the recording's folder."""
     with tempfile.TemporaryDirectory(prefix="rules-") as name:
         out = Path(name) / workload.stem
         assert run("simulate", str(workload), "--out", str(out), "--interval", "30s", "--all-series") == 0
@@ -97,7 +96,7 @@ def simulated(workload: Path) -> Iterator[Path]:
 
 
 def has_sidecar(folder: Path) -> bool:
-    """Whether there is a log for one to follow."""
+    """Whether the recording has an operator log, which the sidecar needs."""
     return (folder / "operator.log.gz").is_file()
 
 

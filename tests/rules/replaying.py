@@ -29,14 +29,14 @@ class Firing:
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """Expressions with their ``for`` in seconds, by alert; recorded series are written out."""
+    """Each alert's expression, with recorded series inlined, and ``for`` in seconds."""
 
     alerts: Mapping[str, tuple[str, float]]
     interval_seconds: float
 
     @classmethod
     def of(cls, recording: str, alerts: str) -> "Rules":
-        """From the text of the two rule files."""
+        """Parse the texts of the two rule files."""
         records = {rule["record"]: rule["expr"] for group in _groups(recording) for rule in group["rules"]}
         return cls(
             {
@@ -54,37 +54,37 @@ def _groups(text: str) -> list[dict[str, Any]]:
 
 
 def duration(text: str) -> float:
-    """A duration of Prometheus in seconds."""
+    """Convert a Prometheus duration to seconds."""
     found = _MS.fullmatch(text)
     assert found is not None, text
     return float(found[1]) * _UNITS[found[2]]
 
 
 def inlined(expr: str, records: Mapping[str, str]) -> str:
-    """An expression of series that are scraped alone."""
+    """Replace recorded series by their expressions until only scraped series remain."""
     while RECORDED.search(expr):
         expr = RECORDED.sub(lambda match: f"({records[match[0]]})", expr)
     return expr
 
 
 def fired(address: str, rules: Rules, start: float, end: float) -> list[Firing]:
-    """What fires in a span of time, by when it first did."""
+    """Return the alerts that fire between two times, earliest first."""
     found: list[Firing] = []
     with httpx.Client(base_url=address, trust_env=False, timeout=_SECONDS) as client:
         for name, (expr, hold) in rules.alerts.items():
-            asked = {"query": expr, "start": f"{start}", "end": f"{end}", "step": f"{rules.interval_seconds}"}
-            answer = client.post("/api/v1/query_range", data=asked)
+            params = {"query": expr, "start": f"{start}", "end": f"{end}", "step": f"{rules.interval_seconds}"}
+            answer = client.post("/api/v1/query_range", data=params)
             assert answer.status_code == httpx.codes.OK, (name, answer.text)
             for series in answer.json()["data"]["result"]:
-                since = _held([float(time) for time, _ in series["values"]], hold, rules.interval_seconds)
+                since = _find_firing_time([float(time) for time, _ in series["values"]], hold, rules.interval_seconds)
                 if since is not None:
                     labels = {key: value for key, value in series["metric"].items() if key != "__name__"}
                     found.append(Firing(name, labels, since))
     return sorted(found, key=lambda firing: firing.since)
 
 
-def _held(times: list[float], hold: float, step: float) -> float | None:
-    """When a condition that is true at these times has been so for long enough; None if it never is."""
+def _find_firing_time(times: list[float], hold: float, step: float) -> float | None:
+    """Return when the condition has first held for ``hold`` seconds, or None."""
     active = None
     for before, now in zip([None, *times], times, strict=False):
         if before is None or active is None or now - before > 1.5 * step:

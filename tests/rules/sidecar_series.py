@@ -31,11 +31,11 @@ _LABELS: Final = {"job": "kuberay-advisor-sidecar", "namespace": "kuberay", "ins
 
 
 def with_sidecar(folder: Path, step: float) -> Iterator[str]:
-    """A recording's own series, and its sidecar's at each step of so many seconds."""
+    """Yield a recording's series, then its sidecar's, sampled every ``step`` seconds."""
     with gzip.open(folder / "metrics.om.gz", "rt", encoding="utf-8") as lines:
         yield from (line for line in lines if line != "# EOF\n")
     by_series: dict[str, list[str]] = {}
-    for time, text in _told(folder, step):
+    for time, text in _replay_sidecar(folder, step):
         for family in text_string_to_metric_families(text):
             for sample in family.samples:
                 if sample.name in NAMES:
@@ -47,14 +47,14 @@ def with_sidecar(folder: Path, step: float) -> Iterator[str]:
     yield "# EOF\n"
 
 
-def _told(folder: Path, step: float) -> Iterator[tuple[float, str]]:
-    """What its core tells, once all that came before a time is joined."""
+def _replay_sidecar(folder: Path, step: float) -> Iterator[tuple[float, str]]:
+    """Yield each step's time and the sidecar's metrics after all earlier input."""
     state = KeyState()
     embedded = ReplayOperator(state)
     observer = Observer(
         key_state=state, synced_kinds=lambda: {kind for rules in RULES.values() for kind, _ in rules.watches}
     )
-    starts = _starts(folder)
+    starts = _find_restarts(folder)
     due, last, lines = None, 0.0, list[LogRecord]()
     for time, _, item in pieces(folder):
         while starts and time >= starts[0]:
@@ -79,8 +79,8 @@ def _told(folder: Path, step: float) -> Iterator[tuple[float, str]]:
     yield last + step, _text(observer, last + step)
 
 
-def _starts(folder: Path) -> list[float]:
-    """When the operator's process was started anew: what the sidecar learns from its scrapes."""
+def _find_restarts(folder: Path) -> list[float]:
+    """Return the operator's restart times, which the sidecar reads from scrapes."""
     store = RecordingSource(folder).series(Selection(frozenset({"process_start_time_seconds"}), {}))
     found = sorted({value for series in store for value in series.values})
     return found[1:]

@@ -22,7 +22,6 @@ RULES: Final = ROOT / "rules"
 
 
 def loaded(name: str) -> Any:
-    """One of the committed files."""
     return yaml.safe_load((RULES / name).read_text(encoding="utf-8"))
 
 

@@ -15,11 +15,11 @@ from tests.prometheusserver.server import running
 from tests.prometheusserver.tools import Tool
 from tests.prometheusserver.whatif_requests import instant
 from tests.rules.cases import BAD, CASES
-from tests.rules.histogram_forms import FORMS, MINUTES, START, WHOLE, series_of
+from tests.rules.histogram_forms import FORMS, MINUTES, START, WHOLE, make_series
 from tests.rules.replaying import Rules, fired, inlined
 from tests.support import ROOT
 
-READING: Final = {
+HISTOGRAM_CASES: Final = {
     name: case
     for name, case in CASES.items()
     if any(re.match(r"\w+_(sum|count|bucket)\b", series) for series in case.series)
@@ -31,21 +31,21 @@ READING: Final = {
 def address(prometheus_tool: Tool, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """A server that holds each operator three times, in clusters named by case and form."""
     with running(prometheus_tool, tmp_path_factory.mktemp("tsdb"), flags=FLAGS) as found:
-        cases = {**READING, "whole": WHOLE}
+        cases = {**HISTOGRAM_CASES, "whole": WHOLE}
         write(
             found,
             [
                 series
                 for name, case in cases.items()
                 for form in FORMS
-                for series in series_of(case, f"{name}-{form}", form)
+                for series in make_series(case, f"{name}-{form}", form)
             ],
         )
         yield found
 
 
 def rules() -> tuple[str, str]:
-    """The committed files: recording rules and alerts."""
+    """Return the texts of the committed recording rules and alerts."""
     recording, alerts = ((ROOT / "rules" / name).read_text("utf-8") for name in ("recording.yaml", "alerts.yaml"))
     return recording, alerts
 
@@ -54,8 +54,8 @@ def test_alerts_fire_in_the_same_minute_in_every_form(address: str) -> None:
     found: dict[tuple[str, str], float] = {}
     for firing in fired(address, Rules.of(*rules()), START, START + 60 * (MINUTES - 1)):
         found.setdefault((firing.alert, firing.labels.get("cluster", "")), (firing.since - START) / 60 - BAD)
-    assert "KubeRayWorkersSaturated" in READING
-    for name, case in READING.items():
+    assert "KubeRayWorkersSaturated" in HISTOGRAM_CASES
+    for name, case in HISTOGRAM_CASES.items():
         minutes = {form: found.get((name, f"{name}-{form}")) for form in FORMS}
         assert len(set(minutes.values())) == 1, (name, minutes)
         assert minutes["native"] is not None, name
@@ -63,7 +63,7 @@ def test_alerts_fire_in_the_same_minute_in_every_form(address: str) -> None:
 
 
 def recorded() -> Mapping[str, str]:
-    """What is recorded, as expressions of scraped series."""
+    """Return the recording rules' expressions in terms of scraped series."""
     groups = yaml.safe_load(rules()[0])["groups"]
     records = {rule["record"]: rule["expr"] for group in groups for rule in group["rules"]}
     return {name: inlined(expr, records) for name, expr in records.items()}

@@ -15,17 +15,16 @@ from tests.rules.cases import BAD, CASES, END, Case, labelled, values, without
 from tests.support import ROOT
 
 RULES: Final = ROOT / "rules"
-APART: Final = {"KubeRayNoOperatorScraped", "KubeRayAdviceOpen"}
+TESTED_SEPARATELY: Final = {"KubeRayNoOperatorScraped", "KubeRayAdviceOpen"}
 
 
 @pytest.fixture(scope="module")
 def tool() -> Tool:
-    """The machine's own."""
     return find_or_leave_out("system")
 
 
 def run(tool: Tool, folder: Path, tests: list[dict[str, Any]], interval: str = "1m") -> None:
-    """Run promtool once; its own words where a test fails."""
+    """Run promtool's unit tests; fail with its output if any fails."""
     for name in ("recording.yaml", "alerts.yaml"):
         shutil.copy(RULES / name, folder / name)
     file = folder / "tests.yaml"
@@ -38,8 +37,8 @@ def run(tool: Tool, folder: Path, tests: list[dict[str, Any]], interval: str = "
     assert done.returncode == 0, (done.stdout + done.stderr)[-8000:]
 
 
-def asked(alert: str, namespace: str, minute: int, *, fires: bool) -> dict[str, Any]:
-    """Whether an alert fires in a minute."""
+def expect_alert(alert: str, namespace: str, minute: int, *, fires: bool) -> dict[str, Any]:
+    """Return a promtool test of whether an alert fires at a minute."""
     place = f',cluster="{namespace}"' if "cluster" in ALERTS[alert].labels else ""
     return {
         "expr": f'count(ALERTS{{alertname="{alert}",alertstate="firing"{place}}})',
@@ -48,29 +47,31 @@ def asked(alert: str, namespace: str, minute: int, *, fires: bool) -> dict[str, 
     }
 
 
-def series_of(case: Case, namespace: str) -> list[dict[str, str]]:
-    """As promtool takes them."""
-    return [{"series": labelled(name, namespace), "values": values(name, told)} for name, told in case.series.items()]
+def make_input_series(case: Case, namespace: str) -> list[dict[str, str]]:
+    """Return a case's series in promtool's input format."""
+    return [
+        {"series": labelled(name, namespace), "values": values(name, levels)} for name, levels in case.series.items()
+    ]
 
 
 def test_each_alert_has_a_case() -> None:
-    assert set(CASES) | APART == set(ALERTS)
+    assert set(CASES) | TESTED_SEPARATELY == set(ALERTS)
 
 
 def test_alerts_fire_in_time_and_resolve(tool: Tool, tmp_path: Path) -> None:
     series, tests = [], []
     for name, case in CASES.items():
         namespace = name.lower()
-        series += series_of(case, namespace)
+        series += make_input_series(case, namespace)
         hold = round(seconds(ALERTS[name].hold) / 60)
         tests += [
-            asked(name, namespace, BAD - 1, fires=False),
-            asked(name, namespace, BAD + hold - 1, fires=False),
-            asked(name, namespace, BAD + case.fires, fires=True),
-            asked(name, namespace, case.resolves, fires=False),
+            expect_alert(name, namespace, BAD - 1, fires=False),
+            expect_alert(name, namespace, BAD + hold - 1, fires=False),
+            expect_alert(name, namespace, BAD + case.fires, fires=True),
+            expect_alert(name, namespace, case.resolves, fires=False),
         ]
         labels = ALERTS[name].labels
-        # Each label is there and not empty: one series, counted by all of them.
+        # Every label must be present and non-empty: exactly one series matches all of them.
         own = [f'{label}!=""' for label in labels if label != "cluster"]
         matchers = ",".join([f'alertname="{name}",alertstate="firing",cluster="{namespace}"', *own])
         tests.append(
@@ -88,7 +89,7 @@ def test_alerts_are_silent_without_their_series(tool: Tool, tmp_path: Path) -> N
     for name, case in CASES.items():
         for number, (_, left) in enumerate(without(case)):
             namespace = f"{name.lower()}-{number}"
-            series += series_of(left, namespace)
+            series += make_input_series(left, namespace)
             tests.append(
                 {
                     "expr": f'count(ALERTS{{alertname="{name}",cluster="{namespace}"}})',
@@ -105,20 +106,23 @@ def test_alerts_are_silent_without_their_series(tool: Tool, tmp_path: Path) -> N
 def test_stopped_operator_pages_once(tool: Tool, tmp_path: Path, gone: str) -> None:
     series = [{"series": labelled("up", "one"), "values": f"1+0x59 {gone} 1+0x60"}]
     page = 'count by (alertname) (ALERTS{alertstate="firing",severity="critical"})'
-    one = [{"labels": '{alertname="KubeRayOperatorDown"}', "value": 1}]
-    asks = [
-        *({"expr": page, "eval_time": f"{minute}m", "exp_samples": found} for minute, found in ((60, []), (70, one))),
+    down_samples = [{"labels": '{alertname="KubeRayOperatorDown"}', "value": 1}]
+    expectations = [
+        *(
+            {"expr": page, "eval_time": f"{minute}m", "exp_samples": found}
+            for minute, found in ((60, []), (70, down_samples))
+        ),
         {"expr": page, "eval_time": "130m", "exp_samples": []},
-        asked("KubeRayNoOperatorScraped", "", 100, fires=False),
+        expect_alert("KubeRayNoOperatorScraped", "", 100, fires=False),
     ]
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": asks}])
+    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
 
 
 def test_renamed_job_is_not_an_outage(tool: Tool, tmp_path: Path) -> None:
     jobs = (("kuberay-operator", "1+0x59"), ("ray/kuberay-operator", "_x60 1+0x60"))
-    series = [{"series": labelled(f'up{{job="{job}"}}', "one"), "values": told} for job, told in jobs]
-    asks = [asked("KubeRayOperatorDown", "one", 90, fires=False)]
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": asks}])
+    series = [{"series": labelled(f'up{{job="{job}"}}', "one"), "values": levels} for job, levels in jobs]
+    expectations = [expect_alert("KubeRayOperatorDown", "one", 90, fires=False)]
+    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
 
 
 def test_few_failing_clusters_warn_but_do_not_page(tool: Tool, tmp_path: Path) -> None:
@@ -128,12 +132,12 @@ def test_few_failing_clusters_warn_but_do_not_page(tool: Tool, tmp_path: Path) -
         'controller_runtime_reconcile_total{result="error"}': "0+3x120",
         'controller_runtime_reconcile_total{result="requeue_after"}': " ".join(f"{5 * step}+0x4" for step in range(24)),
     }
-    series = [{"series": labelled(name, "one"), "values": told} for name, told in counts.items()]
-    asks = [
-        asked(name, "one", 90, fires=fires)
+    series = [{"series": labelled(name, "one"), "values": levels} for name, levels in counts.items()]
+    expectations = [
+        expect_alert(name, "one", 90, fires=fires)
         for name, fires in (("KubeRayErrorStorm", False), ("KubeRayReconcilesFail", True))
     ]
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": asks}])
+    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
 
 
 def test_embedded_controllers_are_excluded(tool: Tool, tmp_path: Path) -> None:
@@ -143,12 +147,12 @@ def test_embedded_controllers_are_excluded(tool: Tool, tmp_path: Path) -> None:
         f'controller_runtime_reconcile_total{{{own},result="success"}}': (600, 600),
         f"workqueue_depth{{{own}}}": (9, 9),
     }
-    asks = [
-        asked("KubeRayErrorStorm", "one", BAD + storm.fires, fires=True),
+    expectations = [
+        expect_alert("KubeRayErrorStorm", "one", BAD + storm.fires, fires=True),
         {"expr": "controller:workqueue_depth:sum", "eval_time": "0m", "exp_samples": []},
     ]
-    series = series_of(Case({**storm.series, **levels}, storm.fires), "one")
-    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": asks}])
+    series = make_input_series(Case({**storm.series, **levels}, storm.fires), "one")
+    run(tool, tmp_path, [{"interval": "1m", "input_series": series, "promql_expr_test": expectations}])
     assert (RULES / "prometheusrule.yaml").read_text(encoding="utf-8").count('"advisor-.*"') == 1
 
 
@@ -162,15 +166,16 @@ def test_no_target_fires_after_ten_minutes_and_resolves(tool: Tool, tmp_path: Pa
                 "interval": "1m",
                 "input_series": [{"series": labelled("up", "one"), "values": "_x30 1+0x30"}],
                 "promql_expr_test": [
-                    asked(name, "", minute, fires=fires) for minute, fires in ((9, False), (11, True), (40, False))
+                    expect_alert(name, "", minute, fires=fires)
+                    for minute, fires in ((9, False), (11, True), (40, False))
                 ],
             }
         ],
     )
 
 
-def filled_in(template: str, values: dict[str, str]) -> str:
-    """A description with the values that an alert of the test has."""
+def fill_template(template: str, values: dict[str, str]) -> str:
+    """Substitute the values into an alert's annotation template."""
     for name, value in values.items():
         template = template.replace(f"{{{{ {name} }}}}", value)
     return template
@@ -183,8 +188,10 @@ def test_open_advice_fires_after_three_days_and_resolves(tool: Tool, tmp_path: P
         {"series": labelled(direction % "qps", "kuberayadviceopen"), "values": "0+0x130"},
     ]
     hours = ((9, False), (10 + 71, False), (10 + 73, True), (120, False))
-    asks = [asked("KubeRayAdviceOpen", "kuberayadviceopen", 60 * hour, fires=fires) for hour, fires in hours]
-    run(tool, tmp_path, [{"interval": "1h", "input_series": series, "promql_expr_test": asks}], "1h")
+    expectations = [
+        expect_alert("KubeRayAdviceOpen", "kuberayadviceopen", 60 * hour, fires=fires) for hour, fires in hours
+    ]
+    run(tool, tmp_path, [{"interval": "1h", "input_series": series, "promql_expr_test": expectations}], "1h")
 
 
 def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path) -> None:
@@ -198,7 +205,7 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
             {
                 "interval": "1m",
                 "input_series": [
-                    *series_of(saturated, "ns"),
+                    *make_input_series(saturated, "ns"),
                     {"series": labelled(finding, "ns"), "values": "1+0x200"},
                 ],
                 "alert_rule_test": [
@@ -216,7 +223,7 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
                                 },
                                 "exp_annotations": {
                                     "summary": memory.summary,
-                                    "description": filled_in(
+                                    "description": fill_template(
                                         memory.description,
                                         {
                                             "$labels.pod": "operator-0",
@@ -244,7 +251,7 @@ def test_annotations_render_labels_values_and_runbook(tool: Tool, tmp_path: Path
                                 },
                                 "exp_annotations": {
                                     "summary": advisor.summary,
-                                    "description": filled_in(
+                                    "description": fill_template(
                                         advisor.description, {"$labels.operator": "one", "$labels.code": "contention"}
                                     ),
                                     "runbook_url": GUIDE,

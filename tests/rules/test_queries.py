@@ -14,7 +14,7 @@ from scripts.embedded_controllers import EMBEDDED_RECORD
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS
 from scripts.rules.model import Alert, Record
 from scripts.rules.rendering import Settings, render_query, seconds
-from tests.rules.queries import TARGET, is_a, known, metric_of, walk
+from tests.rules.queries import TARGET, is_a, known, lookup_family, walk
 from tests.rules.replaying import RECORDED
 from tests.support import ROOT
 
@@ -27,17 +27,16 @@ LEVELS: Final = {
     "operator": ("cluster", "namespace", "job"),
     "container": ("cluster", "namespace", "pod", "container"),
 }
-COUNTING: Final = {"rate", "increase"}
-OF_GAUGES: Final = {"delta", "changes", "max_over_time", "min_over_time", "avg_over_time", "present_over_time"}
+COUNTER_FUNCTIONS: Final = {"rate", "increase"}
+GAUGE_FUNCTIONS: Final = {"delta", "changes", "max_over_time", "min_over_time", "avg_over_time", "present_over_time"}
 
 
 def nodes(rule: Record | Alert) -> Iterator[tuple[Any, tuple[Any, ...]]]:
-    """The nodes of its expression; what does not parse raises."""
     return walk(promql.parse(render_query(rule, Settings())))
 
 
 def rules(kind: type = object) -> pytest.MarkDecorator:
-    """Each rule as a parameter."""
+    """Parametrize a test with every rule of the given type."""
     found = [rule for rule in RULES if isinstance(rule, kind)]
     return pytest.mark.parametrize("rule", found, ids=lambda rule: rule.name)
 
@@ -59,11 +58,11 @@ def test_series_exist_with_their_labels(rule: Record | Alert) -> None:
             continue
         assert node.name is not None
         if node.name in recorded:
-            # Replay writes recorded series out, which matchers and ranges would not survive.
+            # Replay inlines recorded series as expressions, which cannot take matchers or ranges.
             assert node.matchers.matchers == []
             assert node.offset is None
             continue
-        labels = metric_of(node.name, FAMILIES).labels | TARGET
+        labels = lookup_family(node.name, FAMILIES).labels | TARGET
         assert {matcher.name for matcher in node.matchers.matchers} <= labels
 
 
@@ -90,13 +89,13 @@ def test_functions_and_ranges_fit_the_metric_type(rule: Record | Alert) -> None:
         if is_a(node, promql.MatrixSelector):
             assert node.range >= timedelta(minutes=5)
             function = above[-1].func.name
-            kind = metric_of(node.vector_selector.name, FAMILIES).type
-            assert function in (COUNTING if kind in {"counter", "histogram"} else OF_GAUGES), function
+            kind = lookup_family(node.vector_selector.name, FAMILIES).type
+            assert function in (COUNTER_FUNCTIONS if kind in {"counter", "histogram"} else GAUGE_FUNCTIONS), function
             if kind == "histogram":
                 assert above[-2].func.name.startswith("histogram_")
         elif is_a(node, promql.VectorSelector) and not RECORDED.fullmatch(node.name):
             is_ranged = any(is_a(ancestor, promql.MatrixSelector) for ancestor in above)
-            assert is_ranged or metric_of(node.name, FAMILIES).type == "gauge", node.name
+            assert is_ranged or lookup_family(node.name, FAMILIES).type == "gauge", node.name
 
 
 @rules()
@@ -163,7 +162,7 @@ def test_every_alert_has_a_comparison_or_absence_check(rule: Alert) -> None:
             return
         top = top.expr if is_a(top, promql.ParenExpr) else top.lhs
     if is_a(top, promql.AggregateExpr):
-        assert rule.name == "KubeRayClustersNotProvisioned"  # a count of what is false
+        assert rule.name == "KubeRayClustersNotProvisioned"  # counts the series with condition="false"
     elif is_a(top, promql.Call):
         assert top.func.name == "absent"
     else:

@@ -29,7 +29,7 @@ NO_ALERT: Final = {
     "restart-resync-1.8.0": "is the same with another release",
     "verbose-log": "is loaded for less time than what holds for ten minutes needs",
 }
-"""Recordings with an expected finding of which no alert fires, and why."""
+"""Recordings whose expected finding fires no alert, with the reason."""
 HOURS: Final = {
     "healthy-hour": set[str](),
     "hot-key-hour": {"KubeRayOneReconcileTakesLong"},
@@ -41,7 +41,6 @@ WITH_SIDECAR: Final = {"starved-hour"}
 
 
 def recordings() -> list[str]:
-    """Names of those to play."""
     if not ALL:
         return list(SOME)
     return sorted(shared_recordings(SHARED))
@@ -49,7 +48,6 @@ def recordings() -> list[str]:
 
 @pytest.fixture(scope="module")
 def tool() -> Tool:
-    """The machine's own."""
     return find_or_leave_out("system")
 
 
@@ -77,7 +75,7 @@ def test_simulated_hour_fires_the_expected_alerts(name: str, tool: Tool) -> None
     with simulated(WORKLOADS / f"{name}.yaml") as folder:
         found = {firing.alert for firing in firings(tool, folder, 1.0, sidecar=name in WITH_SIDECAR)}
     assert found >= HOURS[name]
-    # What else fires is muted by one that is meant, or is a plain consequence.
+    # Any other alert must be muted by an expected one, or be a direct consequence.
     others = {
         alert
         for alert in found - HOURS[name]
