@@ -29,8 +29,8 @@ _OPTIONS: Final = (
     "--disable-sync",
 )
 _TIMEOUT_MS: Final = 1000 * HANG_SECONDS / 2
-_HIGHEST: Final = 6000
-"""Pixels of a page that a picture shows at most."""
+_MAX_SCREENSHOT_HEIGHT: Final = 6000
+"""Maximum height of a screenshot, in pixels."""
 _VIOLATIONS: Final = """
 window.violations = [];
 window.alert = () => window.violations.push("a script of a name ran");
@@ -42,17 +42,17 @@ document.addEventListener("securitypolicyviolation", (event) => {
 
 @dataclass
 class Watch:
-    """What a page complained about."""
+    """Collects a page's errors and warnings."""
 
     said: list[str] = field(default_factory=list)
 
     def watch(self, page: Page) -> None:
-        """Note errors of scripts, of the policy, and what could not be loaded."""
+        """Record console warnings, console errors and uncaught exceptions."""
         page.on("console", self._heard)
         page.on("pageerror", self._failed)
 
     def _heard(self, message: ConsoleMessage) -> None:
-        # An error page is an answer, about which the browser complains too.
+        # The browser also logs an error for an expected error page.
         if message.type in ("error", "warning") and "Failed to load resource" not in message.text:
             self.said.append(message.text)
 
@@ -61,15 +61,15 @@ class Watch:
 
 
 def needed(name: str, found: str | Path | None) -> str:
-    """Where something is that these tests need; without it they are skipped, and fail in CI (CI=true)."""
+    """Return a required tool's path; if missing, skip, or fail with CI=true."""
     if found is not None and Path(found).exists():
         return str(found)
     return leave_out(os.environ, f"the browser tests need {name}; `make test` sets it up")
 
 
 @contextmanager
-def started() -> Iterator[Browser]:
-    """One Chromium, Debian's."""
+def launch_chromium() -> Iterator[Browser]:
+    """Launch Debian's Chromium."""
     path = needed("chromium", shutil.which("chromium"))
     expect.set_options(timeout=_TIMEOUT_MS)
     with sync_playwright() as playwright:
@@ -81,31 +81,35 @@ def started() -> Iterator[Browser]:
 
 
 @contextmanager
-def served(app: Flask, port: int = 0) -> Iterator[str]:
-    """The application at an address of this machine, without "/" at its end; stopped afterwards."""
+def serve_app(app: Flask, port: int = 0) -> Iterator[str]:
+    """Serve the application on loopback; yield its URL without a trailing slash."""
     server: Any = create_server(app, host="127.0.0.1", port=port, threads=4, clear_untrusted_proxy_headers=True)
     thread = threading.Thread(target=server.run, daemon=True)
     thread.start()
     try:
         yield f"http://127.0.0.1:{server.effective_port}"
     finally:
-        # In its own thread, and with the connections that the browser holds open: nothing answers any more.
+        # Close in the server's thread, including the browser's open connections, so that nothing responds.
         server.trigger.pull_trigger(lambda: close_all(server._map))
         thread.join(timeout=HANG_SECONDS)
         server.task_dispatcher.shutdown()
 
 
-def taken(page: Page, name: str) -> None:
-    """A picture of the page, to be looked at."""
+def save_screenshot(page: Page, name: str) -> None:
     SCREENSHOTS.mkdir(parents=True, exist_ok=True)
     size = page.evaluate("({width: innerWidth, height: document.documentElement.scrollHeight})")
-    clip: FloatRect = {"x": 0.0, "y": 0.0, "width": size["width"], "height": min(size["height"], _HIGHEST)}
+    clip: FloatRect = {
+        "x": 0.0,
+        "y": 0.0,
+        "width": size["width"],
+        "height": min(size["height"], _MAX_SCREENSHOT_HEIGHT),
+    }
     page.screenshot(path=SCREENSHOTS / f"{name}.jpg", type="jpeg", quality=80, full_page=True, clip=clip)
 
 
 @contextmanager
-def opened(browser: Browser, watch: Watch, **options: Any) -> Iterator[Page]:
-    """A page of a context of its own, which is watched."""
+def open_page(browser: Browser, watch: Watch, **options: Any) -> Iterator[Page]:
+    """Open a watched page in a new browser context."""
     context = browser.new_context(**options)
     try:
         context.add_init_script(_VIOLATIONS)

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from playwright.sync_api import Browser
 
-from tests.browser.chromium import Watch, opened, started
+from tests.browser.chromium import Watch, launch_chromium, open_page
 from tests.served import port_of
 from tests.support import ROOT, until
 
@@ -21,7 +21,7 @@ _DEMO: Final = (sys.executable, "-c", "from advisor.cli import main; main()", "d
 
 
 class Picture(NamedTuple):
-    """What is taken: an address of the demo, and the size of the window in pixels."""
+    """A path of the demo, and the window size in pixels."""
 
     path: str
     width: int
@@ -36,13 +36,12 @@ SHOWN: Final = {
 
 
 def main() -> int:
-    """Write all pictures."""
     with tempfile.TemporaryDirectory() as folder:
         log = Path(folder) / "told"
         with log.open("w") as file, subprocess.Popen(_DEMO, stderr=file, cwd=folder) as process:
             try:
                 until(lambda: "from now on two simulated operators are live" in log.read_text(), 120.0)
-                with started() as browser:
+                with launch_chromium() as browser:
                     _take(browser, f"http://127.0.0.1:{port_of(log)}")
             finally:
                 process.terminate()
@@ -51,7 +50,7 @@ def main() -> int:
 
 def _take(browser: Browser, address: str) -> None:
     PICTURES.mkdir(parents=True, exist_ok=True)
-    with opened(browser, Watch(), base_url=address, timezone_id="UTC", color_scheme="light") as page:
+    with open_page(browser, Watch(), base_url=address, timezone_id="UTC", color_scheme="light") as page:
         for name, picture in SHOWN.items():
             page.set_viewport_size({"width": picture.width, "height": picture.height})
             page.goto(picture.path)

@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 
 from advisor.analysis.fleet import summarise_report
 from advisor.report.rendering.json_report import render_json
-from tests.browser.chromium import Watch, opened, served
+from tests.browser.chromium import Watch, open_page, serve_app
 from tests.report.hostile import hostile
 from tests.web.running_service import NOW, World, failure, report, target
 
@@ -28,10 +28,10 @@ HOSTILE: Final = [
 
 
 @contextmanager
-def reading(browser: Browser, world: World, path: str, **options: Any) -> Iterator[Page]:
-    """A page of a service before a history; at its end nothing was complained about."""
+def visit(browser: Browser, world: World, path: str, **options: Any) -> Iterator[Page]:
+    """Open a page; on exit, assert no errors and no policy violations."""
     watch = Watch()
-    with served(world.app()) as address, opened(browser, watch, base_url=address, **options) as page:
+    with serve_app(world.app()) as address, open_page(browser, watch, base_url=address, **options) as page:
         page.clock.install()
         page.goto(path)
         yield page
@@ -39,16 +39,14 @@ def reading(browser: Browser, world: World, path: str, **options: Any) -> Iterat
         assert watch.said == []
 
 
-def analysed(count: int = 2) -> World:
-    """A history of one operator."""
+def make_world(count: int = 2) -> World:
     world = World(targets=[target("one")])
     for index in range(count):
         world.analysed("one", NOW - 600.0 + 60.0 * index)
     return world
 
 
-def moved(page: Page, milliseconds: int = PERIOD_MS) -> None:
-    """So much time goes by for the page."""
+def advance_clock(page: Page, milliseconds: int = PERIOD_MS) -> None:
     page.clock.fast_forward(milliseconds)
 
 
@@ -60,18 +58,17 @@ def record_fetches(page: Page) -> list[str]:
 
 
 def mark(page: Page) -> None:
-    """Something that a reload would lose."""
+    """Set a flag that a reload would clear."""
     page.evaluate("window.marked = true")
 
 
 def is_marked(page: Page) -> bool:
-    """Whether the page was not loaded anew."""
     return page.evaluate("window.marked === true") is True
 
 
 class TestTimes:
     def test_times_are_local_with_utc_in_the_title(self, browser: Browser) -> None:
-        with reading(browser, analysed(), "/operators/one", timezone_id="America/New_York") as page:
+        with visit(browser, make_world(), "/operators/one", timezone_id="America/New_York") as page:
             time = page.locator("time").first
             expect(time).to_have_text(re.compile(r"^2026-\d\d-\d\d \d\d:\d\d:\d\d GMT-5$"))
             title = time.get_attribute("title")
@@ -82,8 +79,8 @@ class TestTimes:
 
     def test_times_are_utc_without_scripts(self, browser: Browser) -> None:
         with (
-            served(analysed().app()) as address,
-            opened(browser, Watch(), base_url=address, java_script_enabled=False) as page,
+            serve_app(make_world().app()) as address,
+            open_page(browser, Watch(), base_url=address, java_script_enabled=False) as page,
         ):
             page.goto("/operators/one")
             expect(page.locator("time").first).to_have_text(re.compile(" UTC$"))
@@ -92,8 +89,8 @@ class TestTimes:
 
 class TestRefresh:
     def test_new_report_appears_and_keeps_scroll_focus_and_open_details(self, browser: Browser) -> None:
-        world = analysed()
-        with reading(browser, world, "/operators/one") as page:
+        world = make_world()
+        with visit(browser, world, "/operators/one") as page:
             mark(page)
             rows = page.locator("#history tbody tr")
             expect(rows).to_have_count(2)
@@ -104,7 +101,7 @@ class TestRefresh:
             link.focus()
             page.evaluate("window.scrollTo(0, 300)")
             world.analysed("one", NOW - 5.0)
-            moved(page)
+            advance_clock(page)
             expect(rows).to_have_count(3)
             expect(opened_one).to_have_attribute("open", "")
             assert page.evaluate("window.scrollY") == 300
@@ -115,11 +112,11 @@ class TestRefresh:
     def test_first_report_adds_sections_without_reload(self, browser: Browser) -> None:
         world = World(targets=[target("one")])
         world.store.add_failure("one", NOW - 5.0, failure())
-        with reading(browser, world, "/operators/one") as page:
+        with visit(browser, world, "/operators/one") as page:
             mark(page)
             expect(page.locator("#data")).to_be_visible()
             world.analysed("one", NOW - 1.0)
-            moved(page)
+            advance_clock(page)
             expect(page.locator("#advice")).to_be_visible()
             expect(page.locator(".live-chart").first).to_be_visible()
             expect(page.locator(".live-bar")).to_have_count(1)
@@ -127,83 +124,83 @@ class TestRefresh:
             assert is_marked(page)
 
     def test_refresh_keeps_typed_text(self, browser: Browser) -> None:
-        world = analysed()
-        with reading(browser, world, "/") as page:
+        world = make_world()
+        with visit(browser, world, "/") as page:
             field = page.locator("input[name=q]")
             field.fill("tea")
             world.analysed("two", NOW - 5.0)
             with page.expect_response("**/"):
-                moved(page)
+                advance_clock(page)
             expect(page.locator(".live-state")).to_be_visible()
             expect(field).to_be_focused()
             field.blur()
-            moved(page)
+            advance_clock(page)
             expect(page.locator("#operators tbody tr")).to_have_count(2)
             expect(field).to_have_value("tea")
 
     def test_pause_stops_requests_across_pages_until_resume(self, browser: Browser) -> None:
-        world = analysed()
-        with reading(browser, world, "/") as page:
+        world = make_world()
+        with visit(browser, world, "/") as page:
             page.get_by_role("button", name="Pause").click()
             expect(page.locator(".live-state")).to_contain_text("Paused")
             page.goto("/operators/one")
             expect(page.locator(".live-state")).to_contain_text("Paused")
             fetches = record_fetches(page)
             world.analysed("one", NOW - 5.0)
-            moved(page, 10 * PERIOD_MS)
+            advance_clock(page, 10 * PERIOD_MS)
             assert fetches == []
             page.get_by_role("button", name="Resume").click()
             expect(page.locator("#history tbody tr")).to_have_count(3)
             expect(page.locator(".live-state")).to_contain_text("Live")
 
     def test_hidden_page_stops_requests_until_visible(self, browser: Browser) -> None:
-        world = analysed()
+        world = make_world()
         hide = "Object.defineProperty(document, 'hidden', {value: %s, configurable: true});"
         hide += "document.dispatchEvent(new Event('visibilitychange'))"
-        with reading(browser, world, "/operators/one") as page:
+        with visit(browser, world, "/operators/one") as page:
             page.evaluate(hide % "true")
             fetches = record_fetches(page)
             world.analysed("one", NOW - 5.0)
-            moved(page, 10 * PERIOD_MS)
+            advance_clock(page, 10 * PERIOD_MS)
             assert fetches == []
             page.evaluate(hide % "false")
             expect(page.locator("#history tbody tr")).to_have_count(3)
             assert fetches
 
     def test_stopped_service_shows_notice_until_it_returns(self, browser: Browser) -> None:
-        world = analysed()
-        with opened(browser, Watch()) as page:
+        world = make_world()
+        with open_page(browser, Watch()) as page:
             page.clock.install()
-            with served(world.app()) as address:
+            with serve_app(world.app()) as address:
                 page.goto(f"{address}/operators/one")
                 expect(page.locator(".live-bar")).to_be_visible()
             notice = page.locator(".notice")
             expect(notice).to_be_hidden()
-            moved(page)
+            advance_clock(page)
             expect(notice).to_have_text(re.compile(r"not answer.*\d:\d\d"))
             expect(page.locator(".live-state")).to_contain_text("Waiting")
             expect(page.locator("#advice")).to_be_visible()
             world.analysed("one", NOW - 5.0)
-            with served(world.app(), port=int(address.rpartition(":")[2])):
-                moved(page, 4 * PERIOD_MS)
+            with serve_app(world.app(), port=int(address.rpartition(":")[2])):
+                advance_clock(page, 4 * PERIOD_MS)
                 expect(page.locator("#history tbody tr")).to_have_count(3)
                 expect(notice).to_be_hidden()
 
     def test_refresh_with_404_shows_notice_and_keeps_content(self, browser: Browser) -> None:
-        world = analysed()
-        with opened(browser, Watch()) as page, served(world.app()) as address:
+        world = make_world()
+        with open_page(browser, Watch()) as page, serve_app(world.app()) as address:
             page.clock.install()
             page.goto(f"{address}/operators/one")
             page.route("**/operators/one", lambda route: route.fulfill(status=404, body="none"))
-            moved(page)
+            advance_clock(page)
             expect(page.locator(".notice")).to_contain_text("not exist")
             expect(page.locator("#advice")).to_be_visible()
 
 
 @pytest.fixture(scope="class")
 def charts(browser: Browser) -> Iterator[Page]:
-    """An operator with charts."""
-    with reading(browser, analysed(), "/operators/one", timezone_id="Asia/Kolkata") as page:
+    """An operator's page with its charts drawn."""
+    with visit(browser, make_world(), "/operators/one", timezone_id="Asia/Kolkata") as page:
         page.locator("#timeline summary").click()
         page.wait_for_function("() => document.querySelector('#timeline details .u-over').clientWidth > 200")
         yield page
@@ -212,7 +209,6 @@ def charts(browser: Browser) -> Iterator[Page]:
 class TestCharts:
     @staticmethod
     def chart(page: Page, title: str = "Workers: raycluster") -> Locator:
-        """The figure of a chart."""
         return page.locator("figure", has=page.locator("figcaption", has_text=title))
 
     def test_keyboard_reads_values_and_zooms(self, charts: Page) -> None:
@@ -267,7 +263,7 @@ class TestCharts:
 
 
 def test_copy_button_copies_the_patch(browser: Browser) -> None:
-    with reading(browser, analysed(), "/operators/one", permissions=["clipboard-read", "clipboard-write"]) as page:
+    with visit(browser, make_world(), "/operators/one", permissions=["clipboard-read", "clipboard-write"]) as page:
         page.locator("#advice .copy").first.click()
         expect(page.locator("#advice .copy").first).to_have_text("Copied")
         assert page.evaluate("navigator.clipboard.readText()") == page.locator("#advice pre").first.text_content()
@@ -280,7 +276,7 @@ def test_markup_in_operator_name_stays_text(browser: Browser) -> None:
         world.analysed(name, NOW - 10.0)
         world.store.add_failure(name, NOW - 1.0, failure(name, name))
         world.store.add_change(name, NOW - 20.0, name, 1.0, 2.0)
-    with reading(browser, world, "/", viewport={"width": 360, "height": 800}) as page:
+    with visit(browser, world, "/", viewport={"width": 360, "height": 800}) as page:
         links = [link.get_attribute("href") or "" for link in page.locator("#operators tbody th a").all()]
         assert len(links) == len(HOSTILE)
         for path in ("/", "/data", *links):
@@ -288,7 +284,7 @@ def test_markup_in_operator_name_stays_text(browser: Browser) -> None:
             expect(page.locator(".live-bar")).to_be_visible()
             if path in ("/", links[0]):
                 with page.expect_response(lambda answer: answer.request.resource_type == "fetch"):
-                    moved(page)
+                    advance_clock(page)
                 expect(page.locator(".live-state")).to_contain_text("Live")
             assert page.locator("body script, img, iframe").count() == 0
             assert page.evaluate("window.violations") == [], path
@@ -309,21 +305,21 @@ def test_markup_in_report_stays_text(browser: Browser) -> None:
     bad = msgspec.structs.replace(bad, operator="one", timeline=msgspec.structs.replace(timeline, series=series))
     world = World()
     world.store.add_report("one", NOW - 5.0, summarise_report(report("one")), render_json(bad).encode())
-    with reading(browser, world, "/operators/one") as page:
+    with visit(browser, world, "/operators/one") as page:
         expect(page.locator(".live-chart").first).to_be_visible()
         assert page.locator("body script, img").count() == 0
 
 
 def test_exported_page_is_self_contained(browser: Browser, tmp_path: Path) -> None:
-    answer = analysed().client().get("/operators/one?export=html")
+    answer = make_world().client().get("/operators/one?export=html")
     file = tmp_path / "page.html"
     file.write_bytes(answer.data)
     watch = Watch()
-    with opened(browser, watch) as page:
-        asked: list[str] = []
-        page.on("request", lambda request: asked.append(request.url))
+    with open_page(browser, watch) as page:
+        requested: list[str] = []
+        page.on("request", lambda request: requested.append(request.url))
         page.goto(file.as_uri())
         assert page.locator("svg.chart:visible").count() > 0
         assert page.locator("script, form, .live-bar, [data-chart]").count() == 0
-        assert asked == [file.as_uri()]
+        assert requested == [file.as_uri()]
     assert watch.said == []

@@ -10,11 +10,11 @@ import pytest
 from playwright.sync_api import Browser, Page
 
 from advisor.model.finding import FindingCode, Severity
-from tests.browser.chromium import MODULES, Watch, needed, opened, served, taken
+from tests.browser.chromium import MODULES, Watch, needed, open_page, save_screenshot, serve_app
 from tests.web.running_service import NOW, World, failure, target
-from tests.web.sidecar_history import kept, key, keys_view, queue_view
+from tests.web.sidecar_history import key, keys_view, queue_view, store_views
 
-# Every page: one line for each, also for what it looks like with nothing to show.
+# Every page, including its empty states.
 PAGES: Final = {
     "fleet": "/",
     "fleet-none-found": "/?q=nothing",
@@ -70,8 +70,8 @@ UNSEEN_FOCUS: Final = """
 """
 
 
-def filled() -> World:
-    """A history with an operator that is analysed, one that fails since, one that never was, and one that is well."""
+def make_world() -> World:
+    """Build a history with saturated, failing, never analysed and healthy operators."""
     targets = [
         target("team-a"),
         target("team-b", failures=3, last_failure=failure("timed out after 10 s")),
@@ -80,12 +80,12 @@ def filled() -> World:
     ]
     world = World(targets=targets, kind="sidecar")
     busy = (1.0, 9.0, 16.0)
-    kept(
+    store_views(
         world,
         [keys_view(key("a/rc-1", busy_seconds), key("b/rc-2", 4.0), rest=busy_seconds) for busy_seconds in busy],
         operator="keyed",
     )
-    kept(
+    store_views(
         world,
         [queue_view(("0", 2, 0.1, 10 * step), ("-100", 9, 15.0 * step, 3)) for step in range(5)],
         operator="queued",
@@ -102,7 +102,7 @@ def filled() -> World:
 
 
 class Tabs:
-    """A page with scripts and one without, which all tests of this file go through."""
+    """Two pages shared by all tests: with and without scripts."""
 
     def __init__(self, browser: Browser, stack: ExitStack, address: str) -> None:
         self.address = address
@@ -110,11 +110,11 @@ class Tabs:
         self._pages: dict[bool, tuple[Page, Watch]] = {}
 
     def at(self, path: str, *, scripts: bool) -> tuple[Page, Watch]:
-        """A page that shows a path, and what it complains about."""
+        """Load a path; return the page and its error collector."""
         if scripts not in self._pages:
             watch = Watch()
             options: dict[str, Any] = {"java_script_enabled": scripts, "base_url": self.address}
-            self._pages[scripts] = (self._stack.enter_context(opened(self._browser, watch, **options)), watch)
+            self._pages[scripts] = (self._stack.enter_context(open_page(self._browser, watch, **options)), watch)
         page, watch = self._pages[scripts]
         watch.said.clear()
         page.emulate_media(color_scheme="light")
@@ -127,9 +127,8 @@ class Tabs:
 
 @pytest.fixture(scope="module")
 def tabs(browser: Browser) -> Iterator[Tabs]:
-    """Pages before one filled history."""
     with ExitStack() as stack:
-        yield Tabs(browser, stack, stack.enter_context(served(filled().app())))
+        yield Tabs(browser, stack, stack.enter_context(serve_app(make_world().app())))
 
 
 @pytest.mark.parametrize("scripts", [True, False], ids=["scripts", "plain"])
@@ -148,7 +147,7 @@ def test_page_fits_every_theme_and_width_without_errors(tabs: Tabs, name: str, s
         assert over <= 0, f"{theme} {width}: {over} pixels too wide"
         assert page.evaluate(CUT_TABLES) == [], width
         if (theme, width) in pictured:
-            taken(page, f"{name}-{'scripts' if scripts else 'plain'}-{theme}-{width}")
+            save_screenshot(page, f"{name}-{'scripts' if scripts else 'plain'}-{theme}-{width}")
     live, pictures = page.locator(".live-chart").count(), page.locator("svg[data-chart]").count()
     assert live == (pictures if scripts else 0)
     unfolded = page.locator("svg[data-chart]:not(details:not([open]) *)").count()
@@ -196,7 +195,7 @@ def test_a_long_name_wraps_between_its_parts(browser: Browser) -> None:
       return range.getClientRects().length;
     })"""
     phone = {"width": WIDTHS[0], "height": HEIGHT}
-    with served(world.app()) as address, opened(browser, Watch(), viewport=phone) as page:
+    with serve_app(world.app()) as address, open_page(browser, Watch(), viewport=phone) as page:
         page.goto(address)
         link = page.locator("tbody th a")
         assert link.inner_text() == name
@@ -211,6 +210,6 @@ def test_print_view_is_light_with_static_charts_and_no_controls(tabs: Tabs) -> N
         assert page.locator(":is(.live-chart, .live-bar, nav, form, button):visible").count() == 0
         assert page.evaluate("getComputedStyle(document.body).backgroundColor") == "rgb(255, 255, 255)"
         page.set_viewport_size({"width": 794, "height": 1123})
-        taken(page, "operator-paper")
+        save_screenshot(page, "operator-paper")
     finally:
         page.emulate_media(media="screen")

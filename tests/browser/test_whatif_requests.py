@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from advisor.analysis.whatif.job_queue import JobQueueRules
-from tests.browser.chromium import Watch, opened, served, taken
+from tests.browser.chromium import Watch, open_page, save_screenshot, serve_app
 from tests.support import HANG_SECONDS, until
 from tests.web.whatif_requests import Asking, Clocked, Played, played, results
 
@@ -13,7 +13,7 @@ Stage = tuple[Asking, list[Played]]
 
 @pytest.fixture
 def stage() -> Iterator[Stage]:
-    """A watched operator, and what-ifs with processes that the test plays."""
+    """A watched operator, and a what-if runner with fake processes."""
     whatifs, begun = played(JobQueueRules(at_a_time=1, most_waiting=1), Clocked())
     world = Asking(whatifs=whatifs)
     world.watched()
@@ -23,8 +23,7 @@ def stage() -> Iterator[Stage]:
     assert whatifs.stop(HANG_SECONDS)
 
 
-def asked(page: Page, workers: str) -> None:
-    """Fill in the form and send it."""
+def submit_form(page: Page, workers: str) -> None:
     page.locator("input[name=concurrency]").fill(workers)
     page.locator("form.ask button").click()
     page.wait_for_url("**/what-if/one?*")
@@ -33,12 +32,12 @@ def asked(page: Page, workers: str) -> None:
 def test_forecast_appears_without_reload_even_when_paused(browser: Browser, stage: Stage) -> None:
     world, begun = stage
     watch = Watch()
-    with served(world.app()) as address, opened(browser, watch, base_url=address) as page:
+    with serve_app(world.app()) as address, open_page(browser, watch, base_url=address) as page:
         page.goto("/what-if/one")
         page.get_by_role("button", name="Pause").click()
         tables = page.locator("main table")
         before = tables.all_text_contents()
-        asked(page, "4")
+        submit_form(page, "4")
         until(lambda: begun)
         page.evaluate("window.marked = true")
         begun[0].finish()
@@ -50,16 +49,19 @@ def test_forecast_appears_without_reload_even_when_paused(browser: Browser, stag
             page.emulate_media(color_scheme=theme)
             page.set_viewport_size({"width": width, "height": 900})
             assert page.evaluate("document.documentElement.scrollWidth <= innerWidth"), width
-            taken(page, f"what-if-answered-{theme}-{width}")
+            save_screenshot(page, f"what-if-answered-{theme}-{width}")
         assert page.evaluate("window.violations") == []
     assert watch.said == []
 
 
 def test_form_works_without_scripts(browser: Browser, stage: Stage) -> None:
     world, begun = stage
-    with served(world.app()) as address, opened(browser, Watch(), base_url=address, java_script_enabled=False) as page:
+    with (
+        serve_app(world.app()) as address,
+        open_page(browser, Watch(), base_url=address, java_script_enabled=False) as page,
+    ):
         page.goto("/what-if/one")
-        asked(page, "4")
+        submit_form(page, "4")
         until(lambda: begun)
         begun[0].finish()
         expect(page.locator("svg.heat").first).to_be_visible()
@@ -67,7 +69,7 @@ def test_form_works_without_scripts(browser: Browser, stage: Stage) -> None:
 
 def test_advised_forecast_starts_by_itself_and_back_leaves_the_page(browser: Browser, stage: Stage) -> None:
     world, begun = stage
-    with served(world.app()) as address, opened(browser, Watch(), base_url=address) as page:
+    with serve_app(world.app()) as address, open_page(browser, Watch(), base_url=address) as page:
         page.goto("/operators/one")
         page.goto("/what-if/one")
         page.wait_for_url("**/what-if/one?*")

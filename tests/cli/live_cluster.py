@@ -18,14 +18,14 @@ FIRST_PROXY_TIMEOUT = "advisor.sources.recordings.live.pod_metrics._FIRST_TIMEOU
 
 
 def observe_patiently(monkeypatch):
-    """Let an observation in this process wait for all first answers, however slow the machine is."""
+    """Make in-process observations wait for all first responses on slow machines."""
     for name in ("_PATIENCE_SECONDS", "_MAX_LIST_SECONDS", "_LAST_SCRAPE_SECONDS"):
         monkeypatch.setattr(f"{LIVE_RECORDING}.{name}", HANG_SECONDS)
     monkeypatch.setattr(FIRST_PROXY_TIMEOUT, HANG_SECONDS)
 
 
 class Cluster:
-    """An API server, and the product run against it."""
+    """Runs commands against a fake API server."""
 
     def __init__(self, folder, address, api, capsys):
         self.api = api
@@ -55,7 +55,10 @@ class Cluster:
 
     @contextlib.contextmanager
     def start(self, *args):
-        """Run a command in a process of its own, and press Ctrl-C at the end of the block; it then has `output`."""
+        """Run a command as a subprocess; send Ctrl-C after the block.
+
+        The process then has the attribute `output`.
+        """
         program = [sys.executable, "-c", "from advisor.cli import main; main()"]
         command = [*program, *args, "--kubernetes", "--interval", "0.1s", *self._options]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
@@ -68,16 +71,16 @@ class Cluster:
 
     @contextlib.contextmanager
     def recording(self):
-        """Record while the block lasts; the function that it yields reads the recording afterwards."""
+        """Record during the block; yield a function that reads the recording afterwards."""
         with self.start("record", "--out", str(self._out)):
             yield lambda: RecordingSource(self._out)
 
     def hold_scrapes_until(self, holds):
-        """Keep an observation from ending before something else has happened."""
-        self.api.hangs = lambda asked: asked.path == get_metrics_path() and not holds()
+        """Block scrapes, and so the observation's end, until ``holds()`` is true."""
+        self.api.hangs = lambda request: request.path == get_metrics_path() and not holds()
 
     def count_requests(self, part):
-        return sum(part in asked.path for asked in self.api.asked)
+        return sum(part in request.path for request in self.api.asked)
 
 
 @contextlib.contextmanager
@@ -94,4 +97,4 @@ def get_notes(report):
 
 
 def forbid(*parts):
-    return lambda asked: 403 if any(part in asked.path for part in parts) else None
+    return lambda request: 403 if any(part in request.path for part in parts) else None

@@ -11,7 +11,7 @@ _PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()")
 
 @contextmanager
 def serving(*args: str) -> Iterator[tuple[subprocess.Popen[str], int]]:
-    """The program serving in a process of its own, and its port."""
+    """Run ``simulate`` as a subprocess; yield the process and its port."""
     process = subprocess.Popen([*_PROGRAM, "simulate", *args], stderr=subprocess.PIPE, text=True)
     assert process.stderr is not None
     try:

@@ -14,11 +14,11 @@ from tests.support import ROOT, skip_unless_linux
 
 EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker" / "metrics.om.gz"
 MEMORY_BYTES = 512 << 20
-"""Less than half of what the largest of these inputs unpacks to."""
+"""Less than half the unpacked size of the largest input."""
 
 
-def analysed(*args: str) -> tuple[int, str, str]:
-    """Exit code, output and errors of one run in a process with little memory."""
+def run_analyze(*args: str) -> tuple[int, str, str]:
+    """Run ``analyze`` with limited memory; return exit code, stdout and stderr."""
     skip_unless_linux()
     done = subprocess.run(
         [sys.executable, "-c", "from advisor.cli import main; main()", "analyze", *args],
@@ -32,22 +32,20 @@ def analysed(*args: str) -> tuple[int, str, str]:
 
 
 def report(path: Path) -> dict[str, object]:
-    """The report on a file that is analysed as far as it can be read."""
-    code, printed, errors = analysed("--recording", str(path), "--output", "json")
+    """Return the JSON report on a partly readable file."""
+    code, printed, errors = run_analyze("--recording", str(path), "--output", "json")
     assert (code, errors) == (0, "")
     document: dict[str, object] = json.loads(printed)
     return document
 
 
-def notes_of(document: dict[str, object]) -> list[str]:
-    """What the report says was skipped."""
+def get_notes(document: dict[str, object]) -> list[str]:
     source = document["source"]
     assert isinstance(source, dict)
     return [note["message"] for note in source["notes"]]
 
 
-def findings_of(document: dict[str, object]) -> list[str]:
-    """Codes of the verdict's findings."""
+def get_finding_codes(document: dict[str, object]) -> list[str]:
     findings = document["findings"]
     assert isinstance(findings, list)
     return [finding["code"] for finding in findings]
@@ -60,7 +58,7 @@ def lines() -> list[bytes]:
 
 
 def cut_in_half(lines: list[bytes]) -> bytes:
-    """A transfer that broke off, of samples in the order of time."""
+    """Sort the samples by time, compress them, and keep the first half."""
     comments = [line for line in lines if line.startswith(b"#")]
     samples = sorted((line for line in lines if not line.startswith(b"#")), key=lambda line: float(line.split()[-1]))
     whole = gzip.compress(b"\n".join([*comments, *samples]))
@@ -68,13 +66,13 @@ def cut_in_half(lines: list[bytes]) -> bytes:
 
 
 def other_encodings(lines: list[bytes]) -> bytes:
-    """Parts of Latin-1 and UTF-16 text between good lines."""
+    """Insert Latin-1 and UTF-16 text between valid lines."""
     strange = ['workqueue_depth{name="h\u00e9"} 1 5'.encode("latin-1"), "workqueue_depth 1 5".encode("utf-16")]
     return b"\n".join([*lines[:50], *strange, *lines[50:], b"# EOF", b""])
 
 
 def wrong_types(lines: list[bytes]) -> bytes:
-    """Words, structures and dates where numbers belong."""
+    """Insert words, structures and dates in place of numbers."""
     strange = [b"workqueue_depth one 5", b'workqueue_depth{name="a"} {} 5', b"workqueue_depth 1 2026-01-01"]
     return b"\n".join([*lines[:50], *strange, *lines[50:], b"# EOF", b""])
 
@@ -93,12 +91,12 @@ def test_damaged_file_is_analysed_with_a_note(
     path = tmp_path / "metrics.om"
     path.write_bytes(broken(lines))
     document = report(path)
-    assert findings_of(document)[0] == "workers-saturated"
-    assert any(said in note for note in notes_of(document)), notes_of(document)
+    assert get_finding_codes(document)[0] == "workers-saturated"
+    assert any(said in note for note in get_notes(document)), get_notes(document)
 
 
 def not_a_number(lines: list[bytes]) -> bytes:
-    """Each third queue depth is NaN."""
+    """Set about a third of the queue depths to NaN."""
     broken = [
         line.rsplit(b" ", 2)[0] + b" NaN " + line.rsplit(b" ", 1)[1]
         if line.startswith(b"workqueue_depth{") and index % 3 == 0
@@ -109,12 +107,12 @@ def not_a_number(lines: list[bytes]) -> bytes:
 
 
 def repeated(lines: list[bytes]) -> bytes:
-    """Everything twice, as where two files were joined."""
+    """Repeat all lines, as if two files were concatenated."""
     return b"\n".join([*lines, *lines, b"# EOF", b""])
 
 
 def clock_set_back(lines: list[bytes]) -> bytes:
-    """Samples in the reverse order of time, as where a clock jumps."""
+    """Reverse the order of samples, as if the clock jumped back."""
     return b"\n".join([*reversed(lines), b"# EOF", b""])
 
 
@@ -124,14 +122,14 @@ def test_harmless_damage_keeps_the_findings(
 ) -> None:
     path = tmp_path / "metrics.om"
     path.write_bytes(broken(lines))
-    assert findings_of(report(path)) == findings_of(report(EXAMPLE))
+    assert get_finding_codes(report(path)) == get_finding_codes(report(EXAMPLE))
 
 
 @pytest.mark.parametrize("value", ["-0.5", ".nan", ".inf", "soon", "[1]", "2026-01-01"])
 def test_invalid_facts_error_names_the_key(value: str, tmp_path: Path) -> None:
     path = tmp_path / "a.facts.yaml"
     path.write_text(f"controllers:\n  raycluster:\n    reconcile_seconds_mean: {value}\n", encoding="utf-8")
-    code, printed, errors = analysed("--facts", str(path))
+    code, printed, errors = run_analyze("--facts", str(path))
     assert (code, printed) == (3, "")
     assert "controllers.raycluster.reconcile_seconds_mean" in errors
     assert "hint:" in errors
@@ -144,7 +142,7 @@ def test_negative_durations_in_the_log_are_skipped(tmp_path: Path) -> None:
     entry = {"level": "info", "msg": "Reconciling", "controller": "raycluster", "namespace": "a", "name": "b"}
     records = [entry | {"ts": f"2026-01-01T00:00:{59 - second:02}.000Z", "reconcileID": "1"} for second in range(60)]
     (folder / "operator.log").write_text("\n".join(map(json.dumps, records)), encoding="utf-8")
-    assert findings_of(report(folder))[0] == "workers-saturated"
+    assert get_finding_codes(report(folder))[0] == "workers-saturated"
 
 
 @pytest.mark.slow
@@ -157,10 +155,10 @@ def test_million_label_values_are_cut_off_with_a_note(lines: list[bytes], tmp_pa
             file.write(b"".join(b'workqueue_depth{name="k%d"} 1 5\n' % index for index in range(begin, begin + 10_000)))
         file.write(b"# EOF\n")
     document = report(path)
-    notes = notes_of(document)
-    assert findings_of(document)[0] == "workers-saturated"
-    for said in ("samples of series beyond the first", "controllers left out"):
-        assert any(note.startswith(said) for note in notes), notes
+    notes = get_notes(document)
+    assert get_finding_codes(document)[0] == "workers-saturated"
+    for message in ("samples of series beyond the first", "controllers left out"):
+        assert any(note.startswith(message) for note in notes), notes
 
 
 def test_a_line_of_a_gigabyte_is_skipped(lines: list[bytes], tmp_path: Path) -> None:
@@ -172,5 +170,5 @@ def test_a_line_of_a_gigabyte_is_skipped(lines: list[bytes], tmp_path: Path) -> 
             file.write(piece)
         file.write(gzip.compress(b"\n".join([b"", *lines[len(lines) // 2 :], b"# EOF", b""])))
     document = report(path)
-    assert findings_of(document)[0] == "workers-saturated"
-    assert any("skipped" in note for note in notes_of(document)), notes_of(document)
+    assert get_finding_codes(document)[0] == "workers-saturated"
+    assert any("skipped" in note for note in get_notes(document)), get_notes(document)

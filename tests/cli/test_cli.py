@@ -22,7 +22,6 @@ EXAMPLE = ROOT / "advisor" / "examples" / "saturated-one-worker"
 
 
 def command(args: Sequence[str]) -> list[str]:
-    """The command line that starts the program as a process of its own."""
     return [sys.executable, "-c", "from advisor.cli import main; main()", *args]
 
 
@@ -145,14 +144,14 @@ def test_closed_output_pipe_prints_no_error() -> None:
 
 
 def on_a_terminal(args: Sequence[str], **environment: str) -> str:
-    """What the program prints when its standard output is a terminal."""
+    """Return the program's output when stdout is a terminal."""
     parent, child = pty.openpty()
     process = subprocess.Popen(
         command(args), stdout=child, stderr=subprocess.DEVNULL, env={**os.environ, "TERM": "xterm", **environment}
     )
     os.close(child)
     printed = b""
-    # Reading fails once the program has gone and everything was read.
+    # Reading fails once the program has exited and all output is read.
     with contextlib.suppress(OSError):
         while chunk := os.read(parent, 65536):
             printed += chunk

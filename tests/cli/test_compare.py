@@ -17,7 +17,7 @@ operator: {version: "1.7.0"}
 
 @pytest.fixture
 def written(tmp_path: Path) -> tuple[str, str]:
-    """The two reports of the worked example as analyze --output json writes them."""
+    """Write the worked example's two JSON reports; return their paths."""
     before, after = tmp_path / "before.json", tmp_path / "after.json"
     before.write_text(render_json(analyse(RecordingSource(EXAMPLE), Options())), encoding="utf-8")
     after.write_text(render_json(after_ten()), encoding="utf-8")

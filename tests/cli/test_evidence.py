@@ -19,39 +19,38 @@ LINE: Final = "Waited for 17.2s due to client-side throttling, not priority and 
 
 @pytest.fixture
 def scrape(tmp_path: Path) -> str:
-    """A scrape of an operator with a backlog, in a file."""
+    """A file with a scrape of an operator that has a backlog."""
     return str(save(tmp_path / "metrics.txt", paste(BUSY), BUSY))
 
 
 @pytest.fixture
 def log(tmp_path: Path) -> str:
-    """One line of a log, in a file."""
+    """A file with one log line."""
     return str(save(tmp_path / "line.log", LINE, BUSY))
 
 
 @pytest.fixture
 def facts(tmp_path: Path) -> str:
-    """What somebody says of the same operator."""
+    """A facts file for the same operator."""
     text = "controllers: {raycluster: {queue_wait_seconds_mean: 20, max_concurrent_reconciles: 8}}\n"
     return str(save(tmp_path / "ticket.facts.yaml", text, BUSY))
 
 
 def report(capsys: pytest.CaptureFixture[str], *options: str) -> dict[str, Any]:
-    """The report as JSON."""
     assert run("analyze", "--output", "json", *options) == 0
-    made = json.loads(capsys.readouterr().out)
-    assert isinstance(made, dict)
-    return made
+    document = json.loads(capsys.readouterr().out)
+    assert isinstance(document, dict)
+    return document
 
 
 def test_scrape_and_facts_are_combined(scrape: str, facts: str, capsys: pytest.CaptureFixture[str]) -> None:
-    made = report(capsys, "--facts", facts, "--recording", scrape)
-    assert made["findings"][0]["code"] == "workers-saturated"
-    figures = made["figures"]
+    document = report(capsys, "--facts", facts, "--recording", scrape)
+    assert document["findings"][0]["code"] == "workers-saturated"
+    figures = document["figures"]
     assert figures["controllers.raycluster.max_concurrent_reconciles"]["value"] == 1.0
     assert "metrics.txt" in figures["controllers.raycluster.max_concurrent_reconciles"]["origin"]
     assert "ticket.facts.yaml" in figures["controllers.raycluster.queue_wait_seconds_mean"]["origin"]
-    notes = "; ".join(note["message"] for note in made["source"]["notes"])
+    notes = "; ".join(note["message"] for note in document["source"]["notes"])
     assert "a second scrape" in notes
     assert "controllers.raycluster.max_concurrent_reconciles 1, not 8 as in ticket.facts.yaml" in notes
 
@@ -68,8 +67,8 @@ def test_request_path_in_log_line_selects_the_profile(
     group: str, profile: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     line = f"{LINE.rstrip()}, request: GET:https://10.0.0.1:443/apis/{group}/v1/namespaces/a/things\n"
-    made = report(capsys, "--log", str(save(tmp_path / "line.log", line, BUSY)))
-    assert made["profile"]["name"] == profile
+    document = report(capsys, "--log", str(save(tmp_path / "line.log", line, BUSY)))
+    assert document["profile"]["name"] == profile
 
 
 def test_log_option_adds_a_log_to_a_metrics_file(capsys: pytest.CaptureFixture[str]) -> None:
@@ -92,16 +91,16 @@ def test_facts_fill_only_what_the_recording_lacks(facts: str, capsys: pytest.Cap
         "process: {cpu_limit_cores: 2}\n",
         encoding="utf-8",
     )
-    made = report(capsys, "--recording", str(EXAMPLE), "--facts", facts)
-    figures = {name: figure["value"] for name, figure in made["figures"].items()}
+    document = report(capsys, "--recording", str(EXAMPLE), "--facts", facts)
+    figures = {name: figure["value"] for name, figure in document["figures"].items()}
     assert figures["controllers.raycluster.max_concurrent_reconciles"] == 1.0
     assert figures["controllers.raycluster.api_calls_per_reconcile"] == 7.0
     assert (figures["demand.pods_pending"], figures["process.cpu_limit_cores"]) == (40.0, 2.0)
-    assert made["settings"]["cpu_limit_cores"]["value"] == 2.0
-    notes = "; ".join(note["message"] for note in made["source"]["notes"])
+    assert document["settings"]["cpu_limit_cores"]["value"] == 2.0
+    notes = "; ".join(note["message"] for note in document["source"]["notes"])
     assert "controllers.raycluster.max_concurrent_reconciles 1, not 8 as in facts" in notes
     alone = report(capsys, "--recording", str(EXAMPLE))
-    assert [finding["code"] for finding in made["findings"]] == [finding["code"] for finding in alone["findings"]]
+    assert [finding["code"] for finding in document["findings"]] == [finding["code"] for finding in alone["findings"]]
 
 
 @pytest.mark.parametrize("option", ["--recording", "--log", "--facts"])
@@ -141,9 +140,9 @@ def test_unusable_file_is_a_note_beside_another_and_an_error_alone(name, facts, 
     path = tmp_path / name
     if UNUSABLE[name] is not None:
         path.write_text(UNUSABLE[name])
-    made = report(capsys, str(path), facts)
-    assert made["figures"]["controllers.raycluster.queue_wait_seconds_mean"]["value"] == 20.0
-    assert [(note["where"].split(":")[0], note["message"][:8]) for note in made["source"]["notes"]] == [
+    document = report(capsys, str(path), facts)
+    assert document["figures"]["controllers.raycluster.queue_wait_seconds_mean"]["value"] == 20.0
+    assert [(note["where"].split(":")[0], note["message"][:8]) for note in document["source"]["notes"]] == [
         (name, "not used")
     ]
     assert run("analyze", str(path)) in (3, 4)

@@ -20,32 +20,32 @@ from advisor.cli.options import fleet_options as fleetoptions
 from advisor.cli.options.fleet_options import FleetOptions, fleet_options
 from advisor.sources.fleet_file import FleetEntry
 from tests.analysis.fleet_examples import CALM, SATURATED, Here, facts, fleet_of
-from tests.cli.test_output_options import everything, on_a_terminal
+from tests.cli.test_output_options import on_a_terminal, read_terminal
 from tests.messages import Mentions
 from tests.support import ROOT, run, until
 
 
 @pytest.fixture(autouse=True)
 def engines(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, int | None, Here]]:
-    """Operators are analysed in this process; the fixture records the requested engine."""
-    made: list[tuple[str, int | None, Here]] = []
+    """Analyse operators in this process, and record each requested engine."""
+    created: list[tuple[str, int | None, Here]] = []
 
     def named(name: str, *, workers: int | None = None) -> Here:
-        made.append((name, workers, Here()))
-        return made[-1][2]
+        created.append((name, workers, Here()))
+        return created[-1][2]
 
     monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", named)
-    return made
+    return created
 
 
-def request(entries: tuple[FleetEntry, ...], folder: Path | None, form: str = "text", **other: Any) -> FleetRequest:
-    """A request with nothing special but what is given."""
+def make_request(
+    entries: tuple[FleetEntry, ...], folder: Path | None, form: str = "text", **other: Any
+) -> FleetRequest:
     how = FleetOptions(Path("fleet.yaml"), **{key: other.pop(key) for key in ("jobs", "fresh") if key in other})
     return FleetRequest(entries, folder, form, Options(), how, **other)
 
 
-def parsed(*args: str) -> tuple[FleetOptions | None, ReportOutput]:
-    """What the options make of a command line."""
+def parse_options(*args: str) -> tuple[FleetOptions | None, ReportOutput]:
     found: list[tuple[FleetOptions | None, ReportOutput]] = []
 
     @click.command()
@@ -59,10 +59,10 @@ def parsed(*args: str) -> tuple[FleetOptions | None, ReportOutput]:
 
 
 def test_options_are_parsed_into_fleet_options(tmp_path: Path) -> None:
-    assert parsed()[0] is None
-    assert parsed("--fleet", "f.yaml")[0] == FleetOptions(Path("f.yaml"), None, 120.0, False, None, "local")
+    assert parse_options()[0] is None
+    assert parse_options("--fleet", "f.yaml")[0] == FleetOptions(Path("f.yaml"), None, 120.0, False, None, "local")
     given = ("--jobs", "8", "--timeout", "5m", "--fresh", "--report-form", "html", "--engine", "ray")
-    fleet, output = parsed("--all", *given, "--out", str(tmp_path))
+    fleet, output = parse_options("--all", *given, "--out", str(tmp_path))
     assert fleet == FleetOptions(None, 8, 300.0, True, "html", "ray")
     assert output.file == tmp_path
 
@@ -83,7 +83,7 @@ def test_options_are_parsed_into_fleet_options(tmp_path: Path) -> None:
 )
 def test_conflicting_options_are_refused(args: tuple[str, ...], message: str) -> None:
     with pytest.raises(click.UsageError) as error:
-        parsed(*args)
+        parse_options(*args)
     assert message in error.value.message
 
 
@@ -97,7 +97,7 @@ def test_option_choices_match_engines_and_report_formats() -> None:
 )
 def test_fleet_needs_output_folder_and_summary_format(folder: Path | None, form: str, message: str) -> None:
     with pytest.raises(click.UsageError, match=message):
-        run_fleet(request((), folder, form))
+        run_fleet(make_request((), folder, form))
 
 
 def test_fleet_file_is_analysed_with_set_and_fail_on(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -130,7 +130,7 @@ def test_fleet_excludes_other_inputs(
 
 @pytest.mark.parametrize("form", ["text", "markdown", "json"])
 def test_the_summary_is_printed(form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out", form)) == 0
+    assert run_fleet(make_request(fleet_of(tmp_path), tmp_path / "out", form)) == 0
     printed = capsys.readouterr()
     assert printed.err == ""
     assert printed.out.index("needier") < printed.out.index("needy") < printed.out.index("calm")
@@ -142,7 +142,7 @@ def test_a_terminal_gets_colour(
 ) -> None:
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.setenv("TERM", "xterm")
-    assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out")) == 0
+    assert run_fleet(make_request(fleet_of(tmp_path), tmp_path / "out")) == 0
     assert "\x1b[1;31mcritical" in capsys.readouterr().out
 
 
@@ -150,14 +150,14 @@ def test_reused_results_are_noted_on_stderr(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], engines: list[tuple[str, int | None, Here]]
 ) -> None:
     entries = fleet_of(tmp_path)[:2]
-    assert run_fleet(request(entries, tmp_path / "out", jobs=3)) == 0
+    assert run_fleet(make_request(entries, tmp_path / "out", jobs=3)) == 0
     first = capsys.readouterr()
-    assert run_fleet(request(entries, tmp_path / "out", jobs=3)) == 0
+    assert run_fleet(make_request(entries, tmp_path / "out", jobs=3)) == 0
     again = capsys.readouterr()
     assert again.out.splitlines()[1:] == first.out.splitlines()[1:]
     assert again.err == Mentions("2 of 2 ... analysed before")
     assert again.err.endswith(" UTC; --fresh analyses them again\n")
-    assert run_fleet(request(entries, tmp_path / "out", fresh=True)) == 0
+    assert run_fleet(make_request(entries, tmp_path / "out", fresh=True)) == 0
     assert capsys.readouterr().err == ""
     assert [(name, jobs, len(engine.asked)) for name, jobs, engine in engines] == [
         ("local", 3, 2),
@@ -183,14 +183,14 @@ def test_exit_code_follows_failures_and_fail_on(
     texts: tuple[str, ...], fail_on: str | None, code: int, tmp_path: Path
 ) -> None:
     entries = tuple(facts(tmp_path, f"op-{index}", text) for index, text in enumerate(texts))
-    assert run_fleet(request(entries, tmp_path / "out", fail_on=fail_on)) == code
+    assert run_fleet(make_request(entries, tmp_path / "out", fail_on=fail_on)) == code
 
 
 def test_ctrl_c_shows_what_is_finished(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("advisor.cli.analyzing.fleet_command.get_engine", lambda *_, **__: Here(after=1))
-    assert run_fleet(request(fleet_of(tmp_path), tmp_path / "out")) == 130
+    assert run_fleet(make_request(fleet_of(tmp_path), tmp_path / "out")) == 130
     printed = capsys.readouterr()
     assert printed.err.splitlines() == [Mentions("interrupted: 1 of 4 ... without --fresh")]
     assert "Interrupted: 1 of 4" in printed.out
@@ -214,7 +214,7 @@ sys.exit(run_fleet(FleetRequest(read_fleet(file), folder, "text", Options(), Fle
 
 
 def hanging_fleet(folder: Path) -> Path:
-    """A fleet file whose second and third operator wait for somebody to write into a pipe."""
+    """Write a fleet file whose last two operators block on named pipes."""
     facts(folder, "calm", CALM)
     for name in ("two", "three"):
         os.mkfifo(folder / f"{name}.facts.yaml")
@@ -257,7 +257,7 @@ def test_terminal_shows_progress_until_ctrl_c(tmp_path: Path, monkeypatch: pytes
         while b"operators: 1 done, 0 failed, 2 left" not in shown:
             shown += os.read(terminal, 65536)
         process.send_signal(signal.SIGINT)
-        rest = everything(terminal)
+        rest = read_terminal(terminal)
         assert process.wait() == 130
     assert "interrupted: 1 of 3" in rest
     assert "Traceback" not in rest

@@ -17,7 +17,6 @@ BURST = ROOT / "advisor" / "examples" / "workloads" / "burst.yaml"
 
 
 def write(folder: Path, figures: str) -> Path:
-    """Write a file with ranges."""
     path = folder / "allowed.yaml"
     path.write_text(f"schema: kuberay-advisor/allowed/v1\nfigures: {figures}\n", encoding="utf-8")
     return path

@@ -66,20 +66,20 @@ def test_the_documented_role_allows_every_request(cluster: Cluster) -> None:
     install_operator(cluster.api)
     cluster.api.forwarded[f"kuberay/{POD}"] = read_idle_metrics
     cluster.analyze("--kubernetes")
-    used = {access_of(asked) for asked in cluster.api.asked if asked.path != "/metrics"}  # optional
+    used = {get_rbac_access(request) for request in cluster.api.asked if request.path != "/metrics"}  # optional
     assert ("", "pods/portforward", "get") in used
     assert used <= allowed
     assert cluster.api.verbs == {"GET"}
 
 
-def access_of(asked: Asked) -> tuple[str, str, str]:
-    """API group, resource and verb of a request, as the API server's authorizer sees them."""
+def get_rbac_access(request: Asked) -> tuple[str, str, str]:
+    """Return a request's API group, resource and verb, as RBAC sees them."""
     match = re.fullmatch(
         r"/(?:api|apis/(?P<group>[^/]+))/[^/]+(?:/namespaces/[^/]+)?/(?P<resource>[^/]+)(?P<name>/[^/]+)?(?P<sub>/[^/]+)?.*",
-        asked.path,
+        request.path,
     )
-    assert match is not None, asked
-    verb = "watch" if "watch" in asked.query else "get" if match["name"] else "list"
+    assert match is not None, request
+    verb = "watch" if "watch" in request.query else "get" if match["name"] else "list"
     return match["group"] or "", match["resource"] + (match["sub"] or ""), verb
 
 
@@ -97,7 +97,7 @@ def test_what_is_forbidden_is_left_out_and_named(cluster: Cluster) -> None:
 def test_rights_in_one_namespace_are_enough(cluster: Cluster) -> None:
     install_operator(cluster.api, namespace="default")
     cluster.api.put(raw("RayCluster", "one", namespace="default"))
-    cluster.api.refuse = lambda asked: None if "/namespaces/default/" in asked.path else 403
+    cluster.api.refuse = lambda request: None if "/namespaces/default/" in request.path else 403
     cluster.api.proxied[get_metrics_path(namespace="default")] = read_idle_metrics
     report = cluster.analyze("--kubernetes")
     assert report["source"]["object_changes"] == 1
@@ -110,8 +110,8 @@ def test_view_role_in_two_namespaces_gets_start_phases(cluster: Cluster) -> None
     created = int(time.time()) - 70
     cluster.api.put(raw("RayCluster", "one", creationTimestamp=datetime.fromtimestamp(created, UTC).isoformat()))
     put_pulled_pod(cluster.api, created)
-    cluster.api.refuse = lambda asked: (
-        None if re.search("/(ray-system|team-a)/(?!.*/(proxy|portforward))", asked.path) else 403
+    cluster.api.refuse = lambda request: (
+        None if re.search("/(ray-system|team-a)/(?!.*/(proxy|portforward))", request.path) else 403
     )
     report = cluster.analyze("--kubernetes")
     assert report["starts"][0]["phases"]["image_pull"] == 60.0
@@ -157,7 +157,7 @@ def _without_pod(api):
 
 
 def _served_by_a_provider(api: ApiServer) -> None:
-    """Beside an operator with another profile."""
+    """Add a RayCluster without a KubeRay operator, and an unrelated operator."""
     spec = {"selector": {}, "template": {"spec": {"containers": [{"name": "manager", "image": "kueue"}]}}}
     api.put(raw("Deployment", "kueue-controller-manager") | {"spec": spec})
     api.put(raw("RayCluster", "one") | {"status": {"state": "ready"}})

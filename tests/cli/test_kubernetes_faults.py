@@ -30,7 +30,7 @@ CADVISOR = f"/api/v1/nodes/{NODE}/proxy/metrics/cadvisor"
 
 @pytest.fixture
 def cluster(tmp_path, capsys):
-    """A cluster with an idle operator, of which everything can be read."""
+    """A cluster with an idle operator and no access restrictions."""
     with serve_cluster(tmp_path, capsys) as cluster:
         install_operator(cluster.api)
         cluster.api.proxied = {get_metrics_path(): read_idle_metrics, CADVISOR: bytes}
@@ -67,7 +67,7 @@ def has_metrics(report):
 
 def test_complete_observation_has_no_notes_and_lists_nothing_twice(cluster):
     assert cluster.read_notes() == {}
-    lists = Counter((asked.path, str(asked.query)) for asked in cluster.api.asked if "limit" in asked.query)
+    lists = Counter((request.path, str(request.query)) for request in cluster.api.asked if "limit" in request.query)
     assert set(lists.values()) == {1}
     assert cluster.api.verbs == {"GET"}
 
@@ -95,7 +95,7 @@ def test_unschedulable_operator_is_reported(cluster):
     since = format_time(cluster.api.now() - 300)
     condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "lastTransitionTime": since}
     put_operator_pod(cluster.api, status={"phase": "Pending", "conditions": [condition | {"message": "0/3 nodes"}]})
-    cluster.api.refuse = lambda asked: 400 if f"/{POD}" in asked.path else None
+    cluster.api.refuse = lambda request: 400 if f"/{POD}" in request.path else None
     report = cluster.analyze("--kubernetes")
     assert report["reasons"][0]["kind"] == "unschedulable"
     assert {METRICS, LOG} <= get_notes(report).keys()
@@ -135,7 +135,7 @@ def test_logs_of_two_replicas_are_merged_by_time(cluster, tmp_path):
 
 
 def count_follows(cluster, pod):
-    return sum(f"/{pod}/log" in asked.path and "follow" in asked.query for asked in cluster.api.asked)
+    return sum(f"/{pod}/log" in request.path and "follow" in request.query for request in cluster.api.asked)
 
 
 def wait_for_scrapes(cluster, pod=POD):
@@ -198,7 +198,7 @@ def test_port_forward_replaces_the_proxy(cluster, fault, monkeypatch):
         monkeypatch.setattr(FIRST_PROXY_TIMEOUT, 1.0)
     api = cluster.api
     api.forwarded[KEY] = api.proxied.pop(get_metrics_path())
-    api.hangs = lambda asked: fault == "hangs" and asked.path == get_metrics_path()
+    api.hangs = lambda request: fault == "hangs" and request.path == get_metrics_path()
     api.refuse = forbid(get_metrics_path()) if fault == "is forbidden" else api.refuse
     report = cluster.analyze("--kubernetes")
     assert get_notes(report) == {}
@@ -210,7 +210,7 @@ def test_port_forward_replaces_the_proxy(cluster, fault, monkeypatch):
 def test_refused_port_forward_is_named_with_its_rule(cluster, monkeypatch):
     monkeypatch.setattr(FIRST_PROXY_TIMEOUT, 0.2)
     put_pending_pod(cluster.api)
-    cluster.api.hangs = lambda asked: asked.path == get_metrics_path()
+    cluster.api.hangs = lambda request: request.path == get_metrics_path()
     cluster.api.refuse = forbid("/portforward")
     report = cluster.analyze("--kubernetes")
     assert '{apiGroups: [""], resources: ["pods/portforward"], verbs: [get, create]}' in get_notes(report)[METRICS]
@@ -236,7 +236,7 @@ def test_container_figures_come_from_the_kubelet(cluster, monkeypatch):
 
 def test_slow_events_and_log_are_noted(cluster, monkeypatch):
     monkeypatch.setattr(f"{LIVE_RECORDING}._PATIENCE_SECONDS", 1.0)
-    cluster.api.hangs = lambda asked: asked.path.endswith(("/events", "/log"))
+    cluster.api.hangs = lambda request: request.path.endswith(("/events", "/log"))
     report = cluster.analyze("--kubernetes")
     assert get_notes(report).keys() == {"Warning Events", "Events of image pulls", LOG}
     assert has_metrics(report)
@@ -253,14 +253,14 @@ def test_slow_events_and_log_are_noted(cluster, monkeypatch):
     ],
 )
 def test_failed_part_is_one_note(cluster, part, status, where, text):
-    cluster.api.refuse = lambda asked: status if asked.path.endswith(part) else None
+    cluster.api.refuse = lambda request: status if request.path.endswith(part) else None
     report = cluster.analyze("--kubernetes")
     assert text in get_notes(report)[where]
     assert has_metrics(report)
 
 
 def test_log_that_cannot_be_followed_is_noted(cluster):
-    cluster.api.refuse = lambda asked: 500 if "follow" in asked.query else None
+    cluster.api.refuse = lambda request: 500 if "follow" in request.query else None
     cluster.hold_scrapes_until(lambda: count_follows(cluster, POD) > 1)
     assert "500" in cluster.read_notes()[LOG]
 
@@ -268,10 +268,10 @@ def test_log_that_cannot_be_followed_is_noted(cluster):
 def test_refused_watch_keeps_the_list(cluster):
     cluster.api.put(raw("RayCluster", "one"))
 
-    def is_watch(asked):
-        return "rayclusters" in asked.path and "watch" in asked.query
+    def is_watch(request):
+        return "rayclusters" in request.path and "watch" in request.query
 
-    cluster.api.refuse = lambda asked: 403 if is_watch(asked) else None
+    cluster.api.refuse = lambda request: 403 if is_watch(request) else None
     cluster.hold_scrapes_until(lambda: sum(map(is_watch, cluster.api.asked)) > 1)
     report = cluster.analyze("--kubernetes")
     assert "watch" in get_notes(report)["changes of objects of kind RayCluster"]
@@ -285,7 +285,7 @@ def test_objects_are_reported_without_access_to_pods(cluster):
 
 
 def test_nothing_readable_is_an_error_with_the_rules(cluster):
-    cluster.api.refuse = lambda asked: None if "deployments" in asked.path else 403
+    cluster.api.refuse = lambda request: None if "deployments" in request.path else 403
     done = cluster.run("analyze", "--kubernetes")
     assert done.returncode == 3
     assert 'resources: ["pods"]' in done.stderr
@@ -430,7 +430,7 @@ def test_for_option_continues_the_observation_after_a_certain_cause(cluster):
 def test_observation_ends_once_late_events_make_the_cause_certain(cluster):
     put_pending_pod(cluster.api)
     put_warning(cluster.api, "head", "FailedMount", 'secret "tls" not found')
-    cluster.api.hangs = lambda asked: asked.path.endswith("/events")
+    cluster.api.hangs = lambda request: request.path.endswith("/events")
     with cluster.start("analyze", "--output", "json") as process:
         read_first_answer(process)
         cluster.api.hangs = lambda _: False

@@ -29,7 +29,7 @@ STANDBY = ROOT / "tests" / "data" / "recordings" / "standby-replica"
 
 
 def run(*args: str) -> int:
-    """Run ``analyze`` in this process; its exit code."""
+    """Run ``analyze`` in this process and return its exit code."""
     with pytest.raises(SystemExit) as exit_request:
         main(["analyze", *args])
     code = exit_request.value.code
@@ -127,7 +127,7 @@ with output.delayed_progress("reading metrics") as tell:
 
 @contextlib.contextmanager
 def on_a_terminal(script: str) -> Iterator[tuple[subprocess.Popen[bytes], int]]:
-    """A program whose standard error is a terminal, and the end of the terminal to read from."""
+    """Run a script with stderr on a terminal; yield process and descriptor."""
     parent, child = pty.openpty()
     environment = {**os.environ, "TERM": "xterm"}
     with subprocess.Popen([sys.executable, "-c", script], stderr=child, env=environment) as process:
@@ -139,8 +139,8 @@ def on_a_terminal(script: str) -> Iterator[tuple[subprocess.Popen[bytes], int]]:
     os.close(parent)
 
 
-def everything(terminal: int) -> str:
-    """All that is printed on the terminal until its last writer has gone."""
+def read_terminal(terminal: int) -> str:
+    """Read from the terminal until its last writer closes it."""
     printed = b""
     with contextlib.suppress(OSError):
         while chunk := os.read(terminal, 65536):
@@ -150,7 +150,7 @@ def everything(terminal: int) -> str:
 
 def test_quick_run_shows_no_progress() -> None:
     with on_a_terminal(PROGRESS.format(patience=HANG_SECONDS, seconds=0.0)) as (_, terminal):
-        assert everything(terminal) == ""
+        assert read_terminal(terminal) == ""
 
 
 def test_slow_run_shows_progress() -> None:
@@ -188,7 +188,7 @@ def test_an_interrupt_on_a_terminal_leaves_one_line() -> None:
         while b"reading metrics" not in printed:
             printed += os.read(terminal, 65536)
         process.send_signal(signal.SIGINT)
-        rest = everything(terminal)
+        rest = read_terminal(terminal)
         assert process.wait() == 130
     lines = [line for line in rest.replace("\r", "\n").split("\n") if line.strip()]
     assert lines[-1] == "interrupted"

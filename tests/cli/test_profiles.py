@@ -15,7 +15,7 @@ from tests.support import ROOT, Golden, run
 
 EXAMPLE = ROOT / "advisor" / "examples" / "other-operator"
 KUBERAY = ROOT / "advisor" / "examples" / "saturated-one-worker"
-OF_KUBERAY = re.compile(r"Ray|raycluster|rayjob|--qps|--burst|--reconcile-concurrency|kuberay-operator|kuberay_")
+KUBERAY_TERMS = re.compile(r"Ray|raycluster|rayjob|--qps|--burst|--reconcile-concurrency|kuberay-operator|kuberay_")
 FLUX = """
 operator: {name: kustomize-controller}
 controllers:
@@ -32,15 +32,13 @@ client: {qps: 50, burst: 100, requests_per_second: 10, limiter_wait_seconds_mean
 """
 
 
-def facts(folder: Path, text: str = FLUX) -> str:
-    """A facts file with a text."""
+def write_facts(folder: Path, text: str = FLUX) -> str:
     path = folder / "operator.facts.yaml"
     path.write_text(text, encoding="utf-8")
     return str(path)
 
 
 def report(capsys: pytest.CaptureFixture[str], *args: str) -> Any:
-    """The report as JSON of an analysis."""
     assert run("analyze", *args, "--output", "json") == 0
     return json.loads(capsys.readouterr().out)
 
@@ -73,7 +71,7 @@ controllers: [{name: a, workers: 2, source: s}, {name: b, external_calls: true, 
 lease: mine
 deployment: mine
 """
-        assert run("profiles", facts(tmp_path, text)) == 0
+        assert run("profiles", write_facts(tmp_path, text)) == 0
         golden.check("cli/profile-own.txt", capsys.readouterr().out)
 
     def test_unknown_profile_and_auto_exit_with_2(self, capsys: pytest.CaptureFixture[str]) -> None:
@@ -93,7 +91,7 @@ class TestReports:
     def test_report_on_flux_matches_golden(
         self, tmp_path: Path, capsys: pytest.CaptureFixture[str], golden: Golden
     ) -> None:
-        assert run("analyze", "--facts", facts(tmp_path)) == 0
+        assert run("analyze", "--facts", write_facts(tmp_path)) == 0
         golden.check("report/flux.txt", capsys.readouterr().out)
 
     @pytest.mark.parametrize(
@@ -103,9 +101,9 @@ class TestReports:
     def test_no_format_mentions_kuberay(
         self, form: tuple[str, ...], kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        given = str(EXAMPLE) if kind == "recording" else facts(tmp_path)
+        given = str(EXAMPLE) if kind == "recording" else write_facts(tmp_path)
         assert run("analyze", f"--{kind}", given, *form) == 0
-        assert OF_KUBERAY.findall(capsys.readouterr().out) == []
+        assert KUBERAY_TERMS.findall(capsys.readouterr().out) == []
 
     @pytest.mark.parametrize("profile", ["generic", "kueue"])
     def test_chosen_profile_overrides_recognition(self, profile: str, capsys: pytest.CaptureFixture[str]) -> None:
@@ -160,13 +158,16 @@ class TestReports:
         self, operator: str, name: str, why: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
         text = FLUX.replace("{name: kustomize-controller}", operator)
-        found = report(capsys, "--facts", facts(tmp_path, text))["profile"]
+        found = report(capsys, "--facts", write_facts(tmp_path, text))["profile"]
         assert (found["name"], found["why"]) == (name, why)
-        assert report(capsys, "--facts", facts(tmp_path, text), "--profile", "generic")["profile"]["name"] == "generic"
+        assert (
+            report(capsys, "--facts", write_facts(tmp_path, text), "--profile", "generic")["profile"]["name"]
+            == "generic"
+        )
 
     def test_facts_cannot_name_a_profile_file(self, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
         text = FLUX.replace("{name: kustomize-controller}", "{profile: ./own.yaml}")
-        assert run("analyze", "--facts", facts(tmp_path, text)) == 3
+        assert run("analyze", "--facts", write_facts(tmp_path, text)) == 3
         assert "there is no profile './own.yaml'" in (printed := capsys.readouterr().err)
         assert "`$.operator.profile`" in printed
 
@@ -177,7 +178,7 @@ class TestOtherCommands:
         assert capsys.readouterr().err == Mentions("only KubeRay's ... simulated")
         assert run("whatif", "--recording", str(KUBERAY), "--profile", "flux") == 4
         assert "Flux operator" in capsys.readouterr().err
-        assert run("whatif", "--facts", facts(tmp_path), "--profile", "flux") == 4
+        assert run("whatif", "--facts", write_facts(tmp_path), "--profile", "flux") == 4
         assert "Flux operator" in capsys.readouterr().err
 
     def test_comparison_of_other_operators_has_no_kuberay_terms(
@@ -185,8 +186,11 @@ class TestOtherCommands:
     ) -> None:
         for form in ("text", "markdown", "html", "json"):
             assert run("compare", str(EXAMPLE), str(EXAMPLE), "--output", form) == 0
-            assert OF_KUBERAY.findall(capsys.readouterr().out) == []
-        assert run("compare", facts(tmp_path), facts(tmp_path), "--profile", "kueue", "--output", "markdown") == 0
+            assert KUBERAY_TERMS.findall(capsys.readouterr().out) == []
+        assert (
+            run("compare", write_facts(tmp_path), write_facts(tmp_path), "--profile", "kueue", "--output", "markdown")
+            == 0
+        )
         assert capsys.readouterr().out.startswith("## kustomize-controller operator before and after: ")
 
     @pytest.mark.usefixtures("instant_scrapes")
@@ -208,7 +212,8 @@ class TestOtherCommands:
         fleet = tmp_path / "fleet.yaml"
         fleet.write_text(
             f"defaults: {{profile: kueue}}\noperators:\n- {{name: a, recording: '{EXAMPLE}'}}\n"
-            f"- {{name: b, recording: '{EXAMPLE}', profile: own.yaml}}\n- {{name: c, facts: '{facts(tmp_path)}'}}\n",
+            f"- {{name: b, recording: '{EXAMPLE}', profile: own.yaml}}\n"
+            f"- {{name: c, facts: '{write_facts(tmp_path)}'}}\n",
             encoding="utf-8",
         )
         out = tmp_path / "out"

@@ -15,8 +15,8 @@ from tests.support import Golden, run
 NAME = "throttled-one-worker"
 
 
-def span_of(recording: Path) -> tuple[str, ...]:
-    """Options for the time of a recording."""
+def make_range_options(recording: Path) -> tuple[str, ...]:
+    """Return the options that select a recording's time range."""
     setup = json.loads((recording / "setup.json").read_text(encoding="utf-8"))
     return "--until", str(setup["end"] + 2), "--last", f"{setup['end'] - setup['start'] + 4:.0f}s"
 
@@ -24,7 +24,7 @@ def span_of(recording: Path) -> tuple[str, ...]:
 def test_analyze_diagnoses_from_the_store_address_alone(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     recording = data / "recordings" / NAME
     with served(find_or_leave_out("system"), recording) as address:
-        assert run("analyze", "--prometheus", address, *span_of(recording), "--output", "json") == 0
+        assert run("analyze", "--prometheus", address, *make_range_options(recording), "--output", "json") == 0
     report = json.loads(capsys.readouterr().out)
     assert report["findings"][0]["code"] == "client-throttled"
     assert report["source"]["kind"] == "prometheus"
@@ -36,7 +36,7 @@ def test_recording_from_store_gives_the_same_report(
     recording = data / "recordings" / NAME
     out = tmp_path / "out"
     with served(find_or_leave_out("system"), recording) as address:
-        given = ("--prometheus", address, *span_of(recording))
+        given = ("--prometheus", address, *make_range_options(recording))
         assert run("record", *given, "--out", str(out)) == 0
         assert f"recorded in {out}" in capsys.readouterr().out
         assert run("analyze", *given, "--output", "json") == 0
@@ -55,7 +55,7 @@ def test_patch_summary_command_repeats_the_analysis_without_the_address(
     Path("values.yaml").touch()
     recording = data / "recordings" / NAME
     with served(find_or_leave_out("system"), recording) as address:
-        given = ("--prometheus", address, *span_of(recording), "--match", 'env!="a b"')
+        given = ("--prometheus", address, *make_range_options(recording), "--match", 'env!="a b"')
         assert run("analyze", *given, "--args", "--qps=5 --burst=10", "--write-patch", "values.yaml") == 0
         summary = capsys.readouterr().out
         assert address not in summary
@@ -66,7 +66,6 @@ def test_patch_summary_command_repeats_the_analysis_without_the_address(
 
 
 def _without_origins(what: object) -> object:
-    """The same without what names the source."""
     if isinstance(what, dict):
         return {key: _without_origins(value) for key, value in what.items() if key != "origin"}
     if isinstance(what, list):
@@ -77,7 +76,7 @@ def _without_origins(what: object) -> object:
 def test_pseudonyms_hide_names_of_the_store(data: Path, tmp_path: Path) -> None:
     recording, out = data / "recordings" / NAME, tmp_path / "out"
     with served(find_or_leave_out("system"), recording) as address:
-        run("record", "--prometheus", address, *span_of(recording), "--out", str(out), "--pseudonyms")
+        run("record", "--prometheus", address, *make_range_options(recording), "--out", str(out), "--pseudonyms")
     text = gzip.decompress((out / "metrics.om.gz").read_bytes()).decode()
     assert "workqueue_depth" in text
     assert "127.0.0.1" not in text
@@ -114,15 +113,15 @@ def test_store_without_operator_exits_with_4(tmp_path: Path, capsys: pytest.Capt
     text.write_text("# TYPE a gauge\na 1 1796000000.0\n# EOF\n", encoding="utf-8")
     with served(find_or_leave_out("system"), text) as address:
         assert run("analyze", "--prometheus", address, "--until", "1796000010", "--last", "1m") == 4
-    said = " ".join(capsys.readouterr().err.split())
-    assert "no series controller_runtime_max_concurrent_reconciles" in said
+    message = " ".join(capsys.readouterr().err.split())
+    assert "no series controller_runtime_max_concurrent_reconciles" in message
 
 
 def test_unreachable_store_exits_with_3(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("analyze", "--prometheus", "http://127.0.0.1:1") == 3
-    said = capsys.readouterr().err
-    assert "http://127.0.0.1:1" in said
-    assert "refused" in said
+    message = capsys.readouterr().err
+    assert "http://127.0.0.1:1" in message
+    assert "refused" in message
 
 
 def test_all_operators_of_a_store_are_analysed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -14,7 +14,7 @@ import pytest
 
 from advisor.cli import entry
 from advisor.sources.recordings.recording import RecordingSource
-from tests.cli.test_output_options import everything
+from tests.cli.test_output_options import read_terminal
 from tests.messages import Mentions
 from tests.sources.servers import TLS, answer, hang, sequence, serving, snapshots
 from tests.support import HANG_SECONDS, PATIENT_MAIN, run, until
@@ -35,7 +35,7 @@ scraping._GRACE_SECONDS = scraping._LONGEST_TIMEOUT_SECONDS = 600.0
 
 
 def start(args: Sequence[str], before: str = "") -> subprocess.Popen[str]:
-    """The program as a process of its own, with its output in pipes."""
+    """Start the program as a subprocess with piped output."""
     return subprocess.Popen(
         [sys.executable, "-c", before + PATIENT_MAIN, *args],
         stdout=subprocess.PIPE,
@@ -174,7 +174,7 @@ class TestInterrupts:
             while not re.search(rb"scraping: [1-9]\d* of 600 s; succeeded: [2-9]\d*, failed: 0", printed):
                 printed += os.read(parent, 65536)
             process.send_signal(signal.SIGINT)
-            everything(parent)
+            read_terminal(parent)
         os.close(parent)
         assert process.wait(HANG_SECONDS) == 0
 

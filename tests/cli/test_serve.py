@@ -20,7 +20,7 @@ PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "serve"
 def service(
     folder: Path, *args: str, program: tuple[str, ...] = PROGRAM
 ) -> Iterator[tuple["subprocess.Popen[str]", int]]:
-    """The program as a process that serves, and its port."""
+    """Run ``serve`` as a subprocess; yield the process and its port."""
     command = [*program, "--listen-port", "0", "--store-path", str(folder / "history.db"), *args]
     log = folder / "log"
     with log.open("w") as file, subprocess.Popen(command, stdin=subprocess.PIPE, stderr=file, text=True) as process:

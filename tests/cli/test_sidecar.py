@@ -15,7 +15,7 @@ from tests.support import run
 
 @pytest.fixture
 def asked(monkeypatch: pytest.MonkeyPatch) -> list[Settings]:
-    """The settings of each sidecar that would have been run."""
+    """Record each sidecar's settings instead of running it."""
     found: list[Settings] = []
 
     def remember(settings: Settings, *_: Any) -> int:
@@ -71,7 +71,7 @@ class TestOptions:
             "NAMESPACE": "a b",
             "LISTEN": ":9999",
             "KEYS": "7",
-            # What Kubernetes sets for a Service of that name is no option.
+            # Kubernetes sets these for a Service of the same name; they are not options.
             "PORT": "tcp://10.0.0.1:8090",
             "SERVICE_HOST": "10.0.0.1",
         }.items():

@@ -25,14 +25,13 @@ clusters:
 
 @pytest.fixture
 def workload(tmp_path: Path) -> Path:
-    """A burst that one worker takes a while for."""
+    """A burst that causes a backlog with one worker."""
     path = tmp_path / "burst.yaml"
     path.write_text(WORKLOAD, encoding="utf-8")
     return path
 
 
 def get(port: int, path: str) -> str:
-    """What the server answers."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request("GET", path)

@@ -17,15 +17,15 @@ finally:
 """
 
 
-def imported(*args: str) -> set[str]:
-    """All modules that one run of the command has imported."""
+def list_imports(*args: str) -> set[str]:
+    """Return the modules that one run of the command imports."""
     done = subprocess.run([sys.executable, "-c", _PROGRAM, *args], capture_output=True, text=True, check=True)
     return set(json.loads(done.stdout.splitlines()[-1]))
 
 
 @pytest.mark.parametrize("option", ["--help", "--version"])
 def test_bare_program_imports_no_analysis(option: str) -> None:
-    modules = imported(option)
+    modules = list_imports(option)
     assert "advisor.cli.commands" in modules
     if option == "--version":
         assert not modules & {"rich", "yaml", "ssl", "advisor.analysis", "advisor.cli.analyzing.record"}
@@ -34,7 +34,7 @@ def test_bare_program_imports_no_analysis(option: str) -> None:
 def test_facts_analysis_imports_no_other_sources_or_formats(tmp_path: Path) -> None:
     facts = tmp_path / "a.facts.yaml"
     facts.write_text("controllers: {raycluster: {max_concurrent_reconciles: 1, utilisation: 1}}\n", encoding="utf-8")
-    modules = imported("analyze", "--facts", str(facts))
+    modules = list_imports("analyze", "--facts", str(facts))
     assert "advisor.sources.files.facts" in modules
     unneeded = {
         "ssl",

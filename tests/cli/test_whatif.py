@@ -44,7 +44,7 @@ Printed = Callable[..., dict[str, Any]]
 
 @pytest.fixture
 def printed(capsys: pytest.CaptureFixture[str]) -> Printed:
-    """Runs the command and gives its JSON."""
+    """A function that runs ``whatif`` and returns its parsed JSON output."""
 
     def result(*args: str) -> dict[str, Any]:
         assert run("whatif", *args, "--output", "json") == 0
@@ -58,7 +58,6 @@ def printed(capsys: pytest.CaptureFixture[str]) -> Printed:
 
 
 def estimate(cell: dict[str, Any], quantity: str) -> float:
-    """One predicted value."""
     (found,) = (entry["value"] for entry in cell["estimates"] if entry["quantity"] == quantity)
     assert isinstance(found, float | int)
     return found
@@ -265,7 +264,7 @@ def test_a_missing_file_is_named(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 class Interrupted:
-    """An engine that somebody interrupts after some tasks."""
+    """An engine that raises KeyboardInterrupt after some tasks."""
 
     def __init__(self, after: int) -> None:
         self.after = after
@@ -278,7 +277,6 @@ class Interrupted:
         *,
         weigh: Callable[[Task], float] = equal_weight,
     ) -> Iterator[tuple[int, Result]]:
-        """The first tasks, then Ctrl-C."""
         for place, task in enumerate(tasks[: self.after]):
             tell(place + 1, len(tasks))
             yield place, function(task)

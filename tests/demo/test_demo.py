@@ -19,8 +19,8 @@ PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "demo")
 
 
 @contextmanager
-def running(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]", Path]]:
-    """The program as a process whose files would all be in one folder, and what it tells."""
+def run_demo(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]", Path]]:
+    """Run the demo with its files in one folder; yield process and log."""
     log, home = folder / "told", folder / "home"
     home.mkdir()
     environ = {**os.environ, "HOME": str(home), "TMPDIR": str(home)}
@@ -34,14 +34,14 @@ def running(folder: Path, *args: str) -> Iterator[tuple["subprocess.Popen[str]",
             process.kill()
 
 
-def left_in(folder: Path) -> list[str]:
-    """What stands in a folder, apart from what measures coverage."""
+def list_files(folder: Path) -> list[str]:
+    """List a folder's files, except coverage data."""
     return [path.name for path in folder.iterdir() if not path.name.startswith(".coverage")]
 
 
 @pytest.mark.process_coverage
 def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) -> None:
-    with running(tmp_path, "--listen-port", "0") as (process, log):
+    with run_demo(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: "are live" in log.read_text())
         port = port_of(log)
         assert port is not None
@@ -67,25 +67,25 @@ def test_demo_serves_pages_with_history_and_cleans_up_on_sigint(tmp_path: Path) 
         assert "team-a/standing-0" in keys
         assert "cost-exporter" in keys
         assert "-100" in get(port, "/priorities/kuberay")[1]
-        # Of the past as well: whoever asks at once need not wait for the next analysis.
+        # The replayed history has a snapshot, so a what-if need not wait for the next analysis.
         assert "Settings to try" in get(port, "/what-if/kuberay")[1]
-        # Those from before have gone before; the first that the schedule makes reads what was scraped over HTTP.
+        # The reports so far are replayed; the first scheduled one reads samples scraped over HTTP.
         last = kept[0]["id"]
         until(lambda: json.loads(get(port, "/api/v1/operators/kuberay/reports")[1])["reports"][0]["id"] > last)
         assert "Slowest starts" in get(port, "/keys/kuberay")[1]
         process.send_signal(signal.SIGINT)
         assert process.wait(HANG_SECONDS) == 0
-    assert left_in(tmp_path / "home") == []
+    assert list_files(tmp_path / "home") == []
 
 
 @pytest.mark.process_coverage
 def test_sigterm_during_startup_exits_cleanly(tmp_path: Path) -> None:
-    with running(tmp_path, "--listen-port", "0") as (process, log):
+    with run_demo(tmp_path, "--listen-port", "0") as (process, log):
         until(lambda: port_of(log))
         process.send_signal(signal.SIGTERM)
         assert process.wait(HANG_SECONDS) == 0
         assert "are live" not in log.read_text()
-    assert left_in(tmp_path / "home") == []
+    assert list_files(tmp_path / "home") == []
 
 
 def test_requested_port_in_use_exits_3(tmp_path: Path) -> None:

@@ -34,14 +34,17 @@ from advisor.sources.metrics.openmetrics_writer import exposition_text
 
 demo = importlib.import_module("advisor.cli.serving.demo")
 BEGIN = 1_790_000_000.0
-RHYTHM = WatchIntervals()
+INTERVALS = WatchIntervals()
 STORY = Story()
-# Seconds by which analyses come later than at the first phase; live, nobody knows when they will.
+# Offsets of the analyses, in seconds; in a live run their timing is unpredictable.
 PHASES = (6.0, 0.0, 12.0)
 
 
-class Watching:
-    """The demo's observer, with analyses at other phases beside its own, which alone are kept and followed."""
+class PhaseObserver:
+    """The demo's observer, with extra analyses at other phases.
+
+    Only the demo's own analyses are stored and have their advice applied.
+    """
 
     def __init__(self, store: Store, other_phases: set[float]) -> None:
         self.seen: dict[float, list[SeenFinding]] = {phase: [] for phase in PHASES}
@@ -49,27 +52,26 @@ class Watching:
         self._service = PastService(
             store,
             self._sink,
-            RHYTHM,
-            lambda *told: self._see(PHASES[0], *told),
-            is_due=lambda operator: STORY.is_decisive(operator.seconds, RHYTHM.analysis_seconds),
+            INTERVALS,
+            lambda *args: self._see(PHASES[0], *args),
+            is_due=lambda operator: STORY.is_decisive(operator.seconds, INTERVALS.analysis_seconds),
         )
         self._beside = {
-            phase: PastService(store, self._nowhere(), RHYTHM, lambda *told, phase=phase: self._see(phase, *told))
+            phase: PastService(store, self._nowhere(), INTERVALS, lambda *args, phase=phase: self._see(phase, *args))
             for phase in other_phases
         }
         self.actor: DemoOperator | None = None
 
     def keep(self, operator: DemoOperator, time: float, exposition: Exposition) -> None:
-        """Keep a scrape, and analyse where it is time for another phase."""
+        """Store a scrape, and run the extra analyses that are due."""
         self._service.keep(operator, time, exposition)
         for phase, service in self._beside.items():
             since = time - BEGIN - phase
-            is_due = since > RHYTHM.analysis_seconds and since % RHYTHM.analysis_seconds == 0.0
-            if self.actor is not None and is_due and STORY.is_decisive(time - BEGIN, RHYTHM.analysis_seconds):
+            is_due = since > INTERVALS.analysis_seconds and since % INTERVALS.analysis_seconds == 0.0
+            if self.actor is not None and is_due and STORY.is_decisive(time - BEGIN, INTERVALS.analysis_seconds):
                 service.analyse(self.actor, time)
 
     def analyse(self, actor: DemoOperator, time: float) -> None:
-        """Analyse as the demo does."""
         self._service.analyse(actor, time)
 
     def _nowhere(self) -> StoreSink:
@@ -80,15 +82,15 @@ class Watching:
 
 
 @pytest.fixture(scope="module")
-def played(request: pytest.FixtureRequest) -> tuple[Watching, Store]:
-    """The whole story, once, with the phases of the selected tests."""
+def played(request: pytest.FixtureRequest) -> tuple[PhaseObserver, Store]:
+    """Replay the whole story once, with the phases of the selected tests."""
     store = Store.open(None, now=BEGIN)
     names = {item.name for item in request.session.items if item.path == request.path}
-    watching = Watching(store, {phase for phase in PHASES[1:] if any(f"[{phase}]" in name for name in names)})
-    actor = watching.actor = make_main_operator(STORY, BEGIN, store, RHYTHM)
+    watching = PhaseObserver(store, {phase for phase in PHASES[1:] if any(f"[{phase}]" in name for name in names)})
+    actor = watching.actor = make_main_operator(STORY, BEGIN, store, INTERVALS)
     actor.serve()
     try:
-        replay_history(actor, watching, RHYTHM, BEGIN, lambda: BEGIN + STORY.seconds, threading.Event())
+        replay_history(actor, watching, INTERVALS, BEGIN, lambda: BEGIN + STORY.seconds, threading.Event())
     finally:
         actor.end()
     return watching, store
@@ -97,21 +99,21 @@ def played(request: pytest.FixtureRequest) -> tuple[Watching, Store]:
 @pytest.mark.parametrize(
     "phase", [PHASES[0], *(pytest.param(phase, marks=pytest.mark.release) for phase in PHASES[1:])]
 )
-def test_each_fault_is_found_within_two_analyses(played: tuple[Watching, Store], phase: float) -> None:
+def test_each_fault_is_found_within_two_analyses(played: tuple[PhaseObserver, Store], phase: float) -> None:
     judged = judge(STORY, played[0].seen[phase])
     assert [(judgement.chapter.name, judgement.found) for judgement in judged if not judgement.is_right] == []
     assert [judgement.chapter.name for judgement in judged if judgement.after_seconds is None] == []
     assert all(
-        (judgement.after_seconds or 0.0) <= PERIODS * RHYTHM.analysis_seconds
+        (judgement.after_seconds or 0.0) <= PERIODS * INTERVALS.analysis_seconds
         for judgement in judged
         if judgement.chapter.is_fault
     )
 
 
-def test_demo_applies_the_advice_and_service_records_changes(played: tuple[Watching, Store]) -> None:
+def test_demo_applies_the_advice_and_service_records_changes(played: tuple[PhaseObserver, Store]) -> None:
     store = played[1]
     changes = [(change.setting, change.before, change.after) for change in reversed(store.changes(MAIN))]
-    # The first is advised, the second is the fault, the third is advised.
+    # The first and third changes follow advice; the second is the injected fault.
     assert changes[0][:2] == ("concurrency", 1.0)
     assert ("qps", 100.0, 5.0) in changes
     assert ("burst", 200.0, 10.0) in changes
@@ -214,7 +216,7 @@ def test_analysis_without_scrapes_is_stored_as_failure() -> None:
         actor.serve()
         try:
             sink = StoreSink(store, Notifier(NotifyRules()), lambda _: None)
-            PastService(store, sink, RHYTHM).analyse(actor, BEGIN)
+            PastService(store, sink, INTERVALS).analyse(actor, BEGIN)
         finally:
             actor.end()
         (status,) = store.statuses()
@@ -241,7 +243,7 @@ def test_browser_opens_only_on_request_and_absence_is_reported(
         return is_there
 
     monkeypatch.setattr(webbrowser, "open", show)
-    live = LiveDemo(0, STORY, RHYTHM)
+    live = LiveDemo(0, STORY, INTERVALS)
     try:
         demo._introduce(live, opens=False)
         assert opened == []
@@ -253,18 +255,16 @@ def test_browser_opens_only_on_request_and_absence_is_reported(
 
 
 def wrong_story() -> Story:
-    """A story that expects what does not come."""
+    """A story that expects a finding that does not occur."""
     return Story((replace(CHAPTERS[0], seconds=30.0, expected=FindingCode.HOT_KEY, settings=START),))
 
 
 def short_story() -> Story:
-    """One chapter in which all is well."""
+    """A story of one healthy chapter."""
     return Story((replace(CHAPTERS[0], seconds=45.0),))
 
 
 class TestCheck:
-    """`demo --check`."""
-
     def test_expected_findings_exit_0(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("advisor.service.demo.story.Story", short_story)
         result = CliRunner().invoke(cli, ["demo", "--check"], standalone_mode=False)
@@ -285,7 +285,7 @@ class TestCheck:
 
 
 def test_quiet_operator_keeps_no_log_or_object_lines() -> None:
-    """Writing them would take half of its time."""
+    """Writing them would take half of the operator's run time."""
     operator = make_quiet_operator(BEGIN)
     operator.live(60_000_000_000)
     assert operator.watcher.log.lines == operator.watcher.objects.lines == []

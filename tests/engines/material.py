@@ -28,12 +28,12 @@ SETTINGS: Final = OperatorSettings()
 
 
 def burst(clusters: int = 4) -> Workload:
-    """Clusters of two workers, all at once."""
+    """Clusters of two workers that all arrive at the same time."""
     return Workload(arrivals=tuple(Arrival(0.0, f"ns/cluster-{index}", 2) for index in range(clusters)))
 
 
 def tasks(count: int = 6, *, draws: int = 1, workload: Workload | None = None) -> list[ForecastTask]:
-    """Tasks that differ by their workers."""
+    """Tasks that differ in concurrency."""
     load = burst() if workload is None else workload
     return [
         ForecastTask(load, replace(SETTINGS, concurrency=1 + index), CALIBRATION, draws, seed=7)
@@ -50,4 +50,4 @@ SUM: Final = "sum(range(10))"
 RAISES: Final = "int('seven')"
 DIES: Final = "__import__('os').kill(__import__('os').getpid(), 9)"
 HANGS: Final = "__import__('time').sleep(60)"
-"""Tasks of the function ``eval``, which every process has."""
+"""Tasks for ``eval``, which is available in every process."""

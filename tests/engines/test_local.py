@@ -22,24 +22,24 @@ from tests.support import ROOT, skip_unless_linux, until
 
 @pytest.fixture
 def _at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Workers are started after the first task, however short it was."""
+    """Start workers after the first task, however short it was."""
     monkeypatch.setattr(local, "WORTH_SECONDS", 0.0)
 
 
 def children() -> set[int]:
-    """Processes that this one has started and not yet waited for."""
+    """Return the ids of child processes that are not yet reaped."""
     skip_unless_linux()
     return {int(pid) for pid in Path(f"/proc/{os.getpid()}/task/{os.getpid()}/children").read_text().split()}
 
 
 @pytest.mark.usefixtures("_at_once")
 def test_worker_processes_match_inline_results() -> None:
-    made = tasks()
+    batch = tasks()
     progress: list[tuple[int, int]] = []
-    pairs = list(LocalEngine(2).run(run_forecast, made, lambda done, of: progress.append((done, of))))
-    assert sorted(place for place, _ in pairs) == list(range(len(made)))
-    assert dict(pairs) == {place: run_forecast(task) for place, task in enumerate(made)}
-    assert progress == [(done, len(made)) for done in range(1, len(made) + 1)]
+    pairs = list(LocalEngine(2).run(run_forecast, batch, lambda done, of: progress.append((done, of))))
+    assert sorted(place for place, _ in pairs) == list(range(len(batch)))
+    assert dict(pairs) == {place: run_forecast(task) for place, task in enumerate(batch)}
+    assert progress == [(done, len(batch)) for done in range(1, len(batch) + 1)]
 
 
 @pytest.mark.parametrize(("engine", "worth"), [(LocalEngine(1), 0.0), (LocalEngine(4), 1e9)])
@@ -127,20 +127,20 @@ def test_workers_end_when_the_parent_is_signalled(sent: signal.Signals) -> None:
 
 
 def test_worker_returns_results_and_errors_until_input_ends() -> None:
-    made = [tasks(1)[0], broken()]
-    questions = io.BytesIO(pickle.dumps((run_forecast, made)) + pickle.dumps(0) + pickle.dumps(1))
+    batch = [tasks(1)[0], broken()]
+    questions = io.BytesIO(pickle.dumps((run_forecast, batch)) + pickle.dumps(0) + pickle.dumps(1))
     answers = io.BytesIO()
     serve(questions, answers)
     answers.seek(0)
     assert answers.read(1) == READY
-    assert pickle.load(answers) == TaskOutcome(value=run_forecast(made[0]))
+    assert pickle.load(answers) == TaskOutcome(value=run_forecast(batch[0]))
     outcome: TaskOutcome[object] = pickle.load(answers)
     with pytest.raises(AttributeError):
         outcome.get()
 
 
 class OddError(Exception):
-    """Cannot be put together again from its arguments."""
+    """An exception that cannot be unpickled."""
 
     def __init__(self, one: str, two: str) -> None:
         super().__init__(one + two)
@@ -160,8 +160,8 @@ def test_forecast_weight_grows_with_draws() -> None:
 @pytest.mark.parametrize("workers", [1, 2])
 def test_failing_task_does_not_stop_others(workers: int) -> None:
     before = children()
-    made = [SUM, RAISES, DIES, SUM, HANGS, SUM]
-    found = dict(LocalEngine(workers).attempt(eval, made, [20.0, 20.0, 20.0, 20.0, 0.2, 20.0]))
+    batch = [SUM, RAISES, DIES, SUM, HANGS, SUM]
+    found = dict(LocalEngine(workers).attempt(eval, batch, [20.0, 20.0, 20.0, 20.0, 0.2, 20.0]))
     assert sorted(found) == [0, 1, 2, 3, 4, 5]
     assert [found[place].value for place in (0, 3, 5)] == [45, 45, 45]
     assert isinstance(found[1].error, ValueError)

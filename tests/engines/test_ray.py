@@ -24,7 +24,7 @@ class Ref(NamedTuple):
 
 
 class FakeRay:
-    """Runs at once what it is given, and says that the last task is done first."""
+    """Runs tasks immediately, and reports the last one as finished first."""
 
     def __init__(self, *, is_up: bool) -> None:
         self.is_up = is_up
@@ -35,56 +35,45 @@ class FakeRay:
         self.most_waiting = 0
 
     def is_initialized(self) -> bool:
-        """Whether somebody has started it."""
         return self.is_up
 
     def init(self, **options: object) -> None:
-        """Start."""
         self.started = options
 
     def shutdown(self) -> None:
-        """Stop."""
         self.stopped = True
 
     def put(self, value: object) -> object:
-        """Keep a value."""
         return value
 
     def remote(self, **_: object) -> Callable[[Callable[..., object]], "Remote"]:
-        """Make a function one that runs elsewhere."""
         return Remote
 
     def wait(self, waiting: Sequence[Ref], *, num_returns: int) -> tuple[list[Ref], list[Ref]]:
-        """What is done, and what is not."""
         self.most_waiting = max(self.most_waiting, len(waiting))
         return list(waiting[-num_returns:]), []
 
-    def get(self, one: Ref) -> object:
-        """What a task came to."""
-        if one.place in self.lost:
+    def get(self, ref: Ref) -> object:
+        if ref.place in self.lost:
             raise RuntimeError("the node is gone")
-        assert isinstance(one.value, Held)
-        return one.value.value
+        assert isinstance(ref.value, Held)
+        return ref.value.value
 
-    def cancel(self, one: Ref, *, force: bool) -> None:
-        """End a task."""
+    def cancel(self, ref: Ref, *, force: bool) -> None:
         assert force
-        self.cancelled.append(one)
+        self.cancelled.append(ref)
 
 
 class Remote:
-    """A function that runs elsewhere."""
-
     def __init__(self, function: Callable[..., object]) -> None:
         self.function = function
 
     def remote(self, shared: object, place: int, seconds: float | None) -> Ref:
-        """Ask for it."""
         return Ref(place, Held(self.function(shared, place, seconds)))
 
 
 class Held:
-    """Any value as one that can be a key."""
+    """Wraps any value to make it hashable."""
 
     def __init__(self, value: object) -> None:
         self.value = value
@@ -104,10 +93,10 @@ def test_tasks_return_as_they_finish_and_only_own_ray_is_stopped(
 ) -> None:
     fake = FakeRay(is_up=is_up)
     monkeypatch.setitem(sys.modules, "ray", fake)
-    made, progress = tasks(3), []
-    found = list(get_engine("ray", workers=2).run(run_forecast, made, lambda done, of: progress.append((done, of))))
+    batch, progress = tasks(3), []
+    found = list(get_engine("ray", workers=2).run(run_forecast, batch, lambda done, of: progress.append((done, of))))
     assert [place for place, _ in found] == [1, 2, 0]
-    assert dict(found) == {place: run_forecast(task) for place, task in enumerate(made)}
+    assert dict(found) == {place: run_forecast(task) for place, task in enumerate(batch)}
     assert progress == [(1, 3), (2, 3), (3, 3)]
     assert (fake.started is None, fake.stopped) == (is_up, not is_up)
     assert fake.started is None or fake.started["num_cpus"] == 2
@@ -127,8 +116,8 @@ def test_failing_task_does_not_stop_others(monkeypatch: pytest.MonkeyPatch) -> N
     fake = FakeRay(is_up=True)
     fake.lost = {4}
     monkeypatch.setitem(sys.modules, "ray", fake)
-    made = [SUM, RAISES, HANGS, SUM, SUM]
-    found = dict(get_engine("ray", workers=2).attempt(eval, made, [20.0, 20.0, 0.2, 20.0, 20.0]))
+    batch = [SUM, RAISES, HANGS, SUM, SUM]
+    found = dict(get_engine("ray", workers=2).attempt(eval, batch, [20.0, 20.0, 0.2, 20.0, 20.0]))
     assert [found[place].value for place in (0, 3)] == [45, 45]
     assert isinstance(found[1].error, ValueError)
     assert isinstance(found[2].error, TaskTimeoutError)
@@ -146,9 +135,9 @@ def test_unknown_engine_error_lists_known_names() -> None:
 @needs_ray
 @pytest.mark.filterwarnings("default")
 def test_real_ray_reports_failures_like_local_engine() -> None:
-    made, seconds = [SUM, RAISES, HANGS, SUM], [60.0, 60.0, 1.0, 60.0]
+    batch, seconds = [SUM, RAISES, HANGS, SUM], [60.0, 60.0, 1.0, 60.0]
     for engine in (get_engine("ray", workers=2), LocalEngine(2)):
-        found = dict(engine.attempt(eval, made, seconds))
+        found = dict(engine.attempt(eval, batch, seconds))
         assert [found[place].value for place in (0, 3)] == [45, 45]
         assert isinstance(found[1].error, ValueError)
         assert isinstance(found[2].error, TaskTimeoutError)
@@ -157,5 +146,5 @@ def test_real_ray_reports_failures_like_local_engine() -> None:
 @needs_ray
 @pytest.mark.filterwarnings("default")
 def test_real_ray_matches_local_results() -> None:
-    made = tasks(4)
-    assert dict(get_engine("ray", workers=2).run(run_forecast, made)) == dict(LocalEngine(1).run(run_forecast, made))
+    batch = tasks(4)
+    assert dict(get_engine("ray", workers=2).run(run_forecast, batch)) == dict(LocalEngine(1).run(run_forecast, batch))

@@ -22,22 +22,22 @@ printf '%s\\n' "${{COMPREPLY[@]}}"
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with the script, and the program under its name."""
+    """A folder with the completion script and a ``kuberay-advisor`` executable."""
     skip_unless_linux()  # the bash of macOS is too old for completion
-    made = tmp_path_factory.mktemp("completion")
-    program = made / "kuberay-advisor"
+    directory = tmp_path_factory.mktemp("completion")
+    program = directory / "kuberay-advisor"
     path = os.pathsep.join(filter(None, sys.path))
     program.write_text(f'#!/bin/sh\nPYTHONPATH="{path}" exec "{COMMAND[0]}" -c "{COMMAND[2]}" "$@"\n', encoding="utf-8")
     program.chmod(0o755)
     done = subprocess.run([program, "completion", "bash"], capture_output=True, check=True)
-    (made / "completion.bash").write_bytes(done.stdout)
-    return made
+    (directory / "completion.bash").write_bytes(done.stdout)
+    return directory
 
 
-def offered(folder: Path, *words: str) -> list[str]:
-    """What bash offers behind ``kuberay-advisor`` and these words, of which the last one is begun."""
+def complete(folder: Path, *words: str) -> list[str]:
+    """Return bash's completions for the last word after ``kuberay-advisor``."""
     quoted = " ".join(f"'{word}'" for word in ("kuberay-advisor", *words))
-    # compopt works within a completion only; what it is asked for is told here.
+    # compopt works only during a real completion, so this stub prints its arguments.
     script = 'compopt() { echo "compopt $1 $2"; }\n' + _ASK.format(words=quoted)
     done = subprocess.run(
         ["bash", "--norc", "-c", script],
@@ -52,23 +52,23 @@ def offered(folder: Path, *words: str) -> list[str]:
 
 
 def test_subcommands_are_completed(folder: Path) -> None:
-    assert offered(folder, "co") == ["compare", "completion"]
+    assert complete(folder, "co") == ["compare", "completion"]
 
 
 def test_options_and_their_values_are_completed(folder: Path) -> None:
-    assert offered(folder, "analyze", "--fa") == ["--facts", "--fail-on"]
-    assert offered(folder, "analyze", "--output", "") == ["text", "json", "markdown", "html"]
+    assert complete(folder, "analyze", "--fa") == ["--facts", "--fail-on"]
+    assert complete(folder, "analyze", "--output", "") == ["text", "json", "markdown", "html"]
 
 
 @pytest.mark.process_coverage
 def test_finding_codes_are_completed(folder: Path) -> None:
-    assert offered(folder, "explain", "") == [rule.code.value for rule in RULES]
-    assert offered(folder, "explain", "hot") == ["hot-key"]
+    assert complete(folder, "explain", "") == [rule.code.value for rule in RULES]
+    assert complete(folder, "explain", "hot") == ["hot-key"]
 
 
 @pytest.mark.process_coverage
 def test_metric_names_are_completed(folder: Path) -> None:
-    assert offered(folder, "metrics", "workqueue_d") == [
+    assert complete(folder, "metrics", "workqueue_d") == [
         metric.name for metric in METRICS if metric.name.startswith("workqueue_d")
     ]
 
@@ -77,7 +77,7 @@ def test_metric_names_are_completed(folder: Path) -> None:
     "words", [("analyze", "--facts", ""), ("analyze", "--recording", "/tmp/x"), ("whatif", "--workload", "")]
 )
 def test_file_options_fall_back_to_file_completion(folder: Path, words: tuple[str, ...]) -> None:
-    assert offered(folder, *words) == ["compopt -o default", ""]
+    assert complete(folder, *words) == ["compopt -o default", ""]
 
 
 @pytest.mark.parametrize(("shell", "said"), [("zsh", "#compdef kuberay-advisor"), ("fish", "complete --no-files")])

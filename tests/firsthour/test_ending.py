@@ -20,15 +20,18 @@ from tests.support import HANG_SECONDS, run
 
 @pytest.fixture
 def silent() -> Iterator[tuple[str, socket.socket]]:
-    """A server that takes connections and never answers: its address and its socket."""
+    """Address and socket of a server that accepts connections but never responds."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         server.settimeout(60.0)
         yield f"http://127.0.0.1:{server.getsockname()[1]}", server
 
 
 @contextmanager
-def asking(folder: Path, server: socket.socket, *args: str) -> Iterator[subprocess.Popen[str]]:
-    """The program, once it waits for an answer of the server; its temporary files go into the folder ``tmp``."""
+def start_blocked(folder: Path, server: socket.socket, *args: str) -> Iterator[subprocess.Popen[str]]:
+    """Start the program; yield it once it has connected to the server.
+
+    Its temporary files go into the subfolder ``tmp``.
+    """
     (folder / "tmp").mkdir()
     path = os.pathsep.join(filter(None, sys.path))
     process = subprocess.Popen(
@@ -65,7 +68,7 @@ def test_signal_exits_with_its_code_and_leaves_no_files(
     args: tuple[str, ...], number: signal.Signals, code: int, silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
     url, server = silent
-    with asking(tmp_path, server, *args, url) as process:
+    with start_blocked(tmp_path, server, *args, url) as process:
         process.send_signal(number)
         printed, errors = process.communicate(timeout=HANG_SECONDS)
     assert (process.returncode, printed, errors.strip()) == (code, "", "interrupted")
@@ -76,7 +79,7 @@ def test_interrupt_before_first_scrape_exits_3_and_leaves_no_folder(
     silent: tuple[str, socket.socket], tmp_path: Path
 ) -> None:
     url, server = silent
-    with asking(tmp_path, server, "record", "--out", "recording", "--scrape", url) as process:
+    with start_blocked(tmp_path, server, "record", "--out", "recording", "--scrape", url) as process:
         process.send_signal(signal.SIGINT)
         printed, errors = process.communicate(timeout=HANG_SECONDS)
     assert (process.returncode, printed) == (3, "")
@@ -91,7 +94,7 @@ def test_sigterm_handler_is_restored() -> None:
 
 
 def shell(line: str) -> subprocess.CompletedProcess[str]:
-    """What bash makes of a line with ``advisor`` in it for the program."""
+    """Run a line in bash, with ``advisor`` standing for the program."""
     path = os.pathsep.join(filter(None, sys.path))
     program = f'advisor() {{ PYTHONPATH="{path}" "{COMMAND[0]}" -c "{COMMAND[2]}" "$@"; }}; {line}'
     return subprocess.run(["bash", "-c", program], capture_output=True, text=True, check=False)

@@ -18,7 +18,7 @@ def with_mark(text: str) -> bytes:
 
 
 def of_powershell(text: str) -> bytes:
-    """UTF-16 with its mark and CRLF."""
+    """UTF-16 with a byte order mark and CRLF."""
     return text.replace("\n", "\r\n").encode("utf-16")
 
 
@@ -27,7 +27,7 @@ FORMS = pytest.mark.parametrize("form", [with_mark, of_powershell])
 
 @pytest.fixture(scope="module")
 def small(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The example with fewer lines of log, unpacked."""
+    """The example, uncompressed and with a shorter log."""
     folder = tmp_path_factory.mktemp("small recording")
     for path in EXAMPLE.iterdir():
         data = gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()
@@ -38,7 +38,6 @@ def small(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def report(path: Path, capsys: pytest.CaptureFixture[str]) -> str:
-    """The report on a recording."""
     assert run("analyze", "--recording", str(path)) == 0
     return capsys.readouterr().out
 

@@ -40,7 +40,7 @@ class Agent:
         return self.portal.call(partial(getattr(self.client, method), *arguments))
 
     def call(self, tool: str, *, fails: bool = False, **arguments: object) -> str:
-        """Return an answer; on a slow machine that takes several calls."""
+        """Return a tool's answer, retrying while the work continues."""
         while True:
             result = self.request("call_tool", tool, arguments)
             (content,) = result.content

@@ -36,7 +36,7 @@ def run_shell(script, folder, code=0, **variables):
 
 @pytest.fixture
 def run_inline(tmp_path, monkeypatch, capsys):
-    """Let a shell run a script, but its calls of the command in this process, which saves their start."""
+    """Run a shell script, with its advisor commands in-process to save startup time."""
     monkeypatch.chdir(tmp_path)
 
     def run_script(script, **variables):

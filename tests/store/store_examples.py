@@ -7,14 +7,13 @@ from advisor.model.finding import Confidence, FindingCode, Severity
 from advisor.model.results.fleet import FleetFailure, FleetKnob, FleetVerdict
 
 NOW: Final = 1_800_000_000.0
-"""A whole hour and a whole day of Unix time would be 1 799 971 200."""
+"""The previous full day of Unix time starts at 1 799 971 200."""
 HOUR: Final = 3600.0
 
 FAILURE: Final = FleetFailure(error="no answer", where="http://a", hint="look", exit_code=3)
 
 
 def failure(error: str) -> FleetFailure:
-    """A failure with this error."""
     return FleetFailure(error=error, where="", hint="", exit_code=3)
 
 
@@ -41,7 +40,7 @@ def verdict(
 
 
 def document_of(number: int, length: int = 400) -> bytes:
-    """A document like a report: mostly as the others, with figures of its own."""
+    """Build a report-like document; only its values vary with the number."""
     lines = (f'{{"quantity": "figure {at}", "value": {(at * 7919 + number * 31) % 1000}}}' for at in range(length))
     return "\n".join(lines).encode()
 

@@ -59,7 +59,7 @@ print("recovered", len(kept))
 
 
 def environment() -> dict[str, str]:
-    """That of the test, with its modules to be found."""
+    """Return the environment with this process's import paths in PYTHONPATH."""
     return {**os.environ, "PYTHONPATH": os.pathsep.join([*filter(None, sys.path), str(ROOT)])}
 
 

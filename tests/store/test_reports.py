@@ -14,7 +14,6 @@ from tests.store.store_examples import FAILURE, NOW, document_of, failure, verdi
 
 @pytest.fixture
 def store() -> Iterator[Store]:
-    """A history in memory."""
     with Store.open(None, now=NOW) as opened:
         yield opened
 

@@ -16,7 +16,7 @@ START = 1_799_971_200.0
 
 @pytest.fixture
 def store() -> Iterator[Store]:
-    """A history in memory whose clock is known."""
+    """An in-memory store that has recorded the current time."""
     with Store.open(None, now=START) as opened:
         opened.prune(START)
         yield opened

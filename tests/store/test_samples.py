@@ -21,21 +21,19 @@ MIDNIGHT = 1_799_971_200.0
 
 @pytest.fixture
 def store() -> Iterator[Store]:
-    """A history in memory."""
     with Store.open(None, now=NOW) as opened:
         yield opened
 
 
 def fill(store: Store, start: float, end: float, pause: float) -> None:
-    """Scrapes of a counter that grows by one a second, and of a depth with a spike once an hour."""
+    """Add scrapes: a counter rising by one a second, and hourly depth spikes."""
     time = start + pause
     while time <= end:
         store.add_samples("a", time, samples_of(time - start, 99.0 if time % HOUR == 30.0 else 1.0))
         time += pause
 
 
-def one(found: list[Series], name: str) -> Series:
-    """The series of that name."""
+def get_series(found: list[Series], name: str) -> Series:
     (series,) = [series for series in found if series.name == name]
     return series
 
@@ -60,8 +58,8 @@ def test_series_may_appear_and_last_duplicate_sample_wins(store: Store) -> None:
     store.add_samples("a", NOW + 2, samples_of(3.0, 0.0))
     store.add_samples("a", NOW + 2, samples_of(4.0, 0.0))
     found = store.series("a", ALL)
-    assert list(one(found, "up").times) == [NOW + 1]
-    assert list(one(found, "workqueue_adds_total").values) == [1.0, 2.0, 4.0]
+    assert list(get_series(found, "up").times) == [NOW + 1]
+    assert list(get_series(found, "workqueue_adds_total").values) == [1.0, 2.0, 4.0]
 
 
 def test_series_are_filtered_by_name(store: Store) -> None:
@@ -69,9 +67,9 @@ def test_series_are_filtered_by_name(store: Store) -> None:
     store.prune(NOW)
     store.add_samples("a", NOW + 1.0, [*samples_of(5.0, 2.0), ("extra", (), 1.0)])
     names = frozenset({"workqueue_depth", "none"})
-    assert store.series("a", ALL, names) == [one(store.series("a", ALL), "workqueue_depth")]
-    assert store.peaks("a", ALL, names) == [one(store.peaks("a", ALL), "workqueue_depth")]
-    assert store.series("a", ALL, frozenset({"extra"})) == [one(store.series("a", ALL), "extra")]
+    assert store.series("a", ALL, names) == [get_series(store.series("a", ALL), "workqueue_depth")]
+    assert store.peaks("a", ALL, names) == [get_series(store.peaks("a", ALL), "workqueue_depth")]
+    assert store.series("a", ALL, frozenset({"extra"})) == [get_series(store.series("a", ALL), "extra")]
     assert store.peaks("a", ALL, frozenset({"workqueue_adds_total"})) == []
 
 
@@ -89,7 +87,7 @@ def test_old_samples_are_thinned_by_age(store: Store) -> None:
     fill(store, MIDNIGHT, MIDNIGHT + HOUR, 15.0)
     fill(store, now - 5 * HOUR, now, 15.0)
     store.prune(now)
-    times = one(store.series("a", ALL), "workqueue_adds_total").times
+    times = get_series(store.series("a", ALL), "workqueue_adds_total").times
     pauses = {
         "old": {b - a for a, b in pairwise(times) if b <= MIDNIGHT + HOUR and a > MIDNIGHT + 600},
         "today": {b - a for a, b in pairwise(times) if a >= now - 5 * HOUR + 60 and b <= now - 2 * HOUR},
@@ -106,7 +104,7 @@ def test_thinned_spike_stays_in_peaks_but_not_in_mean(store: Store) -> None:
     now = MIDNIGHT + 3 * DAY
     fill(store, MIDNIGHT, MIDNIGHT + 2 * HOUR, 15.0)
     store.prune(now)
-    depth = one(store.series("a", ALL), "workqueue_depth")
+    depth = get_series(store.series("a", ALL), "workqueue_depth")
     (peaks,) = store.peaks("a", ALL)
     assert Gauge(depth.times, depth.values).mean(ALL) == 1.0
     assert list(peaks.times) == list(depth.times)
@@ -126,7 +124,7 @@ def test_late_sample_in_thinned_range_is_kept(store: Store) -> None:
     store.prune(MIDNIGHT + 5 * HOUR)
     store.add_samples("a", MIDNIGHT + 100.5, samples_of(100.5, 1.0))
     store.prune(MIDNIGHT + 6 * HOUR)
-    series = one(store.series("a", ALL), "workqueue_adds_total")
+    series = get_series(store.series("a", ALL), "workqueue_adds_total")
     assert MIDNIGHT + 100.5 in series.times
     assert list(series.times) == sorted(set(series.times))
     assert list(series.values) == [time - MIDNIGHT for time in series.times]

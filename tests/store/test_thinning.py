@@ -22,7 +22,10 @@ SHAPES = {1: Shape((COUNTER, DEPTH, START)), 2: Shape((COUNTER, RARE, DEPTH, STA
 
 @st.composite
 def scrapes(draw: st.DrawFn) -> list[Row]:
-    """Scrapes of a process that may restart, with a counter that comes with its first event and goes with a restart."""
+    """Generate scrapes of a process that may restart.
+
+    One counter appears with its first event and disappears with a restart.
+    """
     rows: list[Row] = []
     time, total, rare, start = 1000.0, float(draw(st.integers(0, 50))), 0.0, 0.0
     steps = st.tuples(st.integers(1, 400), st.integers(0, 30), st.integers(0, 2), st.integers(0, 9), st.booleans())
@@ -37,8 +40,7 @@ def scrapes(draw: st.DrawFn) -> list[Row]:
     return rows
 
 
-def series_of(identity: Identity, rows: Sequence[Row]) -> Series:
-    """Samples of one series."""
+def extract_series(identity: Identity, rows: Sequence[Row]) -> Series:
     series = Series(*identity[:1], {})
     for row in rows:
         identities = SHAPES[row.columns_id].identities
@@ -48,16 +50,16 @@ def series_of(identity: Identity, rows: Sequence[Row]) -> Series:
     return series
 
 
-def curve_of(identity: Identity, rows: Sequence[Row]) -> Curve:
-    """The curve of a counter as signals make it."""
-    starts = series_of(START, rows)
+def make_curve(identity: Identity, rows: Sequence[Row]) -> Curve:
+    """Build a counter's curve the way that signals do."""
+    starts = extract_series(START, rows)
     restarts = [time for at, time in enumerate(starts.times) if at and starts.values[at] != starts.values[at - 1]]
-    return Curve(series_of(identity, rows), scrapes=starts.times, restarts=restarts)
+    return Curve(extract_series(identity, rows), scrapes=starts.times, restarts=restarts)
 
 
 def increases(rows: Sequence[Row], bounds: Sequence[float]) -> list[float]:
-    """What each counter counted between each two bounds."""
-    curves = [curve_of(identity, rows) for identity in (COUNTER, RARE)]
+    """Return each counter's increase between every pair of bounds."""
+    curves = [make_curve(identity, rows) for identity in (COUNTER, RARE)]
     return [
         curve.increase(Window(start, end)) or 0.0
         for curve in curves
@@ -67,8 +69,8 @@ def increases(rows: Sequence[Row], bounds: Sequence[float]) -> list[float]:
     ]
 
 
-def bounds_of(rows: Sequence[Row], width: float) -> list[float]:
-    """Bounds of buckets around all rows."""
+def make_bounds(rows: Sequence[Row], width: float) -> list[float]:
+    """Return bucket bounds that cover all rows."""
     first, last = math.floor(rows[0].time / width), math.ceil(rows[-1].time / width)
     step = max(1, (last - first) // 8)
     return [bound * width for bound in [*range(first, last, step), last]]
@@ -77,7 +79,7 @@ def bounds_of(rows: Sequence[Row], width: float) -> list[float]:
 @given(scrapes())
 def test_thinning_preserves_increases_between_bucket_bounds(rows: list[Row]) -> None:
     thinned = thin_rows(rows, SHAPES, WIDTH, {})
-    bounds = bounds_of(rows, WIDTH)
+    bounds = make_bounds(rows, WIDTH)
     assert increases(thinned, bounds) == increases(rows, bounds)
 
 
@@ -90,7 +92,7 @@ def test_repeated_partial_thinning_preserves_increases(rows: list[Row], cut: int
         before.update(zip(SHAPES[row.columns_id].identities, row.values, strict=True))
     late = thin_rows([row for row in rows if row.time > border], SHAPES, WIDTH, before)
     coarse = thin_rows([*early, *late], SHAPES, 10 * WIDTH, {})
-    bounds = bounds_of(rows, 10 * WIDTH)
+    bounds = make_bounds(rows, 10 * WIDTH)
     assert increases(coarse, bounds) == increases(rows, bounds)
 
 

@@ -22,7 +22,7 @@ BROKEN: Final = (b"", b"{}", b"\xff\xfe", b'{"finding": "of-a-newer-version"}')
 
 
 def damage(store: Store, statement: str, *parameters: object) -> None:
-    """Change the database behind the program's back."""
+    """Change the database directly, bypassing the store."""
     with store._connections.write() as connection:
         assert connection.execute(statement, parameters).rowcount > 0
 

@@ -21,7 +21,7 @@ NOW = 1_796_000_000.0
 
 
 def target(name: str, **changed: object) -> RunState:
-    """How a target's schedule goes."""
+    """Build a target's schedule state."""
     usual = RunState(
         name=name,
         next_due=NOW + 30.0,
@@ -42,13 +42,12 @@ def report(operator: str = "kuberay") -> Report:
 
 
 def failure(error: str = "connection refused", where: str = "http://store:9090") -> FleetFailure:
-    """Why an operator could not be analysed."""
     return FleetFailure(error=error, where=where, hint="check the address", exit_code=3)
 
 
 @dataclass
 class World:
-    """A store in memory, and the application before it."""
+    """An in-memory store, and the web application that serves it."""
 
     access: Access = field(default_factory=Access)
     targets: Sequence[RunState] = ()
@@ -57,11 +56,11 @@ class World:
     troubles: Sequence[HealthIssue] = ()
     kind: str = "prometheus"
     problem: str = ""
-    """Why nothing is kept just now."""
+    """Why samples are currently not stored."""
     scrapes: Sequence[ScrapeState] = ()
 
     def analysed(self, operator: str, time: float = NOW - 60.0, **changed: object) -> int:
-        """Keep a report of an operator; its verdict may be changed."""
+        """Store a report and return its id; keywords override verdict fields."""
         found = report(operator)
         verdict = summarise_report(found)
         findings = tuple(msgspec.structs.replace(finding, until=None) for finding in verdict.findings)
@@ -70,7 +69,6 @@ class World:
         return self.store.add_report(operator, time, verdict, render_json(found).encode())
 
     def app(self) -> Flask:
-        """The application before the store."""
         service = Service(
             self.store,
             lambda: self.targets,
@@ -83,7 +81,7 @@ class World:
         return create_app(service, self.access)
 
     def client(self) -> FlaskClient:
-        """A client that asks by this machine's name."""
+        """Return a test client that sends a loopback Host header."""
         app = self.app()
         app.testing = False
         client = app.test_client()

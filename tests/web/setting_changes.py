@@ -20,17 +20,17 @@ RULES = ChangeRules()
 
 
 def before(begin: float = BEGIN - 600.0) -> Report:
-    """One worker, of which four are advised."""
+    """A report with one worker that advises four."""
     return moved(example(), begin)
 
 
 def advised(begin: float, *, workers: float = 4.0, wait_seconds: float = 3.0) -> Report:
-    """The same load with so many workers, by default as advised."""
+    """A report on the same load, by default with the advised workers."""
     return _with_workers(made({f"{CONTROLLER}queue_wait_seconds_mean": wait_seconds}), begin, workers)
 
 
 def quiet(begin: float, *, workers: float = 4.0) -> Report:
-    """A tenth of the load."""
+    """A report on a tenth of the load."""
     figures = {"demand.pods_created": 60.0, "demand.clusters_created": 10.0}
     return _with_workers(made(figures, code=FindingCode.HEALTHY), begin, workers)
 
@@ -48,26 +48,24 @@ def _with_workers(report: Report, begin: float, workers: float) -> Report:
 
 @dataclass
 class Watched:
-    """A service that is given reports of one operator."""
+    """A service that receives reports of one operator."""
 
     operator: str = "one"
     store: Store = field(default_factory=lambda: Store.open(None, now=NOW))
     now: float = NOW
 
     def __post_init__(self) -> None:
-        """Begin to take reports, as after a start."""
+        """Create a new sink, as after a restart."""
         self.sink = StoreSink(self.store, Notifier(NotifyRules()), lambda _: None)
 
     def sees(self, time: float, report: Report) -> None:
-        """A report as of a time."""
+        """Pass a report to the sink."""
         named = msgspec.structs.replace(report, operator=self.operator)
         assert render_json(named)
         self.sink.report(self.operator, time, named)
 
     def changes(self) -> list[Change]:
-        """What is known of each change."""
         return list_changes(self.store, self.operator, self.now, RULES)
 
     def world(self) -> World:
-        """Its pages."""
         return World(store=self.store, now=self.now)

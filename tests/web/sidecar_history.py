@@ -34,28 +34,27 @@ _Item = LogRecord | Change[ObservedObject] | Exposition
 
 
 def text_of(view: SidecarView) -> str:
-    """What a scrape gets."""
+    """Render a view as a metrics exposition."""
     registry = CollectorRegistry()
     registry.register(SidecarCollector(lambda: view))
     return generate_latest(registry).decode()
 
 
-def parsed(view: SidecarView) -> Exposition:
-    """What is kept of it."""
+def parse_view(view: SidecarView) -> Exposition:
+    """Return the samples of a view that the service stores."""
     parser = ExpositionParser(SIDECAR_SELECTION, INSTANCE)
     parser.feed(text_of(view).encode())
     return parser.finish()
 
 
-def kept(world: World, views: list[SidecarView], operator: str = "one", step: float = 15.0) -> None:
-    """Keep views, the last one as of now."""
+def store_views(world: World, views: list[SidecarView], operator: str = "one", step: float = 15.0) -> None:
+    """Store views ``step`` seconds apart, the last one at the current time."""
     history = SampleHistory(world.store)
     for place, view in enumerate(views):
-        history.keep(operator, world.now - step * (len(views) - 1 - place), parsed(view))
+        history.keep(operator, world.now - step * (len(views) - 1 - place), parse_view(view))
 
 
 def key(name: str, busy: float, *, reconciles: int = 10, errors: int = 0, controller: str = "raycluster") -> KeyTotal:
-    """A key's totals."""
     return KeyTotal(
         controller=controller,
         key=name,
@@ -67,7 +66,6 @@ def key(name: str, busy: float, *, reconciles: int = 10, errors: int = 0, contro
 
 
 def hot(name: str, writer: str = "annotator", controller: str = "raycluster") -> HotKey:
-    """A key that is hot."""
     return HotKey(
         controller=controller,
         key=name,
@@ -78,13 +76,16 @@ def hot(name: str, writer: str = "annotator", controller: str = "raycluster") ->
 
 
 def keys_view(*totals: KeyTotal, rest: float = 0.0, hot_keys: tuple[HotKey, ...] = ()) -> SidecarView:
-    """A sidecar that knows these keys."""
+    """Build a sidecar view with these keys."""
     others = (key("", rest, reconciles=round(rest)),)
     return SidecarView(keys=KeysView(totals=totals, rest=others, error_seconds={"raycluster": 0.5}), hot_keys=hot_keys)
 
 
 def queue_view(*rows: tuple[str, int, float, int], quality: Quality = Quality.ESTIMATED) -> SidecarView:
-    """A sidecar that knows a queue: priority, depth, age of its oldest key, keys handed out with a wait of 40 ms."""
+    """Build a sidecar view of a queue.
+
+    Each row has: priority, depth, age of the oldest key, and number of keys served (each after a wait of 40 ms).
+    """
     by_priority = {
         priority: PriorityView(
             depth=depth,
@@ -105,13 +106,13 @@ def queue_view(*rows: tuple[str, int, float, int], quality: Quality = Quality.ES
     return SidecarView(shadows=(shadow,))
 
 
-def played(folder: Path, step: float = 5.0) -> Iterator[tuple[float, Exposition]]:
-    """What a sidecar beside the operator of a recording tells at each of some times, as it is kept."""
-    return ((time, parsed(view)) for time, view in views(folder, step))
+def replay_samples(folder: Path, step: float = 5.0) -> Iterator[tuple[float, Exposition]]:
+    """Replay a recording through a sidecar; yield stored samples every ``step`` seconds."""
+    return ((time, parse_view(view)) for time, view in views(folder, step))
 
 
 def views(folder: Path, step: float) -> Iterator[tuple[float, SidecarView]]:
-    """All that a sidecar beside the operator of a recording knows of it at each of some times."""
+    """Replay a recording through a sidecar; yield its view every ``step`` seconds."""
     state, peaks, blocked = KeyState(), Peaks(), BlockedObjects()
     observer, reconciled = Observer(synced_kinds=lambda: KINDS, key_state=state), ReplayOperator(state)
     due, last, lines = None, 0.0, list[LogRecord]()
@@ -132,14 +133,14 @@ def views(folder: Path, step: float) -> Iterator[tuple[float, SidecarView]]:
                 reconciled.add_change(time, item)
                 blocked.add_change(as_object_change(time, item))
         if time >= due:
-            yield time, _known(observer, peaks, reconciled, blocked, time)
+            yield time, _make_view(observer, peaks, reconciled, blocked, time)
             due = time + step
     observer.add_log_batch(LogBatch(lines))
-    # What has come is joined a little later, when nothing older can come any more.
-    yield last + step, _known(observer, peaks, reconciled, blocked, last + step)
+    # Events are correlated after a delay, once no older event can arrive.
+    yield last + step, _make_view(observer, peaks, reconciled, blocked, last + step)
 
 
-def _known(
+def _make_view(
     observer: Observer, peaks: Peaks, reconciled: ReplayOperator, blocked: BlockedObjects, time: float
 ) -> SidecarView:
     reconciled.advance(time)

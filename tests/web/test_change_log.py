@@ -17,14 +17,14 @@ from tests.messages import Mentions
 from tests.web.running_service import NOW, World
 from tests.web.setting_changes import BEGIN, RULES, Watched, advised, before, quiet
 from tests.web.test_pages import page
-from tests.web.test_routes import fits
+from tests.web.test_routes import assert_matches_schema
 
 SEEN = BEGIN + 300.0
 LATER = SEEN + 600.0
 
 
-def changed(watched: Watched | None = None) -> Watched:
-    """Four workers were set, as advised; nothing was measured yet."""
+def apply_advice(watched: Watched | None = None) -> Watched:
+    """Raise the workers to four, as advised; nothing is measured yet."""
     found = watched or Watched()
     found.sees(BEGIN, before())
     found.sees(SEEN, advised(SEEN - 30.0))
@@ -33,7 +33,7 @@ def changed(watched: Watched | None = None) -> Watched:
 
 class TestFollowing:
     def test_advised_change_is_predicted_then_measured(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         (change,) = watched.changes()
         assert [(setting.setting, setting.before, setting.after) for setting in change.settings] == [
             ("concurrency", 1.0, 4.0)
@@ -85,7 +85,7 @@ class TestFollowing:
         ]
 
     def test_incomparable_measurement_is_replaced_by_a_later_one(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         watched.sees(LATER, quiet(LATER - 100.0))
         watched.sees(LATER + 300.0, quiet(LATER + 200.0))
         (change,) = watched.changes()
@@ -97,7 +97,7 @@ class TestFollowing:
         assert watched.changes()[0].state is ChangeState.MEASURED
 
     def test_unsettled_change_is_overtaken_by_the_next(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         watched.sees(LATER, advised(SEEN + 60.0, workers=8.0))
         watched.sees(LATER + 600.0, advised(LATER + 300.0, workers=8.0, wait_seconds=1.0))
         second, first = watched.changes()
@@ -107,7 +107,7 @@ class TestFollowing:
         assert second.predicted.time == SEEN
 
     def test_change_is_given_up_after_a_week(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         watched.now = SEEN + RULES.watch_seconds + 1.0
         assert watched.changes()[0].state is ChangeState.NOT_MEASURED
         watched.sees(watched.now, advised(watched.now - 60.0))
@@ -116,7 +116,7 @@ class TestFollowing:
     def test_pending_change_survives_a_restart(self, tmp_path: Path) -> None:
         path = tmp_path / "history.db"
         with Store.open(path, now=NOW) as store:
-            changed(Watched(store=store))
+            apply_advice(Watched(store=store))
         with Store.open(path, now=NOW) as store:
             with store._connections.write() as connection:
                 connection.execute("DELETE FROM reports WHERE time < ?", (SEEN,))
@@ -142,7 +142,7 @@ class TestFollowing:
         assert "could not be read" in page(watched.world(), "/changes/one").text
 
     def test_damaged_prediction_is_logged_and_skipped(self, caplog: pytest.LogCaptureFixture) -> None:
-        watched = changed()
+        watched = apply_advice()
         with watched.store._connections.write() as connection:
             connection.execute("UPDATE changes SET predicted = x'00'")
         with caplog.at_level(logging.WARNING):
@@ -152,7 +152,7 @@ class TestFollowing:
         assert len(watched.store.reports("one")) == 3
 
     def test_outcome_in_unknown_format_is_ignored(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         watched.store.set_outcome(watched.changes()[0].id, b"{}", b"[]")
         (change,) = watched.changes()
         assert (change.predicted, change.measured) == (None, None)
@@ -160,7 +160,7 @@ class TestFollowing:
 
 class TestPage:
     def test_measured_change_shows_prediction_and_measurement(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         watched.sees(LATER, advised(LATER - 60.0))
         seen = page(watched.world(), "/changes/one")
         (change,) = watched.changes()
@@ -177,7 +177,7 @@ class TestPage:
         assert f"/compare?a={change.predicted.report}&b={change.measured.report}" in seen.hrefs()
 
     def test_settling_change_shows_its_prediction(self) -> None:
-        text = page(changed().world(), "/changes/one").text
+        text = page(apply_advice().world(), "/changes/one").text
         assert "Not measured yet" in text
         assert "80 % interval" in text
 
@@ -193,7 +193,7 @@ class TestPage:
         assert "It got better" in text
 
     def test_page_explains_every_change_state(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         watched.sees(LATER, quiet(LATER - 60.0))
         assert "the loads differ" in page(watched.world(), "/changes/one").text
         watched.sees(LATER + 300.0, advised(LATER, workers=8.0))
@@ -211,21 +211,21 @@ class TestPage:
         assert "operator 'x' is unknown" in page(World(), "/changes/x", 404).text.lower()
 
     def test_operator_page_links_to_its_changes(self) -> None:
-        seen = page(changed().world(), "/operators/one")
+        seen = page(apply_advice().world(), "/operators/one")
         assert seen.hrefs().count("/changes/one") == 2
         assert "settling" in seen.text
 
 
 class TestApi:
     def test_changes_are_paginated_newest_first(self) -> None:
-        watched = changed()
+        watched = apply_advice()
         watched.sees(LATER, advised(LATER - 60.0))
         watched.sees(LATER + 300.0, advised(LATER + 200.0, workers=8.0))
         client, address, states = watched.world().client(), "/api/v1/operators/one/changes?limit=1", []
         while address:
             answer = client.get(address).json
             assert answer is not None
-            fits("/api/v1/operators/{name}/changes", answer)
+            assert_matches_schema("/api/v1/operators/{name}/changes", answer)
             states += [(change["state"], change["next_change"]) for change in answer["changes"]]
             address = answer["next"]
         assert states == [("settling", None), ("measured", LATER + 300.0)]
@@ -234,7 +234,7 @@ class TestApi:
         assert World().client().get("/api/v1/operators/none/changes").status_code == 404
 
     def test_api_and_page_export_have_the_same_changes(self) -> None:
-        client = changed().world().client()
+        client = apply_advice().world().client()
         answer = client.get("/api/v1/operators/one/changes").json
         assert answer is not None
         assert json.loads(client.get("/changes/one?export=json").data)["data"]["changes"] == answer["changes"]

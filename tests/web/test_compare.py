@@ -9,14 +9,14 @@ from tests.analysis.report_examples import after_ten, moved
 from tests.messages import Mentions
 from tests.web.running_service import NOW, World
 from tests.web.setting_changes import Watched, before
-from tests.web.test_pages import HOSTILE, Seen, page
-from tests.web.test_routes import fits
+from tests.web.test_pages import HOSTILE, ParsedPage, page
+from tests.web.test_routes import assert_matches_schema
 
 HOUR = 3600.0
 
 
-def two() -> tuple[World, int, int]:
-    """One worker, and ten an hour later."""
+def store_two_reports() -> tuple[World, int, int]:
+    """Store a report with one worker, and one with ten an hour later."""
     watched = Watched()
     watched.sees(NOW - HOUR - 60.0, before(NOW - 2 * HOUR))
     watched.sees(NOW - 60.0, moved(after_ten(), NOW - 300.0))
@@ -24,38 +24,37 @@ def two() -> tuple[World, int, int]:
     return watched.world(), first, second
 
 
-def chosen(seen: Seen) -> list[str | None]:
-    """The values of the options that are chosen."""
+def get_selected_options(seen: ParsedPage) -> list[str | None]:
     return [found["value"] for tag, found in seen.elements if tag == "option" and "selected" in found]
 
 
 def test_comparison_shows_outcome_and_links_to_both_reports() -> None:
-    world, first, second = two()
+    world, first, second = store_two_reports()
     seen = page(world, f"/compare?a={first}&b={second}")
     assert "It got better" in seen.text
     assert {f"/reports/{first}", f"/reports/{second}", f"/compare?a={second}&b={first}"} <= set(seen.hrefs())
-    assert chosen(seen) == ["one", str(first), "one", str(second)]
+    assert get_selected_options(seen) == ["one", str(first), "one", str(second)]
     assert "It got worse" in page(world, f"/compare?a={second}&b={first}").text
 
 
 def test_default_compares_newest_report_with_one_hour_earlier() -> None:
-    world, first, second = two()
+    world, first, second = store_two_reports()
     for path in ("/compare", "/compare?from=one&to=one", "/compare?from=one"):
-        assert chosen(page(world, path)) == ["one", str(first), "one", str(second)]
-    assert chosen(page(world, f"/compare?a={first}")) == ["one", str(first), "one", str(second)]
+        assert get_selected_options(page(world, path)) == ["one", str(first), "one", str(second)]
+    assert get_selected_options(page(world, f"/compare?a={first}")) == ["one", str(first), "one", str(second)]
 
 
 def test_default_falls_back_to_the_oldest_report() -> None:
     world = World()
     numbers = [world.analysed("one", NOW - 600.0 + 60.0 * at) for at in range(3)]
-    assert chosen(page(world, "/compare")) == ["one", str(numbers[0]), "one", str(numbers[2])]
+    assert get_selected_options(page(world, "/compare")) == ["one", str(numbers[0]), "one", str(numbers[2])]
 
 
 def test_two_operators_are_compared_by_their_newest_reports() -> None:
-    world, first, _ = two()
+    world, first, _ = store_two_reports()
     other = world.analysed("other")
     seen = page(world, f"/compare?from=other&a={first}&to=one&b=")
-    assert chosen(seen)[:3] == ["other", str(other), "one"]
+    assert get_selected_options(seen)[:3] == ["other", str(other), "one"]
     assert "/operators/other" in seen.hrefs()
 
 
@@ -64,7 +63,7 @@ def test_older_report_choices_are_thinned_out() -> None:
     kept = [world.analysed("one", NOW - 48 * HOUR + 600.0 * at) for at in range(289)]
     odd = kept[7]
     seen = page(world, f"/compare?a={odd}&b={kept[-1]}")
-    assert chosen(seen) == ["one", str(odd), "one", str(kept[-1])]
+    assert get_selected_options(seen) == ["one", str(odd), "one", str(kept[-1])]
     offered = [found for tag, found in seen.elements if tag == "option"]
     assert 60 < len(offered) < 100
 
@@ -89,12 +88,12 @@ def test_page_explains_too_few_reports() -> None:
     ],
 )
 def test_unknown_report_or_operator_is_an_error(query: str, status: int, text: str) -> None:
-    world, _, _ = two()
+    world, _, _ = store_two_reports()
     assert page(world, f"/compare?{query}", status).text.lower() == Mentions(text)
 
 
 def test_report_pruned_meanwhile_is_404(monkeypatch: pytest.MonkeyPatch) -> None:
-    world, first, second = two()
+    world, first, second = store_two_reports()
     monkeypatch.setattr(world.store, "document", lambda _: None)
     page(world, f"/compare?a={first}&b={second}", 404)
 
@@ -126,11 +125,11 @@ def test_hostile_name_is_escaped_in_page_and_exports(name: str) -> None:
 
 class TestApi:
     def test_api_comparison_matches_the_page(self) -> None:
-        world, first, second = two()
+        world, first, second = store_two_reports()
         client = world.client()
         answer = client.get(f"/api/v1/compare?a={first}&b={second}").json
         assert answer is not None
-        fits("/api/v1/compare", answer)
+        assert_matches_schema("/api/v1/compare", answer)
         assert (answer["before"]["id"], answer["after"]["id"]) == (first, second)
         assert answer["comparison"]["outcome"] == "better"
         shown = json.loads(client.get(f"/compare?a={first}&b={second}&export=json").data)
@@ -138,6 +137,6 @@ class TestApi:
 
     @pytest.mark.parametrize("query", ["", "?a=1", "?a=1&b=x"])
     def test_api_without_two_report_ids_is_400(self, query: str) -> None:
-        world, _, _ = two()
+        world, _, _ = store_two_reports()
         answer = world.client().get(f"/api/v1/compare{query}")
         assert (answer.status_code, answer.content_type) == (400, "application/problem+json")

@@ -16,8 +16,8 @@ PAGES = [
 ]
 
 
-def filled(name: str = "one") -> World:
-    """A service with a little of everything."""
+def make_world(name: str = "one") -> World:
+    """Build a service with reports, a failure and a settings change."""
     world = World(targets=[target(name, last_failure=failure(name, name))])
     world.analysed(name, NOW - 3600.0)
     watched = Watched(name, world.store)
@@ -26,8 +26,7 @@ def filled(name: str = "one") -> World:
     return world
 
 
-def exported(client: FlaskClient, path: str, form: str) -> str:
-    """A page as a file."""
+def export_page(client: FlaskClient, path: str, form: str) -> str:
     separator = "&" if "?" in path else "?"
     answer = client.get(f"{path}{separator}export={form}")
     assert answer.status_code == 200, answer.text
@@ -37,7 +36,7 @@ def exported(client: FlaskClient, path: str, form: str) -> str:
 
 @pytest.mark.parametrize("path", PAGES)
 def test_html_export_is_self_contained(path: str) -> None:
-    text = exported(filled().client(), path, "html")
+    text = export_page(make_world().client(), path, "html")
     assert "Content-Security-Policy" in text
     assert "<script" not in text
     assert not re.findall(r"<(?:link|img|iframe|form)\b", text)
@@ -48,7 +47,7 @@ def test_html_export_is_self_contained(path: str) -> None:
 
 @pytest.mark.parametrize("path", PAGES)
 def test_json_export_has_address_title_and_data(path: str) -> None:
-    found = json.loads(exported(filled().client(), path, "json"))
+    found = json.loads(export_page(make_world().client(), path, "json"))
     assert found["page"] == f"http://localhost{path}"
     assert found["title"]
     assert found["data"]
@@ -56,34 +55,34 @@ def test_json_export_has_address_title_and_data(path: str) -> None:
 
 @pytest.mark.parametrize("path", PAGES)
 def test_markdown_export_has_no_html(path: str) -> None:
-    text = exported(filled().client(), path, "markdown")
+    text = export_page(make_world().client(), path, "markdown")
     assert re.search(r"^# ", text, re.MULTILINE)
     assert not re.search(r"(?<!\\)<(?!https?://|!-- -->)", text)
     assert f"From <http://localhost{path}>" in text
 
 
 def test_export_keeps_the_filter() -> None:
-    world = filled()
+    world = make_world()
     world.analysed("other")
-    found = json.loads(exported(world.client(), "/?q=oth", "json"))
+    found = json.loads(export_page(world.client(), "/?q=oth", "json"))
     assert [operator["name"] for operator in found["data"]["operators"]] == ["other"]
     assert found["page"] == "http://localhost/?q=oth"
 
 
 def test_unknown_export_format_is_400() -> None:
-    answer = filled().client().get("/?export=pdf")
+    answer = make_world().client().get("/?export=pdf")
     assert answer.status_code == 400
     assert "html, markdown, json" in answer.text
 
 
 def test_error_page_is_not_exported() -> None:
-    answer = filled().client().get("/operators/nobody?export=json")
+    answer = make_world().client().get("/operators/nobody?export=json")
     assert answer.status_code == 404
     assert answer.content_type == "text/html; charset=utf-8"
 
 
 class _Tags(HTMLParser):
-    """The names of a page's elements."""
+    """Collects a page's tag names."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -91,17 +90,16 @@ class _Tags(HTMLParser):
         self.feed(text)
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Note it."""
         self.names.add(tag)
 
 
 @pytest.mark.parametrize("name", HOSTILE)
 @pytest.mark.parametrize("path", ["/", "/data", "/operators/NAME", "/changes/NAME", "/compare"])
 def test_hostile_name_is_escaped_in_every_export(path: str, name: str) -> None:
-    client = filled(name).client()
+    client = make_world(name).client()
     path = path.replace("NAME", quote(name))
-    assert not _Tags(exported(client, path, "html")).names & {"script", "img", "iframe", "object"}
-    text = exported(client, path, "markdown")
+    assert not _Tags(export_page(client, path, "html")).names & {"script", "img", "iframe", "object"}
+    text = export_page(client, path, "markdown")
     assert "\u202e" not in text
     assert not re.search(r"(?<!\\)<(script|img)", text)
-    assert name in json.dumps(json.loads(exported(client, path, "json")), ensure_ascii=False).replace('\\"', '"')
+    assert name in json.dumps(json.loads(export_page(client, path, "json")), ensure_ascii=False).replace('\\"', '"')

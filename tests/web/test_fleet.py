@@ -6,16 +6,15 @@ from advisor.model.finding import FindingCode, Severity
 from advisor.report.rendering.markdown_text import escape_markdown
 from advisor.report.summary import make_summary
 from tests.web.running_service import NOW, World, failure, report
-from tests.web.test_pages import Seen, page
+from tests.web.test_pages import ParsedPage, page
 
 
-def shown(seen: Seen) -> list[str]:
-    """The operators of a page, from above."""
+def list_operators(seen: ParsedPage) -> list[str]:
     return [href.removeprefix("/operators/") for href in seen.hrefs() if href.startswith("/operators/")]
 
 
-def heads(seen: Seen) -> dict[str, str | None]:
-    """How each column is sorted, by where its head leads."""
+def get_column_sorts(seen: ParsedPage) -> dict[str, str | None]:
+    """Map each column header's link to its ``aria-sort`` value."""
     found, sort = {}, None
     for tag, attributes in seen.elements:
         if tag == "th" and attributes.get("scope") == "col":
@@ -25,7 +24,7 @@ def heads(seen: Seen) -> dict[str, str | None]:
     return found
 
 
-def varied() -> World:
+def make_varied_world() -> World:
     """Three operators that differ in everything, and one that could not be analysed."""
     world = World()
     rows = (
@@ -59,23 +58,23 @@ def varied() -> World:
     ],
 )
 def test_each_column_sorts_both_ways_with_unknown_last(sort: str, order: str) -> None:
-    assert "".join(shown(page(varied(), f"/?sort={sort}"))) == order
+    assert "".join(list_operators(page(make_varied_world(), f"/?sort={sort}"))) == order
 
 
 def test_column_heads_show_the_order_and_keep_the_filter() -> None:
-    world = varied()
-    usual = heads(page(world, "/"))
+    world = make_varied_world()
+    usual = get_column_sorts(page(world, "/"))
     assert usual["/?sort=-severity"] == "descending"
     assert [way for way in usual.values() if way] == ["descending"]
-    found = heads(page(world, "/?q=a&severity=warning&sort=name"))
+    found = get_column_sorts(page(world, "/?q=a&severity=warning&sort=name"))
     assert found["/?q=a&severity=warning&sort=-name"] == "ascending"
     assert found["/?q=a&severity=warning&sort=wait"] is None
-    assert heads(page(world, "/?sort=-name"))["/?sort=name"] == "descending"
+    assert get_column_sorts(page(world, "/?sort=-name"))["/?sort=name"] == "descending"
 
 
 def test_filter_matches_findings_and_keeps_the_order() -> None:
-    seen = page(varied(), "/?q=HOT&sort=wait")
-    assert shown(seen) == ["a"]
+    seen = page(make_varied_world(), "/?q=HOT&sort=wait")
+    assert list_operators(seen) == ["a"]
     hidden = [found for tag, found in seen.elements if tag == "input" and found.get("type") == "hidden"]
     assert [(field["name"], field["value"]) for field in hidden] == [("sort", "wait")]
     assert "1 matching, 4 in total" in seen.text
@@ -88,9 +87,9 @@ def test_pagination_keeps_order_and_filter() -> None:
     first = page(world, "/?q=op&sort=name")
     assert "1 to 100 of 230" in first.text
     assert "/?q=op&sort=name&page=3" in first.hrefs()
-    assert shown(page(world, "/?sort=name&page=2"))[0] == "op-100"
+    assert list_operators(page(world, "/?sort=name&page=2"))[0] == "op-100"
     last = page(world, "/?sort=name&page=99")
-    assert shown(last) == [f"op-{number:03d}" for number in range(200, 230)]
+    assert list_operators(last) == [f"op-{number:03d}" for number in range(200, 230)]
     current = [found["href"] for tag, found in last.elements if tag == "a" and found.get("aria-current") == "page"]
     assert "/?sort=name&page=3" in current
     data = world.client().get("/?sort=name&page=3&export=json").json

@@ -20,14 +20,13 @@ HOUR = Window(NOW - 3600.0, NOW)
 
 
 def with_workers(workers: float | None) -> Report:
-    """The report of an operator that has so many."""
     found = report()
     knob = msgspec.structs.replace(found.advice.concurrency, current=workers)
     return msgspec.structs.replace(found, advice=msgspec.structs.replace(found.advice, concurrency=knob))
 
 
 class Run:
-    """A sink on a store in memory, and what it sends."""
+    """A sink on an in-memory store that records its notices."""
 
     def __init__(self, store: Store | None = None) -> None:
         self.store = store or Store.open(None, now=NOW)

@@ -29,19 +29,19 @@ from tests.sidecar.sidecar_views import worst_case
 from tests.sources.servers import answer, serving
 from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW, World, report, target
-from tests.web.sidecar_history import hot, kept, key, keys_view, parsed, played, text_of
-from tests.web.test_exports import exported
-from tests.web.test_pages import HOSTILE, Seen, page
-from tests.web.test_routes import fits
+from tests.web.sidecar_history import hot, key, keys_view, parse_view, replay_samples, store_views, text_of
+from tests.web.test_exports import export_page
+from tests.web.test_pages import HOSTILE, ParsedPage, page
+from tests.web.test_routes import assert_matches_schema
 
 SIDECAR = "sidecar"
 
 
-def filled(kind: str = SIDECAR) -> World:
-    """A sidecar that told three times of two keys and the rest; the first key is hot."""
+def make_world(kind: str = SIDECAR) -> World:
+    """Store three sidecar scrapes, in which the first key becomes hot."""
     world = World(kind=kind)
     for_all = (key("team-b/rc-2", 4.0, reconciles=3), key("team-c/job", 0.5, controller="rayjob"))
-    kept(
+    store_views(
         world,
         [
             keys_view(key("team-a/rc-1", 1.0, reconciles=10), *for_all, rest=2.0),
@@ -58,7 +58,7 @@ def filled(kind: str = SIDECAR) -> World:
 
 class TestSidecar:
     def test_top_keys_are_listed_with_share_and_writers(self) -> None:
-        seen = page(filled(), "/keys/one")
+        seen = page(make_world(), "/keys/one")
         assert seen.has_row("team-a/rc-1", "raycluster", "79%", "15 s", "180", "8", "4", "annotator")
         assert "since 2026-" in seen.text
         assert seen.has_row("all other keys", "raycluster", "21%", "4 s", "4", "0", "0", "-", "-")
@@ -67,13 +67,13 @@ class TestSidecar:
         assert "more than 500 ms" in seen.text
 
     def test_page_shows_namespaces_and_a_described_chart(self) -> None:
-        seen = page(filled(), "/keys/one")
+        seen = page(make_world(), "/keys/one")
         assert seen.has_row("team-a", "79%", "15 s", "180", "8", "4", "1")
         assert any(found.get("class") == "chart" for tag, found in seen.elements if tag == "svg")
         assert "team-a/rc-1: highest 89%" in seen.text
 
     def test_each_key_has_its_own_page(self) -> None:
-        world = filled()
+        world = make_world()
         links = [href for href in page(world, "/keys/one?window=6h").hrefs() if "key=team-a" in href]
         assert links == ["/keys/one?window=6h&key=team-a/rc-1&controller=raycluster"]
         seen = page(world, links[0])
@@ -84,27 +84,29 @@ class TestSidecar:
 
     @pytest.mark.parametrize("asked", ["key=none/such", "key=team-a/rc-1&controller=rayjob"])
     def test_unknown_key_page_explains_and_links_back(self, asked: str) -> None:
-        seen = page(filled(), f"/keys/one?{asked}")
+        seen = page(make_world(), f"/keys/one?{asked}")
         assert seen.text == Mentions("last hour ... top keys")
         assert "/keys/one?window=1h" in seen.hrefs()
 
     def test_key_of_two_controllers_shows_both(self) -> None:
         world = World(kind=SIDECAR)
         both = [(key("n/a", busy), key("n/a", busy, controller="rayjob")) for busy in (1.0, 2.0)]
-        kept(world, [keys_view(*totals) for totals in both])
+        store_views(world, [keys_view(*totals) for totals in both])
         seen = page(world, "/keys/one?key=n/a")
         assert seen.has_row("n/a", "raycluster", "50%")
         assert seen.has_row("n/a", "rayjob", "50%")
 
     def test_totals_add_up_across_a_sidecar_restart(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, [keys_view(key("n/a", busy)) for busy in (90.0, 100.0, 3.0)])
+        store_views(world, [keys_view(key("n/a", busy)) for busy in (90.0, 100.0, 3.0)])
         assert page(world, "/keys/one").has_row("n/a", "raycluster", "100%", "13 s")
 
     def test_hot_keys_come_first_and_idle_ones_are_only_counted(self) -> None:
         world = World(kind=SIDECAR)
         idle = [[key(f"n/idle-{number}", 0.004 * step) for number in range(8)] for step in (1, 2)]
-        kept(world, [keys_view(key("n/a", 1.0 + 14.0 * step), *idle[step], hot_keys=(hot("n/a"),)) for step in (0, 1)])
+        store_views(
+            world, [keys_view(key("n/a", 1.0 + 14.0 * step), *idle[step], hot_keys=(hot("n/a"),)) for step in (0, 1)]
+        )
         text = page(world, "/keys/one").text
         assert text == Mentions("n/a ... hot since ... written by annotator")
         assert "not listed: 4." in text
@@ -112,12 +114,12 @@ class TestSidecar:
     def test_formerly_hot_key_shows_its_duration(self) -> None:
         world = World(kind=SIDECAR)
         views = [keys_view(key("n/a", busy), hot_keys=(hot("n/a"),) if busy < 3.0 else ()) for busy in (1.0, 2.0, 3.0)]
-        kept(world, views)
+        store_views(world, views)
         assert "for 30 s, not now" in page(world, "/keys/one").text
 
     def test_unlisted_keys_are_counted(self) -> None:
         world = World(kind=SIDECAR)
-        kept(
+        store_views(
             world,
             [keys_view(*(key(f"n/{number}", step + number * step) for number in range(23))) for step in (1.0, 2.0)],
         )
@@ -127,18 +129,18 @@ class TestSidecar:
         world = World(kind=SIDECAR)
         whole = worst_case(keys=200)
         assert whole.own is not None
-        kept(world, [replace(whole, own=replace(whole.own, log_lag_seconds=lag)) for lag in (0.0, 300.0)])
+        store_views(world, [replace(whole, own=replace(whole.own, log_lag_seconds=lag)) for lag in (0.0, 300.0)])
         text = page(world, "/keys/one").text
         assert "5.0 min late" in text
         assert "series at its limit" in text
 
     def test_stored_sidecar_series_are_bounded(self) -> None:
-        samples = parsed(worst_case()).samples
+        samples = parse_view(worst_case()).samples
         assert 140 < len(samples) < 180
         assert all(name.startswith("kuberay_advisor_") and not name.endswith("_bucket") for name, _, _ in samples)
 
     def test_window_parameter_sets_the_time_range(self) -> None:
-        world = filled()
+        world = make_world()
         world.now += 3 * 3600.0
         world.store.prune(world.now)
         assert "reported no keys" in page(world, "/keys/one").text
@@ -180,16 +182,16 @@ class TestEmpty:
 
     def test_sidecar_without_keys_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, [SidecarView(own=worst_case().own)] * 3)
+        store_views(world, [SidecarView(own=worst_case().own)] * 3)
         assert "can reach it" in page(world, "/keys/one").text
 
     def test_log_without_reconciles_is_explained(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, [keys_view(key("n/a", 5.0))] * 3)
+        store_views(world, [keys_view(key("n/a", 5.0))] * 3)
         assert "no finished reconcile" in page(world, "/keys/one").text
 
     def test_old_keys_are_marked_stale(self) -> None:
-        world = filled()
+        world = make_world()
         world.now += 600.0
         seen = page(world, "/keys/one")
         stale = [found for tag, found in seen.elements if tag == "p" and found.get("class") == "stale"]
@@ -206,16 +208,16 @@ class TestEmpty:
 
 class TestApi:
     def test_api_matches_schema_and_page_export(self) -> None:
-        world = filled()
+        world = make_world()
         answer = world.client().get("/api/v1/operators/one/keys?window=6h")
         assert answer.json is not None
-        fits("/api/v1/operators/{name}/keys", answer.json)
+        assert_matches_schema("/api/v1/operators/{name}/keys", answer.json)
         assert answer.json["history"]["keys"][0]["writers"] == ["annotator"]
-        assert json.loads(exported(world.client(), "/keys/one?window=6h", "json"))["data"] == answer.json
+        assert json.loads(export_page(world.client(), "/keys/one?window=6h", "json"))["data"] == answer.json
 
     def test_limit_cuts_the_keys_and_counts_the_rest(self) -> None:
         world = World(kind=SIDECAR)
-        kept(
+        store_views(
             world,
             [keys_view(*(key(f"n/{number}", step + number * step) for number in range(5))) for step in (1.0, 2.0)],
         )
@@ -228,13 +230,13 @@ class TestApi:
         world = World()
         world.analysed("one")
         answer = world.client().get("/api/v1/operators/one/keys").json
-        fits("/api/v1/operators/{name}/keys", answer)
+        assert_matches_schema("/api/v1/operators/{name}/keys", answer)
         assert answer is not None
         assert (answer["history"], answer["sampled_until"]) == (None, None)
 
     @pytest.mark.parametrize(("path", "status"), [("one/keys?window=1y", 400), ("none/keys", 404)])
     def test_invalid_window_or_operator_is_a_problem_response(self, path: str, status: int) -> None:
-        answer = filled().client().get(f"/api/v1/operators/{path}")
+        answer = make_world().client().get(f"/api/v1/operators/{path}")
         assert (answer.status_code, answer.content_type) == (status, "application/problem+json")
 
 
@@ -244,14 +246,14 @@ class TestHostile:
     def test_hostile_names_are_escaped(self, name: str, form: str) -> None:
         world = World(kind=SIDECAR)
         names = [key(f"{name}/{name}", busy, controller=name) for busy in (1.0, 2.0)]
-        kept(world, [keys_view(view_key, hot_keys=(hot(f"{name}/{name}", name, name),)) for view_key in names])
+        store_views(world, [keys_view(view_key, hot_keys=(hot(f"{name}/{name}", name, name),)) for view_key in names])
         for path in ("/keys/one", f"/keys/one?key={quote(f'{name}/{name}')}"):
-            text = exported(world.client(), path, form) if form else world.client().get(path).text
+            text = export_page(world.client(), path, form) if form else world.client().get(path).text
             assert "\u202e" not in text
             if form == "markdown":
                 assert not re.search(r"(?<!\\)<(script|img)", text)
                 continue
-            seen = Seen(text)
+            seen = ParsedPage(text)
             assert not seen.tags() & {"script", "img", "iframe", "object"}
             assert all(not found.keys() & {"onerror", "onclick"} for _, found in seen.elements)
             assert name.replace("\u202e", "\ufffd") in seen.text
@@ -259,7 +261,7 @@ class TestHostile:
     def test_key_link_works_with_special_characters(self) -> None:
         world = World(kind=SIDECAR)
         name = "a&b=c#d/<e>?f%20 g"
-        kept(world, [keys_view(key(name, busy)) for busy in (1.0, 2.0)])
+        store_views(world, [keys_view(key(name, busy)) for busy in (1.0, 2.0)])
         (link,) = [href for href in page(world, "/keys/one").hrefs() if "key=" in href]
         assert page(world, link).has_row(name, "raycluster", "100%")
 
@@ -267,7 +269,7 @@ class TestHostile:
 def test_recorded_hot_key_appears_on_the_page(shared: Path) -> None:
     world, last = World(kind=SIDECAR), 0.0
     history = SampleHistory(world.store)
-    for last, exposition in played(shared / "recordings" / "hot-key-annotation-writer", step=10.0):
+    for last, exposition in replay_samples(shared / "recordings" / "hot-key-annotation-writer", step=10.0):
         history.keep("one", last, exposition)
     world.now = last + 1.0
     seen = page(world, "/keys/one")
@@ -275,23 +277,23 @@ def test_recorded_hot_key_appears_on_the_page(shared: Path) -> None:
     assert "since 2026-11-29 19:40:" in seen.text
 
 
-def serving_sidecar(views: list[SidecarView]) -> Server:
-    """A sidecar's own server; each scrape gets the next view."""
+def make_sidecar_server(views: list[SidecarView]) -> Server:
+    """Build a real sidecar server that returns the next view on each scrape."""
     registry, left = CollectorRegistry(), list(views)
     registry.register(SidecarCollector(lambda: left.pop(0) if len(left) > 1 else left[0]))
-    telling = ServedData(registry=registry, held=HeldData(), is_alive=lambda: True, is_ready=lambda: True)
-    return Server("127.0.0.1", 0, telling)
+    served_data = ServedData(registry=registry, held=HeldData(), is_alive=lambda: True, is_ready=lambda: True)
+    return Server("127.0.0.1", 0, served_data)
 
 
-def growing(count: int) -> list[SidecarView]:
-    """A hot key whose time grows with each scrape."""
+def make_growing_views(count: int) -> list[SidecarView]:
+    """Build views of a hot key whose busy time grows."""
     return [keys_view(key("team-a/rc-1", 1.0 + step), hot_keys=(hot("team-a/rc-1"),)) for step in range(count)]
 
 
 @contextmanager
 def sidecar(views: list[SidecarView]) -> Iterator[str]:
-    """A real sidecar's server while the block lasts; its address."""
-    server, stop = serving_sidecar(views), threading.Event()
+    """Run a real sidecar server and yield its URL."""
+    server, stop = make_sidecar_server(views), threading.Event()
     thread = threading.Thread(target=server.run, args=(stop,))
     thread.start()
     try:
@@ -304,7 +306,7 @@ def sidecar(views: list[SidecarView]) -> Iterator[str]:
 class TestKept:
     def test_sidecar_metrics_are_scraped_into_the_store(self) -> None:
         world = World(kind=SIDECAR)
-        with sidecar(growing(3)) as url:
+        with sidecar(make_growing_views(3)) as url:
             config = load_config(None, {}, {"operators": [{"name": "one", "sidecar": {"url": f"{url}/metrics"}}]})
             (scrape,) = make_watch_plan(
                 config.operators, config.schedule, Options(), history=SampleHistory(world.store)
@@ -313,7 +315,7 @@ class TestKept:
                 scrape.once()
         assert scrape.health() == ""
         world.now = time.time()
-        history = json.loads(exported(world.client(), "/keys/one", "json"))["data"]["history"]
+        history = json.loads(export_page(world.client(), "/keys/one", "json"))["data"]["history"]
         assert (history["scrapes"], history["keys"][0]["busy_seconds"]) == (3, 2.0)
 
     def test_samples_beyond_the_limit_are_dropped(self) -> None:
@@ -328,15 +330,15 @@ class TestKept:
         assert len(world.store.series("one", Window(0.0, time.time() + 1.0))) == 500
 
     def test_running_service_shows_the_key_of_its_sidecar(self, tmp_path: Path) -> None:
-        with sidecar(growing(1000)) as url:
+        with sidecar(make_growing_views(1000)) as url:
             operators = [{"name": "eu/one", "sidecar": {"url": url, "interval": "1s"}}]
-            told = {"store.path": str(tmp_path / "h.db"), "listen.port": 0, "operators": operators}
-            advisor = Advisor(load_config(None, {}, told))
+            flags = {"store.path": str(tmp_path / "h.db"), "listen.port": 0, "operators": operators}
+            advisor = Advisor(load_config(None, {}, flags))
             advisor.start()
             try:
-                until(lambda: "team-a/rc-1" in got(advisor, "/keys/eu/one"))
-                text = got(advisor, "/keys/eu/one")
-                stopped = got(advisor, "/priorities/eu/one")
+                until(lambda: "team-a/rc-1" in get_page(advisor, "/keys/eu/one"))
+                text = get_page(advisor, "/keys/eu/one")
+                stopped = get_page(advisor, "/priorities/eu/one")
             finally:
                 advisor.stop()
         assert "team-a/rc-1" in text
@@ -344,8 +346,7 @@ class TestKept:
         assert "reported no queue" in stopped
 
 
-def got(advisor: Advisor, path: str) -> str:
-    """A page of a service."""
+def get_page(advisor: Advisor, path: str) -> str:
     address = urlsplit(advisor.address)
     connection = HTTPConnection(address.hostname or "", address.port, timeout=HANG_SECONDS)
     connection.request("GET", path)
@@ -356,12 +357,12 @@ def got(advisor: Advisor, path: str) -> str:
 
 def test_unreachable_sidecar_is_shown_on_the_keys_page(tmp_path: Path) -> None:
     operators = [{"name": "one", "sidecar": {"url": "http://127.0.0.1:1", "interval": "1s"}}]
-    told = {"store.path": str(tmp_path / "h.db"), "listen.port": 0, "operators": operators}
-    advisor = Advisor(load_config(None, {}, told))
+    flags = {"store.path": str(tmp_path / "h.db"), "listen.port": 0, "operators": operators}
+    advisor = Advisor(load_config(None, {}, flags))
     advisor.start()
     try:
-        until(lambda: "New samples are not stored" in got(advisor, "/keys/one"))
-        text = got(advisor, "/keys/one")
+        until(lambda: "New samples are not stored" in get_page(advisor, "/keys/one"))
+        text = get_page(advisor, "/keys/one")
     finally:
         advisor.stop()
     assert "not stored" in text

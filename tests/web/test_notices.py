@@ -29,8 +29,7 @@ SATURATED = finding(FindingCode.WORKERS_SATURATED)
 HEALTHY = finding(FindingCode.HEALTHY, Severity.INFO)
 
 
-def told(notices: Sequence[Notice]) -> list[tuple[str, str]]:
-    """Kind and code of each."""
+def list_kinds_and_codes(notices: Sequence[Notice]) -> list[tuple[str, str]]:
     return [(notice.kind.value, notice.code.value) for notice in notices]
 
 
@@ -49,7 +48,7 @@ def test_each_operator_and_code_has_its_own_notice() -> None:
     notifier = Notifier(NotifyRules())
     assert len(notifier.report("eu", 0.0, SATURATED)) == 1
     assert len(notifier.report("us", 0.0, SATURATED)) == 1
-    assert told(notifier.report("eu", 1.0, finding(FindingCode.HOT_KEY))) == [
+    assert list_kinds_and_codes(notifier.report("eu", 1.0, finding(FindingCode.HOT_KEY))) == [
         ("new", "hot-key"),
         ("resolved", "workers-saturated"),
     ]
@@ -59,12 +58,12 @@ def test_flapping_finding_is_notified_once_per_cooldown() -> None:
     notifier = Notifier(NotifyRules(cooldown_seconds=HOUR))
     reports = [SATURATED, HEALTHY] * 5
     notices = [notifier.report("eu", 60.0 * number, report) for number, report in enumerate(reports)]
-    assert [told(notice) for notice in notices[:2]] == [
+    assert [list_kinds_and_codes(notice) for notice in notices[:2]] == [
         [("new", "workers-saturated")],
         [("resolved", "workers-saturated")],
     ]
     assert not any(notices[2:])
-    assert told(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
 
 
 def test_returned_finding_is_notified_after_the_cooldown() -> None:
@@ -72,16 +71,16 @@ def test_returned_finding_is_notified_after_the_cooldown() -> None:
     for time, report in ((0.0, SATURATED), (60.0, HEALTHY), (120.0, SATURATED)):
         notifier.report("eu", time, report)
     assert notifier.report("eu", HOUR - 1.0, SATURATED) == ()
-    assert told(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", HOUR, SATURATED)) == [("new", "workers-saturated")]
 
 
 def test_only_configured_severities_are_notified() -> None:
     warning = finding(FindingCode.HOT_KEY, Severity.WARNING)
     assert Notifier(NotifyRules()).report("eu", 0.0, warning) == ()
     every = Notifier(NotifyRules(severities=frozenset(Severity)))
-    assert told(every.report("eu", 0.0, warning)) == [("new", "hot-key")]
-    assert told(every.report("us", 0.0, HEALTHY)) == []
-    assert told(every.report("us", 0.0, finding(FindingCode.INSUFFICIENT_DATA))) == []
+    assert list_kinds_and_codes(every.report("eu", 0.0, warning)) == [("new", "hot-key")]
+    assert list_kinds_and_codes(every.report("us", 0.0, HEALTHY)) == []
+    assert list_kinds_and_codes(every.report("us", 0.0, finding(FindingCode.INSUFFICIENT_DATA))) == []
 
 
 def test_highest_severity_of_a_code_is_used() -> None:
@@ -105,7 +104,7 @@ def test_report_without_verdict_resolves_nothing() -> None:
     notifier.report("eu", 0.0, SATURATED)
     assert notifier.report("eu", 1.0, finding(FindingCode.INSUFFICIENT_DATA, Severity.INFO)) == ()
     assert notifier.report("eu", 2.0, finding(FindingCode.NOT_LEADER, Severity.WARNING, refuses=True)) == ()
-    assert told(notifier.report("eu", 3.0, HEALTHY)) == [("resolved", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", 3.0, HEALTHY)) == [("resolved", "workers-saturated")]
 
 
 def test_clock_set_back_silences_at_most_one_cooldown() -> None:
@@ -113,7 +112,7 @@ def test_clock_set_back_silences_at_most_one_cooldown() -> None:
     notifier.report("eu", 1e9, SATURATED)
     notifier.report("eu", 1e9, HEALTHY)
     notifier.report("eu", 1000.0, SATURATED)
-    assert told(notifier.report("eu", 1000.0 + HOUR, SATURATED)) == [("new", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", 1000.0 + HOUR, SATURATED)) == [("new", "workers-saturated")]
 
 
 def test_restored_state_prevents_duplicate_notices() -> None:
@@ -122,7 +121,7 @@ def test_restored_state_prevents_duplicate_notices() -> None:
     kept = msgspec.json.decode(msgspec.json.encode(first.known), type=dict[str, dict[FindingCode, SentNotice]])
     second = Notifier(NotifyRules(), kept)
     assert second.report("eu", 60.0, SATURATED) == ()
-    assert told(second.report("eu", 120.0, HEALTHY)) == [("resolved", "workers-saturated")]
+    assert list_kinds_and_codes(second.report("eu", 120.0, HEALTHY)) == [("resolved", "workers-saturated")]
 
 
 def test_expired_and_removed_entries_are_forgotten() -> None:
@@ -186,16 +185,16 @@ def test_cooldown_does_not_hide_a_return_that_is_worse():
     notifier = Notifier(NotifyRules())
     notifier.report("eu", 0.0, with_backlog(20))
     notifier.report("eu", 60.0, HEALTHY)
-    assert told(notifier.report("eu", 120.0, with_backlog(200))) == [("new", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", 120.0, with_backlog(200))) == [("new", "workers-saturated")]
 
 
 def test_past_notice_is_sent_once_and_delays_no_new_one():
     notifier, end = Notifier(NotifyRules(cooldown_seconds=60.0)), example().source.window.end
-    assert told(notifier.report("eu", end, example())) == [("past", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", end, example())) == [("past", "workers-saturated")]
     assert notifier.report("eu", end + 600.0, example()) == ()
     notifier = Notifier(NotifyRules())
     notifier.report("eu", end, example())
-    assert told(notifier.report("eu", end + 1.0, SATURATED)) == [("new", "workers-saturated")]
+    assert list_kinds_and_codes(notifier.report("eu", end + 1.0, SATURATED)) == [("new", "workers-saturated")]
 
 
 def test_lost_operator_is_notified_once_and_resolved_only_by_contact():
@@ -213,4 +212,4 @@ def test_state_of_an_earlier_release_is_resolved():
     stored = b'{"hot-key": {"told": 5.0, "is_open": true, "severity": "critical", "title": "Hot"}}'
     notifier = Notifier(NotifyRules(), {"eu": msgspec.json.decode(stored, type=dict[FindingCode, SentNotice])})
     assert notifier.report("eu", 6.0, finding(FindingCode.HOT_KEY)) == ()
-    assert told(notifier.report("eu", 7.0, HEALTHY)) == [("resolved", "hot-key")]
+    assert list_kinds_and_codes(notifier.report("eu", 7.0, HEALTHY)) == [("resolved", "hot-key")]

@@ -16,8 +16,8 @@ from tests.served import OPERATOR_METRICS
 from tests.sidecar.test_sidecar_service import line, operator, sidecar, value
 from tests.sources.servers import Behaviour, answer, hang, serving
 from tests.support import until
-from tests.web.test_faults import configured, get, newest, running
-from tests.web.test_webhook import hooked, statuses
+from tests.web.test_faults import get, get_newest_report_id, make_config, run_service
+from tests.web.test_webhook import serve_webhook, statuses
 
 
 def _metric(advisor: Advisor, name: str) -> float:
@@ -28,14 +28,14 @@ def _metric(advisor: Advisor, name: str) -> float:
 def test_stopped_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "advisor.web.scrapes")
     port = free_port()
-    config = configured(tmp_path, f"http://127.0.0.1:{port}/metrics", interval="0.1s")
-    with running(replace(config, schedule=replace(config.schedule, interval_seconds=0.2))) as advisor:
+    config = make_config(tmp_path, f"http://127.0.0.1:{port}/metrics", interval="0.1s")
+    with run_service(replace(config, schedule=replace(config.schedule, interval_seconds=0.2))) as advisor:
         with serving(answer(OPERATOR_METRICS), port=port):
             until(lambda: ">workers-saturated</a>" in get(advisor, "/")[1])
             until(lambda: json.loads(get(advisor, "/api/v1/operators/op0")[1])["outdated"] is None)
         until(lambda: "1 unknown" in get(advisor, "/")[1])
         until(lambda: _metric(advisor, "kuberay_advisor_analysis_failures_in_a_row") >= 2)
-        kept = newest(advisor)
+        kept = get_newest_report_id(advisor)
         assert "Connection refused" in get(advisor, "/")[1]
         assert "current state is unknown" in get(advisor, "/operators/op0")[1]
         assert "Connection refused" in json.loads(get(advisor, "/api/v1/operators")[1])["operators"][0]["outdated"]
@@ -44,7 +44,7 @@ def test_stopped_operator_is_marked_outdated_until_it_is_back(tmp_path: Path, ca
         assert _metric(advisor, "kuberay_advisor_scrape_failures_in_a_row") >= 3
         assert 0 < _metric(advisor, "kuberay_advisor_data_until_timestamp_seconds")
         with serving(answer(OPERATOR_METRICS), port=port):
-            until(lambda: newest(advisor) > kept)
+            until(lambda: get_newest_report_id(advisor) > kept)
             until(lambda: "unknown</span>" not in get(advisor, "/")[1])
             until(lambda: _metric(advisor, "kuberay_advisor_analysis_failures_in_a_row") == 0)
     *_, gone, back = (record.getMessage() for record in caplog.records if record.name == "advisor.web.scrapes")
@@ -66,17 +66,17 @@ def test_unreachable_operator_shows_cause_and_remedy(
 ) -> None:
     with serving(behave or hang) as server:
         url = server.url if behave else f"http://127.0.0.1:{free_port()}/metrics"
-        with running(configured(tmp_path, url)) as advisor:
+        with run_service(make_config(tmp_path, url)) as advisor:
             until(lambda: cause in get(advisor, "/")[1])
             until(lambda: all(part in get(advisor, "/operators/op0")[1] for part in (cause, what_to_do)))
         server.released.set()
 
 
 def test_unreachable_operator_is_notified_as_lost(tmp_path):
-    with hooked(statuses(200)) as hook:
+    with serve_webhook(statuses(200)) as hook:
         (tmp_path / "url").write_text(hook.url)
         url = f"http://127.0.0.1:{free_port()}/metrics"
-        with running(configured(tmp_path, url, notify__webhook_url_file=str(tmp_path / "url"))) as advisor:
+        with run_service(make_config(tmp_path, url, notify__webhook_url_file=str(tmp_path / "url"))) as advisor:
             until(lambda: hook.received)
             (notice,) = hook.received[0][2]["notices"]
             assert (notice["kind"], notice["link"]) == ("lost", f"{advisor.address}operators/op0")
@@ -92,11 +92,11 @@ def test_sidecar_without_watches_or_log_gives_no_priorities_and_stale_keys(tmp_p
             os.close(reading)
             operators[0]["sidecar"] = {"url": address, "interval": "1s"}
             flags = {"listen.port": 0, "store.path": tmp_path / "history.db", "schedule.interval": "1s"}
-            with running(load_config(None, {}, {**flags, "operators": operators})) as advisor:
+            with run_service(load_config(None, {}, {**flags, "operators": operators})) as advisor:
                 until(lambda: value(address, "kuberay_advisor_sidecar_scrapes_total", outcome="ok"))
                 begin = datetime.now(UTC) - timedelta(minutes=5)
                 for number in range(2):
-                    until(lambda: newest(advisor) > number)  # noqa: B023 - called in this turn alone
+                    until(lambda: get_newest_report_id(advisor) > number)  # noqa: B023 - called in this turn alone
                     for message in ("Reconciling Ingress", "Unconditional requeue after"):
                         begin += timedelta(seconds=1)
                         os.write(writing, line(message, f"{number}", ts=begin.isoformat()).encode())
@@ -114,10 +114,10 @@ def test_report_links_survive_renaming_the_operator(tmp_path: Path) -> None:
     flags = {"listen.port": 0, "store.path": tmp_path / "history.db", "schedule.interval": "1s"}
     with serving(answer(OPERATOR_METRICS)) as server:
         source = {"urls": [server.url], "interval": "1s"}
-        with running(load_config(None, {}, {**flags, "operators": [{"name": "op0", "scrape": source}]})) as advisor:
-            until(lambda: newest(advisor))
-            report = newest(advisor)
+        with run_service(load_config(None, {}, {**flags, "operators": [{"name": "op0", "scrape": source}]})) as advisor:
+            until(lambda: get_newest_report_id(advisor))
+            report = get_newest_report_id(advisor)
             advisor.apply(load_config(None, {}, {**flags, "operators": [{"name": "new", "scrape": source}]}))
-            until(lambda: newest(advisor, "new"))
+            until(lambda: get_newest_report_id(advisor, "new"))
             assert get(advisor, f"/reports/{report}")[0] == 200
             until(lambda: "not watched any more" in get(advisor, "/operators/op0")[1])

@@ -27,8 +27,8 @@ FILES = {
 }
 
 
-def filled() -> World:
-    """Something on every page."""
+def make_world() -> World:
+    """Build a service with content on every page."""
     world = World(targets=[target("one"), target("none-yet", last_failure=failure())])
     for minute in range(3):
         world.analysed("one", NOW - 600.0 + 60.0 * minute)
@@ -37,7 +37,7 @@ def filled() -> World:
 
 
 class Inline(HTMLParser):
-    """What of a page is a script or a style in itself, and what it loads."""
+    """Collects a page's inline scripts and styles, and the URLs it loads."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -47,7 +47,6 @@ class Inline(HTMLParser):
         self.feed(text)
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Note attributes that are scripts or styles, and addresses."""
         self.found += [f"{tag} {key}" for key, _ in attrs if key == "style" or key.startswith("on")]
         known = dict(attrs)
         address = known.get("src") if tag == "script" else known.get("href") if tag == "link" else None
@@ -58,18 +57,16 @@ class Inline(HTMLParser):
         self._within = tag
 
     def handle_endtag(self, tag: str) -> None:
-        """An element ends."""
         self._within = ""
 
     def handle_data(self, data: str) -> None:
-        """Note text of scripts and styles."""
         if self._within in ("script", "style") and data.strip():
             self.found.append(data)
 
 
 @pytest.mark.parametrize("path", PATHS)
 def test_pages_have_no_inline_script_or_style(path: str) -> None:
-    seen = Inline(filled().client().get(path).text)
+    seen = Inline(make_world().client().get(path).text)
     assert seen.found == []
     assert [address.rpartition("/")[2] for address in seen.loaded] == [
         "uPlot.min.css",
@@ -84,7 +81,7 @@ def test_pages_have_no_inline_script_or_style(path: str) -> None:
 
 @pytest.mark.parametrize("path", EXPORTED)
 def test_exported_page_has_no_script(path: str) -> None:
-    text = filled().client().get(f"{path}?export=html").text
+    text = make_world().client().get(f"{path}?export=html").text
     assert Inline(text).loaded == []
     assert "<script" not in text
     assert "data-chart" not in text
@@ -110,7 +107,7 @@ def test_unlisted_asset_is_404(name: str) -> None:
 
 
 def test_error_pages_do_not_auto_refresh() -> None:
-    client = filled().client()
+    client = make_world().client()
     assert '<meta name="advisor-refresh" content="30">' in client.get("/").text
     assert "advisor-refresh" not in client.get("/nowhere").text
 

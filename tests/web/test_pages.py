@@ -26,20 +26,19 @@ def _is_ours(script: dict[str, str | None]) -> bool:
     )
 
 
-class Seen(HTMLParser):
-    """Elements and text of a page; whether it is well formed."""
+class ParsedPage(HTMLParser):
+    """The elements, text and table rows of a page."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
         self.elements: list[tuple[str, dict[str, str | None]]] = []
         self.text = ""
         self.rows: list[list[str]] = []
-        """Of all tables: the text of each cell."""
+        """The cell texts of all tables."""
         self._in_cell = False
         self.feed(text)
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Note an element."""
         self.elements.append((tag, dict(attrs)))
         if tag == "tr":
             self.rows.append([])
@@ -48,21 +47,18 @@ class Seen(HTMLParser):
             self._in_cell = True
 
     def handle_endtag(self, tag: str) -> None:
-        """Note that a cell is over."""
         self._in_cell = self._in_cell and tag not in ("th", "td")
 
     def handle_data(self, data: str) -> None:
-        """Note text."""
         self.text += data
         if self._in_cell:
             self.rows[-1][-1] += data
 
     def tags(self) -> set[str]:
-        """Names of its elements; the service's own files of scripts, which each page links to, are none of its."""
+        """Return the tag names, except the service's own script tags."""
         return {tag for tag, found in self.elements if tag != "script" or not _is_ours(found)}
 
     def hrefs(self) -> list[str]:
-        """All links."""
         return [str(found["href"]) for tag, found in self.elements if tag == "a"]
 
     def has_row(self, *cells: str) -> bool:
@@ -70,12 +66,12 @@ class Seen(HTMLParser):
         return any(tuple(row[: len(cells)]) == cells for row in self.rows)
 
 
-def page(world: World, path: str, status: int = 200) -> Seen:
-    """A page, which is HTML of that status."""
+def page(world: World, path: str, status: int = 200) -> ParsedPage:
+    """Fetch and parse a page, asserting its status and content type."""
     answer = world.client().get(path)
     assert answer.status_code == status, answer.text
     assert answer.content_type == "text/html; charset=utf-8"
-    return Seen(answer.text)
+    return ParsedPage(answer.text)
 
 
 class TestFleet:
@@ -198,7 +194,7 @@ class TestOthers:
 
     def test_style_sheet_is_cached_by_digest(self) -> None:
         client = World().client()
-        href = next(found["href"] for tag, found in Seen(client.get("/").text).elements if tag == "link")
+        href = next(found["href"] for tag, found in ParsedPage(client.get("/").text).elements if tag == "link")
         assert href is not None
         answer = client.get(href)
         assert answer.content_type == "text/css; charset=utf-8"

@@ -16,8 +16,8 @@ from tests.served import get
 from tests.sources.servers import Server, send, serving
 from tests.support import HANG_SECONDS
 from tests.web.running_service import NOW, World
-from tests.web.test_faults import running
-from tests.web.test_pages import Seen
+from tests.web.test_faults import run_service
+from tests.web.test_pages import ParsedPage
 
 PREFIX: Final = "/tools/advisor"
 
@@ -52,9 +52,9 @@ def test_every_link_works_behind_an_ingress(tmp_path: Path, trusted: str) -> Non
         "login.token_file": token,
         "login.proxy_trusted": [trusted],
     }
-    with running(load_config(None, {}, flags)) as advisor, ingress(urlsplit(advisor.address).port or 0) as proxy:
+    with run_service(load_config(None, {}, flags)) as advisor, ingress(urlsplit(advisor.address).port or 0) as proxy:
         port = proxy.server_address[1]
-        seen = Seen(get(port, f"{PREFIX}/findings")[1])
+        seen = ParsedPage(get(port, f"{PREFIX}/findings")[1])
         links = {
             str(found.get("href") or found.get("src")) for tag, found in seen.elements if tag in ("a", "link", "script")
         }

@@ -15,18 +15,21 @@ from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from tests.messages import Mentions
 from tests.sidecar.sidecar_views import full, worst_case
 from tests.web.running_service import NOW, World, report
-from tests.web.sidecar_history import kept, queue_view
-from tests.web.test_exports import exported
-from tests.web.test_pages import HOSTILE, Seen, page
-from tests.web.test_routes import fits
+from tests.web.sidecar_history import queue_view, store_views
+from tests.web.test_exports import export_page
+from tests.web.test_pages import HOSTILE, ParsedPage, page
+from tests.web.test_routes import assert_matches_schema
 
 SIDECAR = "sidecar"
 STARVED = [queue_view(("0", 2, 0.1, 10 * scrape), ("-100", 9, 15.0 * scrape, 3)) for scrape in range(5)]
-"""At priority -100 the oldest key grows old, and none is handed out."""
+"""At priority -100 the oldest key keeps ageing, and no key is served."""
 
 
-def scraped(world: World, *rows: dict[str, float], **depths: str) -> None:
-    """Scrapes of an operator: values by name of the series, depths by their priority."""
+def store_scrapes(world: World, *rows: dict[str, float], **depths: str) -> None:
+    """Store one scrape per row of values by series name.
+
+    ``depths`` maps a name in the rows to the priority of a queue depth series.
+    """
     history = SampleHistory(world.store)
     labels = (("controller", "raycluster"), ("instance", "o"), ("name", "raycluster"))
     for place, row in enumerate(rows):
@@ -40,7 +43,7 @@ def scraped(world: World, *rows: dict[str, float], **depths: str) -> None:
 
 
 def with_starvation(world: World) -> int:
-    """A report that finds it."""
+    """Store a report with a priority starvation finding."""
     found = report("one")
     finding = Finding(
         code=FindingCode.PRIORITY_STARVATION,
@@ -64,7 +67,7 @@ def with_starvation(world: World) -> int:
 class TestSidecar:
     def test_each_priority_has_a_row_highest_first(self) -> None:
         world = World(kind=SIDECAR)
-        kept(
+        store_views(
             world,
             [queue_view(("0", 2, 0.1, 10), ("-100", 9, 2.0, 1)), queue_view(("0", 1, 0.1, 40), ("-100", 7, 3.0, 11))],
         )
@@ -81,7 +84,7 @@ class TestSidecar:
 
     def test_starvation_shows_priority_duration_and_finding(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, STARVED)
+        store_views(world, STARVED)
         number = with_starvation(world)
         seen = page(world, "/priorities/one")
         assert seen.text == Mentions("raycluster, priority -100 ... : now, 45 s ... up to 60 s")
@@ -91,12 +94,12 @@ class TestSidecar:
     def test_past_starvation_is_marked_as_over(self) -> None:
         world = World(kind=SIDECAR)
         over = [queue_view(("0", 0, 0.0, 40), ("-100", 0, 0.0, 12))] * 2
-        kept(world, [*STARVED, *over])
+        store_views(world, [*STARVED, *over])
         assert "not now, 45 s" in page(world, "/priorities/one").text
 
     def test_classic_queue_from_sidecar_has_one_priority(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, [queue_view(("", 2, 0.1, served), quality=Quality.LOWER_BOUND) for served in (1, 5)])
+        store_views(world, [queue_view(("", 2, 0.1, served), quality=Quality.LOWER_BOUND) for served in (1, 5)])
         seen = page(world, "/priorities/one")
         assert seen.has_row("classic queue", "2", "2", "40 ms")
         assert "first in, first out" in seen.text
@@ -105,7 +108,7 @@ class TestSidecar:
 
     def test_each_controller_has_a_section(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, [worst_case()] * 2)
+        store_views(world, [worst_case()] * 2)
         ids = {str(found.get("id")) for _, found in page(world, "/priorities/one").elements}
         assert {"controller-0", "controller-1", "controller-2", "starvation", "quality"} <= ids
 
@@ -116,7 +119,7 @@ class TestScraped:
         names = {"high": "0", "low": "-100"}
         total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
         rows = [{"high": 1.0, "low": 4.0 + at, total: 2.0 * at, counted: 4.0 * at} for at in range(4)]
-        scraped(world, *rows, **names)
+        store_scrapes(world, *rows, **names)
         seen = page(world, "/priorities/one")
         assert seen.has_row("-100 (initial list, resync)", "7", "7", *"-----", "45 s", "exact")
         assert "500 ms (12 keys" in seen.text
@@ -127,13 +130,13 @@ class TestScraped:
     def test_scraped_classic_queue_has_one_complete_row(self) -> None:
         world = World(kind="scrape")
         total, counted = "workqueue_queue_duration_seconds_sum", "workqueue_queue_duration_seconds_count"
-        scraped(world, *({"depth": 2.0, total: 2.0 * at, counted: 4.0 * at} for at in range(3)), depth="")
+        store_scrapes(world, *({"depth": 2.0, total: 2.0 * at, counted: 4.0 * at} for at in range(3)), depth="")
         seen = page(world, "/priorities/one")
         assert seen.has_row("classic queue", "2", "2", "500 ms", "-", "-", "8", "100%", "no", "exact")
 
     def test_peak_survives_thinning_of_samples(self) -> None:
         world = World(kind="scrape")
-        scraped(world, *({"depth": 40.0 if at == 101 else 1.0} for at in range(240)), depth="0")
+        store_scrapes(world, *({"depth": 40.0 if at == 101 else 1.0} for at in range(240)), depth="0")
         world.now += 5 * 3600.0
         world.store.prune(world.now)
         assert page(world, "/priorities/one?window=6h").has_row("0 (changes)", "1", "40", "-")
@@ -174,17 +177,17 @@ class TestEmpty:
 
     def test_sidecar_without_queue_suggests_a_check(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, [SidecarView(own=full().own)] * 2)
+        store_views(world, [SidecarView(own=full().own)] * 2)
         assert "can reach it" in page(world, "/priorities/one").text
 
     def test_page_without_report_mentions_no_finding(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, STARVED[:2])
+        store_views(world, STARVED[:2])
         assert "finds" not in page(world, "/priorities/one").text
 
     def test_old_samples_are_marked_stale(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, STARVED)
+        store_views(world, STARVED)
         world.now += 600.0
         seen = page(world, "/priorities/one")
         assert any(tag == "p" and found.get("class") == "stale" for tag, found in seen.elements)
@@ -197,18 +200,18 @@ class TestEmpty:
 class TestApi:
     def test_api_matches_schema_and_page_export(self) -> None:
         world = World(kind=SIDECAR)
-        kept(world, STARVED)
+        store_views(world, STARVED)
         answer = world.client().get("/api/v1/operators/one/priorities").json
         assert answer is not None
-        fits("/api/v1/operators/{name}/priorities", answer)
+        assert_matches_schema("/api/v1/operators/{name}/priorities", answer)
         assert answer["history"]["controllers"][0]["priorities"][1]["is_starving"] is True
-        assert json.loads(exported(world.client(), "/priorities/one", "json"))["data"] == answer
+        assert json.loads(export_page(world.client(), "/priorities/one", "json"))["data"] == answer
 
     def test_answer_without_samples_matches_the_schema(self) -> None:
         world = World()
         world.analysed("one")
         answer = world.client().get("/api/v1/operators/one/priorities").json
-        fits("/api/v1/operators/{name}/priorities", answer)
+        assert_matches_schema("/api/v1/operators/{name}/priorities", answer)
 
 
 @pytest.mark.parametrize("name", HOSTILE)
@@ -220,7 +223,7 @@ def test_hostile_names_are_escaped(name: str, form: str) -> None:
     for place in range(3):
         samples = [Sample("workqueue_depth", labels, 1.0)]
         history.keep("one", world.now - 30.0 + 15.0 * place, Exposition(samples, {}, 0, ended=True))
-    text = exported(world.client(), "/priorities/one", form) if form else world.client().get("/priorities/one").text
-    seen = Seen(text)
+    text = export_page(world.client(), "/priorities/one", form) if form else world.client().get("/priorities/one").text
+    seen = ParsedPage(text)
     assert not seen.tags() & {"script", "img", "iframe", "object"}
     assert name.replace("\u202e", "\ufffd") in seen.text

@@ -25,8 +25,8 @@ from tests.web.whatif_requests import Asking, Clocked, played
 DESCRIPTION: dict[str, Any] = json.loads(read_openapi())
 
 
-def fits(path: str, body: object) -> None:
-    """Check an answer against what OpenAPI says of its path."""
+def assert_matches_schema(path: str, body: object) -> None:
+    """Validate a response body against the OpenAPI schema of its path."""
     content = DESCRIPTION["paths"][path]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
     jsonschema.validate(body, {**content, "components": DESCRIPTION["components"]})
 
@@ -52,7 +52,7 @@ class TestOperators:
         while address:
             answer = client.get(address).json
             assert answer is not None
-            fits("/api/v1/operators", answer)
+            assert_matches_schema("/api/v1/operators", answer)
             names += [operator["name"] for operator in answer["operators"]]
             address = answer["next"]
         assert names == ["a", "b", "c", "d"]
@@ -63,7 +63,7 @@ class TestOperators:
         world.store.add_failure("x/y", NOW, failure())
         answer = world.client().get("/api/v1/operators/x/y").json
         assert answer is not None
-        fits("/api/v1/operators/{name}", answer)
+        assert_matches_schema("/api/v1/operators/{name}", answer)
         assert answer["failure"]["error"] == "connection refused"
         assert answer["report"]["verdict"]["finding"] == "workers-saturated"
 
@@ -73,7 +73,7 @@ class TestOperators:
         client = world.client()
         first = client.get("/api/v1/operators/one/reports?limit=2").json
         assert first is not None
-        fits("/api/v1/operators/{name}/reports", first)
+        assert_matches_schema("/api/v1/operators/{name}/reports", first)
         assert [report["id"] for report in first["reports"]] == numbers[:0:-1]
         second = client.get(first["next"]).json
         assert second is not None
@@ -83,7 +83,7 @@ class TestOperators:
 
     def test_findings_match_the_schema(self) -> None:
         answer = World().client().get("/api/v1/findings").json
-        fits("/api/v1/findings", answer)
+        assert_matches_schema("/api/v1/findings", answer)
 
 
 class TestErrors:
@@ -119,8 +119,8 @@ def test_unchanged_answer_is_304(monkeypatch: pytest.MonkeyPatch) -> None:
     assert client.get("/api/v1/operators", headers={"If-None-Match": tag}).status_code == 304
 
 
-def exposed(world: World) -> dict[tuple[str, ...], float]:
-    """What ``/metrics`` tells, by name and the values of labels in their order."""
+def read_metrics(world: World) -> dict[tuple[str, ...], float]:
+    """Return the ``/metrics`` samples, keyed by name and sorted label values."""
     text = world.client().get("/metrics").text
     return {
         (sample.name, *sorted(sample.labels.values())): sample.value
@@ -134,7 +134,7 @@ class TestMetrics:
         world = World(targets=[target("one", failures=2, failures_total=5)])
         world.analysed("one", qps=FleetKnob(direction=Direction.NO_NUMBER, current=None, value=None))
         world.store.add_failure("two", NOW, failure())
-        samples = exposed(world)
+        samples = read_metrics(world)
         assert samples["kuberay_advisor_current", "concurrency", "one"] == 1.0
         assert samples["kuberay_advisor_current", "burst", "one"] == 200.0
         assert ("kuberay_advisor_current", "cpu_cores", "one") not in samples
@@ -152,7 +152,7 @@ class TestMetrics:
         cpu = FleetKnob(direction=Direction.RAISE, current=0.5, value=2.0)
         memory = FleetKnob(direction=Direction.KEEP, current=2.0**30, value=2.0**30)
         world.analysed("one", cpu_cores=cpu, memory_bytes=memory)
-        samples = exposed(world)
+        samples = read_metrics(world)
         assert samples["kuberay_advisor_current", "cpu_cores", "one"] == 0.5
         assert samples["kuberay_advisor_recommended", "cpu_cores", "one"] == 2.0
         assert samples["kuberay_advisor_recommended_direction", "memory_bytes", "one"] == 0.0
@@ -166,7 +166,7 @@ class TestMetrics:
         world.analysed("new", findings=(*found, found[0]))
         world.analysed("new", findings=found)
         world.analysed("old", findings=())
-        samples = exposed(world)
+        samples = read_metrics(world)
         names = ("kuberay_advisor_finding", "kuberay_advisor_finding_lost_time_ratio")
         assert {key: value for key, value in samples.items() if key[0] in names} == {
             (names[0], "critical", "hot-key", "new"): 1.0,
@@ -193,7 +193,7 @@ class TestMetrics:
             forecast = FleetForecast(then=2.0, low=1.0, high=9.0, simulated=is_simulated)
             world.analysed(name, queue_wait_forecast=forecast)
         world.analysed("none", queue_wait_forecast=None)
-        samples = exposed(world)
+        samples = read_metrics(world)
         name = "kuberay_advisor_predicted_queue_wait_seconds"
         assert {key[1:]: value for key, value in samples.items() if key[0] == name} == {
             ("0.1", "twin"): 1.0,
@@ -213,7 +213,9 @@ class TestMetrics:
         watched.sees(NOW - 60.0, advised(NOW - 600.0, wait_seconds=2.0 * predicted.then))
         world = watched.world()
         world.store.set_outcome(world.store.add_change("other", NOW, "qps", 1.0, 2.0), None, b"{}")
-        errors = {key[1:]: value for key, value in exposed(world).items() if key[0].endswith("prediction_error_ratio")}
+        errors = {
+            key[1:]: value for key, value in read_metrics(world).items() if key[0].endswith("prediction_error_ratio")
+        }
         assert errors["one", "queue_wait_seconds_mean"] == pytest.approx(1.0)
         assert all("one" in key for key in errors)
 
@@ -241,7 +243,7 @@ class TestWhatIf:
         until(lambda: client.get(address).json["phase"] == "done")
         found = client.get(address).json
         assert whatifs.stop(HANG_SECONDS)
-        fits("/api/v1/what-ifs/{run}", found)
+        assert_matches_schema("/api/v1/what-ifs/{run}", found)
         assert found is not None
         assert found["asked"] == {"concurrency": 4, "qps": 100.0, "burst": 200, "cpu_limit_cores": None}
         assert [cell["concurrency"] for cell in found["answer"]["cells"]] == [1, 4]

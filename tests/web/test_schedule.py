@@ -12,115 +12,114 @@ from advisor.service.scheduling.schedule import Schedule
 RULES = ScheduleSettings(interval_seconds=60.0, jitter_ratio=0.0, at_a_time=2, longest_pause_seconds=300.0)
 
 
-def schedule(*names: str, rules: ScheduleSettings = RULES, limit: float = 10.0) -> Schedule:
-    """A schedule without chance on which everybody is due at once."""
-    made = Schedule(rules, lambda: 0.0)
+def make_schedule(*names: str, rules: ScheduleSettings = RULES, limit: float = 10.0) -> Schedule:
+    """Build a schedule without jitter, with all targets due immediately."""
+    schedule = Schedule(rules, lambda: 0.0)
     for name in names:
-        made.add(name, 0.0, limit)
-    return made
+        schedule.add(name, 0.0, limit)
+    return schedule
 
 
-def due_of(made: Schedule, name: str) -> float:
-    """When somebody is due."""
-    state = made.state(name)
+def get_due_time(schedule: Schedule, name: str) -> float:
+    state = schedule.state(name)
     assert state is not None
     return state.due
 
 
 def test_interval_counts_from_start_to_start() -> None:
-    made = schedule("a")
-    assert made.take(0.0) == ("a",)
-    assert made.take(1.0) == ()
-    assert made.ended("a", 8.0, is_ok=True)
-    assert due_of(made, "a") == 60.0
-    made.released("a")
-    assert (made.next_deadline(), made.take(59.9), made.take(60.0)) == (60.0, (), ("a",))
+    schedule = make_schedule("a")
+    assert schedule.take(0.0) == ("a",)
+    assert schedule.take(1.0) == ()
+    assert schedule.ended("a", 8.0, is_ok=True)
+    assert get_due_time(schedule, "a") == 60.0
+    schedule.released("a")
+    assert (schedule.next_deadline(), schedule.take(59.9), schedule.take(60.0)) == (60.0, (), ("a",))
 
 
 def test_overlong_analysis_is_due_immediately_without_catching_up() -> None:
-    made = schedule("a", limit=1000.0)
-    made.take(0.0)
-    made.ended("a", 500.0, is_ok=True)
-    made.released("a")
-    assert due_of(made, "a") == 500.0
-    assert made.take(500.0) == ("a",)
-    assert made.take(500.0) == ()
+    schedule = make_schedule("a", limit=1000.0)
+    schedule.take(0.0)
+    schedule.ended("a", 500.0, is_ok=True)
+    schedule.released("a")
+    assert get_due_time(schedule, "a") == 500.0
+    assert schedule.take(500.0) == ("a",)
+    assert schedule.take(500.0) == ()
 
 
 def test_pauses_after_failures_double_up_to_the_maximum() -> None:
-    made, now, pauses = schedule("a"), 0.0, []
+    schedule, now, pauses = make_schedule("a"), 0.0, []
     for _ in range(5):
-        assert made.take(now) == ("a",)
-        made.ended("a", now + 1.0, is_ok=False)
-        made.released("a")
-        pauses.append(due_of(made, "a") - now - 1.0)
-        now = due_of(made, "a")
+        assert schedule.take(now) == ("a",)
+        schedule.ended("a", now + 1.0, is_ok=False)
+        schedule.released("a")
+        pauses.append(get_due_time(schedule, "a") - now - 1.0)
+        now = get_due_time(schedule, "a")
     assert pauses == [60.0, 120.0, 240.0, 300.0, 300.0]
-    made.take(now)
-    made.ended("a", now + 1.0, is_ok=True)
-    assert due_of(made, "a") == now + 60.0
+    schedule.take(now)
+    schedule.ended("a", now + 1.0, is_ok=True)
+    assert get_due_time(schedule, "a") == now + 60.0
 
 
 def test_failure_pause_is_never_below_the_interval() -> None:
     rules = ScheduleSettings(interval_seconds=60.0, jitter_ratio=0.0, longest_pause_seconds=5.0)
-    made, now = schedule("a", rules=rules), 0.0
+    schedule, now = make_schedule("a", rules=rules), 0.0
     for _ in range(3):
-        assert made.take(now) == ("a",)
-        made.ended("a", now, is_ok=False)
-        made.released("a")
-        assert due_of(made, "a") == now + 60.0
+        assert schedule.take(now) == ("a",)
+        schedule.ended("a", now, is_ok=False)
+        schedule.released("a")
+        assert get_due_time(schedule, "a") == now + 60.0
         now += 60.0
 
 
 def test_longest_due_operator_gets_the_next_free_slot() -> None:
-    made = schedule("c", "a", "b")
-    assert made.take(0.0) == ("a", "b")
-    assert made.next_deadline() == 10.0
-    made.ended("b", 1.0, is_ok=True)
-    assert made.take(1.0) == ("c",)
+    schedule = make_schedule("c", "a", "b")
+    assert schedule.take(0.0) == ("a", "b")
+    assert schedule.next_deadline() == 10.0
+    schedule.ended("b", 1.0, is_ok=True)
+    assert schedule.take(1.0) == ("c",)
 
 
 def test_overrun_fails_once_and_frees_its_slot() -> None:
-    made = schedule("a", "b", "c")
-    made.take(0.0)
-    made.ended("b", 1.0, is_ok=True)
-    made.released("b")
-    assert made.take(1.0) == ("c",)
-    assert made.overrun(9.9) == ()
-    assert made.overrun(10.0) == ("a",)
-    assert made.overrun(10.0) == ()
-    state = made.state("a")
+    schedule = make_schedule("a", "b", "c")
+    schedule.take(0.0)
+    schedule.ended("b", 1.0, is_ok=True)
+    schedule.released("b")
+    assert schedule.take(1.0) == ("c",)
+    assert schedule.overrun(9.9) == ()
+    assert schedule.overrun(10.0) == ("a",)
+    assert schedule.overrun(10.0) == ()
+    state = schedule.state("a")
     assert state is not None
     assert (state.failures, state.is_held, state.running_since) == (1, True, None)
-    assert not made.ended("a", 12.0, is_ok=True)
-    made.ended("c", 12.0, is_ok=True)
-    made.released("c")
-    assert made.take(1000.0) == ("b", "c")
-    made.ended("b", 1000.0, is_ok=True)
-    made.released("a")
-    assert made.take(1000.0) == ("a",)
+    assert not schedule.ended("a", 12.0, is_ok=True)
+    schedule.ended("c", 12.0, is_ok=True)
+    schedule.released("c")
+    assert schedule.take(1000.0) == ("b", "c")
+    schedule.ended("b", 1000.0, is_ok=True)
+    schedule.released("a")
+    assert schedule.take(1000.0) == ("a",)
 
 
 def test_removed_operator_is_forgotten_unless_added_back_in_time() -> None:
-    made = schedule("a", "b")
-    assert made.take(0.0) == ("a", "b")
-    made.remove("a")
-    made.remove("b")
-    made.remove("nobody")
-    assert (made.state("a"), made.state("b")) == (None, None)
-    made.add("b", 1.0, 20.0)
-    assert not made.ended("a", 2.0, is_ok=True)
-    assert made.ended("b", 2.0, is_ok=True)
-    made.released("a")
-    made.released("b")
-    made.released("nobody")
-    assert (made.state("a"), made.next_deadline()) == (None, 60.0)
+    schedule = make_schedule("a", "b")
+    assert schedule.take(0.0) == ("a", "b")
+    schedule.remove("a")
+    schedule.remove("b")
+    schedule.remove("nobody")
+    assert (schedule.state("a"), schedule.state("b")) == (None, None)
+    schedule.add("b", 1.0, 20.0)
+    assert not schedule.ended("a", 2.0, is_ok=True)
+    assert schedule.ended("b", 2.0, is_ok=True)
+    schedule.released("a")
+    schedule.released("b")
+    schedule.released("nobody")
+    assert (schedule.state("a"), schedule.next_deadline()) == (None, 60.0)
 
 
 class World:
-    """Drives a schedule as its owner does, with analyses that take as long as chance says, and checks what must hold.
+    """Drives a schedule with analyses of random duration, and checks its invariants.
 
-    What is under way is kept by name: when it ends, how, and when its thread lets go.
+    ``under_way`` maps a name to its end time, its success, and the time when its thread is released.
     """
 
     def __init__(self, names: int, rules: ScheduleSettings, seed: int, limit: float) -> None:
@@ -135,7 +134,7 @@ class World:
             self.made.add(name, 0.0, limit)
 
     def step(self) -> None:
-        """Go on to the next moment at which something happens."""
+        """Advance to the next event."""
         ends = [min(end, release) for end, _, release in self.under_way.values()]
         ends += [release for _, _, release in self.under_way.values()]
         moments = [moment for moment in (self.made.next_deadline(), *ends) if moment is not None and moment > self.now]
@@ -156,14 +155,14 @@ class World:
         self.check()
 
     def check(self) -> None:
-        """What always holds."""
+        """Assert the invariants."""
         states = {name: self.made.state(name) for name in self.begins}
         running = [state for state in states.values() if state is not None and state.running_since is not None]
         assert len(running) <= self.rules.at_a_time
         for state in running:
             assert state.running_since is not None
             assert self.now - state.running_since < self.limit
-        # Whoever could begin has no place, or is not due.
+        # An idle target either has no free slot or is not due.
         idle = [
             state
             for state in states.values()
@@ -203,7 +202,7 @@ def test_no_operator_starves(names: int, seed: int) -> None:
 def test_first_analyses_are_spread_out(seed: int) -> None:
     rules = ScheduleSettings(interval_seconds=300.0, at_a_time=4)
     world = World(200, rules, seed, limit=10.0)
-    dues = [due_of(world.made, name) for name in world.begins]
+    dues = [get_due_time(world.made, name) for name in world.begins]
     assert dues.count(0.0) >= 4
     assert dues[:4] == [0.0] * 4
     assert 1.0 < max(dues) <= 30.0

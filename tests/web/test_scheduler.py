@@ -21,8 +21,8 @@ QUICK = ScheduleSettings(interval_seconds=0.05, jitter_ratio=0.0, at_a_time=2, l
 
 
 @dataclass
-class Made:
-    """A target that does as a test says, and counts its begins."""
+class FakeTarget:
+    """A target that calls ``act`` and counts its analyses."""
 
     name: str
     act: Callable[[threading.Event], Report]
@@ -31,14 +31,13 @@ class Made:
     begins: int = 0
 
     def analyse(self, stop: threading.Event) -> Report:
-        """Do as told."""
         self.begins += 1
         return self.act(stop)
 
 
 @dataclass
-class Found:
-    """A store in which a search finds what a test says."""
+class FakeDiscovery:
+    """A discovery target that returns ``targets`` or raises ``error``."""
 
     name: str
     targets: list[Target]
@@ -48,7 +47,6 @@ class Found:
     looks: int = 0
 
     def analyse(self, stop: threading.Event) -> tuple[Target, ...]:
-        """What is there now."""
         self.looks += 1
         if self.error is not None:
             raise self.error
@@ -56,40 +54,33 @@ class Found:
 
 
 @dataclass
-class Taken:
-    """A sink that keeps what it is given."""
-
+class RecordingSink:
     reports: list[tuple[str, float, Report]] = field(default_factory=list)
     failures: list[tuple[str, float, FleetFailure]] = field(default_factory=list)
     error: Exception | None = None
 
     def report(self, operator: str, time: float, report: Report) -> None:
-        """Keep a report."""
         self.reports.append((operator, time, report))
         if self.error is not None:
             raise self.error
 
     def failure(self, operator: str, time: float, failure: FleetFailure) -> None:
-        """Keep a failure."""
         self.failures.append((operator, time, failure))
 
 
-def fine(_stop: threading.Event) -> Report:
-    """A report at once."""
+def succeed(_stop: threading.Event) -> Report:
     return example()
 
 
-def broken(_stop: threading.Event) -> Report:
-    """No source."""
+def fail(_stop: threading.Event) -> Report:
     raise InputNotFoundError("nobody answers", where="http://x", hint="look")
 
 
 @contextmanager
-def scheduling(
-    *targets: Target, rules: ScheduleSettings = QUICK, sink: Taken | None = None
-) -> Iterator[tuple[Scheduler, Taken]]:
-    """A scheduler that runs while the block lasts."""
-    sink = sink or Taken()
+def run_scheduler(
+    *targets: Target, rules: ScheduleSettings = QUICK, sink: RecordingSink | None = None
+) -> Iterator[tuple[Scheduler, RecordingSink]]:
+    sink = sink or RecordingSink()
     scheduler = Scheduler(rules, sink, lambda: 0.0)
     scheduler.replace(targets)
     scheduler.start()
@@ -101,8 +92,8 @@ def scheduling(
 
 def test_reports_reach_the_sink_with_their_start_time() -> None:
     began = time.time()
-    target = Made("eu", fine)
-    with scheduling(target) as (scheduler, sink):
+    target = FakeTarget("eu", succeed)
+    with run_scheduler(target) as (scheduler, sink):
         until(lambda: len(sink.reports) >= 3)
         (state,) = scheduler.states()
     names, times, reports = zip(*sink.reports, strict=True)
@@ -120,17 +111,17 @@ def test_failures_are_reported_and_counted(caplog: pytest.LogCaptureFixture) -> 
     def faulty(_stop: threading.Event) -> Report:
         raise ZeroDivisionError("a fault")
 
-    with scheduling(Made("eu", broken), Made("us", faulty)) as (scheduler, sink):
+    with run_scheduler(FakeTarget("eu", fail), FakeTarget("us", faulty)) as (scheduler, sink):
         until(lambda: len({name for name, _, _ in sink.failures}) == 2 and len(sink.failures) > 3)
         eu, us = scheduler.states()
-    told = {name: failure for name, _, failure in sink.failures}
-    assert (told["eu"].error, told["eu"].where, told["eu"].hint, told["eu"].exit_code) == (
+    failures = {name: failure for name, _, failure in sink.failures}
+    assert (failures["eu"].error, failures["eu"].where, failures["eu"].hint, failures["eu"].exit_code) == (
         "nobody answers",
         "http://x",
         "look",
         3,
     )
-    assert told["us"].error == Mentions("fault ... ZeroDivisionError")
+    assert failures["us"].error == Mentions("fault ... ZeroDivisionError")
     assert eu.failures == eu.failures_total >= 1
     assert us.last_failure is not None
     assert "ZeroDivisionError" in caplog.text
@@ -145,8 +136,8 @@ def test_hanging_analysis_does_not_block_others() -> None:
         return example()
 
     one_place = ScheduleSettings(interval_seconds=0.05, jitter_ratio=0.0, at_a_time=1, longest_pause_seconds=0.05)
-    stuck, well = Made("a-stuck", hang, limit_seconds=0.1), Made("well", fine)
-    with scheduling(stuck, well, rules=one_place) as (scheduler, sink):
+    stuck, well = FakeTarget("a-stuck", hang, limit_seconds=0.1), FakeTarget("well", succeed)
+    with run_scheduler(stuck, well, rules=one_place) as (scheduler, sink):
         until(lambda: len(sink.reports) >= 3 and sink.failures)
         held, _ = scheduler.states()
         assert (held.hangs, held.running_since, held.failures) == (True, None, 1)
@@ -164,8 +155,8 @@ def test_timeout_signals_the_analysis_to_stop() -> None:
         stop.wait()
         raise InputNotFoundError("stopped")
 
-    slow = Made("slow", patient, limit_seconds=0.05)
-    with scheduling(slow) as (_, sink):
+    slow = FakeTarget("slow", patient, limit_seconds=0.05)
+    with run_scheduler(slow) as (_, sink):
         until(lambda: slow.begins >= 3)
     assert {failure.error for _, _, failure in sink.failures} == {"not finished within 0.05 s"}
 
@@ -182,7 +173,7 @@ def test_concurrent_analyses_are_limited() -> None:
             running[0] -= 1
         return example()
 
-    with scheduling(*(Made(f"t{number}", counted) for number in range(20))) as (_, sink):
+    with run_scheduler(*(FakeTarget(f"t{number}", counted) for number in range(20))) as (_, sink):
         until(lambda: len({name for name, _, _ in sink.reports}) == 20)
     assert most[0] == 2
 
@@ -192,7 +183,7 @@ def test_stop_ends_analyses_without_reporting_them() -> None:
         stop.wait()
         raise InputNotFoundError("stopped")
 
-    with scheduling(Made("eu", patient)) as (scheduler, sink):
+    with run_scheduler(FakeTarget("eu", patient)) as (scheduler, sink):
         until(lambda: scheduler.states()[0].running_since)
         assert scheduler.stop(HANG_SECONDS)
     assert (sink.reports, sink.failures) == ([], [])
@@ -205,7 +196,7 @@ def test_stop_returns_false_while_an_analysis_hangs() -> None:
         released.wait(HANG_SECONDS)
         return example()
 
-    with scheduling(Made("eu", hang)) as (scheduler, sink):
+    with run_scheduler(FakeTarget("eu", hang)) as (scheduler, sink):
         until(lambda: scheduler.states()[0].running_since)
         assert not scheduler.stop(0.2)
         released.set()
@@ -214,18 +205,18 @@ def test_stop_returns_false_while_an_analysis_hangs() -> None:
 
 
 def test_stop_before_start_succeeds() -> None:
-    assert Scheduler(QUICK, Taken(), lambda: 0.0).stop()
+    assert Scheduler(QUICK, RecordingSink(), lambda: 0.0).stop()
 
 
 def test_sink_errors_are_counted_and_analyses_continue() -> None:
-    with scheduling(Made("eu", fine), sink=Taken(error=OSError("no space"))) as (scheduler, sink):
+    with run_scheduler(FakeTarget("eu", succeed), sink=RecordingSink(error=OSError("no space"))) as (scheduler, sink):
         until(lambda: len(sink.reports) >= 3)
         until(lambda: scheduler.sink_errors >= 3)
 
 
 def test_reload_keeps_state_of_remaining_targets() -> None:
-    first, second, third = Made("a", fine), Made("b", broken), Made("c", fine)
-    with scheduling(first, second) as (scheduler, sink):
+    first, second, third = FakeTarget("a", succeed), FakeTarget("b", fail), FakeTarget("c", succeed)
+    with run_scheduler(first, second) as (scheduler, sink):
         until(lambda: first.begins and len(sink.failures) >= 2)
         scheduler.replace([second, third], rules=QUICK)
         until(lambda: third.begins >= 2)
@@ -246,7 +237,7 @@ def test_result_of_removed_target_is_dropped() -> None:
         stopped.set()
         return example()
 
-    with scheduling(Made("a", patient)) as (scheduler, sink):
+    with run_scheduler(FakeTarget("a", patient)) as (scheduler, sink):
         until(lambda: scheduler.states()[0].running_since)
         scheduler.replace([])
         assert stopped.wait(HANG_SECONDS)
@@ -255,10 +246,10 @@ def test_result_of_removed_target_is_dropped() -> None:
 
 
 def test_discovery_adds_and_removes_targets() -> None:
-    named, a, b = Made("named", fine), Made("store/a", fine), Made("store/b", fine)
-    imposter = Made("named", broken)
-    store = Found("store", [a, imposter])
-    with scheduling(named, store) as (scheduler, sink):
+    named, a, b = FakeTarget("named", succeed), FakeTarget("store/a", succeed), FakeTarget("store/b", succeed)
+    imposter = FakeTarget("named", fail)
+    store = FakeDiscovery("store", [a, imposter])
+    with run_scheduler(named, store) as (scheduler, sink):
         until(lambda: a.begins >= 2)
         store.targets = [b]
         until(lambda: b.begins >= 2)
@@ -286,6 +277,6 @@ def test_thread_start_failure_is_retried(monkeypatch: pytest.MonkeyPatch) -> Non
         start(self)
 
     monkeypatch.setattr(threading.Thread, "start", poor)
-    with scheduling(Made("eu", fine)) as (scheduler, sink):
+    with run_scheduler(FakeTarget("eu", succeed)) as (scheduler, sink):
         until(lambda: sink.reports)
         assert scheduler.states()[0].failures_total == 2

@@ -20,15 +20,14 @@ from tests.web.whatif_requests import Asking, children
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    """A history in which an operator was analysed."""
+    """A history file with one analysed operator."""
     with Store.open(tmp_path / "history.db", now=NOW) as store:
         Asking(store=store).watched("one")
     return tmp_path / "history.db"
 
 
 @contextmanager
-def running(path: Path, **flags: object) -> Iterator[Advisor]:
-    """The whole service, which is stopped afterwards."""
+def run_service(path: Path, **flags: object) -> Iterator[Advisor]:
     named = {name.replace("__", "."): value for name, value in flags.items()}
     advisor = Advisor(load_config(None, {}, {"listen.port": 0, "store.path": str(path), **named}))
     advisor.start()
@@ -38,8 +37,10 @@ def running(path: Path, **flags: object) -> Iterator[Advisor]:
         advisor.stop()
 
 
-def answered(advisor: Advisor, method: str, address: str, given: dict[str, str] | None = None) -> tuple[int, str, str]:
-    """An answer: its status, where it leads, and its text."""
+def send_request(
+    advisor: Advisor, method: str, address: str, given: dict[str, str] | None = None
+) -> tuple[int, str, str]:
+    """Return a response's status, Location header and text."""
     found = urlsplit(advisor.address)
     connection = HTTPConnection(found.hostname or "", found.port, timeout=HANG_SECONDS)
     try:
@@ -52,25 +53,25 @@ def answered(advisor: Advisor, method: str, address: str, given: dict[str, str] 
 
 
 def test_stop_kills_a_running_whatif(path: Path) -> None:
-    with running(path) as advisor:
-        status, address, _ = answered(advisor, "POST", "/what-if/one", {"concurrency": "4"})
+    with run_service(path) as advisor:
+        status, address, _ = send_request(advisor, "POST", "/what-if/one", {"concurrency": "4"})
         assert status == 303
         until(lambda: children("whatif.process"))
-        until(lambda: "Simulating" in answered(advisor, "GET", address)[2])
-        assert answered(advisor, "GET", "/operators/one")[0] == 200
+        until(lambda: "Simulating" in send_request(advisor, "GET", address)[2])
+        assert send_request(advisor, "GET", "/operators/one")[0] == 200
     assert children("whatif.process") == set()
 
 
 def test_whatifs_can_be_turned_off(path: Path) -> None:
-    with running(path, whatif__at_a_time=0) as advisor:
-        assert "What-if runs are disabled" in answered(advisor, "GET", "/what-if/one")[2]
-        assert answered(advisor, "POST", "/what-if/one", {"concurrency": "4"})[0] == 409
+    with run_service(path, whatif__at_a_time=0) as advisor:
+        assert "What-if runs are disabled" in send_request(advisor, "GET", "/what-if/one")[2]
+        assert send_request(advisor, "POST", "/what-if/one", {"concurrency": "4"})[0] == 409
 
 
 def test_stop_leaves_no_thread(path: Path) -> None:
     before = set(threading.enumerate())
-    with running(path) as advisor:
-        assert answered(advisor, "GET", "/findings")[0] == 200
+    with run_service(path) as advisor:
+        assert send_request(advisor, "GET", "/findings")[0] == 200
         assert any(thread.name.startswith("waitress") for thread in set(threading.enumerate()) - before)
     until(lambda: not set(threading.enumerate()) - before)
 
@@ -85,7 +86,7 @@ def test_stop_leaves_no_thread(path: Path) -> None:
 )
 def test_failed_start_leaves_no_open_history_or_thread(path, flags):
     before = set(threading.enumerate())
-    with pytest.raises(AdvisorError), running(path, **flags):
+    with pytest.raises(AdvisorError), run_service(path, **flags):
         pass
     # SQLite removes the write-ahead log when its last connection closes.
     assert list(path.parent.iterdir()) == [path]

@@ -62,14 +62,13 @@ last = "6h"
 
 @pytest.fixture(name="file")
 def file_of_example(tmp_path: Path) -> Path:
-    """A file with something of everything."""
+    """A settings file with many sections."""
     path = tmp_path / "advisor.toml"
     path.write_text(FILE)
     return path
 
 
-def refused(text: str, tmp_path: Path) -> SettingsError:
-    """The error of a file."""
+def get_settings_error(text: str, tmp_path: Path) -> SettingsError:
     path = tmp_path / "advisor.toml"
     path.write_text(text)
     with pytest.raises(SettingsError) as error:
@@ -198,9 +197,9 @@ def test_operator_flags_replace_operators_of_the_file(file: Path) -> None:
     ],
 )
 def test_errors_name_key_and_file(text: str, message: str, tmp_path: Path) -> None:
-    told = str(refused(text, tmp_path))
-    assert told == Mentions(message)
-    assert "advisor.toml" in told
+    error = str(get_settings_error(text, tmp_path))
+    assert error == Mentions(message)
+    assert "advisor.toml" in error
 
 
 @pytest.mark.parametrize(
@@ -230,7 +229,7 @@ def test_errors_name_key_and_file(text: str, message: str, tmp_path: Path) -> No
     ],
 )
 def test_operator_errors_name_the_list_position(operators: str, message: str, tmp_path: Path) -> None:
-    assert str(refused(f"[[operators]]\n{operators}", tmp_path)) == Mentions(message)
+    assert str(get_settings_error(f"[[operators]]\n{operators}", tmp_path)) == Mentions(message)
 
 
 @pytest.mark.parametrize(
@@ -242,7 +241,7 @@ def test_operator_errors_name_the_list_position(operators: str, message: str, tm
     ],
 )
 def test_unused_defaults_are_validated(defaults: str, message: str, tmp_path: Path) -> None:
-    assert str(refused(defaults, tmp_path)) == Mentions(message)
+    assert str(get_settings_error(defaults, tmp_path)) == Mentions(message)
 
 
 def test_unreadable_config_file_is_an_error(tmp_path: Path) -> None:

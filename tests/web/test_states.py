@@ -18,7 +18,7 @@ from advisor.service.web.mcp_endpoint import StoredOperators
 from advisor.simulator.parameters import OperatorSettings
 from tests.web.running_service import NOW, World
 from tests.web.test_pages import page
-from tests.web.test_routes import exposed
+from tests.web.test_routes import read_metrics
 
 CALM = Chapter(name="", title="", expected=FindingCode.HEALTHY, clusters_per_second=0.0, pause_seconds=0.0)
 BURST = replace(CALM, seconds=26.0, clusters_per_second=5.0)
@@ -60,7 +60,7 @@ def test_operator_is_ok_after_a_burst(past_burst):
 
 
 def test_metrics_show_that_a_burst_is_over(past_burst):
-    samples = exposed(past_burst[0])
+    samples = read_metrics(past_burst[0])
     labels = ("critical", "prod/eu", "workers-saturated")
     assert samples["kuberay_advisor_finding", *labels] == 0.0
     assert NOW - 180.0 < samples["kuberay_advisor_finding_end_timestamp_seconds", *labels] < NOW - 60.0

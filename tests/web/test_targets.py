@@ -55,14 +55,13 @@ def _patient_background_scrapes(monkeypatch):
 
 @dataclass
 class Kept:
-    """A history in memory."""
+    """An in-memory sample history."""
 
     scrapes: list[tuple[str, float, Exposition]] = field(default_factory=list)
     spans: list[Window] = field(default_factory=list)
     error: Exception | None = None
 
     def keep(self, operator: str, time: float, exposition: Exposition) -> None:
-        """Keep one scrape."""
         if self.error is not None:
             raise self.error
         self.scrapes.append((operator, time, exposition))
@@ -71,14 +70,13 @@ class Kept:
         return NO_HISTORY
 
     def source(self, operator: str, span: Window) -> "Remembered":
-        """What was kept of an operator."""
         self.spans.append(span)
         return Remembered([(time, scrape) for name, time, scrape in self.scrapes if name == operator])
 
 
 @dataclass
 class Remembered:
-    """A source of kept scrapes."""
+    """A source that reads stored scrapes."""
 
     scrapes: list[tuple[float, Exposition]]
     kind: str = "history"
@@ -86,7 +84,6 @@ class Remembered:
     log_lines: int = 0
 
     def series(self, selection: Selection) -> SeriesStore:
-        """All samples."""
         found: dict[object, Series] = {}
         for moment, exposition in self.scrapes:
             for sample in exposition.samples:
@@ -97,41 +94,36 @@ class Remembered:
         return SeriesStore(found.values(), origin="history")
 
     def log(self) -> tuple[LogRecord, ...]:
-        """None."""
         return ()
 
     def changes(self) -> tuple[ObjectChange, ...]:
-        """None."""
         return ()
 
     def setup(self) -> Setup:
-        """Nothing."""
         return Setup()
 
 
 def configured(*operators: dict[str, object]) -> Config:
-    """A configuration of some operators."""
     return load_config(None, {}, {"operators": list(operators), "schedule.timeout": "30s"})
 
 
 def run_inline(task: AnalysisTask, _seconds: float, _stop: threading.Event) -> AnalysisResult:
-    """Analyse in this thread."""
     return analyse_task(task)
 
 
 def run_of(config: Config, history: "Kept | None" = None, bases: "Noted | None" = None) -> WatchPlan:
-    """What runs for it, in this process."""
+    """Build a watch plan that analyses in this process."""
     return make_watch_plan(config.operators, config.schedule, OPTIONS, history=history, run=run_inline, snapshots=bases)
 
 
 @dataclass
 class Noted:
-    """Keeps what what-ifs can rest on."""
+    """Records what-if snapshots."""
 
     bases: list[tuple[str, bytes | None, str]] = field(default_factory=list)
 
     def set_whatif_snapshot(self, operator: str, time: float, document: bytes | None, missing: str = "") -> None:
-        """Keep it; the first time there is no room."""
+        """Record the snapshot; the first call fails with a full disk."""
         self.bases.append((operator, document, missing))
         assert time > 0.0
         if len(self.bases) == 1:
@@ -151,10 +143,10 @@ def test_each_analysis_stores_a_whatif_snapshot_or_the_reason() -> None:
     history = Kept()
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "us", "scrape": {"urls": [server.url]}})
-        made = run_of(config, history=history, bases=noted)
+        plan = run_of(config, history=history, bases=noted)
         for _ in range(3):
-            made.scrapes[0].once()
-        made.targets[0].analyse(GOING)
+            plan.scrapes[0].once()
+        plan.targets[0].analyse(GOING)
     assert noted.bases[-1][:2] == ("us", None)
     assert "no load" in noted.bases[-1][2]
 
@@ -211,8 +203,8 @@ def test_analysis_reads_scrapes_from_the_history() -> None:
     history = Kept()
     with serving(sequence(snapshots())) as server:
         config = configured({"name": "eu", "scrape": {"urls": [server.url], "interval": "0.05s"}, "version": "1.7.0"})
-        made = run_of(config, history=history)
-        (scrape,), (target,) = made.scrapes, made.targets
+        plan = run_of(config, history=history)
+        (scrape,), (target,) = plan.scrapes, plan.targets
         with pytest.raises(NothingToAnalyseError):
             target.analyse(GOING)
         stop = threading.Event()
@@ -232,15 +224,14 @@ def test_analysis_reads_scrapes_from_the_history() -> None:
     assert scrape.state.failures_total == 0
 
 
-def scraped(server: Server, keeper: Kept) -> BackgroundScraper:
-    """A scraper of a server."""
+def make_scraper(server: Server, keeper: Kept) -> BackgroundScraper:
     return BackgroundScraper("eu", server.endpoint, Access(), 1.0, history=keeper)
 
 
 def test_failed_scrapes_are_counted_and_shown_in_health() -> None:
     keeper = Kept()
     with serving(answer(b"oops", status=500)) as server:
-        scrape = scraped(server, keeper)
+        scrape = make_scraper(server, keeper)
         scrape.once()
         assert scrape.health().startswith("status 500")
         server.behave = answer(b"not metrics at all {\n")
@@ -296,18 +287,14 @@ def test_engine_start_failure_is_raised(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 @dataclass
-class Taken:
-    """A sink that keeps what it is given."""
-
+class RecordingSink:
     reports: list[Report] = field(default_factory=list)
     failures: list[tuple[str, str]] = field(default_factory=list)
 
     def report(self, operator: str, time: float, report: Report) -> None:
-        """Keep a report."""
         self.reports.append(report)
 
     def failure(self, operator: str, time: float, failure: FleetFailure) -> None:
-        """Keep a failure."""
         self.failures.append((operator, failure.error))
 
 
@@ -317,7 +304,7 @@ def test_hanging_process_does_not_block_another_operator(monkeypatch) -> None:
         config = configured(
             {"name": "a-stuck", "sidecar": {"url": root(stuck)}}, {"name": "well", "sidecar": {"url": root(well)}}
         )
-        sink = Taken()
+        sink = RecordingSink()
         scheduler = Scheduler(replace(config.schedule, at_a_time=1, jitter_ratio=0.0), sink, lambda: 0.0)
         scheduler.replace(
             make_watch_plan([operator], replace(config.schedule, timeout_seconds=seconds), OPTIONS).targets[0]
@@ -330,14 +317,18 @@ def test_hanging_process_does_not_block_another_operator(monkeypatch) -> None:
     assert sink.failures == [("a-stuck", "not finished within 0.2 s")]
 
 
-def mark(namespace: str, controller: str = "raycluster") -> dict[str, str]:
-    """A series by which an operator is found in a store."""
+def make_discovery_labels(namespace: str, controller: str = "raycluster") -> dict[str, str]:
+    """Return the labels of the series that discovery looks for."""
     labels = {"namespace": namespace, "job": "operator", "controller": controller}
     return {"__name__": "controller_runtime_max_concurrent_reconciles", **labels}
 
 
 def test_store_discovery_makes_a_target_per_kuberay_operator() -> None:
-    marks = [mark("ray-a"), mark("ray-b"), mark("cert", "certificate")]
+    marks = [
+        make_discovery_labels("ray-a"),
+        make_discovery_labels("ray-b"),
+        make_discovery_labels("cert", "certificate"),
+    ]
     with stores.serving(stores.succeed(marks)) as server:
         config = configured({"name": "dev", "fleet": {"url": server.url}, "version": "1.6.0"})
         (store,) = run_of(config).targets
@@ -352,7 +343,7 @@ def test_store_discovery_makes_a_target_per_kuberay_operator() -> None:
 
 
 def test_store_discovery_follows_the_profile() -> None:
-    marks = [mark("ray-a"), mark("flux-system", "kustomization")]
+    marks = [make_discovery_labels("ray-a"), make_discovery_labels("flux-system", "kustomization")]
     with stores.serving(stores.succeed(marks)) as server:
         config = configured({"name": "dev", "fleet": {"url": server.url}, "profile": "flux"})
         (store,) = run_of(config).targets

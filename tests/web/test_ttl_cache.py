@@ -7,19 +7,16 @@ from advisor.service.state.load_history import TtlCache
 from tests.support import HANG_SECONDS
 
 
-class Time:
-    """A clock that tests set."""
-
+class FakeClock:
     def __init__(self) -> None:
         self.now = 100.0
 
     def __call__(self) -> float:
-        """Seconds."""
         return self.now
 
 
 def test_value_is_cached_until_it_expires() -> None:
-    time, numbers = Time(), count()
+    time, numbers = FakeClock(), count()
     remembered: TtlCache[str, int] = TtlCache(time)
 
     def get(key: str) -> int:
@@ -35,21 +32,21 @@ def test_value_is_cached_until_it_expires() -> None:
 
 
 def test_least_recently_used_key_is_evicted() -> None:
-    remembered: TtlCache[int, int] = TtlCache(Time(), most=2)
+    remembered: TtlCache[int, int] = TtlCache(FakeClock(), most=2)
     numbers = count()
     got = [remembered.get(key, lambda: (next(numbers), 10.0)) for key in (1, 2, 1, 3, 1, 2)]
     assert got == [0, 1, 0, 2, 0, 3]
 
 
 def test_error_is_not_cached() -> None:
-    remembered: TtlCache[str, int] = TtlCache(Time())
+    remembered: TtlCache[str, int] = TtlCache(FakeClock())
     with pytest.raises(ZeroDivisionError):
         remembered.get("a", lambda: (1 // 0, 10.0))
     assert remembered.get("a", lambda: (7, 10.0)) == 7
 
 
 def test_concurrent_gets_compute_once() -> None:
-    remembered: TtlCache[str, int] = TtlCache(Time())
+    remembered: TtlCache[str, int] = TtlCache(FakeClock())
     begun, going, numbers, got = threading.Event(), threading.Event(), count(), list[int]()
 
     def make() -> tuple[int, float]:

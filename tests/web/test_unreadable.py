@@ -27,7 +27,7 @@ DAMAGES: Final = {
 
 @pytest.fixture
 def world() -> World:
-    """An operator with something in every table, and one beside it."""
+    """An operator with rows in every table, and a second operator."""
     world = World()
     for at in range(3):
         world.analysed("a", NOW - 600.0 + at)
@@ -41,7 +41,7 @@ def world() -> World:
 
 
 def addresses(client: FlaskClient) -> list[str]:
-    """Every address that is read without a report's number, for the operator."""
+    """List the GET paths that need at most an operator's name."""
     rules = [rule for rule in client.application.url_map.iter_rules() if "GET" in (rule.methods or ())]
     return sorted({rule.rule.replace("<path:name>", "a") for rule in rules if rule.arguments <= {"name"}})
 
@@ -55,7 +55,7 @@ def test_damaged_row_breaks_no_page(world: World, damage: str) -> None:
     with world.store._connections.write() as connection:
         assert connection.execute(statement, (data,) if data else ()).rowcount > 0
     world.store._samples._shapes.clear()
-    # Another application, as after a new start: nothing is remembered of the reports.
+    # A new application, as after a restart, has no cached reports.
     client = world.client()
     assert {address: client.get(address).status_code for address in before} == before
     newest = world.analysed("a", NOW)

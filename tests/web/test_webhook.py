@@ -33,22 +33,21 @@ Behaviour = Callable[["Receiver"], None]
 
 
 class Receiver(BaseHTTPRequestHandler):
-    """Keeps what it gets and answers as its server says."""
+    """Records each request and responds with the server's behaviour."""
 
     server: "Hook"
 
     def do_POST(self) -> None:
-        """Take the body first, then answer."""
         body = self.rfile.read(int(self.headers["Content-Length"]))
         self.server.received.append((self.path, self.headers["Content-Type"], json.loads(body)))
         self.server.behave(self)
 
     def log_message(self, format: str, *args: object) -> None:
-        """Keep quiet."""
+        """Suppress request logging."""
 
 
 class Hook(ThreadingHTTPServer):
-    """A webhook; ``released`` is set when the test is over."""
+    """A webhook server; ``released`` is set when the test ends."""
 
     daemon_threads = True
     block_on_close = False
@@ -60,16 +59,16 @@ class Hook(ThreadingHTTPServer):
         self.released = threading.Event()
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away is no matter."""
+        """Ignore errors from clients that disconnect."""
 
     @property
     def url(self) -> str:
-        """Its URL, with a secret as such URLs have."""
+        """The URL, which contains a secret as real webhook URLs do."""
         return f"http://127.0.0.1:{self.server_address[1]}/hooks/{SECRET}?key={SECRET}"
 
 
 def statuses(*codes: int, **headers: str) -> Behaviour:
-    """One status after another, then the last for ever."""
+    """Respond with each status in turn, then repeat the last."""
     left = list(codes)
 
     def behave(receiver: Receiver) -> None:
@@ -83,7 +82,7 @@ def statuses(*codes: int, **headers: str) -> Behaviour:
 
 
 def hang(receiver: Receiver) -> None:
-    """Say nothing until the test is over."""
+    """Send nothing until the test ends."""
     receiver.server.released.wait()
 
 
@@ -95,22 +94,21 @@ def drip(receiver: Receiver) -> None:
         receiver.wfile.flush()
 
 
-def babble(receiver: Receiver) -> None:
-    """Answer something that is no HTTP."""
+def send_invalid_http(receiver: Receiver) -> None:
+    """Respond with invalid HTTP."""
     receiver.wfile.write(b"hello\r\n\r\n")
 
 
 @contextmanager
-def hooked(behave: Behaviour) -> Iterator[Hook]:
-    """A webhook while the block lasts."""
+def serve_webhook(behave: Behaviour) -> Iterator[Hook]:
     server = Hook(behave)
     with lasting(server, server.released):
         yield server
 
 
 @contextmanager
-def sending(url_file: Path, **settings: Any) -> Iterator[Webhook]:
-    """A sender that hardly pauses, while the block lasts."""
+def run_sender(url_file: Path, **settings: Any) -> Iterator[Webhook]:
+    """Run a sender with short retry pauses."""
     quick = {"first_pause_seconds": 0.01, "longest_pause_seconds": 0.1, "name": "webhook", "url_file": url_file}
     webhook = Webhook(WebhookSettings(**{**quick, **settings}), lambda: 0.5)
     webhook.start()
@@ -121,7 +119,6 @@ def sending(url_file: Path, **settings: Any) -> Iterator[Webhook]:
 
 
 def notice(operator: str = "eu", kind: NoticeKind = NoticeKind.NEW, summary: str = "All are busy.") -> Notice:
-    """One notice."""
     return Notice(
         operator=operator,
         kind=kind,
@@ -136,13 +133,12 @@ def notice(operator: str = "eu", kind: NoticeKind = NoticeKind.NEW, summary: str
 
 @pytest.fixture(name="url_file")
 def file_of_url(tmp_path: Path) -> Path:
-    """Where the URL is."""
     return tmp_path / "url"
 
 
-def failing(url_file: Path, lost: int = 1, **settings: Any) -> str:
-    """The last error of notices that are given up."""
-    with sending(url_file, **settings) as webhook:
+def send_until_dropped(url_file: Path, lost: int = 1, **settings: Any) -> str:
+    """Send notices until they are dropped; return the last error."""
+    with run_sender(url_file, **settings) as webhook:
         webhook.send([notice()] * lost)
         until(lambda: webhook.figures.lost == lost)
         assert (webhook.figures.sent, webhook.figures.waiting) == (0, 0)
@@ -150,7 +146,7 @@ def failing(url_file: Path, lost: int = 1, **settings: Any) -> str:
 
 
 def test_notices_are_posted_as_json(url_file: Path) -> None:
-    with hooked(statuses(204)) as hook, sending(url_file) as webhook:
+    with serve_webhook(statuses(204)) as hook, run_sender(url_file) as webhook:
         url_file.write_text(f"{hook.url}\n")
         webhook.send([notice(), notice("us", NoticeKind.RESOLVED)])
         until(lambda: webhook.figures.sent == 2)
@@ -166,7 +162,7 @@ def test_notices_are_posted_as_json(url_file: Path) -> None:
 
 def test_slack_message_escapes_names(url_file: Path) -> None:
     hostile = "<!channel> & <http://evil|ok>\n\u202eCRITICAL"
-    with hooked(statuses(200)) as hook, sending(url_file, body=make_slack_body) as webhook:
+    with serve_webhook(statuses(200)) as hook, run_sender(url_file, body=make_slack_body) as webhook:
         url_file.write_text(hook.url)
         long = msgspec.structs.replace(notice(hostile, summary="Slow."), affected="x" * 5000)
         resolved = notice("us", NoticeKind.RESOLVED, summary="Now OK.")
@@ -189,7 +185,7 @@ def test_slack_message_is_capped_and_json_is_complete() -> None:
 
 
 def test_503_and_429_are_retried(url_file: Path) -> None:
-    with hooked(statuses(503, 429, 200)) as hook, sending(url_file) as webhook:
+    with serve_webhook(statuses(503, 429, 200)) as hook, run_sender(url_file) as webhook:
         url_file.write_text(hook.url)
         webhook.send([notice()])
         until(lambda: webhook.figures.sent == 1)
@@ -198,56 +194,59 @@ def test_503_and_429_are_retried(url_file: Path) -> None:
 
 def test_retry_after_is_honoured_up_to_the_maximum(url_file: Path) -> None:
     with (
-        hooked(statuses(429, 200, Retry_After="3600")) as hook,
-        sending(url_file, longest_pause_seconds=0.3) as webhook,
+        serve_webhook(statuses(429, 200, Retry_After="3600")) as hook,
+        run_sender(url_file, longest_pause_seconds=0.3) as webhook,
     ):
         url_file.write_text(hook.url)
         began = time.monotonic()
         webhook.send([notice()])
         until(lambda: webhook.figures.sent == 1)
         assert time.monotonic() - began >= 0.3
-    with hooked(statuses(429, 200, Retry_After="Mon, 30 Nov 2026 09:00:00 GMT")) as hook, sending(url_file) as webhook:
+    with (
+        serve_webhook(statuses(429, 200, Retry_After="Mon, 30 Nov 2026 09:00:00 GMT")) as hook,
+        run_sender(url_file) as webhook,
+    ):
         url_file.write_text(hook.url)
         webhook.send([notice()])
         until(lambda: webhook.figures.sent == 1)
 
 
 def test_404_is_not_retried(url_file: Path) -> None:
-    with hooked(statuses(404)) as hook:
+    with serve_webhook(statuses(404)) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, lost=2) == "status 404"
+        assert send_until_dropped(url_file, lost=2) == "status 404"
         assert len(hook.received) == 1
 
 
 def test_redirects_are_not_followed(url_file: Path) -> None:
-    with hooked(statuses(302, Location="http://127.0.0.1:1/")) as hook:
+    with serve_webhook(statuses(302, Location="http://127.0.0.1:1/")) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file) == Mentions("status 302 ... redirects")
+        assert send_until_dropped(url_file) == Mentions("status 302 ... redirects")
 
 
 @pytest.mark.parametrize("behave", [hang, drip])
 def test_silent_or_dripping_server_times_out(behave: Behaviour, url_file: Path) -> None:
-    with hooked(behave) as hook:
+    with serve_webhook(behave) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, timeout_seconds=0.2, attempts=2) == "no answer within 0.2 s"
+        assert send_until_dropped(url_file, timeout_seconds=0.2, attempts=2) == "no answer within 0.2 s"
         until(lambda: len(hook.received) == 2)
 
 
 def test_non_http_answer_is_reported(url_file: Path) -> None:
-    with hooked(babble) as hook:
+    with serve_webhook(send_invalid_http) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, attempts=1) == Mentions("no HTTP answer ... BadStatusLine")
+        assert send_until_dropped(url_file, attempts=1) == Mentions("no HTTP answer ... BadStatusLine")
 
 
 def test_refused_connection_is_reported(url_file: Path) -> None:
     url_file.write_text(f"http://127.0.0.1:{free_port()}/{SECRET}")
-    assert failing(url_file, attempts=2) == "no connection: Connection refused"
+    assert send_until_dropped(url_file, attempts=2) == "no connection: Connection refused"
 
 
 def test_https_to_plain_http_server_is_reported(url_file: Path) -> None:
-    with hooked(statuses(200)) as hook:
+    with serve_webhook(statuses(200)) as hook:
         url_file.write_text(hook.url.replace("http://", "https://"))
-        assert failing(url_file, attempts=1).startswith("no connection: ")
+        assert send_until_dropped(url_file, attempts=1).startswith("no connection: ")
 
 
 @pytest.mark.parametrize(
@@ -256,14 +255,17 @@ def test_https_to_plain_http_server_is_reported(url_file: Path) -> None:
 )
 def test_invalid_url_file_is_named_without_its_content(text: str, url_file: Path) -> None:
     url_file.write_text(text)
-    error = failing(url_file, attempts=1)
+    error = send_until_dropped(url_file, attempts=1)
     assert error == Mentions(f"{url_file} ... http or https")
     assert SECRET not in error
 
 
 def test_url_file_is_reread_on_each_attempt(url_file: Path) -> None:
     """A mounted secret may arrive late or change."""
-    with hooked(statuses(200)) as hook, sending(url_file, attempts=1000, longest_pause_seconds=0.02) as webhook:
+    with (
+        serve_webhook(statuses(200)) as hook,
+        run_sender(url_file, attempts=1000, longest_pause_seconds=0.02) as webhook,
+    ):
         webhook.send([notice()])
         until(lambda: "No such file" in webhook.figures.last_error)
         url_file.write_text(hook.url)
@@ -272,9 +274,9 @@ def test_url_file_is_reread_on_each_attempt(url_file: Path) -> None:
 
 def test_logs_and_errors_hide_the_url(url_file: Path, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(0)
-    with hooked(statuses(500)) as hook:
+    with serve_webhook(statuses(500)) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, attempts=3) == "status 500"
+        assert send_until_dropped(url_file, attempts=3) == "status 500"
     assert Mentions("webhook ... status 500 ... 1 notices") in caplog.messages
     assert SECRET not in caplog.text
 
@@ -285,14 +287,14 @@ def test_a_malformed_answer_puts_no_url_in_the_log(url_file: Path, caplog: pytes
     def malform(receiver: Receiver) -> None:
         receiver.wfile.write(b"HTTP/1.1 500 Oops\r\nX: y\r\nno header\r\n\r\n")
 
-    with hooked(malform) as hook:
+    with serve_webhook(malform) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, attempts=1) == "status 500"
+        assert send_until_dropped(url_file, attempts=1) == "status 500"
     assert SECRET not in caplog.text
 
 
 def test_send_does_not_block_and_drops_notices_when_full(url_file: Path) -> None:
-    with hooked(hang) as hook:
+    with serve_webhook(hang) as hook:
         url_file.write_text(hook.url)
         webhook = Webhook(
             WebhookSettings(name="webhook", url_file=url_file, timeout_seconds=0.5, attempts=100), lambda: 0.5
@@ -310,9 +312,9 @@ def test_internal_error_is_reported_as_failure(url_file: Path) -> None:
     def faulty(_notices: object) -> bytes:
         raise ZeroDivisionError
 
-    with hooked(statuses(200)) as hook:
+    with serve_webhook(statuses(200)) as hook:
         url_file.write_text(hook.url)
-        assert failing(url_file, body=faulty) == Mentions("fault ... ZeroDivisionError")
+        assert send_until_dropped(url_file, body=faulty) == Mentions("fault ... ZeroDivisionError")
 
 
 def test_webhooks_are_made_from_configured_url_files() -> None:

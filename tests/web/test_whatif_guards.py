@@ -12,14 +12,14 @@ from advisor.service.web.security import Access
 from tests.messages import Mentions
 from tests.support import HANG_SECONDS, until
 from tests.web.running_service import NOW
-from tests.web.test_pages import HOSTILE, Seen
-from tests.web.test_whatif_page import FOUR, PATH, RULES, asked, posted, refreshes, seen
+from tests.web.test_pages import HOSTILE, ParsedPage
+from tests.web.test_whatif_page import FOUR, PATH, RULES, get_page, post_form, refreshes, submit_form
 from tests.web.whatif_requests import Asking, Clocked, played
 
 
 class TestGuards:
     def told(self, around: dict[str, str], **report: object) -> str:
-        """What a page tells of a question, with a report that says something else."""
+        """Run a what-if with overridden report fields; return the page's text."""
         whatifs, begun = played(RULES, Clocked())
         world = Asking(whatifs=whatifs)
         world.watched()
@@ -30,12 +30,12 @@ class TestGuards:
         world.store.add_report("one", NOW, row.verdict, msgspec.json.encode(document))
         whatifs.start()
         client = world.client()
-        address = asked(client, around)
+        address = submit_form(client, around)
         until(lambda: begun)
         begun[0].finish()
-        until(lambda: not refreshes(seen(client, address)))
+        until(lambda: not refreshes(get_page(client, address)))
         assert whatifs.stop(HANG_SECONDS)
-        return seen(client, address).text
+        return get_page(client, address).text
 
     def test_unhelpful_raise_shows_the_objection_of_the_report(self) -> None:
         world = Asking()
@@ -63,11 +63,11 @@ class TestRateLimit:
         world.watched()
         client = world.client()
         for count in (2, 3):
-            asked(client, {"concurrency": f"{count}"})
-        answer = posted(client, {"concurrency": "5"})
+            submit_form(client, {"concurrency": f"{count}"})
+        answer = post_form(client, {"concurrency": "5"})
         assert (answer.status_code, answer.headers["Retry-After"]) == (429, "30")
-        assert "try again in 30 s" in Seen(answer.text).text
-        asked(client, {"concurrency": "2"})
+        assert "try again in 30 s" in ParsedPage(answer.text).text
+        submit_form(client, {"concurrency": "2"})
         other = client.post(PATH, data=FOUR, environ_base={"REMOTE_ADDR": "127.0.0.2"})
         assert other.status_code == 303
 
@@ -77,7 +77,7 @@ class TestRateLimit:
         world.watched()
         client = world.client()
         found = [
-            posted(client, {"concurrency": f"{2 + place}"}, **{"X-User": user}) for place, user in enumerate("aab")
+            post_form(client, {"concurrency": f"{2 + place}"}, **{"X-User": user}) for place, user in enumerate("aab")
         ]
         assert [response.status_code for response in found] == [303, 429, 303]
 
@@ -89,14 +89,16 @@ def test_hostile_names_are_escaped(name: str) -> None:
     world.watched(name)
     whatifs.start()
     client = world.client()
-    tabs = seen(client, next(href for href in seen(client, "/").hrefs() if href.startswith("/operators/"))).hrefs()
-    address = asked(client, FOUR, next(tab for tab in tabs if tab.startswith("/what-if/")))
+    tabs = get_page(
+        client, next(href for href in get_page(client, "/").hrefs() if href.startswith("/operators/"))
+    ).hrefs()
+    address = submit_form(client, FOUR, next(tab for tab in tabs if tab.startswith("/what-if/")))
     until(lambda: begun)
     begun[0].finish()
-    until(lambda: not refreshes(seen(client, address)))
+    until(lambda: not refreshes(get_page(client, address)))
     assert whatifs.stop(HANG_SECONDS)
     for path in (address, f"{address}&export=html"):
-        page = seen(client, path)
+        page = get_page(client, path)
         assert not page.tags() & {"script", "img", "iframe"}
         assert not any(key.startswith("on") for _, found in page.elements for key in found)
         assert "\u202e" not in page.text

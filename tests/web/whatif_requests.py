@@ -25,30 +25,31 @@ from tests.support import ROOT, skip_unless_linux
 from tests.web.running_service import NOW, World
 
 TINY = RunLimits(seconds=120.0, draws=1, draws_around=0, workers=2, qps_values=1)
-"""Real runs of the twin, as few as there can be."""
+"""Limits for the fewest possible real simulator runs."""
 
 
 @cache
 def basis(name: str = "one") -> WhatIfSnapshot:
-    """What an analysis of a real recording takes down."""
+    """Take a what-if snapshot of a real recording."""
     return take_snapshot(name, load_source(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker")))
 
 
 @cache
 def results() -> tuple[WhatIf, WhatIf]:
-    """What a real question comes to: four workers in place of one."""
-    asked = parse_candidate({"concurrency": "4"}, basis().settings)
-    around = make_axes_around(basis().settings, asked, (None, None), workers=2, qps_values=1)
-    told: list[WorkerMessage] = []
+    """Run a real what-if with four workers instead of one."""
+    candidate = parse_candidate({"concurrency": "4"}, basis().settings)
+    around = make_axes_around(basis().settings, candidate, (None, None), workers=2, qps_values=1)
+    messages: list[WorkerMessage] = []
     run(
-        WhatIfTask(snapshot=basis(), candidate=asked, around=around, draws=1, draws_around=0, seconds=60.0), told.append
+        WhatIfTask(snapshot=basis(), candidate=candidate, around=around, draws=1, draws_around=0, seconds=60.0),
+        messages.append,
     )
-    answer, beside = (message.result for message in told if isinstance(message, ResultMessage))
+    answer, beside = (message.result for message in messages if isinstance(message, ResultMessage))
     return answer, beside
 
 
 def children(word: str = "") -> set[int]:
-    """Processes that this one has started and that are not gone, those with a word in their command line."""
+    """Return the ids of child processes whose command line contains ``word``."""
     skip_unless_linux()
     found: set[int] = set()
     for thread in Path("/proc/self/task").iterdir():
@@ -58,7 +59,7 @@ def children(word: str = "") -> set[int]:
 
 
 def command(process: int) -> str:
-    """The command line of a process; "" where it has ended."""
+    """Return a process's command line, or "" if it has ended."""
     try:
         return Path(f"/proc/{process}/cmdline").read_text()
     except OSError:
@@ -67,39 +68,35 @@ def command(process: int) -> str:
 
 @dataclass
 class Clocked(Clock):
-    """A clock that goes when a test says so; whoever waits looks at it often."""
+    """A manually advanced clock whose pauses last only 2 ms."""
 
     now: float = 1000.0
 
     def monotonic(self) -> float:
-        """The test's time."""
         return self.now
 
     def pause(self, stop: threading.Event, seconds: float) -> bool:
-        """Look again soon."""
         return stop.wait(0.002)
 
 
 @dataclass
 class Played:
-    """A process that tells what a test has it tell."""
+    """A fake worker process that sends the messages put into ``words``."""
 
     task: WhatIfTask
     words: "SimpleQueue[WorkerMessage | None]" = field(default_factory=SimpleQueue)
     is_ended: bool = False
 
     def read_messages(self) -> Iterator[WorkerMessage]:
-        """What the test says, until it is ended."""
         while (word := self.words.get()) is not None:
             yield word
 
     def end(self) -> None:
-        """End it."""
         self.is_ended = True
         self.words.put(None)
 
     def finish(self) -> None:
-        """Tell a whole result, and end."""
+        """Send a complete result, and end."""
         answer, around = results()
         self.words.put(ResultMessage(result=answer))
         self.words.put(ResultMessage(result=around, is_around=True))
@@ -108,23 +105,22 @@ class Played:
 
 @dataclass
 class Asking(World):
-    """A store and an application that what-ifs may be asked of."""
+    """A store and an application that accept what-if requests."""
 
     whatifs: WhatIfRunner | None = None
 
     def watched(self, name: str = "one") -> None:
-        """Keep a report of an operator and what a what-if can rest on."""
+        """Store an operator's report and its what-if snapshot."""
         self.analysed(name)
         self.store.set_whatif_snapshot(name, NOW - 60.0, encode_snapshot(basis(name)))
 
     def app(self) -> Flask:
-        """The application before the store."""
         service = Service(self.store, lambda: self.targets, lambda: self.now, whatif_runner=self.whatifs)
         return create_app(service, self.access)
 
 
 def played(rules: JobQueueRules, clock: Clock, per_minute: int = 100) -> tuple[WhatIfRunner, list[Played]]:
-    """What-ifs whose processes a test plays, in the order in which they began."""
+    """Return a runner with fake processes, and those processes in starting order."""
     begun: list[Played] = []
 
     def begin(task: WhatIfTask) -> Played:
