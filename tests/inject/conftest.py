@@ -13,7 +13,7 @@ Command = Callable[..., "subprocess.CompletedProcess[bytes]"]
 
 @pytest.fixture
 def executable(tmp_path: Path) -> Path:
-    """The command as one file, as an installed package has it; the path goes along, as the sources may be on it."""
+    """Write the command as an executable script; it gets this ``sys.path`` to find the sources."""
     path = tmp_path / "kuberay-advisor"
     program = f"import sys; sys.path[:] = {sys.path!r}; from advisor.cli import main; main()"
     path.write_text(f"#!{sys.executable}\n{program}\n", encoding="utf-8")
@@ -23,7 +23,7 @@ def executable(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def command(executable: Path) -> Command:
-    """The command as a process of its own."""
+    """Return a function that runs the command in a subprocess."""
 
     def call(*args: str, given: bytes) -> "subprocess.CompletedProcess[bytes]":
         return subprocess.run([executable, *args], input=given, capture_output=True, check=False, timeout=HANG_SECONDS)

@@ -19,7 +19,10 @@ OTHER_DOCUMENTS: Final = (
 
 
 def deployment(**changes: Any) -> dict[str, Any]:
-    """An operator's Deployment; ``container``, ``pod``, ``template`` and ``others`` are put in."""
+    """Build an operator's Deployment.
+
+    ``container``, ``pod`` and ``template`` override fields; ``before`` and ``after`` add containers.
+    """
     container = {
         "name": "kuberay-operator",
         "image": "mirror/kuberay/operator:v1.7.0",
@@ -39,19 +42,19 @@ def deployment(**changes: Any) -> dict[str, Any]:
 _ABSENT: Final = object()
 
 
-def _perhaps(*values: Any) -> st.SearchStrategy[Any]:
+def _optional(*values: Any) -> st.SearchStrategy[Any]:
     return st.sampled_from([_ABSENT, *values])
 
 
-def _given(**values: Any) -> dict[str, Any]:
+def _omit_absent(**values: Any) -> dict[str, Any]:
     return {key: value for key, value in values.items() if value is not _ABSENT}
 
 
 @st.composite
 def deployments(draw: st.DrawFn) -> dict[str, Any]:
-    """A Deployment in which what is looked at is there, missing, empty or null."""
+    """Draw a Deployment whose relevant fields are set, missing, empty or null."""
     args = draw(
-        _perhaps(
+        _optional(
             [],
             None,
             [""],
@@ -62,42 +65,42 @@ def deployments(draw: st.DrawFn) -> dict[str, Any]:
         )
     )
     mount = {"name": "logs", "mountPath": "/logs"}
-    mounts = draw(_perhaps([], None, [mount], [{"name": "tmp", "mountPath": "/tmp"}, mount]))
-    volumes = draw(_perhaps([], None, [{"name": "logs", "emptyDir": {}}], [{"name": "tmp", "emptyDir": None}]))
+    mounts = draw(_optional([], None, [mount], [{"name": "tmp", "mountPath": "/tmp"}, mount]))
+    volumes = draw(_optional([], None, [{"name": "logs", "emptyDir": {}}], [{"name": "tmp", "emptyDir": None}]))
     sidecar = {"name": "proxy", "image": "proxy:1", "args": ["x"], "resources": {}}
-    resources = draw(_perhaps({}, {"limits": {"cpu": "500m"}}, {"limits": {"cpu": 2, "memory": "1Gi"}}))
-    inits = draw(_perhaps([], None, [{"name": "init", "image": "init"}]))
-    annotations = draw(_perhaps({}, None, {"a/b": "c"}))
-    labels = draw(_perhaps({"app": "x"}))
-    metadata = draw(_perhaps(None, {}, _given(labels=labels, annotations=annotations)))
+    resources = draw(_optional({}, {"limits": {"cpu": "500m"}}, {"limits": {"cpu": 2, "memory": "1Gi"}}))
+    inits = draw(_optional([], None, [{"name": "init", "image": "init"}]))
+    annotations = draw(_optional({}, None, {"a/b": "c"}))
+    labels = draw(_optional({"app": "x"}))
+    metadata = draw(_optional(None, {}, _omit_absent(labels=labels, annotations=annotations)))
     template = {} if metadata is _ABSENT else {"metadata": metadata}
-    made = deployment(
-        container=_given(args=args, volumeMounts=mounts, resources=resources),
-        pod=_given(volumes=volumes, initContainers=inits),
+    manifest = deployment(
+        container=_omit_absent(args=args, volumeMounts=mounts, resources=resources),
+        pod=_omit_absent(volumes=volumes, initContainers=inits),
         template=template,
         before=[sidecar] if draw(st.booleans()) else [],
         after=[sidecar | {"name": "last"}] if draw(st.booleans()) else [],
     )
     if draw(st.booleans()):
-        del made["spec"]["template"]["metadata"]
-    return made
+        del manifest["spec"]["template"]["metadata"]
+    return manifest
 
 
 @st.composite
-def _written(draw: st.DrawFn, value: dict[str, Any]) -> str:
-    """A value as one document."""
+def _renderings(draw: st.DrawFn, value: dict[str, Any]) -> str:
+    """Draw one YAML or JSON rendering of a value."""
     sort = draw(st.booleans())
     if draw(st.booleans()):
         indent = draw(st.sampled_from([None, 1, 2, 4]))
         separators = draw(st.sampled_from([(",", ":"), (", ", ": "), (",", ": ")]))
         return json.dumps(value, indent=indent, separators=separators, sort_keys=sort) + "\n"
     flow = draw(st.sampled_from([False, None, True]))
-    dumper = _Indented if draw(st.booleans()) else yaml.SafeDumper
+    dumper = _IndentingDumper if draw(st.booleans()) else yaml.SafeDumper
     text = yaml.dump(
         value, Dumper=dumper, sort_keys=sort, indent=draw(st.sampled_from([2, 4])), default_flow_style=flow, width=10**6
     )
     if flow is False and draw(st.booleans()):
-        # As the null of people: a key with nothing behind it.
+        # People write null as a key without a value.
         text = text.replace(": null\n", ":\n")
     lines = text.splitlines(keepends=True)
     if flow is False:
@@ -107,8 +110,8 @@ def _written(draw: st.DrawFn, value: dict[str, Any]) -> str:
     return "".join(lines)
 
 
-class _Indented(yaml.SafeDumper):
-    """Writes lists further in than their key."""
+class _IndentingDumper(yaml.SafeDumper):
+    """Indents list items below their key."""
 
     def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:
         super().increase_indent(flow, indentless=False)
@@ -116,14 +119,14 @@ class _Indented(yaml.SafeDumper):
 
 @st.composite
 def streams(draw: st.DrawFn) -> str:
-    """A stream with one operator in it."""
+    """Draw a YAML stream with exactly one operator."""
     value = draw(deployments())
     if draw(st.booleans()):
         items: list[Any] = [{"kind": "Service", "metadata": {"name": "s"}}, value]
         value = {"apiVersion": "v1", "kind": "List", "items": items}
     before = draw(st.lists(st.sampled_from(OTHER_DOCUMENTS), max_size=2))
     after = draw(st.lists(st.sampled_from(OTHER_DOCUMENTS), max_size=2))
-    text = "---\n".join([*before, draw(_written(value)), *after])
+    text = "---\n".join([*before, draw(_renderings(value)), *after])
     if draw(st.booleans()):
         text = "---\n" + text
     if draw(st.booleans()):

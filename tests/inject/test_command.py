@@ -16,13 +16,13 @@ SHARED: Final = (
 def test_output_matches_golden_and_remove_restores_input(
     name: str, data: Path, golden: Golden, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    source, made, back = data / "inject" / f"{name}.yaml", tmp_path / "made.yaml", tmp_path / "back.yaml"
-    assert run("inject", str(source), "--out", str(made), "--image", "advisor:1") == 0
-    golden.check(f"inject/{name}.yaml", made.read_text(encoding="utf-8"))
+    source, injected, back = data / "inject" / f"{name}.yaml", tmp_path / "made.yaml", tmp_path / "back.yaml"
+    assert run("inject", str(source), "--out", str(injected), "--image", "advisor:1") == 0
+    golden.check(f"inject/{name}.yaml", injected.read_text(encoding="utf-8"))
     received = capsys.readouterr()
     assert received.out == ""
     golden.check(f"inject/{name}.txt", received.err)
-    assert run("inject", str(made), "--remove", "--out", str(back)) == 0
+    assert run("inject", str(injected), "--remove", "--out", str(back)) == 0
     golden.check(f"inject/{name}-removed.txt", capsys.readouterr().err)
     assert back.read_bytes() == source.read_bytes()
 
@@ -31,9 +31,9 @@ def test_output_matches_golden_and_remove_restores_input(
 def test_chart_output_is_injected_idempotently_and_reversibly(
     name: str, all_shared: Path, golden: Golden, tmp_path: Path
 ) -> None:
-    source, made, again, back = all_shared / "manifests" / f"{name}.yaml", *(tmp_path / letter for letter in "mab")
-    assert run("inject", str(source), "--out", str(made), "--image", "advisor:1", "--quiet") == 0
-    before, after = (path.read_text(encoding="utf-8").split("\n") for path in (source, made))
+    source, injected, again, back = all_shared / "manifests" / f"{name}.yaml", *(tmp_path / letter for letter in "mab")
+    assert run("inject", str(source), "--out", str(injected), "--image", "advisor:1", "--quiet") == 0
+    before, after = (path.read_text(encoding="utf-8").split("\n") for path in (source, injected))
     added, rest = [], iter(before)
     expected = next(rest, None)
     for line in after:
@@ -43,21 +43,21 @@ def test_chart_output_is_injected_idempotently_and_reversibly(
             added.append(line)
     assert expected is None, "a line of the input is missing"
     golden.check(f"inject/chart-{name}.txt", "\n".join(added) + "\n")
-    assert run("inject", str(made), "--check", "--image", "advisor:1") == 0
-    assert run("inject", str(made), "--out", str(again), "--image", "advisor:1") == 0
-    assert again.read_bytes() == made.read_bytes()
-    assert run("inject", str(made), "--remove", "--out", str(back)) == 0
+    assert run("inject", str(injected), "--check", "--image", "advisor:1") == 0
+    assert run("inject", str(injected), "--out", str(again), "--image", "advisor:1") == 0
+    assert again.read_bytes() == injected.read_bytes()
+    assert run("inject", str(injected), "--remove", "--out", str(back)) == 0
     assert back.read_bytes() == source.read_bytes()
 
 
 def test_pipe_preserves_crlf_and_bom_and_explains_on_stderr(command: Command, data: Path) -> None:
     given = b"\xef\xbb\xbf" + (data / "inject" / "configured.yaml").read_bytes().replace(b"\n", b"\r\n")
-    made = command("inject", given=given)
-    assert made.returncode == 0
-    assert b"kuberay-advisor-sidecar" in made.stdout
-    assert b"\n" not in made.stdout.replace(b"\r\n", b"")
-    assert b"restarts the operator" in made.stderr
-    back = command("inject", "--remove", "--quiet", "-", given=made.stdout)
+    injected = command("inject", given=given)
+    assert injected.returncode == 0
+    assert b"kuberay-advisor-sidecar" in injected.stdout
+    assert b"\n" not in injected.stdout.replace(b"\r\n", b"")
+    assert b"restarts the operator" in injected.stderr
+    back = command("inject", "--remove", "--quiet", "-", given=injected.stdout)
     assert back.stdout == given
     assert back.stderr == b""
 

@@ -12,13 +12,12 @@ OPTIONS: Final = Options(image="advisor:1")
 NATIVE: Final = Options(image="mirror/advisor:2", native=True, port=9000, arguments=("--keys=5",))
 
 
-def loaded(text: str) -> list[Any]:
-    """The documents, by a loader that knows nothing of the injection."""
+def load_documents(text: str) -> list[Any]:
+    """Parse with PyYAML, independently of the injector's parser."""
     return list(yaml.safe_load_all(text))
 
 
-def operator(documents: list[Any]) -> Any:
-    """The operator's Deployment."""
+def find_operator(documents: list[Any]) -> Any:
     whole = [item for document in documents if document for item in document.get("items", [document])]
     (found,) = (
         document
@@ -28,11 +27,11 @@ def operator(documents: list[Any]) -> Any:
     return found
 
 
-def pruned(value: Any) -> Any:
-    """A document without what is empty."""
+def prune(value: Any) -> Any:
+    """Remove nulls, empty mappings and empty lists from mappings, recursively."""
     if isinstance(value, dict):
-        return {key: inner for key, item in value.items() if (inner := pruned(item)) not in (None, {}, [])}
-    return [pruned(item) for item in value] if isinstance(value, list) else value
+        return {key: inner for key, item in value.items() if (inner := prune(item)) not in (None, {}, [])}
+    return [prune(item) for item in value] if isinstance(value, list) else value
 
 
 @given(streams())
@@ -53,8 +52,8 @@ def test_inject_is_idempotent_and_remove_restores_input(text: str) -> None:
 @given(streams())
 @hypothesis.settings(max_examples=15)
 def test_result_differs_only_by_sidecar_and_its_log(text: str) -> None:
-    documents = loaded(inject(text, OPTIONS).text)
-    template = operator(documents)["spec"]["template"]
+    documents = load_documents(inject(text, OPTIONS).text)
+    template = find_operator(documents)["spec"]["template"]
     pod, metadata = template["spec"], template["metadata"]
     sidecar = pod["containers"].pop()
     (container,) = (candidate for candidate in pod["containers"] if candidate["name"] == "kuberay-operator")
@@ -68,12 +67,12 @@ def test_result_differs_only_by_sidecar_and_its_log(text: str) -> None:
         assert pod["volumes"].pop() == {"name": "kuberay-logs", "emptyDir": {}}
     if container["args"][0].startswith("--log-file-path=/var/log"):
         container["args"].pop(0)
-    assert pruned(documents) == pruned(loaded(text))
+    assert prune(documents) == prune(load_documents(text))
 
 
 @given(streams())
 @hypothesis.settings(max_examples=15)
 def test_reformatted_live_object_is_unchanged_and_removable(text: str) -> None:
-    live = yaml.safe_dump(operator(loaded(inject(text, NATIVE).text)))
+    live = yaml.safe_dump(find_operator(load_documents(inject(text, NATIVE).text)))
     assert not inject(live, NATIVE).changed
-    assert pruned(loaded(remove(live, NATIVE).text)) == pruned([operator(loaded(text))])
+    assert prune(load_documents(remove(live, NATIVE).text)) == prune([find_operator(load_documents(text))])

@@ -21,8 +21,7 @@ HELM: Final = ROOT / "helm"
 OPTIONS: Final = Options(image=f"kuberay-advisor:{__version__}")
 
 
-def operator(text: str) -> dict[str, Any]:
-    """The operator's Deployment in a stream, each list of things with names in the order of those."""
+def find_operator(text: str) -> dict[str, Any]:
     (found,) = (
         document
         for document in yaml.safe_load_all(text)
@@ -32,8 +31,8 @@ def operator(text: str) -> dict[str, Any]:
     return found
 
 
-def kustomized(folder: Path, manifest: Path, changes: Mapping[str, object] | None = None) -> str:
-    """A manifest with the component, or with other changes, as kustomize builds it."""
+def run_kustomize(folder: Path, manifest: Path, changes: Mapping[str, object] | None = None) -> str:
+    """Run kustomize on a manifest, with the sidecar component or with ``changes``."""
     shutil.copytree(HELM / "kustomize" / "sidecar", folder / "sidecar")
     shutil.copy(manifest, folder / "operator.yaml")
     built_from = {"resources": ["operator.yaml"], **(changes or {"components": ["sidecar"]})}
@@ -46,18 +45,20 @@ class TestKustomize:
     def test_component_matches_command_except_annotation(self, data: Path, tmp_path: Path) -> None:
         """The annotation records what was there before, which a component cannot know."""
         source = data / "inject" / "kustomize-install.yaml"
-        commanded = operator(inject(source.read_text(encoding="utf-8"), OPTIONS).text)
-        del commanded["spec"]["template"]["metadata"]["annotations"]
-        assert operator(kustomized(tmp_path, source)) == commanded
+        from_command = find_operator(inject(source.read_text(encoding="utf-8"), OPTIONS).text)
+        del from_command["spec"]["template"]["metadata"]["annotations"]
+        assert find_operator(run_kustomize(tmp_path, source)) == from_command
 
     def test_component_on_chart_output_adds_the_commands_sidecar(self, shared: Path, tmp_path: Path) -> None:
         source = shared / "manifests" / "logging.yaml"
-        commanded = operator(inject(source.read_text(encoding="utf-8"), OPTIONS).text)["spec"]["template"]["spec"]
-        built = operator(kustomized(tmp_path, source))["spec"]["template"]["spec"]
-        assert built["volumes"] == commanded["volumes"]
-        assert built["containers"][1] == commanded["containers"][1]
-        assert built["containers"][0]["args"][1:] == commanded["containers"][0]["args"]
-        assert built["containers"][0]["volumeMounts"] == commanded["containers"][0]["volumeMounts"]
+        from_command = find_operator(inject(source.read_text(encoding="utf-8"), OPTIONS).text)["spec"]["template"][
+            "spec"
+        ]
+        built = find_operator(run_kustomize(tmp_path, source))["spec"]["template"]["spec"]
+        assert built["volumes"] == from_command["volumes"]
+        assert built["containers"][1] == from_command["containers"][1]
+        assert built["containers"][0]["args"][1:] == from_command["containers"][0]["args"]
+        assert built["containers"][0]["volumeMounts"] == from_command["containers"][0]["volumeMounts"]
 
 
 class TestGitOps:
@@ -69,7 +70,7 @@ class TestGitOps:
         kustomization = yaml.safe_load(text)
         (chart,) = kustomization.pop("helmCharts")
         assert chart["valuesInline"] == self.VALUES
-        built = operator(kustomized(tmp_path, shared / "manifests" / "logging.yaml", kustomization))
+        built = find_operator(run_kustomize(tmp_path, shared / "manifests" / "logging.yaml", kustomization))
         sidecar = built["spec"]["template"]["spec"]["containers"][1]
         assert sidecar["name"] == "kuberay-advisor-sidecar"
         assert sidecar["image"] == f"registry.example.com/kuberay-advisor:{__version__}"
@@ -80,15 +81,15 @@ class TestGitOps:
         assert release["spec"]["values"] == self.VALUES
         (renderer,) = release["spec"]["postRenderers"]
         source = shared / "manifests" / "logging.yaml"
-        built = operator(kustomized(tmp_path, source, renderer["kustomize"]))["spec"]["template"]["spec"]
+        built = find_operator(run_kustomize(tmp_path, source, renderer["kustomize"]))["spec"]["template"]["spec"]
         image = Options(image=f"registry.example.com/kuberay-advisor:{__version__}")
-        commanded = operator(inject(source.read_text(encoding="utf-8"), image).text)["spec"]["template"]["spec"]
-        assert built == commanded
+        from_command = find_operator(inject(source.read_text(encoding="utf-8"), image).text)["spec"]["template"]["spec"]
+        assert built == from_command
 
 
 @pytest.fixture
 def chart(shared: Path, tmp_path: Path) -> Path:
-    """A chart that renders what KubeRay's does, with the number of replicas as its value."""
+    """A stand-in for KubeRay's chart; its only value is ``replicas``."""
     folder = tmp_path / "chart"
     (folder / "templates").mkdir(parents=True)
     (folder / "Chart.yaml").write_text("apiVersion: v2\nname: operator\nversion: 0.1.0\n", encoding="utf-8")
@@ -103,7 +104,7 @@ def chart(shared: Path, tmp_path: Path) -> Path:
 
 @pytest.fixture
 def helm(executable: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Helm 4 with nothing of this machine's user, and the plugin."""
+    """Helm 4 with the plugin, isolated from the user's configuration."""
     path = find_helm()
     for name in ("CONFIG", "CACHE", "DATA"):
         monkeypatch.setenv(f"HELM_{name}_HOME", str(tmp_path / "helm" / name))
@@ -122,7 +123,7 @@ class TestHelm:
             ]
             done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=HANG_SECONDS)
             assert done.returncode == 0, done.stderr
-            return operator(done.stdout)
+            return find_operator(done.stdout)
 
         before, after = rendered(1), rendered(2)
         assert (before["spec"].pop("replicas"), after["spec"].pop("replicas")) == (1, 2)
@@ -212,8 +213,8 @@ def test_upstream_manifests_are_injected_idempotently() -> None:
         pytest.skip("the operator's Go module is not on this machine; `make lab-build` fetches it")
     for path in found:
         text = path.read_text(encoding="utf-8")
-        made = inject(text, OPTIONS)
-        assert made.changed
-        assert not inject(made.text, OPTIONS).changed
-        template = operator(made.text)["spec"]["template"]["spec"]
+        result = inject(text, OPTIONS)
+        assert result.changed
+        assert not inject(result.text, OPTIONS).changed
+        template = find_operator(result.text)["spec"]["template"]["spec"]
         assert template["containers"][0]["args"][0] == f"--log-file-path={OPTIONS.log_path}"

@@ -22,21 +22,20 @@ CONFIG_POD: Final = {
 }
 
 
-def injected(options: Options = OPTIONS, **changes: Any) -> tuple[InjectionResult, dict[str, Any]]:
-    """The outcome for such a Deployment, and its Pod."""
+def inject_deployment(options: Options = OPTIONS, **changes: Any) -> tuple[InjectionResult, dict[str, Any]]:
+    """Inject into a changed Deployment; return the result and the Pod spec."""
     outcome = inject(yaml.safe_dump(deployment(**changes)), options)
     return outcome, yaml.safe_load(outcome.text)["spec"]["template"]["spec"]
 
 
-def arguments(options: Options = OPTIONS, **changes: Any) -> list[str]:
-    """The sidecar's arguments."""
-    words = injected(options, **changes)[1]["containers"][-1]["args"]
+def get_sidecar_args(options: Options = OPTIONS, **changes: Any) -> list[str]:
+    words = inject_deployment(options, **changes)[1]["containers"][-1]["args"]
     assert isinstance(words, list)
     return words
 
 
-def configured(text: str, style: str) -> str:
-    """A Deployment that reads a configuration file, and that file in a ConfigMap."""
+def make_configured_manifests(text: str, style: str) -> str:
+    """Return a ConfigMap with a configuration file, and a Deployment using it."""
     if style in ("|", ">"):
         value = f"{style}\n" + "".join(f"    {line}\n" for line in text.splitlines())
     else:
@@ -62,20 +61,22 @@ class TestLog:
             {"name": "l", "mountPath": "/logs/", "subPath": "s"},
             {"name": "n", "mountPath": "/log"},
         ]
-        _, pod = injected(container={"args": args, "volumeMounts": mounts})
+        _, pod = inject_deployment(container={"args": args, "volumeMounts": mounts})
         sidecar = pod["containers"][-1]
         assert sidecar["args"][1] == "--log-file=/logs/a/op.log"
         assert sidecar["volumeMounts"] == [{"name": "l", "mountPath": "/logs", "readOnly": True, "subPath": "s"}]
         assert pod["containers"][0]["args"] == args
 
     def test_log_outside_any_volume_gets_an_empty_dir(self) -> None:
-        _, pod = injected(container={"args": ["--log-file-path=/a/b/c.log"]})
+        _, pod = inject_deployment(container={"args": ["--log-file-path=/a/b/c.log"]})
         assert pod["containers"][0]["volumeMounts"] == [{"name": "kuberay-logs", "mountPath": "/a/b"}]
         assert pod["volumes"] == [{"name": "kuberay-logs", "emptyDir": {}}]
 
     def test_log_options_apply_and_unmounted_volume_is_reused(self) -> None:
         options = Options(image="a:1", log_folder="/l", log_name="k.log")
-        _, pod = injected(options, pod={"volumes": [{"name": "kuberay-logs", "emptyDir": {"sizeLimit": "8Gi"}}]})
+        _, pod = inject_deployment(
+            options, pod={"volumes": [{"name": "kuberay-logs", "emptyDir": {"sizeLimit": "8Gi"}}]}
+        )
         assert pod["containers"][0]["args"] == ["--log-file-path=/l/k.log"]
         assert pod["volumes"] == [{"name": "kuberay-logs", "emptyDir": {"sizeLimit": "8Gi"}}]
 
@@ -105,7 +106,7 @@ class TestLog:
     )
     def test_unusable_log_setup_is_rejected(self, changes: dict[str, Any], says: str) -> None:
         with pytest.raises(SettingsError, match=says):
-            injected(**changes)
+            inject_deployment(**changes)
 
     @pytest.mark.parametrize(
         ("changes", "says"),
@@ -117,7 +118,7 @@ class TestLog:
         ],
     )
     def test_risky_setup_is_injected_with_a_warning(self, changes: dict[str, Any], says: str) -> None:
-        outcome, pod = injected(**changes)
+        outcome, pod = inject_deployment(**changes)
         assert says in " ".join(outcome.warnings)
         assert pod["containers"][-1]["name"] == "kuberay-advisor-sidecar"
 
@@ -128,7 +129,7 @@ class TestConfiguration:
     @pytest.mark.parametrize("style", ["|", '"', "json"])
     def test_log_path_is_added_to_the_configuration_file(self, style: str) -> None:
         """With a configuration file, the operator ignores its flags."""
-        text = configured(self.TEXT, style)
+        text = make_configured_manifests(self.TEXT, style)
         outcome = inject(text, OPTIONS)
         first, second = yaml.safe_load_all(outcome.text)
         wanted = 'kind: Configuration\nlogFile: "/var/log/kuberay/operator.log"\nqps: 100\nlogFileEncoder: json\n'
@@ -137,7 +138,7 @@ class TestConfiguration:
         assert remove(outcome.text, OPTIONS).text == text
 
     def test_log_path_of_the_configuration_file_is_used(self) -> None:
-        text = configured("kind: Configuration\nlogFile: /etc/k/a.log\n", "|")
+        text = make_configured_manifests("kind: Configuration\nlogFile: /etc/k/a.log\n", "|")
         with pytest.raises(SettingsError, match="which is read-only"):
             inject(text, OPTIONS)
         outcome = inject(text.replace("/etc/k/a.log", "/z/a.log"), OPTIONS)
@@ -154,7 +155,7 @@ class TestConfiguration:
     )
     def test_uneditable_configuration_file_is_rejected(self, text: str, style: str, says: str) -> None:
         with pytest.raises(InputFormatError, match=says):
-            inject(configured(text, style), OPTIONS)
+            inject(make_configured_manifests(text, style), OPTIONS)
 
     def test_absent_configuration_file_needs_log_options(self) -> None:
         text = yaml.safe_dump(deployment(container=CONFIG, pod=CONFIG_POD))
@@ -165,7 +166,7 @@ class TestConfiguration:
         assert "from --log-dir" in outcome.warnings[0]
 
     def test_deployment_without_its_config_map_warns_on_remove_and_fails_on_inject(self) -> None:
-        live = inject(configured(self.TEXT, "|"), OPTIONS).text.partition("---\n")[2]
+        live = inject(make_configured_manifests(self.TEXT, "|"), OPTIONS).text.partition("---\n")[2]
         assert "keeps it" in remove(live, OPTIONS).warnings[0]
         with pytest.raises(InputFormatError, match="not in the input"):
             inject(live, OPTIONS)
@@ -247,17 +248,19 @@ class TestOperatorSelection:
         "image", ["host:5000/a/kuberay/operator@sha256:0", "b/kuberay-operator", "kuberay/operator:1"]
     )
     def test_operator_is_recognised_by_image(self, image: str) -> None:
-        made = deployment(container={"name": "manager", "image": image}, after=[{"name": "proxy", "image": "proxy"}])
-        made["spec"]["template"]["metadata"] = {}
-        assert inject(yaml.safe_dump(made), OPTIONS).changed
+        manifest = deployment(
+            container={"name": "manager", "image": image}, after=[{"name": "proxy", "image": "proxy"}]
+        )
+        manifest["spec"]["template"]["metadata"] = {}
+        assert inject(yaml.safe_dump(manifest), OPTIONS).changed
 
     def test_ambiguous_or_unknown_container_is_rejected(self) -> None:
         changes: dict[str, Any] = {"container": {"name": "a", "image": "x"}, "after": [{"name": "b"}]}
         with pytest.raises(SettingsError, match=r"container.* a, b\b"):
-            injected(**changes)
+            inject_deployment(**changes)
         with pytest.raises(SettingsError, match="no container c"):
-            injected(Options(image="a:1", container="c"), **changes)
-        assert injected(Options(image="a:1", container="a"), **changes)[1]["containers"][0]["volumeMounts"]
+            inject_deployment(Options(image="a:1", container="c"), **changes)
+        assert inject_deployment(Options(image="a:1", container="a"), **changes)[1]["containers"][0]["volumeMounts"]
 
     @pytest.mark.parametrize(
         ("old", "new", "says"),
@@ -287,9 +290,9 @@ class TestOperatorSelection:
     @pytest.mark.parametrize("record", ["{", '{"version":2,"container":"kuberay-operator","list":"containers"}'])
     def test_damaged_annotation_is_rejected(self, record: str) -> None:
         template = {"metadata": {"annotations": {"kuberay-advisor/sidecar": record}}}
-        made = deployment(template=template)
+        manifest = deployment(template=template)
         with pytest.raises(InputFormatError, match="kuberay-advisor/sidecar"):
-            remove(yaml.safe_dump(made), OPTIONS)
+            remove(yaml.safe_dump(manifest), OPTIONS)
 
 
 class TestSidecar:
@@ -299,7 +302,7 @@ class TestSidecar:
             "resources": {"limits": {"cpu": "1.5"}},
         }
         options = Options(image="a:1", port=9000, memory="96Mi", arguments=("--keys=5",))
-        assert run(*arguments(options, container=container)) == 0
+        assert run(*get_sidecar_args(options, container=container)) == 0
         (settings,) = asked
         assert str(settings.log_file) == "/var/log/kuberay/operator.log"
         assert settings.operator_metrics == "http://10.0.0.1:9999/metrics"
@@ -308,22 +311,22 @@ class TestSidecar:
         assert (settings.port, settings.memory_limit_bytes, settings.keys) == (9000, 64 << 20, 5)
 
     def test_disabled_metrics_pass_no_address(self) -> None:
-        assert "--operator-metrics" not in " ".join(arguments(container={"args": ["--metrics-addr=0"]}))
+        assert "--operator-metrics" not in " ".join(get_sidecar_args(container={"args": ["--metrics-addr=0"]}))
 
     def test_sidecar_runs_as_the_operators_user(self) -> None:
         context = {"runAsUser": 1000, "runAsGroup": 2000}
-        own = injected(container={"securityContext": context})[1]["containers"][-1]["securityContext"]
+        own = inject_deployment(container={"securityContext": context})[1]["containers"][-1]["securityContext"]
         assert (own["runAsUser"], own["runAsGroup"], own["runAsNonRoot"]) == (1000, 2000, True)
-        root = injected(pod={"securityContext": {"runAsUser": 0}})[1]["containers"][-1]["securityContext"]
+        root = inject_deployment(pod={"securityContext": {"runAsUser": 0}})[1]["containers"][-1]["securityContext"]
         assert "runAsNonRoot" not in root
 
     def test_native_sidecar_is_a_restartable_init_container(self) -> None:
-        _, pod = injected(Options(image="a:1", native=True), pod={"initContainers": [{"name": "i"}]})
+        _, pod = inject_deployment(Options(image="a:1", native=True), pod={"initContainers": [{"name": "i"}]})
         assert [container.get("restartPolicy") for container in pod["initContainers"]] == [None, "Always"]
         assert len(pod["containers"]) == 1
 
     def test_sidecar_has_no_probes_and_requests_equal_limits(self) -> None:
-        sidecar = injected()[1]["containers"][-1]
+        sidecar = inject_deployment()[1]["containers"][-1]
         assert not {"readinessProbe", "livenessProbe", "startupProbe", "lifecycle"} & sidecar.keys()
         assert sidecar["resources"]["limits"] == sidecar["resources"]["requests"]
 

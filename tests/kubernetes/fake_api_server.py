@@ -1,4 +1,4 @@
-"""An API server on loopback: pages lists, streams watches with bookmarks, forgets versions, and cuts connections."""
+"""A fake API server on loopback: paged lists, watches, compaction, dropped connections."""
 
 import contextlib
 import itertools
@@ -29,7 +29,7 @@ Refuse = Callable[["Asked"], int | None]
 
 
 class Asked(NamedTuple):
-    """One request: method, path, query and header Accept; and how often streams had been cut before it."""
+    """A received request; ``cuts`` counts the stream cuts before it."""
 
     method: str
     path: str
@@ -39,7 +39,7 @@ class Asked(NamedTuple):
 
 
 class Event(NamedTuple):
-    """One change of one kind at one version."""
+    """A watch event."""
 
     version: int
     plural: str
@@ -48,7 +48,7 @@ class Event(NamedTuple):
 
 
 def raw(kind: str, name: str, *, namespace: str = "team-a", **metadata: object) -> dict[str, Any]:
-    """An object with a spec, which nobody should keep."""
+    """Build an object with a spec that the product must not store."""
     labels = {"ray.io/cluster": "one"} if kind == "Pod" else {}
     if kind == "Job":
         labels["app.kubernetes.io/created-by"] = "kuberay-operator"
@@ -57,29 +57,29 @@ def raw(kind: str, name: str, *, namespace: str = "team-a", **metadata: object) 
 
 
 def owned_by(kind: str, name: str) -> list[dict[str, Any]]:
-    """The owner references of an object that a Ray object manages."""
+    """Return the owner references of an object controlled by a Ray object."""
     return [{"apiVersion": "ray.io/v1", "kind": kind, "name": name, "uid": f"uid-{name}", "controller": True}]
 
 
 class ApiServer:
-    """The state behind the API; every attribute may be changed by a test at any time.
+    """The fake server's state; tests may change any attribute at any time.
 
     Attributes:
         asked: all requests so far.
-        page_objects: objects in a page, whatever the client asks for, if it asks for pages.
-        gone_as_event: whether a version that is no longer there is told by an event of the watch or as HTTP status.
-        refuse: a status for a request that is to be refused, or None.
+        page_objects: page size of paged lists, regardless of the client's limit.
+        gone_as_event: whether an expired version is reported as a watch event instead of an HTTP status.
+        refuse: returns the error status for a request, or None to serve it.
         refusal_headers: sent with each refusal.
         logs: lines with their times, by ``namespace/name`` of the Pod.
-        log_begins_late: whether the answer for a log begins with its first line, as the kubelet's does.
+        log_begins_late: whether a log's response headers wait for its first line, as the kubelet's do.
         cuts: how often all streams have been cut.
-        proxied: answers of Pods and nodes behind the proxy, by path.
-        forwarded: answers of Pods through a port-forward, by ``namespace/name``.
+        proxied: responses of Pods and nodes behind the proxy, by path.
+        forwarded: responses of Pods through a port-forward, by ``namespace/name``.
         previous_logs: like ``logs``, for the container before the last restart.
-        hangs: whether a request gets no answer, for as long as that holds.
-        unserved: beginnings of paths that do not exist, as without a CRD.
+        hangs: blocks a request for as long as it returns True.
+        unserved: path prefixes that return 404, as without a CRD.
         clock_offset_seconds: how far the server's clock is ahead.
-        has_log_ages: whether ``sinceSeconds`` counts; most tests have logs of a fixed date.
+        has_log_ages: whether ``sinceSeconds`` is applied; most tests have logs of a fixed date.
     """
 
     def __init__(self) -> None:
@@ -110,7 +110,6 @@ class ApiServer:
 
     @property
     def verbs(self) -> set[str]:
-        """The methods that have been used."""
         return {request.method for request in self.asked}
 
     def now(self) -> float:
@@ -118,7 +117,7 @@ class ApiServer:
         return time.time() + self.clock_offset_seconds
 
     def put(self, body: dict[str, Any]) -> int:
-        """Create or change an object; its version."""
+        """Create or update an object; return its resource version."""
         plural = _KINDS[body["kind"]].plural
         with self.changed:
             key = _key(body)
@@ -131,7 +130,6 @@ class ApiServer:
             return self._version
 
     def delete(self, kind: str, key: str) -> None:
-        """Delete an object, if it is there."""
         plural = _KINDS[kind].plural
         with self.changed:
             body = self._objects[plural].pop(key, None)
@@ -143,13 +141,12 @@ class ApiServer:
             self.changed.notify_all()
 
     def versions(self, kind: str) -> dict[str, int]:
-        """Version of each object by key."""
         with self.changed:
             objects = self._objects[_KINDS[kind].plural]
             return {key: int(obj["metadata"]["resourceVersion"]) for key, obj in objects.items()}
 
     def compact(self) -> None:
-        """Forget all versions but the present one."""
+        """Expire all older resource versions and continue tokens."""
         with self.changed:
             self._version += 1
             self._oldest = self._version
@@ -164,14 +161,13 @@ class ApiServer:
             self.changed.notify_all()
 
     def cut(self, *, abruptly: bool = False) -> None:
-        """End all watches and logs, with or without the end of the answer."""
+        """End all watch and log streams; ``abruptly`` omits the final chunk."""
         with self.changed:
             self.cut_abruptly = abruptly
             self.cuts += 1
             self.changed.notify_all()
 
     def say(self, pod: str, stamp: str, text: str) -> None:
-        """Append a line to a Pod's log."""
         with self.changed:
             self.logs.setdefault(pod, []).append((stamp, text))
             self.changed.notify_all()
@@ -182,16 +178,16 @@ class ApiServer:
             self.logs[pod] = list(lines)
             self.changed.notify_all()
 
-    def page(self, asked: Asked, plural: str, namespace: str) -> dict[str, Any] | None:
-        """One page of a list; None where its token has expired."""
+    def page(self, request: Asked, plural: str, namespace: str) -> dict[str, Any] | None:
+        """Return one page of a list, or None if its token expired."""
         with self.changed:
-            token = asked.query.get("continue", "")
+            token = request.query.get("continue", "")
             if token and token not in self._left:
                 return None
             left, version = (
-                self._left.pop(token) if token else (self._selected(asked, plural, namespace), self._version)
+                self._left.pop(token) if token else (self._selected(request, plural, namespace), self._version)
             )
-            size = self.page_objects if "limit" in asked.query else len(left)
+            size = self.page_objects if "limit" in request.query else len(left)
             items, left = left[:size], left[size:]
             following = str(next(self._tokens)) if left else ""
             if left:
@@ -200,63 +196,72 @@ class ApiServer:
             return {"kind": "List", "apiVersion": "v1", "metadata": metadata, "items": items}
 
     def is_gone(self, version: int) -> bool:
-        """Whether a watch cannot begin there."""
+        """Whether the version is too old to start a watch from."""
         with self.changed:
             return version < self._oldest
 
-    def events(self, asked: Asked, plural: str, namespace: str, seconds: float) -> Iterator[bytes]:
-        """The lines of a watch; the iteration ends when it is cut or its time is over."""
-        version = int(asked.query["resourceVersion"])
+    def events(self, request: Asked, plural: str, namespace: str, seconds: float) -> Iterator[bytes]:
+        """Yield watch events until the stream is cut or times out."""
+        version = int(request.query["resourceVersion"])
         ends_at = time.monotonic() + seconds
         while True:
             with self.changed:
                 if version < self._oldest:
                     yield GONE
                     return
-                told = [event for event in self._events if event.version > version and event.plural == plural]
-                is_over = asked.cuts != self.cuts or time.monotonic() > ends_at
-                if self._bookmark > version and not told:
+                pending = [event for event in self._events if event.version > version and event.plural == plural]
+                is_over = request.cuts != self.cuts or time.monotonic() > ends_at
+                if self._bookmark > version and not pending:
                     metadata = {"resourceVersion": str(self._bookmark)}
-                    told = [Event(self._bookmark, plural, "BOOKMARK", {"metadata": metadata})]
-                if not told and not is_over:
+                    pending = [Event(self._bookmark, plural, "BOOKMARK", {"metadata": metadata})]
+                if not pending and not is_over:
                     self.changed.wait(0.05)
                     continue
-            for change in told:
+            for change in pending:
                 version = change.version
-                if change.type == "BOOKMARK" or _matches(change.body, asked, namespace):
-                    yield json.dumps({"type": change.type, "object": _shown(change.body, asked)}).encode() + b"\n"
+                if change.type == "BOOKMARK" or _matches(change.body, request, namespace):
+                    yield (
+                        json.dumps({"type": change.type, "object": _apply_accept_header(change.body, request)}).encode()
+                        + b"\n"
+                    )
             if is_over:
                 return
 
-    def log_lines(self, asked: Asked, pod: str) -> Iterator[bytes]:
-        """The lines of a Pod's log: what is there, or as they come until it is cut or replaced."""
-        since = asked.query.get("sinceTime", "")
+    def log_lines(self, request: Asked, pod: str) -> Iterator[bytes]:
+        """Yield a Pod's log; with ``follow``, until it is cut or replaced."""
+        since = request.query.get("sinceTime", "")
         with self.changed:
             lines = self.logs.setdefault(pod, [])
         oldest = (
-            self.now() - int(asked.query["sinceSeconds"]) if self.has_log_ages and "sinceSeconds" in asked.query else 0
+            self.now() - int(request.query["sinceSeconds"])
+            if self.has_log_ages and "sinceSeconds" in request.query
+            else 0
         )
         position = 0
         while True:
             with self.changed:
-                told = lines[position:]
+                pending = lines[position:]
                 position = len(lines)
-                is_over = asked.cuts != self.cuts or self.logs[pod] is not lines or asked.query.get("follow") != "true"
-                if not told and not is_over:
+                is_over = (
+                    request.cuts != self.cuts or self.logs[pod] is not lines or request.query.get("follow") != "true"
+                )
+                if not pending and not is_over:
                     self.changed.wait(0.05)
                     continue
             if oldest:
-                told = [line for line in told if datetime.fromisoformat(line[0]).timestamp() >= oldest]
-            yield _format_log([line for line in told if line[0][:19] >= since[:19]], asked)
+                pending = [line for line in pending if datetime.fromisoformat(line[0]).timestamp() >= oldest]
+            yield _format_log([line for line in pending if line[0][:19] >= since[:19]], request)
             if is_over:
                 return
 
-    def _selected(self, asked: Asked, plural: str, namespace: str) -> list[dict[str, Any]]:
+    def _selected(self, request: Asked, plural: str, namespace: str) -> list[dict[str, Any]]:
         found = []
         for body in self._objects[plural].values():
-            if _matches(body, asked, namespace):
-                # As in a real list: an item does not say its kind.
-                found.append({part: value for part, value in _shown(body, asked).items() if part != "kind"})
+            if _matches(body, request, namespace):
+                # As in a real list, items have no kind.
+                found.append(
+                    {part: value for part, value in _apply_accept_header(body, request).items() if part != "kind"}
+                )
         return found
 
 
@@ -264,12 +269,12 @@ def _key(body: dict[str, Any]) -> str:
     return f"{body['metadata']['namespace']}/{body['metadata']['name']}"
 
 
-def _matches(body: dict[str, Any], asked: Asked, namespace: str) -> bool:
+def _matches(body: dict[str, Any], request: Asked, namespace: str) -> bool:
     fields = body | {"involvedObject.name": body.get("involvedObject", {}).get("name")}
     return (
         namespace in ("", body["metadata"]["namespace"])
-        and _has_all(body["metadata"].get("labels") or {}, asked.query.get("labelSelector", ""))
-        and _has_all(fields, asked.query.get("fieldSelector", ""))
+        and _has_all(body["metadata"].get("labels") or {}, request.query.get("labelSelector", ""))
+        and _has_all(fields, request.query.get("fieldSelector", ""))
     )
 
 
@@ -278,14 +283,14 @@ def _has_all(values: dict[str, Any], selector: str) -> bool:
     return all(values.get(name) == value if is_equal else name in values for name, is_equal, value in terms)
 
 
-def _format_log(lines: list[tuple[str, str]], asked: Asked) -> bytes:
-    tail = lines[-int(asked.query.get("tailLines", 0)) :]
+def _format_log(lines: list[tuple[str, str]], request: Asked) -> bytes:
+    tail = lines[-int(request.query.get("tailLines", 0)) :]
     text = "".join(f"{stamp} {line}\n" for stamp, line in tail).encode()
-    return text[: int(asked.query.get("limitBytes", len(text)))]
+    return text[: int(request.query.get("limitBytes", len(text)))]
 
 
-def _shown(body: dict[str, Any], asked: Asked) -> dict[str, Any]:
-    if "PartialObjectMetadata" not in asked.accept:
+def _apply_accept_header(body: dict[str, Any], request: Asked) -> dict[str, Any]:
+    if "PartialObjectMetadata" not in request.accept:
         return body
     return {part: value for part, value in body.items() if part not in {"spec", "status"}}
 
@@ -295,68 +300,67 @@ class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self) -> None:
-        """Answer as an API server does."""
-        asked = self._note()
+        """Serve a read, unless the test makes it hang or fail."""
+        request = self._note()
         api = self.server.api
         with api.changed:
-            while api.hangs(asked) and asked.cuts == api.cuts:
+            while api.hangs(request) and request.cuts == api.cuts:
                 api.changed.wait(0.05)
         if self.headers.get("Authorization") != f"Bearer {TOKEN}":
             self._status(401, "Unauthorized")
-        elif status := api.refuse(asked):
+        elif status := api.refuse(request):
             self._status(status, "refused by the test", api.refusal_headers)
-        elif asked.path.startswith(api.unserved):
+        elif request.path.startswith(api.unserved):
             self._status(404, "the server could not find the requested resource")
         else:
-            self._route(asked)
+            self._route(request)
 
     def date_time_string(self, timestamp: float | None = None) -> str:
-        """The header Date."""
         return super().date_time_string(self.server.api.now())
 
-    def _route(self, asked: Asked) -> None:
+    def _route(self, request: Asked) -> None:
         api = self.server.api
-        *_, last = parts = asked.path.strip("/").split("/")
+        *_, last = parts = request.path.strip("/").split("/")
         namespace = parts[parts.index("namespaces") + 1] if "namespaces" in parts else ""
-        if asked.path in api.proxied:
-            self._whole(200, api.proxied[asked.path](), {})
-        elif asked.path == "/metrics":
+        if request.path in api.proxied:
+            self._whole(200, api.proxied[request.path](), {})
+        elif request.path == "/metrics":
             self._status(403, 'forbidden: User "test" cannot get path "/metrics"')
         elif "proxy" in parts:
             self._status(503, "error trying to reach service: dial tcp 10.0.0.7:8080: connect: connection refused")
         elif last == "portforward":
-            self._forward(asked, f"{namespace}/{parts[-2]}")
+            self._forward(request, f"{namespace}/{parts[-2]}")
         elif last == "log":
-            self._log(asked, f"{namespace}/{parts[-2]}")
-        elif last in _PLURALS and asked.query.get("watch") == "true":
-            self._watch(asked, last, namespace)
+            self._log(request, f"{namespace}/{parts[-2]}")
+        elif last in _PLURALS and request.query.get("watch") == "true":
+            self._watch(request, last, namespace)
         elif last in _PLURALS:
-            self._json(api.page(asked, last, namespace))
+            self._json(api.page(request, last, namespace))
         elif parts[-2] in _PLURALS:
-            self._one(asked, parts[-2], f"{namespace}/{last}")
+            self._one(request, parts[-2], f"{namespace}/{last}")
         else:
             self._json({"kind": "APIResourceList"})
 
-    def _forward(self, asked: Asked, pod: str) -> None:
-        send, _ = accept_port_forward(self, int(asked.query["ports"]))
+    def _forward(self, request: Asked, pod: str) -> None:
+        send, _ = accept_port_forward(self, int(request.query["ports"]))
         if (read := self.server.api.forwarded.get(pod)) is None:
             send(BytesMessage(ERROR + b"error forwarding port: connection refused"))
         else:
             body = read()
             send(BytesMessage(DATA + b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)))
 
-    def _log(self, asked: Asked, pod: str) -> None:
+    def _log(self, request: Asked, pod: str) -> None:
         api = self.server.api
-        if "previous" not in asked.query:
-            parts = api.log_lines(asked, pod)
+        if "previous" not in request.query:
+            parts = api.log_lines(request, pod)
             self._stream(itertools.chain([next(parts)], parts) if api.log_begins_late else parts, "text/plain")
         elif pod in api.previous_logs:
-            self._whole(200, _format_log(api.previous_logs[pod], asked), {})
+            self._whole(200, _format_log(api.previous_logs[pod], request), {})
         else:
             self._status(400, "previous terminated container not found")
 
     def _refuse_write(self) -> None:
-        """Refuse: whoever sends it fails its test by the verbs that are noted."""
+        """Refuse a write and record it, so that checks of ``verbs`` fail."""
         self._note()
         self._status(405, "only reads are expected")
 
@@ -367,27 +371,29 @@ class _Handler(BaseHTTPRequestHandler):
         query = {name: values[0] for name, values in parse_qs(parts.query).items()}
         api = self.server.api
         with api.changed:
-            asked = Asked(self.command, parts.path, query, self.headers.get("Accept", ""), api.cuts)
-            api.asked.append(asked)
+            request = Asked(self.command, parts.path, query, self.headers.get("Accept", ""), api.cuts)
+            api.asked.append(request)
             api.changed.notify_all()
-        return asked
+        return request
 
-    def _watch(self, asked: Asked, plural: str, namespace: str) -> None:
+    def _watch(self, request: Asked, plural: str, namespace: str) -> None:
         api = self.server.api
-        if not api.is_gone(int(asked.query["resourceVersion"])):
-            self._stream(api.events(asked, plural, namespace, float(asked.query["timeoutSeconds"])), "application/json")
+        if not api.is_gone(int(request.query["resourceVersion"])):
+            self._stream(
+                api.events(request, plural, namespace, float(request.query["timeoutSeconds"])), "application/json"
+            )
         elif api.gone_as_event:
             self._stream(iter([GONE]), "application/json")
         else:
             self._status(410, "too old resource version")
 
-    def _one(self, asked: Asked, plural: str, key: str) -> None:
+    def _one(self, request: Asked, plural: str, key: str) -> None:
         with self.server.api.changed:
             body = self.server.api._objects[plural].get(key)
         if body is None:
             self._status(404, "not found")
         else:
-            self._json(_shown(body, asked))
+            self._json(_apply_accept_header(body, request))
 
     def _json(self, body: dict[str, Any] | None) -> None:
         if body is None:
@@ -421,7 +427,7 @@ class _Handler(BaseHTTPRequestHandler):
             self.wfile.write(b"0\r\n\r\n")
 
     def log_message(self, format: str, *args: object) -> None:
-        """Keep quiet."""
+        """Suppress the request log."""
 
 
 class _Server(ThreadingHTTPServer):
@@ -434,12 +440,12 @@ class _Server(ThreadingHTTPServer):
         self.api = api
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away is no matter."""
+        """Ignore handler errors, because clients disconnect in mid-response."""
 
 
 @contextlib.contextmanager
 def served(api: ApiServer, port: int = 0) -> Iterator[str]:
-    """An API server while the block lasts; its address."""
+    """Serve the API in a thread; yield its URL."""
     server = _Server(api, port)
     thread = threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True)
     thread.start()
@@ -453,7 +459,6 @@ def served(api: ApiServer, port: int = 0) -> Iterator[str]:
 
 
 def write_kubeconfig(path: Path, address: str, token: str = TOKEN, namespace: str = "default") -> Path:
-    """A kubeconfig for an address."""
     config = {
         "apiVersion": "v1",
         "kind": "Config",
@@ -470,7 +475,7 @@ def write_kubeconfig(path: Path, address: str, token: str = TOKEN, namespace: st
 def connected(
     address: str, folder: Path, *, qps: float = -1.0, burst: int = 0, token: str = TOKEN
 ) -> Iterator[tuple[KubeClient, threading.Event]]:
-    """The product's own client of an address, and what cancels its waits."""
+    """Yield a real client and the event that cancels its waits."""
     cancellation = threading.Event()
     kubeconfig = write_kubeconfig(folder / "kubeconfig", address, token)
     client = connect(ClientSettings(kubeconfig=kubeconfig, qps=qps, burst=burst), cancellation)

@@ -78,7 +78,7 @@ def format_time(seconds: float) -> str:
 
 
 def make_log_line(seconds, message):
-    """A line of the operator's log, after the kubelet's time."""
+    """Return the kubelet's timestamp and a line of the operator's log."""
     return format_time(seconds), json.dumps({"level": "info", "ts": format_time(seconds), "msg": message})
 
 
@@ -94,7 +94,7 @@ def read_idle_metrics() -> bytes:
 
 @contextlib.contextmanager
 def simulated_metrics(api: ApiServer, workload: Path) -> Iterator[None]:
-    """Serve a simulated operator's metrics behind the proxy while the block lasts."""
+    """Serve a simulated operator's metrics behind the proxy."""
     program = [sys.executable, "-c", "from advisor.cli import main; main()"]
     command = [*program, "simulate", str(workload), "--serve", "127.0.0.1:0"]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:

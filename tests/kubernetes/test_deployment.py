@@ -1,4 +1,4 @@
-"""What is read of an operator's Deployment."""
+"""Reading an operator's Deployment."""
 
 import msgspec
 import pytest

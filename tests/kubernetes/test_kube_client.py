@@ -22,20 +22,18 @@ CLUSTERS = Selection(KINDS["RayCluster"])
 
 @pytest.fixture
 def api() -> ApiServer:
-    """The state of the server."""
     return ApiServer()
 
 
 @pytest.fixture
 def address(api: ApiServer) -> Iterator[str]:
-    """The server."""
     with served(api) as address:
         yield address
 
 
 @pytest.fixture
 def client(address: str, tmp_path: Path) -> Iterator[KubeClient]:
-    """A client without limit."""
+    """A client without a rate limit."""
     with connected(address, tmp_path) as (client, _):
         yield client
 

@@ -40,15 +40,14 @@ RAYCLUSTER = raw(
 }
 
 
-def decoded(kind: str, body: Mapping[str, object]) -> ObservedObject:
-    """What is kept of one object."""
+def decode_object(kind: str, body: Mapping[str, object]) -> ObservedObject:
     one = ObjectDecoder(KINDS[kind]).object(json.dumps(body).encode())
     assert one is not None
     return one
 
 
 def test_ray_object_keeps_metadata_and_status() -> None:
-    one = decoded("RayCluster", RAYCLUSTER)
+    one = decode_object("RayCluster", RAYCLUSTER)
     assert one.key == "team-a/one"
     assert (one.uid, one.resource_version, one.generation, one.created) == ("uid-one", 12, 3, CREATED)
     assert one.labels == {"team": "x"}
@@ -63,7 +62,7 @@ def test_ray_object_keeps_metadata_and_status() -> None:
 
 def test_another_annotation_value_has_another_digest() -> None:
     first, same, other = (
-        decoded("RayCluster", raw("RayCluster", "one", resourceVersion="1", annotations={"a": value})).annotations
+        decode_object("RayCluster", raw("RayCluster", "one", resourceVersion="1", annotations={"a": value})).annotations
         for value in ("x", "x", "y")
     )
     assert first == same != other
@@ -80,7 +79,7 @@ def test_another_annotation_value_has_another_digest() -> None:
 def test_state_is_read_from_the_status_field_of_each_kind(
     kind: str, status: dict[str, object], state: str | None
 ) -> None:
-    assert decoded(kind, raw(kind, "one", resourceVersion="1") | {"status": status}).state == state
+    assert decode_object(kind, raw(kind, "one", resourceVersion="1") | {"status": status}).state == state
 
 
 def test_pod_keeps_phase_readiness_and_ray_labels() -> None:
@@ -89,19 +88,19 @@ def test_pod_keeps_phase_readiness_and_ray_labels() -> None:
         "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}, {"type": "X"}]}
     }
     pod["metadata"]["ownerReferences"] = owned_by("RayCluster", "one")
-    one = decoded("Pod", pod)
+    one = decode_object("Pod", pod)
     assert (one.phase, one.ready) == ("Running", True)
     assert one.labels == {"ray.io/cluster": "one", "ray.io/group": "gpu", "ray.io/node-type": "worker"}
     assert one.owners == (OwnerReference("RayCluster", "one", "uid-one", controller=True),)
     assert one.annotations == {}
-    waiting = decoded("Pod", pod | {"status": {"phase": "Pending"}})
+    waiting = decode_object("Pod", pod | {"status": {"phase": "Pending"}})
     assert (waiting.phase, waiting.ready) == ("Pending", False)
 
 
 def test_deleting_since_subtracts_the_grace_period() -> None:
     """The server's deletionTimestamp is the end of that period."""
     pod = raw("Pod", "p", resourceVersion="5", deletionTimestamp="2026-01-01T00:00:30Z", deletionGracePeriodSeconds=30)
-    assert decoded("Pod", pod).deleting_since == CREATED
+    assert decode_object("Pod", pod).deleting_since == CREATED
 
 
 def test_services_without_a_ray_owner_are_dropped_and_not_counted() -> None:
@@ -147,9 +146,9 @@ def test_non_list_body_is_an_error(body: bytes) -> None:
 def test_watch_lines_decode_to_events_and_bookmarks() -> None:
     decoder = ObjectDecoder(PODS)
     pod = raw("Pod", "p", resourceVersion="5")
-    told = [decoder.event(json.dumps({"type": kind, "object": pod}).encode()) for kind in ("ADDED", "DELETED")]
-    one = decoded("Pod", pod)
-    assert told == [WatchEvent(EventType.ADDED, None, one), WatchEvent(EventType.DELETED, one, None)]
+    events = [decoder.event(json.dumps({"type": kind, "object": pod}).encode()) for kind in ("ADDED", "DELETED")]
+    one = decode_object("Pod", pod)
+    assert events == [WatchEvent(EventType.ADDED, None, one), WatchEvent(EventType.DELETED, one, None)]
     bookmark = {"type": "BOOKMARK", "object": {"kind": "Pod", "metadata": {"resourceVersion": "77"}}}
     assert decoder.event(json.dumps(bookmark).encode()) == Bookmark("77")
 

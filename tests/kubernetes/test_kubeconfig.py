@@ -27,13 +27,12 @@ printf '{{"kind": "ExecCredential", "apiVersion": "%s", "status": {{"token": "{T
 
 @pytest.fixture
 def address() -> Iterator[str]:
-    """An API server."""
     with served(ApiServer()) as address:
         yield address
 
 
 def write(path: Path, **config: object) -> Path:
-    """A kubeconfig of some keys; clusters, users and contexts are given by name."""
+    """Write a kubeconfig; clusters, users and contexts are mappings by name."""
     lists = {
         kind: [{"name": name, kind.removesuffix("s"): entry} for name, entry in entries.items()]
         for kind, entries in config.items()
@@ -44,8 +43,7 @@ def write(path: Path, **config: object) -> Path:
     return path
 
 
-def ask(**settings: Any) -> None:
-    """Ask the server for a list."""
+def connect_and_list(**settings: Any) -> None:
     client = connect(ClientSettings(qps=-1.0, **settings), threading.Event())
     try:
         client.list_page(CLUSTERS)
@@ -54,7 +52,6 @@ def ask(**settings: Any) -> None:
 
 
 def write_plugin(path: Path, text: str = PLUGIN) -> None:
-    """An exec plugin."""
     path.write_text(text, encoding="utf-8")
     path.chmod(path.stat().st_mode | stat.S_IXUSR)
 
@@ -72,7 +69,7 @@ class TestSeveralFiles:
             write(tmp_path / "config", contexts={"x": {"cluster": "c", "user": "u"}}, current="x"),
         ]
         monkeypatch.setenv("KUBECONFIG", os.pathsep.join(map(str, files)) + os.pathsep)
-        ask()
+        connect_and_list()
 
     def test_the_first_file_wins(self, tmp_path: Path) -> None:
         first = write(tmp_path / "1", users={"u": {"token": "a"}}, contexts={"x": {"cluster": "c"}})
@@ -136,7 +133,7 @@ class TestExecPlugin:
             contexts={"x": {"cluster": "c", "user": "u"}},
             current="other",
         )
-        ask(kubeconfig=config, context="x")
+        connect_and_list(kubeconfig=config, context="x")
         assert json.loads((tmp_path / "plugin.info").read_text(encoding="utf-8")) == {
             "apiVersion": version,
             "kind": "ExecCredential",
@@ -161,7 +158,7 @@ class TestExecPlugin:
             current="x",
         )
         with pytest.raises(KubeError, match=message):
-            ask(kubeconfig=config)
+            connect_and_list(kubeconfig=config)
 
 
 def test_context_without_user_sends_no_credentials(address: str, tmp_path: Path) -> None:
@@ -170,7 +167,7 @@ def test_context_without_user_sends_no_credentials(address: str, tmp_path: Path)
         tmp_path / "config", clusters={"c": {"server": address}}, contexts={"x": {"cluster": "c"}}, current="x"
     )
     with pytest.raises(KubeError, match="401"):
-        ask(kubeconfig=config)
+        connect_and_list(kubeconfig=config)
 
 
 def write_context(path, cluster=None, user=None):
@@ -239,7 +236,7 @@ class TestServiceAccount:
 )
 def test_unusable_key_is_refused_by_name(tmp_path, cluster, user, named):
     with pytest.raises(InputFormatError) as refused:
-        ask(kubeconfig=write_context(tmp_path / "config", cluster, user))
+        connect_and_list(kubeconfig=write_context(tmp_path / "config", cluster, user))
     assert named in refused.value.message
     assert "SECRET" not in str(refused.value)
 
@@ -247,7 +244,7 @@ def test_unusable_key_is_refused_by_name(tmp_path, cluster, user, named):
 def test_unknown_key_is_named_in_warning(address, tmp_path, caplog):
     plugin = {"command": "unused", "apiVersion": "unused", "timeout": 3}
     cluster = {"server": address, "tls-servername": "api"}
-    ask(kubeconfig=write_context(tmp_path / "config", cluster, {"token": TOKEN, "exec": plugin}))
+    connect_and_list(kubeconfig=write_context(tmp_path / "config", cluster, {"token": TOKEN, "exec": plugin}))
     assert "cluster.tls-servername, user.exec.timeout" in caplog.text
 
 

@@ -1,4 +1,4 @@
-"""The operator's log through the API server: no line twice, none lost that the server still has."""
+"""Following the operator's log through the API server, without duplicates or gaps."""
 
 import contextlib
 import threading
@@ -21,19 +21,20 @@ BY_CHART = {"app.kubernetes.io/name": "kuberay-operator"}
 BY_MANIFESTS = {"app.kubernetes.io/name": "kuberay", "app.kubernetes.io/component": "kuberay-operator"}
 
 
-def operator(name: str, uid: str = "1", labels: dict[str, str] | None = None, **status: object) -> dict[str, object]:
-    """The operator's Pod."""
+def make_operator_pod(
+    name: str, uid: str = "1", labels: dict[str, str] | None = None, **status: object
+) -> dict[str, object]:
     pod = raw("Pod", name, namespace="kuberay", uid=uid, labels=BY_CHART if labels is None else labels)
     return pod | {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]} | status}
 
 
 def stamp(second: int, nanosecond: int = 0) -> str:
-    """A time as the kubelet writes it."""
+    """Format a timestamp as the kubelet does."""
     return f"2026-08-21T09:14:{second:02}.{nanosecond:09}Z"
 
 
-class Following:
-    """A log that is followed in a thread, with waits that take no time to speak of."""
+class LogFollowerThread:
+    """Follows a Pod's log in a thread; records and shortens its waits."""
 
     def __init__(self, client: KubeClient, cancellation: threading.Event, since_seconds: int | None = None) -> None:
         self.text = b""
@@ -49,7 +50,6 @@ class Following:
 
     @property
     def lines(self) -> list[str]:
-        """The whole lines so far."""
         return self.text.decode().splitlines()
 
     def _wait(self, seconds: float) -> bool:
@@ -63,10 +63,10 @@ class Following:
 
 
 @contextlib.contextmanager
-def following(api: ApiServer, folder: Path, since_seconds: int | None = None) -> Iterator[Following]:
-    """A server and a follower of its operator's log while the block lasts."""
+def following(api: ApiServer, folder: Path, since_seconds: int | None = None) -> Iterator[LogFollowerThread]:
+    """Serve the API and follow its operator's log."""
     with served(api) as address, connected(address, folder) as (client, cancellation):
-        started = Following(client, cancellation, since_seconds)
+        started = LogFollowerThread(client, cancellation, since_seconds)
         try:
             yield started
         finally:
@@ -80,12 +80,12 @@ def following(api: ApiServer, folder: Path, since_seconds: int | None = None) ->
 def api() -> ApiServer:
     """A server with one operator."""
     api = ApiServer()
-    api.put(operator("operator"))
+    api.put(make_operator_pod("operator"))
     return api
 
 
-def asked_since(api: ApiServer) -> list[tuple[str, str]]:
-    """The start of each requested log."""
+def list_log_starts(api: ApiServer) -> list[tuple[str, str]]:
+    """Return ``sinceTime`` and ``sinceSeconds`` of each log request."""
     logs = [request.query for request in api.asked if request.path.endswith("/log")]
     return [(query.get("sinceTime", ""), query.get("sinceSeconds", "")) for query in logs]
 
@@ -116,7 +116,7 @@ def test_after_a_lost_connection_only_new_lines_come(api: ApiServer, tmp_path: P
         until(lambda: len(run.lines) == 6)
         assert run.lines == ["0", "1", "2", "3", "4", "5"]
         assert run.log.repeated == 3
-    assert asked_since(api)[1] == ("2026-08-21T09:14:02Z", "")
+    assert list_log_starts(api)[1] == ("2026-08-21T09:14:02Z", "")
 
 
 def test_times_of_another_zone_and_width_are_compared_as_times(api: ApiServer, tmp_path: Path) -> None:
@@ -131,7 +131,7 @@ def test_times_of_another_zone_and_width_are_compared_as_times(api: ApiServer, t
             ("2026-99-99T09:14:02.251Z", "2"),
         )
         until(lambda: run.lines == ["0", "1", "2"])
-    assert asked_since(api)[1] == ("2026-08-21T09:14:02Z", "")
+    assert list_log_starts(api)[1] == ("2026-08-21T09:14:02Z", "")
 
 
 def test_a_new_pod_is_followed_from_its_first_line(api: ApiServer, tmp_path: Path) -> None:
@@ -143,17 +143,17 @@ def test_a_new_pod_is_followed_from_its_first_line(api: ApiServer, tmp_path: Pat
         until(lambda: "no running Pod" in run.log.problem)
         assert run.log.pod == ""
         api.say("kuberay/other", stamp(3), "new")
-        api.put(operator("other", uid="2"))
+        api.put(make_operator_pod("other", uid="2"))
         until(lambda: run.lines == ["old", "new"])
         assert run.log.pod == "kuberay/other"
-    assert asked_since(api)[-1] == ("", "")
+    assert list_log_starts(api)[-1] == ("", "")
 
 
 def test_recreated_pod_is_read_from_its_first_line(api: ApiServer, tmp_path: Path) -> None:
     api.say("kuberay/operator", stamp(9), "old")
     with following(api, tmp_path) as run:
         until(lambda: run.lines == ["old"])
-        api.put(operator("operator", uid="2"))
+        api.put(make_operator_pod("operator", uid="2"))
         api.replace_log("kuberay/operator", (stamp(1), "new"))
         until(lambda: run.lines == ["old", "new"])
 
@@ -164,7 +164,7 @@ def test_restarted_container_is_followed_with_backoff(api: ApiServer, tmp_path: 
         until(lambda: run.lines == ["before"])
         is_down = threading.Event()
         is_down.set()
-        api.refuse = lambda asked: 400 if is_down.is_set() and asked.path.endswith("/log") else None
+        api.refuse = lambda request: 400 if is_down.is_set() and request.path.endswith("/log") else None
         api.cut()
         until(lambda: run.log.errors >= 3)
         assert run.waits[:3] == [0.8, 1.6, 3.2]
@@ -183,7 +183,7 @@ def test_since_seconds_limits_the_past(api: ApiServer, tmp_path: Path) -> None:
         until(lambda: run.log.connections == 2)
         api.say("kuberay/operator", stamp(1), "x")
         until(lambda: run.lines == ["x"])
-    assert asked_since(api)[:2] == [("", "1"), ("", "101")]
+    assert list_log_starts(api)[:2] == [("", "1"), ("", "101")]
 
 
 def test_long_lived_connection_resets_the_backoff(api: ApiServer, tmp_path: Path) -> None:
@@ -203,11 +203,11 @@ def test_a_silent_log_is_no_error(
     monkeypatch.setattr(client_module, "_SILENCE_SECONDS", 0.1)
     api.log_begins_late = begins_late
     with following(api, tmp_path) as run:
-        until(lambda: len(asked_since(api)) >= 3)
+        until(lambda: len(list_log_starts(api)) >= 3)
         api.say("kuberay/operator", stamp(1), "a")
         until(lambda: run.lines == ["a"])
-        count = len(asked_since(api))
-        until(lambda: len(asked_since(api)) >= count + 2)
+        count = len(list_log_starts(api))
+        until(lambda: len(list_log_starts(api)) >= count + 2)
         api.say("kuberay/operator", stamp(2), "b")
         until(lambda: run.lines == ["a", "b"])
         assert (run.log.errors, run.log.problem) == (0, "")
@@ -225,9 +225,9 @@ def test_unanswered_pod_list_is_an_error(api: ApiServer, tmp_path: Path, monkeyp
 @pytest.mark.parametrize("labels", [BY_CHART, BY_MANIFESTS])
 def test_the_operator_is_found_by_the_labels_of_chart_and_manifests(tmp_path: Path, labels: dict[str, str]) -> None:
     api = ApiServer()
-    api.put(operator("pending", labels=labels, phase="Pending"))
-    api.put(operator("leader", labels=labels))
-    leaving = operator("leaving", labels=labels)
+    api.put(make_operator_pod("pending", labels=labels, phase="Pending"))
+    api.put(make_operator_pod("leader", labels=labels))
+    leaving = make_operator_pod("leaving", labels=labels)
     api.put(raw("Pod", "stranger", namespace="kuberay"))
     api.put(leaving | {"metadata": leaving["metadata"] | {"deletionTimestamp": "2026-01-01T00:00:00Z"}})
     with served(api) as address, connected(address, tmp_path) as (client, _):
@@ -241,7 +241,7 @@ def test_of_several_pods_the_newest_ready_one_is_followed(tmp_path: Path) -> Non
     """The leader is unknown."""
     api = ApiServer()
     for number, name in enumerate(("a", "b", "c")):
-        pod = operator(name, conditions=[{"type": "Ready", "status": str(name != "c")}])
+        pod = make_operator_pod(name, conditions=[{"type": "Ready", "status": str(name != "c")}])
         pod["metadata"]["creationTimestamp"] = f"2026-01-0{number + 1}T00:00:00Z"
         api.put(pod)
 
@@ -276,7 +276,7 @@ def test_operator_container_is_chosen_among_several(
     tmp_path: Path, names: list[str], annotations: dict[str, str], container: str
 ) -> None:
     api = ApiServer()
-    pod = operator("operator")
+    pod = make_operator_pod("operator")
     pod["metadata"] |= {"annotations": annotations}
     api.put(pod | {"spec": {"containers": [{"name": name} for name in names]}})
     with served(api) as address, connected(address, tmp_path) as (client, _):
@@ -289,7 +289,7 @@ def test_operator_container_is_chosen_among_several(
 @given(st.lists(st.tuples(st.integers(0, 2), st.integers(0, 2), st.sampled_from(["", "cut", "lose"])), max_size=25))
 def test_each_line_arrives_once_across_any_reconnects(steps: list[tuple[int, int, str]]) -> None:
     api = ApiServer()
-    api.put(operator("operator"))
+    api.put(make_operator_pod("operator"))
     at, expected = 0, []
     with TemporaryDirectory() as folder, following(api, Path(folder)) as run:
         for number, (seconds, nanoseconds, how) in enumerate(steps):

@@ -22,7 +22,7 @@ from tests.support import HANG_SECONDS, until
 CLUSTERS = Selection(KINDS["RayCluster"])
 
 
-class Copy:
+class RecordingSink:
     """A sink that stores what is reported, as a cache would."""
 
     def __init__(self) -> None:
@@ -32,12 +32,10 @@ class Copy:
         self.failures: list[str] = []
 
     def listed(self, time: float, objects: list[ObservedObject]) -> None:
-        """Start over."""
         self.lists += 1
         self.objects = {obj.key: obj.resource_version for obj in objects}
 
     def event(self, time: float, event: WatchEvent[ObservedObject]) -> None:
-        """Apply it."""
         self.events.append(event)
         if event.new is not None:
             self.objects[event.new.key] = event.new.resource_version
@@ -45,15 +43,14 @@ class Copy:
             self.objects.pop(event.old.key, None)
 
     def failed(self, text: str) -> None:
-        """Keep it."""
         self.failures.append(text)
 
 
-class Running:
-    """A reflector in a thread, whose waits are noted and take no time to speak of."""
+class ReflectorThread:
+    """Runs a reflector in a thread; records and shortens its waits."""
 
     def __init__(self, client: KubeClient, cancellation: threading.Event, selection: Selection = CLUSTERS) -> None:
-        self.copy = Copy()
+        self.copy = RecordingSink()
         self.waits: list[float] = []
         self._cancellation = cancellation
         self.reflector = Reflector(client, selection, self.copy, self._wait, random=lambda: 0.0)
@@ -67,10 +64,10 @@ class Running:
 
 
 @contextlib.contextmanager
-def running(api: ApiServer, folder: Path, selection: Selection = CLUSTERS) -> Iterator[Running]:
-    """A server and a reflector while the block lasts."""
+def running(api: ApiServer, folder: Path, selection: Selection = CLUSTERS) -> Iterator[ReflectorThread]:
+    """Serve the API and run a reflector against it."""
     with served(api) as address, connected(address, folder) as (client, cancellation):
-        started = Running(client, cancellation, selection)
+        started = ReflectorThread(client, cancellation, selection)
         try:
             yield started
         finally:
@@ -89,20 +86,19 @@ def api() -> ApiServer:
     return api
 
 
-def watches(api: ApiServer) -> list[Asked]:
-    """The watches that were begun."""
+def list_watch_requests(api: ApiServer) -> list[Asked]:
     return [request for request in api.asked if request.query.get("watch")]
 
 
 def test_watch_continues_from_the_version_of_the_paged_list(api: ApiServer, tmp_path: Path) -> None:
     api.page_objects = 1
     with running(api, tmp_path) as run:
-        until(lambda: len(watches(api)) == 1)
+        until(lambda: len(list_watch_requests(api)) == 1)
         assert run.copy.lists == 1
         assert run.copy.objects == api.versions("RayCluster")
-        assert watches(api)[0].query["resourceVersion"] == "102"
-        assert watches(api)[0].query["allowWatchBookmarks"] == "true"
-        assert 300 <= int(watches(api)[0].query["timeoutSeconds"]) <= 600
+        assert list_watch_requests(api)[0].query["resourceVersion"] == "102"
+        assert list_watch_requests(api)[0].query["allowWatchBookmarks"] == "true"
+        assert 300 <= int(list_watch_requests(api)[0].query["timeoutSeconds"]) <= 600
         api.put(raw("RayCluster", "c"))
         api.put(raw("RayCluster", "a"))
         api.delete("RayCluster", "team-a/b")
@@ -121,12 +117,12 @@ def test_only_the_selected_namespace_is_listed(api: ApiServer, tmp_path: Path) -
 
 def test_a_watch_that_ends_is_resumed_from_its_last_version(api: ApiServer, tmp_path: Path) -> None:
     with running(api, tmp_path) as run:
-        until(lambda: len(watches(api)) == 1)
+        until(lambda: len(list_watch_requests(api)) == 1)
         version = api.put(raw("RayCluster", "c"))
         until(lambda: len(run.copy.events) == 1)
         api.cut()
-        until(lambda: len(watches(api)) == 2)
-        assert watches(api)[1].query["resourceVersion"] == str(version)
+        until(lambda: len(list_watch_requests(api)) == 2)
+        assert list_watch_requests(api)[1].query["resourceVersion"] == str(version)
         api.put(raw("RayCluster", "d"))
         until(lambda: len(run.copy.events) == 2)
         assert run.waits == []
@@ -135,14 +131,14 @@ def test_a_watch_that_ends_is_resumed_from_its_last_version(api: ApiServer, tmp_
 
 def test_a_bookmark_advances_the_version(api: ApiServer, tmp_path: Path) -> None:
     with running(api, tmp_path) as run:
-        until(lambda: len(watches(api)) == 1)
+        until(lambda: len(list_watch_requests(api)) == 1)
         api.put(raw("Pod", "of-another-kind"))
         until(lambda: bool(run.reflector.version))
         api.bookmark()
         until(lambda: run.reflector.version == "104")
         api.cut(abruptly=True)
-        until(lambda: len(watches(api)) == 2)
-        assert watches(api)[1].query["resourceVersion"] == "104"
+        until(lambda: len(list_watch_requests(api)) == 2)
+        assert list_watch_requests(api)[1].query["resourceVersion"] == "104"
         assert run.copy.lists == 1
 
 
@@ -150,10 +146,10 @@ def test_a_bookmark_advances_the_version(api: ApiServer, tmp_path: Path) -> None
 def test_expired_version_triggers_a_relist(api: ApiServer, tmp_path: Path, *, as_event: bool) -> None:
     api.gone_as_event = as_event
     with running(api, tmp_path) as run:
-        until(lambda: len(watches(api)) == 1)
+        until(lambda: len(list_watch_requests(api)) == 1)
         is_away = threading.Event()
         is_away.set()
-        api.refuse = lambda asked: 503 if is_away.is_set() and asked.query.get("watch") else None
+        api.refuse = lambda request: 503 if is_away.is_set() and request.query.get("watch") else None
         api.cut(abruptly=True)
         until(lambda: any("503" in text for text in run.copy.failures))
         api.put(raw("RayCluster", "c"))
@@ -169,7 +165,7 @@ def test_expired_version_triggers_a_relist(api: ApiServer, tmp_path: Path, *, as
 def test_idle_watch_is_resumed_without_failure(api, tmp_path, monkeypatch):
     monkeypatch.setattr("advisor.sources.kubernetes.api.client._SILENCE_SECONDS", 1.0)
     with running(api, tmp_path) as run:
-        until(lambda: len(watches(api)) >= 2)
+        until(lambda: len(list_watch_requests(api)) >= 2)
         api.put(raw("RayCluster", "c"))
         until(lambda: len(run.copy.events) == 1)
         assert (run.copy.lists, run.copy.failures) == (1, [])
@@ -188,7 +184,7 @@ def test_expired_page_triggers_a_relist(api: ApiServer, tmp_path: Path) -> None:
 def test_failures_back_off_and_success_resets(api: ApiServer, tmp_path: Path) -> None:
     refuse = threading.Event()
     refuse.set()
-    api.refuse = lambda asked: 500 if refuse.is_set() else None
+    api.refuse = lambda request: 500 if refuse.is_set() else None
     with running(api, tmp_path) as run:
         until(lambda: len(run.waits) >= 8)
         assert run.waits[:8] == [0.8, 1.6, 3.2, 6.4, 12.8, 25.6, 30.0, 30.0]
@@ -196,7 +192,7 @@ def test_failures_back_off_and_success_resets(api: ApiServer, tmp_path: Path) ->
         api.refusal_headers = {"Retry-After": "120"}
         until(lambda: run.waits[-1] == 120.0)
         refuse.clear()
-        until(lambda: len(watches(api)) == 1)
+        until(lambda: len(list_watch_requests(api)) == 1)
         api.bookmark()
         until(lambda: run.reflector.version == "103")
         del run.waits[:]
@@ -209,7 +205,7 @@ def test_failures_back_off_and_success_resets(api: ApiServer, tmp_path: Path) ->
 
 def test_a_watch_that_ends_at_once_is_not_resumed_in_a_loop(api: ApiServer, tmp_path: Path) -> None:
     with running(api, tmp_path) as run:
-        until(lambda: len(watches(api)) >= 1)
+        until(lambda: len(list_watch_requests(api)) >= 1)
         until(lambda: api.cut() or len(run.waits) >= 3)
         assert run.waits[:3] == [0.8, 1.6, 3.2]
         assert any("ended immediately" in text for text in run.copy.failures)
@@ -219,7 +215,7 @@ def test_a_watch_that_ends_at_once_is_not_resumed_in_a_loop(api: ApiServer, tmp_
 def test_unusable_version_triggers_a_relist(api: ApiServer, tmp_path: Path, status: int) -> None:
     """For example after etcd was restored from a backup."""
     first = iter([status])
-    api.refuse = lambda asked: next(first, None) if asked.query.get("watch") else None
+    api.refuse = lambda request: next(first, None) if request.query.get("watch") else None
     with running(api, tmp_path) as run:
         until(lambda: run.copy.lists == 2)
 
@@ -228,8 +224,8 @@ def test_watch_resumes_after_a_server_outage(api: ApiServer, tmp_path: Path) -> 
     with contextlib.ExitStack() as first, contextlib.ExitStack() as client_stack:
         address = first.enter_context(served(api))
         client, cancellation = client_stack.enter_context(connected(address, tmp_path))
-        run = Running(client, cancellation)
-        until(lambda: len(watches(api)) == 1)
+        run = ReflectorThread(client, cancellation)
+        until(lambda: len(list_watch_requests(api)) == 1)
         first.close()
         until(lambda: len(run.copy.failures) >= 5)
         assert "no response" in run.copy.failures[-1]
@@ -245,7 +241,7 @@ def test_watch_resumes_after_a_server_outage(api: ApiServer, tmp_path: Path) -> 
 
 
 def test_a_list_without_a_version_is_tried_again() -> None:
-    copy = Copy()
+    copy = RecordingSink()
     waits: list[float] = []
 
     class Versionless:
@@ -295,8 +291,7 @@ OPERATIONS = st.lists(
 )
 
 
-def do(api: ApiServer, run: Running, operation: tuple[str, object]) -> None:
-    """Let one thing happen to the server."""
+def apply_operation(api: ApiServer, run: ReflectorThread, operation: tuple[str, object]) -> None:
     match operation:
         case "put", str(name):
             api.put(raw("RayCluster", name))
@@ -323,7 +318,7 @@ def test_cache_equals_the_server_after_any_history(operations: list[tuple[str, o
     api = ApiServer()
     with TemporaryDirectory() as folder, running(api, Path(folder)) as run:
         for operation in operations:
-            do(api, run, operation)
+            apply_operation(api, run, operation)
         api.refuse = lambda _: None
         until(lambda: run.copy.objects == api.versions("RayCluster") and run.copy.lists > 0)
         api.put(raw("RayCluster", "last"))

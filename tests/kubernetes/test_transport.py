@@ -35,7 +35,7 @@ def authority(tmp_path_factory):
 
 
 def echo(handler):
-    """Return who sent the request; the token `stale` is refused."""
+    """Respond with the request's headers, path and certificate subject; refuse token `stale`."""
     if "portforward" in handler.path:
         send_event, _ = accept_port_forward(handler, 8080)
         send_event(BytesMessage(DATA + b"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nup 1"))
@@ -74,7 +74,7 @@ def open_client(tmp_path):
         yield open_client
 
 
-def ask(client, **options):
+def get_echo(client, **options):
     return json.loads(client.get_text("/version", "Version", **options))
 
 
@@ -96,30 +96,32 @@ class TestTls:
     def test_server_name_replaces_host(self, authority, start_server, open_client):
         _, cluster = start_server(authority.sign("other", kind="elsewhere"))
         with pytest.raises(KubeError, match="tls-server-name"):
-            ask(open_client(cluster))
-        assert ask(open_client(cluster | {"tls-server-name": "elsewhere.example"}))["path"] == "/version"
+            get_echo(open_client(cluster))
+        assert get_echo(open_client(cluster | {"tls-server-name": "elsewhere.example"}))["path"] == "/version"
 
     def test_unknown_authority_is_refused_unless_insecure(self, start_server, open_client):
         _, cluster = start_server()
         with pytest.raises(KubeError, match="VERIFY_FAILED"):
-            ask(open_client({"server": cluster["server"]}))
-        assert ask(open_client({"server": cluster["server"], "insecure-skip-tls-verify": True}))
+            get_echo(open_client({"server": cluster["server"]}))
+        assert get_echo(open_client({"server": cluster["server"], "insecure-skip-tls-verify": True}))
 
     def test_certificates_need_no_key_identifiers(self, tmp_path, start_server, open_client):
         old = Authority(tmp_path, "old", has_key_identifiers=False)
         _, cluster = start_server(old.sign("api"))
-        assert ask(open_client({"server": cluster["server"], "certificate-authority-data": encode(old.cert)}))
+        assert get_echo(open_client({"server": cluster["server"], "certificate-authority-data": encode(old.cert)}))
 
     def test_client_certificate_from_file_and_data(self, authority, start_server, open_client):
         _, cluster = start_server(clients=authority.cert)
         pair = authority.sign("alice")
         user = {"client-certificate": str(pair.cert), "client-key-data": encode(pair.key)}
-        assert ask(open_client(cluster, user))["subject"] == "alice"
+        assert get_echo(open_client(cluster, user))["subject"] == "alice"
 
     def test_server_may_lack_scheme_or_have_path(self, start_server, open_client):
         port, cluster = start_server()
-        assert ask(open_client(cluster | {"server": f"127.0.0.1:{port}"}))["path"] == "/version"
-        assert ask(open_client(cluster | {"server": f"{cluster['server']}/k8s/c-1/"}))["path"] == "/k8s/c-1/version"
+        assert get_echo(open_client(cluster | {"server": f"127.0.0.1:{port}"}))["path"] == "/version"
+        assert (
+            get_echo(open_client(cluster | {"server": f"{cluster['server']}/k8s/c-1/"}))["path"] == "/k8s/c-1/version"
+        )
 
 
 class TestProxy:
@@ -130,14 +132,14 @@ class TestProxy:
         port, cluster = start_server(authority.sign("other", kind="elsewhere"))
         with proxying(scheme, port, server_context(authority.sign("proxy"))) as (url, requests):
             client = open_client(cluster | {"proxy-url": url, "tls-server-name": "elsewhere.example"}, {"token": "t"})
-            assert ask(client)["Authorization"] == ["Bearer t"]
+            assert get_echo(client)["Authorization"] == ["Bearer t"]
             assert client.get_forwarded("ray", "operator", 8080, "/metrics", timeout_seconds=30.0) == b"up 1"
         assert len(requests) == 2
         assert not any(b"Bearer" in request for request in requests)
 
     def test_unreachable_proxy_is_named_without_password(self, open_client):
         with pytest.raises(KubeError, match=r"proxy 127\.0\.0\.1:9") as failed:
-            ask(open_client({"proxy-url": "http://user:SECRET@127.0.0.1:9"}))
+            get_echo(open_client({"proxy-url": "http://user:SECRET@127.0.0.1:9"}))
         assert "SECRET" not in str(failed.value)
 
     def test_missing_socks_library_is_named(self, open_client, monkeypatch):
@@ -172,7 +174,7 @@ class TestProxy:
 class TestUser:
     def test_impersonation_is_sent(self, start_server, open_client):
         user = {"as": "bob", "as-uid": "7", "as-groups": ["a", "b"], "as-user-extra": {"acme.example/x": ["1", "2"]}}
-        seen = ask(open_client(start_server()[1], user))
+        seen = get_echo(open_client(start_server()[1], user))
         assert {name: values for name, values in seen.items() if name.startswith("Impersonate")} == {
             "Impersonate-User": ["bob"],
             "Impersonate-Uid": ["7"],
@@ -184,7 +186,7 @@ class TestUser:
         body = json.dumps({"message": 'User "alice" cannot impersonate resource "users"'}).encode()
         _, cluster = start_server(respond=lambda handler: send(handler, body, 403))
         with pytest.raises(KubeError, match=r"403: User.*without `as`") as refused:
-            ask(open_client(cluster, {"as": "bob"}))
+            get_echo(open_client(cluster, {"as": "bob"}))
         assert refused.value.status == 401
 
     @pytest.mark.parametrize(
@@ -199,25 +201,25 @@ class TestUser:
         ],
     )
     def test_stored_credentials_are_sent(self, start_server, open_client, user, header):
-        assert ask(open_client(start_server()[1], user))["Authorization"] == [header]
+        assert get_echo(open_client(start_server()[1], user))["Authorization"] == [header]
 
     def test_refused_token_file_is_read_again(self, tmp_path, start_server, open_client):
         (tmp_path / "token").write_text("stale")
         client = open_client(start_server()[1], {"tokenFile": "token"})
         (tmp_path / "token").write_text("fresh\n")
-        assert ask(client)["Authorization"] == ["Bearer fresh"]
+        assert get_echo(client)["Authorization"] == ["Bearer fresh"]
 
 
 class TestExecPlugin:
     def test_plugin_runs_once_for_all_threads(self, tmp_path, start_server, open_client):
         client = open_client(start_server()[1], make_plugin(tmp_path, {"token": "a", "expirationTimestamp": FUTURE}))
         with ThreadPoolExecutor(4) as pool:
-            assert [seen["Authorization"] for seen in pool.map(ask, [client] * 4)] == [["Bearer a"]] * 4
+            assert [seen["Authorization"] for seen in pool.map(get_echo, [client] * 4)] == [["Bearer a"]] * 4
 
     def test_plugin_runs_again_after_expiry_and_refusal(self, tmp_path, start_server, open_client):
         user = make_plugin(tmp_path, {"token": "a", "expirationTimestamp": PAST}, {"token": "stale"}, {"token": "c"})
         client = open_client(start_server()[1], user)
-        assert [ask(client)["Authorization"] for _ in range(3)] == [["Bearer a"], ["Bearer c"], ["Bearer c"]]
+        assert [get_echo(client)["Authorization"] for _ in range(3)] == [["Bearer a"], ["Bearer c"], ["Bearer c"]]
 
     def test_renewed_certificate_is_used(self, tmp_path, authority, start_server, open_client):
         statuses = [
@@ -226,7 +228,7 @@ class TestExecPlugin:
         ]
         user = make_plugin(tmp_path, statuses[0] | {"expirationTimestamp": PAST}, statuses[1])
         client = open_client(start_server(clients=authority.cert)[1], user)
-        assert [ask(client)["subject"] for _ in range(3)] == ["first", "second", "second"]
+        assert [get_echo(client)["subject"] for _ in range(3)] == ["first", "second", "second"]
 
     def test_plugin_gets_variables_and_cluster(self, tmp_path, authority, start_server, open_client):
         _, cluster = start_server()
@@ -234,7 +236,7 @@ class TestExecPlugin:
         before = 'printf %s "$KUBERNETES_EXEC_INFO" >"$0.$SUFFIX"'
         variables = [{"name": "SUFFIX", "value": "info"}]
         user = make_plugin(tmp_path, {"token": "a"}, before=before, provideClusterInfo=True, env=variables)
-        ask(open_client(cluster | {"extensions": [extension]}, user))
+        get_echo(open_client(cluster | {"extensions": [extension]}, user))
         assert json.loads((tmp_path / "plugin.info").read_text())["spec"]["cluster"] == {
             "server": cluster["server"],
             "certificate-authority-data": encode(authority.cert),
@@ -253,12 +255,12 @@ class TestExecPlugin:
     )
     def test_plugin_failure_is_raised_with_its_reason(self, tmp_path, open_client, status, keys, reason):
         with pytest.raises(KubeError, match=reason):
-            ask(open_client({}, make_plugin(tmp_path, status, **keys)))
+            get_echo(open_client({}, make_plugin(tmp_path, status, **keys)))
 
     def test_plugin_prompt_is_shown_and_closing_the_client_ends_the_plugin(self, tmp_path, open_client, capfd):
         client = open_client({}, make_plugin(tmp_path, before="printf 'Enter code: ' >&2; exec sleep 600"))
         with ThreadPoolExecutor(1) as pool:
-            request = pool.submit(ask, client)
+            request = pool.submit(get_echo, client)
             try:
                 until(lambda: "Enter code" in capfd.readouterr().err)
             finally:

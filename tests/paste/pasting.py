@@ -15,7 +15,10 @@ class Example(NamedTuple):
 
 
 def _read_examples():
-    """Each begins with `=== name | kind | first object | part of the message`; an arrow stands for a tab."""
+    """Parse examples.txt, where an arrow stands for a tab.
+
+    Each example begins with `=== name | kind | first object | part of the message`.
+    """
     for part in Path(__file__).with_name("examples.txt").read_text(encoding="utf-8").split("=== ")[1:]:
         heading, _, text = part.partition("\n")
         name, *expected = heading.split(" | ")

@@ -1,4 +1,4 @@
-"""Objects as an API server sends them, followed through the real decoders into a tracker and a recording."""
+"""Builds API objects and feeds them through real decoders into a tracker."""
 
 import json
 from itertools import count
@@ -76,7 +76,7 @@ def decode(body):
 
 
 class Cluster:
-    """Takes objects and log lines, and keeps what a recording would hold."""
+    """Collects object changes and log records, as a recording does."""
 
     def __init__(self, *objects, age=10):
         self.changes, self.records, self.operator_container = [], [], "kuberay-operator"

@@ -272,4 +272,4 @@ EXAMPLES = {
         Cluster(operator_pod(running(18), ended(20, 137, "OOMKilled"), 14, ready=True)),
     ),
 }
-"""By name: the kind, a part of the message, and the cluster. Whatever has "private" in it is the user's own."""
+"""By name: the kind, a part of the message, and the cluster. "private" marks user data."""

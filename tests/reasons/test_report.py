@@ -1,4 +1,4 @@
-"""Reports with reasons: what leads, what is advised, and what each form shows."""
+"""Reports with reasons: the leading finding, the advice and each output format."""
 
 import gzip
 import json
@@ -27,7 +27,7 @@ NODE = ROOT / "tests" / "data" / "node"
 
 @pytest.fixture
 def report_with(tmp_path, monkeypatch, shared):
-    """Analyse a recording of a real operator to which objects are added that exist until its end."""
+    """Analyse a real recording, with added objects that exist until its end."""
 
     def analyse_with(make_objects, base=shared / "recordings" / "healthy-steady", *, until=None):
         folder = shutil.copytree(base, tmp_path / "recording", copy_function=shutil.copyfile)

@@ -1,10 +1,11 @@
-"""Writes a log as lumberjack does: renamed at rotation to a name with the time, then a new file of mode 0600.
+"""Writes and rotates a log as lumberjack does.
 
+Rotation renames the file to a timestamped name; the new file has mode 0600.
 As a script it is the writing process of the torture test::
 
     python tests/sidecar/log_writer.py PATH --bytes N --rotations N [--line-bytes N] [--compress]
 
-Lines begin with their number. Some are written in two pieces, so that a reader meets half lines.
+Lines begin with their number. Some are written in two pieces, so that a reader sees partial lines.
 """
 
 import argparse
@@ -18,7 +19,7 @@ _BATCH_LINES: Final = 500
 
 
 class RotatingLog:
-    """A log file and its backups, which are stamped one after another whatever the clock says."""
+    """A log file and its backups, whose timestamps increase with each rotation."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -27,7 +28,7 @@ class RotatingLog:
         self._descriptor = -1
 
     def write(self, data: bytes) -> None:
-        """Append, in a new file where there is none."""
+        """Append data, creating the file if none is open."""
         if self._descriptor < 0:
             self._descriptor = os.open(self.path, os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600)
         while data:
@@ -51,18 +52,17 @@ class RotatingLog:
         self.backups.append(packed)
 
     def truncate(self) -> None:
-        """Empty the file under the writer, which goes on where it was, as one does that does not append."""
+        """Truncate the file; the writer keeps its offset, as without O_APPEND."""
         os.truncate(self.path, 0)
 
     def close(self) -> None:
-        """Give the file back."""
         if self._descriptor >= 0:
             os.close(self._descriptor)
             self._descriptor = -1
 
 
 def write_numbered(log: RotatingLog, first: int, count: int, line_bytes: int) -> None:
-    """Write some numbered lines of one length, the last of them in two pieces."""
+    """Write numbered lines of equal length, the last one in two pieces."""
     rest = b"x" * (line_bytes - 13)
     data = b"".join(b"%011d %s\n" % (number, rest) for number in range(first, first + count))
     middle = len(data) - line_bytes // 2
@@ -71,7 +71,7 @@ def write_numbered(log: RotatingLog, first: int, count: int, line_bytes: int) ->
 
 
 def main() -> None:
-    """Write all lines in even parts, and rotate between them."""
+    """Write the lines in equal parts, and rotate between the parts."""
     parser = argparse.ArgumentParser()
     parser.add_argument("path", type=Path)
     parser.add_argument("--bytes", type=int, required=True)

@@ -25,7 +25,7 @@ Action = Callable[[EventCorrelator], None]
 
 
 class DepthRow(NamedTuple):
-    """Ready keys of one priority at one scrape: by the operator's own gauge, and in the shadow before it is told."""
+    """Queue depth at one scrape: operator's gauge, and shadow before correction."""
 
     time: float
     controller: str
@@ -35,7 +35,7 @@ class DepthRow(NamedTuple):
 
 
 class WaitRow(NamedTuple):
-    """Reconciles begun by one scrape, and their queue wait: by the operator's own counters, and by the shadow's."""
+    """Cumulative reconciles and queue wait at one scrape: operator's and shadow's."""
 
     time: float
     controller: str
@@ -47,14 +47,14 @@ class WaitRow(NamedTuple):
 
 @dataclass
 class Replay:
-    """What a replay shows.
+    """The results of a replay.
 
     Attributes:
-        joined: the core, as it is at the end.
-        depths: at each scrape, of controllers all of whose objects had been listed by then.
+        correlator: in its final state.
+        depths: at each scrape, for controllers whose initial lists were complete.
         waits: at each scrape.
         ended: reconciles, with the label of their priority.
-        accounting: by controller.
+        accounting: unattributed time by controller.
     """
 
     correlator: EventCorrelator = field(default_factory=EventCorrelator)
@@ -64,13 +64,12 @@ class Replay:
     accounting: defaultdict[str, UnattributedTime] = field(default_factory=lambda: defaultdict(UnattributedTime))
 
     def end(self, event: ReconcileEnded, priority: str) -> None:
-        """Take in a reconcile that has ended."""
         self.ended.append((event, priority))
         self.accounting[event.began.controller].end_reconcile(event)
 
 
 def changes(source: RecordingSource) -> Iterator[tuple[float, Change[ObservedObject]]]:
-    """Changes of a cache, as an informer would tell them."""
+    """Yield the recording's cache changes as an informer would report them."""
     objects = RecordedObjects()
     for line in source.changes():
         change = objects.add(line)
@@ -79,7 +78,7 @@ def changes(source: RecordingSource) -> Iterator[tuple[float, Change[ObservedObj
 
 
 def scrapes(store: SeriesStore) -> Iterator[tuple[float, Mapping[str, Gauges]]]:
-    """What each scrape says of each controller."""
+    """Yield the time of each scrape and its gauges by controller."""
     samples: dict[float, list[Sample]] = {}
     for series in store:
         if series.name in GAUGE_NAMES:
@@ -95,40 +94,40 @@ def replay(
     *,
     log: Iterable[LogRecord] | None = None,
     looks: Iterable[tuple[float, Action]] = (),
-    each: Callable[[float, EventCorrelator], None] = lambda _time, _joined: None,
+    each: Callable[[float, EventCorrelator], None] = lambda _time, _correlator: None,
 ) -> Replay:
-    """Play one recording.
+    """Replay one recording.
 
     Args:
         folder: the recording.
-        log: records in place of its own log.
-        looks: what is called at which time, after all else of that time; in order.
+        log: records that replace the recording's log.
+        looks: callbacks with their times, sorted; each runs after all other input of its time.
         each: called after each scrape.
     """
     source = RecordingSource(folder)
     store = source.series(Selection(GAUGE_NAMES | {_WAIT_COUNT, _WAIT_SECONDS}, {}))
-    seen = Replay()
-    seen.correlator = correlator = EventCorrelator(seen.end, _KINDS)
+    result = Replay()
+    result.correlator = correlator = EventCorrelator(result.end, _KINDS)
 
-    def scraped(time: float, gauges: Mapping[str, Gauges]) -> None:
-        seen.depths += _depth_rows(time, gauges, correlator)
-        seen.waits += _wait_rows(time, store, correlator)
+    def on_scrape(time: float, gauges: Mapping[str, Gauges]) -> None:
+        result.depths += _depth_rows(time, gauges, correlator)
+        result.waits += _wait_rows(time, store, correlator)
         for name, gauge in gauges.items():
-            seen.accounting[name].add_scrape(gauge)
+            result.accounting[name].add_scrape(gauge)
         correlator.add_scrape(time, gauges)
         each(time, correlator)
 
     received = list(changes(source))
-    # The recorder lists what exists one kind after the other; until it is through, what exists is not known.
+    # The recorder lists one kind after another; the set of objects is incomplete until the last list.
     listed = max((time for time, change in received if change.is_initial_list), default=float("-inf"))
     streams: tuple[Iterable[tuple[float, Action]], ...] = (
         (
             (record.time, _call(EventCorrelator.record, record))
-            for record in _distinct(source.log() if log is None else log)
+            for record in _drop_repeats(source.log() if log is None else log)
         ),
         ((time, _call(EventCorrelator.change, time, change)) for time, change in received),
         ((listed, _call(EventCorrelator.mark_listed, kind)) for kind in sorted(_KINDS)),
-        ((time, _ignoring(scraped, time, gauges)) for time, gauges in scrapes(store)),
+        ((time, _call_without_correlator(on_scrape, time, gauges)) for time, gauges in scrapes(store)),
         looks,
     )
     numbers = count()
@@ -139,11 +138,11 @@ def replay(
             now = time
             correlator.tick(now)
         action(correlator)
-    return seen
+    return result
 
 
-def _distinct(records: Iterable[LogRecord]) -> Iterator[LogRecord]:
-    """Without those that are the one before once more: lines that differ in nothing that matters."""
+def _drop_repeats(records: Iterable[LogRecord]) -> Iterator[LogRecord]:
+    """Drop immediate repeats of one record object, which stand for equivalent lines."""
     before = None
     for record in records:
         if record is not before:
@@ -155,7 +154,7 @@ def _call(method: Callable[..., None], *arguments: object) -> Action:
     return lambda correlator: method(correlator, *arguments)
 
 
-def _ignoring(function: Callable[..., None], *arguments: object) -> Action:
+def _call_without_correlator(function: Callable[..., None], *arguments: object) -> Action:
     return lambda _: function(*arguments)
 
 

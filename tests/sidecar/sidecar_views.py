@@ -29,7 +29,7 @@ _MILLISECOND = 1_000_000
 
 
 def durations(*milliseconds: int) -> HistogramSnapshot:
-    """A histogram of these."""
+    """Build a histogram of the given durations."""
     histogram = DurationHistogram(DURATION_BOUNDS_NS)
     for duration in milliseconds:
         histogram.observe(duration * _MILLISECOND)
@@ -37,7 +37,7 @@ def durations(*milliseconds: int) -> HistogramSnapshot:
 
 
 def priority(number: int = 1, *, is_watched: bool = True, depth_error: float | None = None) -> PriorityView:
-    """A priority that has had keys; its figures grow with `number`."""
+    """Build one priority's view; its figures grow with `number`."""
     return PriorityView(
         depth=3 * number if is_watched else None,
         adds=20 * number if is_watched else 0,
@@ -64,7 +64,7 @@ def key_total(controller: str, key: str, number: int) -> KeyTotal:
 
 
 def own_controller(name: str, priorities: tuple[str, ...] = PRIORITIES) -> ControllerSnapshot:
-    """One of the embedded operator's controllers, with a reconcile at each priority behind it."""
+    """Snapshot an embedded controller after one reconcile at each priority."""
     queue, now_ns = PriorityQueue(), 0
     loop = ControllerLoop(name, queue, 1)
     loop.start_workers(now_ns)
@@ -78,7 +78,7 @@ def own_controller(name: str, priorities: tuple[str, ...] = PRIORITIES) -> Contr
 
 
 def own_figures() -> SelfView:
-    """The process, with a log and scrapes."""
+    """Build the sidecar's own process, log and scrape figures."""
     return SelfView(
         cpu_seconds=12.5,
         resident_bytes=41_943_040,
@@ -93,7 +93,7 @@ def own_figures() -> SelfView:
 
 
 def key_state() -> KeyStateView:
-    """Something of all that it can tell."""
+    """Build a key state view with example figures."""
     return KeyStateView(
         blocked_keys={BlockReason.STUCK_TERMINATING: 1, BlockReason.CREATE_NOT_SEEN: 0, BlockReason.NOT_SATISFIED: 0},
         lag_seconds={"raycluster": 7.5, "rayjob": 0.0},
@@ -104,7 +104,7 @@ def key_state() -> KeyStateView:
 
 
 def full() -> SidecarView:
-    """Log, scrapes and watches, of an operator with the priority queue."""
+    """Build a view with log, scrapes, watches and a priority queue."""
     return SidecarView(
         shadows=(
             ShadowView(
@@ -157,12 +157,12 @@ def full() -> SidecarView:
 
 
 def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> SidecarView:
-    """As many series as there can be: everything is known, of each controller and at each priority."""
+    """Build a view with figures for every controller and priority, maximising series."""
     by_priority = {label: priority(number, depth_error=1.0) for number, label in enumerate(PRIORITIES, 1)}
     peaks = dict.fromkeys(controllers, 3.0)
     kinds = ("RayCluster", "RayJob", "RayService", "Pod", "Service", "Job")
-    asked = [(kind, verb) for kind in kinds for verb in ("list", "watch")]
-    some = key_state()
+    request_labels = [(kind, verb) for kind in kinds for verb in ("list", "watch")]
+    example_state = key_state()
     return SidecarView(
         shadows=tuple(
             ShadowView(
@@ -194,12 +194,14 @@ def worst_case(controllers: tuple[str, ...] = KUBERAY, keys: int = 20) -> Sideca
             for controller in controllers
         ),
         key_state=KeyStateView(
-            blocked_keys=some.blocked_keys,
+            blocked_keys=example_state.blocked_keys,
             lag_seconds=dict.fromkeys(controllers, 9.0),
             ready_seconds_per_pod=dict.fromkeys(controllers, 1.0),
         ),
         requests=RequestCounts(
-            dict.fromkeys(asked, 7), dict.fromkeys(asked, 0.5), {(kind, "list"): 0.25 for kind in kinds}
+            dict.fromkeys(request_labels, 7),
+            dict.fromkeys(request_labels, 0.5),
+            {(kind, "list"): 0.25 for kind in kinds},
         ),
         controllers=tuple(own_controller(f"advisor-{controller}") for controller in KUBERAY),
         own=own_figures(),

@@ -24,8 +24,8 @@ from tests.support import HANG_SECONDS, until
 LOW = "-100"
 
 
-class Looked:
-    """Notes which keys are looked at, and what was found."""
+class RecordingReconciler:
+    """A reconciler that records each key and its cached object."""
 
     def __init__(self) -> None:
         self.calls: list[tuple[str, str, ObservedObject | None]] = []
@@ -33,7 +33,6 @@ class Looked:
         self.fails = 0
 
     def __call__(self, now: float, controller: str, key: str, cache: ObjectCache) -> float | None:
-        """Examine."""
         assert abs(now - time.time()) < 60.0
         self.calls.append((controller, key, cache.get(controller, key)))
         if self.fails:
@@ -43,17 +42,17 @@ class Looked:
         return again
 
     def keys(self) -> Counter[tuple[str, str]]:
-        """How often each key was looked at."""
+        """Count the reconciles of each controller and key."""
         return Counter((controller, key) for controller, key, _ in self.calls)
 
 
 @contextlib.contextmanager
 def operating(
-    api: ApiServer, folder: Path, looked: Looked, settings: EmbeddedSettings | None = None
+    api: ApiServer, folder: Path, reconciler: RecordingReconciler, settings: EmbeddedSettings | None = None
 ) -> Iterator[EmbeddedOperator]:
-    """A server and an embedded operator while the block lasts."""
+    """Serve the API and run an embedded operator against it."""
     with served(api) as address, connected(address, folder) as (client, _):
-        operator = EmbeddedOperator(client, looked, settings)
+        operator = EmbeddedOperator(client, reconciler, settings)
         operator.start()
         try:
             yield operator
@@ -62,13 +61,13 @@ def operating(
 
 
 def cluster(name: str, owner: str) -> dict[str, object]:
-    """A RayCluster of a RayJob."""
+    """Build a RayCluster owned by a RayJob."""
     return raw("RayCluster", name, generation=1, ownerReferences=owned_by("RayJob", owner))
 
 
 @pytest.fixture
 def api() -> ApiServer:
-    """One RayJob with its RayCluster, and that one's Pod and Service."""
+    """A server with a RayJob, its RayCluster, Pod and Services."""
     api = ApiServer()
     api.put(raw("RayJob", "job"))
     api.put(cluster("one", "job"))
@@ -78,19 +77,23 @@ def api() -> ApiServer:
     return api
 
 
-def by_priority(operator: EmbeddedOperator, label: str) -> dict[str, int]:
-    """Adds of one controller by priority."""
+def count_adds_by_priority(operator: EmbeddedOperator, label: str) -> dict[str, int]:
+    """Count one controller's queue adds by priority."""
     driver = operator.drivers[label]
     return {priority: level.adds for priority, level in driver.snapshot().by_priority.items() if level.adds}
 
 
 def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path: Path) -> None:
-    looked = Looked()
-    with operating(api, tmp_path, looked) as operator:
-        until(lambda: len(looked.keys()) == 2)
+    reconciler = RecordingReconciler()
+    with operating(api, tmp_path, reconciler) as operator:
+        until(lambda: len(reconciler.keys()) == 2)
         until(lambda: operator.has_synced)
-        assert set(looked.keys()) == {("raycluster", "team-a/one"), ("rayjob", "team-a/job")}
-        assert set(by_priority(operator, "raycluster")) == set(by_priority(operator, "rayjob")) == {LOW}
+        assert set(reconciler.keys()) == {("raycluster", "team-a/one"), ("rayjob", "team-a/job")}
+        assert (
+            set(count_adds_by_priority(operator, "raycluster"))
+            == set(count_adds_by_priority(operator, "rayjob"))
+            == {LOW}
+        )
         assert {name: len(informer.objects()) for name, informer in operator.informers.items()} == {
             "RayCluster": 1,
             "RayJob": 1,
@@ -100,7 +103,7 @@ def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path
             "Job": 0,
         }
         assert all(cache.has_synced and not cache.members[""]._failure for cache in operator.informers.values())
-    found = next(call for controller, _, call in looked.calls if controller == "raycluster")
+    found = next(call for controller, _, call in reconciler.calls if controller == "raycluster")
     assert found is not None
     assert found.uid == "uid-one"
     assert api.verbs == {"GET"}
@@ -108,35 +111,35 @@ def test_initial_objects_are_reconciled_at_low_priority(api: ApiServer, tmp_path
 
 
 def test_changes_come_at_priority_zero(api: ApiServer, tmp_path: Path) -> None:
-    looked = Looked()
-    with operating(api, tmp_path, looked) as operator:
-        until(lambda: len(looked.keys()) == 2 and operator.has_synced)
+    reconciler = RecordingReconciler()
+    with operating(api, tmp_path, reconciler) as operator:
+        until(lambda: len(reconciler.keys()) == 2 and operator.has_synced)
         until(lambda: not any(driver.snapshot().active_workers for driver in operator.drivers.values()))
-        looked.calls.clear()
+        reconciler.calls.clear()
         api.put(raw("Pod", "pod", ownerReferences=owned_by("RayCluster", "one")))
-        until(lambda: looked.keys() == Counter({("raycluster", "team-a/one"): 1}))
-        assert by_priority(operator, "raycluster").get("0") == 1
-        looked.calls.clear()
+        until(lambda: reconciler.keys() == Counter({("raycluster", "team-a/one"): 1}))
+        assert count_adds_by_priority(operator, "raycluster").get("0") == 1
+        reconciler.calls.clear()
         api.put(cluster("one", "job"))
-        until(lambda: looked.keys() == Counter({("raycluster", "team-a/one"): 1, ("rayjob", "team-a/job"): 1}))
-        looked.calls.clear()
+        until(lambda: reconciler.keys() == Counter({("raycluster", "team-a/one"): 1, ("rayjob", "team-a/job"): 1}))
+        reconciler.calls.clear()
         api.delete("RayCluster", "team-a/one")
-        until(lambda: len(looked.calls) == 2)
-        assert ("raycluster", "team-a/one", None) in looked.calls
+        until(lambda: len(reconciler.calls) == 2)
+        assert ("raycluster", "team-a/one", None) in reconciler.calls
 
 
 def test_key_is_requeued_on_request_and_retried_on_failure(api: ApiServer, tmp_path: Path) -> None:
-    looked = Looked()
-    looked.again, looked.fails = 0.01, 1
-    with operating(api, tmp_path, looked):
-        until(lambda: len(looked.calls) == 4)
+    reconciler = RecordingReconciler()
+    reconciler.again, reconciler.fails = 0.01, 1
+    with operating(api, tmp_path, reconciler):
+        until(lambda: len(reconciler.calls) == 4)
 
 
 def test_early_and_late_listeners_get_every_change(api: ApiServer, tmp_path: Path) -> None:
     early: list[tuple[float, Change[ObservedObject]]] = []
     late: list[Change[ObservedObject]] = []
     with served(api) as address, connected(address, tmp_path) as (client, _):
-        operator = EmbeddedOperator(client, Looked())
+        operator = EmbeddedOperator(client, RecordingReconciler())
         operator.listen(lambda now, change: early.append((now, change)))
         operator.start()
         until(lambda: operator.has_synced and len(early) == 4)
@@ -159,7 +162,7 @@ def test_failing_listener_does_not_affect_others(api: ApiServer, tmp_path: Path)
         raise ValueError("as the test asks for")
 
     with served(api) as address, connected(address, tmp_path) as (client, _):
-        operator = EmbeddedOperator(client, Looked())
+        operator = EmbeddedOperator(client, RecordingReconciler())
         operator.listen(fail)
         operator.listen(lambda _, change: received.append(change))
         operator.start()
@@ -168,37 +171,37 @@ def test_failing_listener_does_not_affect_others(api: ApiServer, tmp_path: Path)
 
 
 def test_unserved_kind_blocks_only_its_controllers(api: ApiServer, tmp_path: Path) -> None:
-    api.refuse = lambda asked: 404 if "rayservices" in asked.path else None
-    looked = Looked()
-    with operating(api, tmp_path, looked) as operator:
-        until(lambda: len(looked.keys()) == 2)
+    api.refuse = lambda request: 404 if "rayservices" in request.path else None
+    reconciler = RecordingReconciler()
+    with operating(api, tmp_path, reconciler) as operator:
+        until(lambda: len(reconciler.keys()) == 2)
         until(lambda: "404" in operator.informers["RayService"].members[""]._failure)
         assert not operator.has_synced
 
 
 def test_unreachable_server_is_retried_until_the_stop(api: ApiServer, tmp_path: Path) -> None:
-    looked = Looked()
+    reconciler = RecordingReconciler()
     with connected("http://127.0.0.1:9", tmp_path) as (client, _):
-        operator = EmbeddedOperator(client, looked)
+        operator = EmbeddedOperator(client, reconciler)
         operator.start()
         until(lambda: all(cache.members[""]._failure for cache in operator.informers.values()))
         assert operator.stop(HANG_SECONDS)
-    assert looked.calls == []
+    assert reconciler.calls == []
 
 
 @pytest.mark.parametrize("namespaces", [("team-b",), ("team-a", "team-b")])
 def test_only_configured_namespaces_are_read_and_reconciled(api, tmp_path, namespaces):
     api.put(raw("RayCluster", "b", namespace="team-b"))
     api.put(raw("RayCluster", "c", namespace="team-c"))
-    looked = Looked()
-    with operating(api, tmp_path, looked, EmbeddedSettings(namespaces=namespaces)) as operator:
+    reconciler = RecordingReconciler()
+    with operating(api, tmp_path, reconciler, EmbeddedSettings(namespaces=namespaces)) as operator:
         until(lambda: operator.has_synced)
         keys = {obj.key for obj in operator.informers["RayCluster"].objects()}
         assert {key.partition("/")[0] for key in keys} == set(namespaces)
-        until(lambda: ("raycluster", "team-b/b") in [call[:2] for call in looked.calls])
+        until(lambda: ("raycluster", "team-b/b") in [call[:2] for call in reconciler.calls])
         assert operator.get("raycluster", "team-b/b").name == "b"
         assert (operator.get("raycluster", "team-c/c"), operator.list_pods("team-c/c")) == (None, ())
-    assert {asked.path.partition("/namespaces/")[2].partition("/")[0] for asked in api.asked} == set(namespaces)
+    assert {request.path.partition("/namespaces/")[2].partition("/")[0] for request in api.asked} == set(namespaces)
 
 
 def test_log_and_timers_trigger_reconciles(api: ApiServer, tmp_path: Path) -> None:
@@ -222,10 +225,10 @@ def test_log_and_timers_trigger_reconciles(api: ApiServer, tmp_path: Path) -> No
 def test_pulling_event_gives_the_sandbox_time(
     api: ApiServer, tmp_path: Path, status: int | None, sandbox: float | None
 ) -> None:
-    """Without it, a sandbox reported after its container has started says nothing."""
+    """Without the Event, a sandbox time later than the container's start is unusable."""
     put_pulled_pod(api, 100.0)
-    api.refuse = lambda asked: status if asked.path.endswith("/events") else None
-    with operating(api, tmp_path, Looked()) as operator:
+    api.refuse = lambda received: status if received.path.endswith("/events") else None
+    with operating(api, tmp_path, RecordingReconciler()) as operator:
         until(
             lambda: (
                 [operator.get_start(listed_pod).sandbox for listed_pod in operator.list_pods("team-a/one")] == [sandbox]
@@ -238,20 +241,20 @@ def test_pulling_event_gives_the_sandbox_time(
 
 
 def test_controllers_have_the_advisor_prefix(api: ApiServer, tmp_path: Path) -> None:
-    with operating(api, tmp_path, Looked()) as operator:
+    with operating(api, tmp_path, RecordingReconciler()) as operator:
         names = {driver.snapshot().name for driver in operator.drivers.values()}
     assert names == {"advisor-raycluster", "advisor-rayjob", "advisor-rayservice"}
 
 
-class _Nothing:
-    """A reader that is never asked."""
+class _UnusedReader:
+    """A reader that is never called."""
 
 
 def informer(resync_ns: int | None = None, now_ns: list[int] | None = None) -> SharedInformer:
-    """An informer that a test feeds by hand."""
+    """Build an informer that the test feeds directly."""
     times = now_ns if now_ns is not None else [0]
     return SharedInformer(
-        _Nothing(),
+        _UnusedReader(),
         Selection(KINDS["Pod"]),
         lambda _: True,
         resync_period_ns=resync_ns,
@@ -260,7 +263,6 @@ def informer(resync_ns: int | None = None, now_ns: list[int] | None = None) -> S
 
 
 def pod(version: int) -> ObservedObject:
-    """A Pod at some version."""
     return ObservedObject(kind="Pod", namespace="team-a", name="p", resource_version=version)
 
 

@@ -18,12 +18,11 @@ KINDS = ("RayCluster", "Pod", "Service")
 
 
 def cluster(name: str = "a", *, version: int = 1, generation: int = 1) -> ObservedObject:
-    """A RayCluster."""
     return ObservedObject(kind="RayCluster", namespace="ns", name=name, resource_version=version, generation=generation)
 
 
 def owned(kind: str = "Pod", name: str = "p", *, owner: str = "a", owner_kind: str = "RayCluster") -> ObservedObject:
-    """What a RayCluster, or another, owns."""
+    """Build an object with an owner, by default a RayCluster."""
     return ObservedObject(
         kind=kind, namespace="ns", name=name, owners=(OwnerReference(owner_kind, owner, "uid"),), resource_version=1
     )
@@ -31,13 +30,13 @@ def owned(kind: str = "Pod", name: str = "p", *, owner: str = "a", owner_kind: s
 
 @dataclass
 class World:
-    """The core, and what it told."""
+    """A correlator and the ended reconciles that it reported."""
 
     correlator: EventCorrelator
     ended: list[tuple[ReconcileEnded, str]] = field(default_factory=list)
 
     def depths(self) -> dict[str, dict[str, int]]:
-        """Depths that are not zero, by controller."""
+        """Return the non-zero depths by controller and priority."""
         found = {
             name: {label: depth for label, depth in controller.depth().items() if depth}
             for name, controller in self.correlator.controllers.items()
@@ -45,14 +44,14 @@ class World:
         return {name: depths for name, depths in found.items() if depths}
 
     def has(self, time: float, *objects: ObservedObject, is_initial_list: bool = False) -> None:
-        """Let objects appear."""
+        """Report the creation of objects."""
         for obj in objects:
             self.correlator.change(time, Change(ChangeType.CREATE, None, obj, is_initial_list=is_initial_list))
 
     def log(
         self, time: float, subject: Subject = Subject.LINE, *, key: str = "a", identity: str = "1", name: str = CLUSTERS
     ) -> None:
-        """Let a reconcile write a line."""
+        """Report a log line of a reconcile."""
         self.correlator.record(
             LogRecord(
                 time=time,
@@ -66,28 +65,27 @@ class World:
         )
 
     def starts(self, time: float, name: str = CLUSTERS) -> None:
-        """Let a controller start one of its sources."""
+        """Report that a controller started an event source."""
         self.log(time, Subject.SOURCE_STARTED, key="", identity="", name=name)
 
     def scrape(self, time: float, depths: dict[str, float], name: str = CLUSTERS, **gauges: float) -> None:
-        """Let one controller be scraped."""
+        """Report a scrape of one controller."""
         self.correlator.add_scrape(time, {name: Gauges(depths=depths, **{"max_workers": 1.0} | gauges)})
 
     def active(self, name: str = CLUSTERS) -> int:
-        """Workers in progress, by the shadow."""
+        """Count the shadow's busy workers."""
         return sum(view.active_workers for view in self.correlator.controller(name).views(0.0).values())
 
 
-def made(*, awaited: tuple[str, ...] = ()) -> World:
-    """An empty one."""
+def make_world(*, awaited: tuple[str, ...] = ()) -> World:
     ended: list[tuple[ReconcileEnded, str]] = []
     return World(EventCorrelator(lambda event, priority: ended.append((event, priority)), awaited), ended)
 
 
 @pytest.fixture
 def world() -> World:
-    """One that waits for no list."""
-    return made()
+    """A correlator that waits for no initial list."""
+    return make_world()
 
 
 class TestChanges:
@@ -252,7 +250,7 @@ class TestScraped:
 class TestLists:
     @pytest.mark.parametrize("missing", KINDS)
     def test_queue_is_known_once_all_its_kinds_are_listed(self, missing: str) -> None:
-        world = made(awaited=("RayCluster", "Pod", "Service", "Job"))
+        world = make_world(awaited=("RayCluster", "Pod", "Service", "Job"))
         for kind in KINDS:
             if kind != missing:
                 world.correlator.mark_listed(kind)
@@ -265,7 +263,7 @@ class TestLists:
         assert world.correlator.controller(CLUSTERS).depth_errors == {"0": -30.0}
 
     def test_controller_waits_only_for_its_own_kinds(self) -> None:
-        correlator = made(awaited=("Job",)).correlator
+        correlator = make_world(awaited=("Job",)).correlator
         assert {name: correlator.knows_queue(name) for name in RULES} == {
             "raycluster": True,
             "rayjob": False,

@@ -14,19 +14,18 @@ from tests.support import skip_unless_linux
 
 @pytest.fixture
 def log(tmp_path: Path) -> Iterator[RotatingLog]:
-    """A log that is not there yet."""
+    """A log whose file does not exist yet."""
     writer = RotatingLog(tmp_path / "operator.log")
     yield writer
     writer.close()
 
 
-def following(log: RotatingLog, *, from_start: bool = False, most_bytes: int = 1 << 20) -> FileFollower:
-    """A follower of the log."""
+def make_follower(log: RotatingLog, *, from_start: bool = False, most_bytes: int = 1 << 20) -> FileFollower:
     return FileFollower(log.path, from_start=from_start, most_bytes=most_bytes)
 
 
-def open_files() -> int:
-    """Files that this process has open, and one more for looking."""
+def count_open_files() -> int:
+    """Count open file descriptors, including the one used to list them."""
     skip_unless_linux()
     return len(list(Path("/proc/self/fd").iterdir()))
 
@@ -34,14 +33,14 @@ def open_files() -> int:
 class TestWhereItBegins:
     def test_existing_file_is_followed_from_its_end(self, log: RotatingLog) -> None:
         log.write(b"old\n")
-        follower = following(log)
+        follower = make_follower(log)
         assert follower.poll() == []
         log.write(b"new\n")
         assert follower.poll() == [b"new"]
 
     def test_partial_first_line_is_skipped(self, log: RotatingLog) -> None:
         log.write(b"be")
-        follower = following(log)
+        follower = make_follower(log)
         assert follower.poll() == []
         log.write(b"gun\nwhole\n")
         assert follower.poll() == [b"whole"]
@@ -51,11 +50,11 @@ class TestWhereItBegins:
         log.write(b"oldest\n")
         log.rotate()
         log.write(b"old\n")
-        follower = following(log, from_start=True)
+        follower = make_follower(log, from_start=True)
         assert follower.poll() == [b"old"]
 
     def test_file_created_later_is_read_from_its_start(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         assert follower.poll() == []
         assert follower.problem is not None
         assert "does not exist yet" in follower.problem
@@ -64,7 +63,7 @@ class TestWhereItBegins:
         assert follower.problem is None
 
     def test_files_rotated_before_first_poll_are_read(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         for number in range(3):
             log.write(b"%d\n" % number)
@@ -75,7 +74,7 @@ class TestWhereItBegins:
 
 class TestLines:
     def test_partial_line_is_held_until_complete(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"ha")
         assert follower.poll() == []
@@ -99,7 +98,7 @@ class TestLines:
 
     def test_poll_is_limited_and_reports_the_backlog(self, log: RotatingLog) -> None:
         log.write(b"".join(b"%09d\n" % number for number in range(1000)))
-        follower = following(log, from_start=True, most_bytes=1000)
+        follower = make_follower(log, from_start=True, most_bytes=1000)
         assert len(follower.poll()) == 100
         assert follower.behind_bytes == 9000
         assert follower.bytes == 1000
@@ -112,7 +111,7 @@ class TestLines:
 
 class TestRotation:
     def test_rotated_file_is_finished_before_the_new_one(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"1\n")
         assert follower.poll() == [b"1"]
@@ -123,7 +122,7 @@ class TestRotation:
         assert follower.rotations == 1
 
     def test_several_rotations_between_polls_lose_no_line(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"0\n")
         follower.poll()
@@ -136,7 +135,7 @@ class TestRotation:
         assert follower.rotations == 4
 
     def test_small_budget_over_rotations_loses_no_line(self, log: RotatingLog) -> None:
-        follower = following(log, most_bytes=4)
+        follower = make_follower(log, most_bytes=4)
         follower.poll()
         got: list[bytes] = []
         for number in range(40):
@@ -149,7 +148,7 @@ class TestRotation:
         assert got == [b"%d" % number for number in range(40)]
 
     def test_missing_file_during_rotation_loses_no_line(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"1\n")
         follower.poll()
@@ -163,7 +162,7 @@ class TestRotation:
         assert follower.poll() == [b"3"]
 
     def test_unterminated_line_of_rotated_file_is_returned(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"1\nlast")
         log.rotate()
@@ -171,7 +170,7 @@ class TestRotation:
         assert follower.poll() == [b"1", b"last", b"2"]
 
     def test_compressed_backups_are_read(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"0\n")
         follower.poll()
@@ -184,7 +183,7 @@ class TestRotation:
         assert follower.rotations == 3
 
     def test_a_compressed_file_is_read_in_parts(self, log: RotatingLog) -> None:
-        follower = following(log, most_bytes=10_000)
+        follower = make_follower(log, most_bytes=10_000)
         follower.poll()
         for number in range(20_000):
             log.write(b"%09d\n" % number)
@@ -199,7 +198,7 @@ class TestRotation:
         assert got == [*(b"%09d" % number for number in range(20_000)), b"end"]
 
     def test_damaged_backup_does_not_stop_reading(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"1\n")
         log.rotate()
@@ -210,7 +209,7 @@ class TestRotation:
         assert follower.poll()[-1:] == [b"2"]
 
     def test_deleted_backup_does_not_stop_reading(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"1\n")
         follower.poll()
@@ -224,7 +223,7 @@ class TestRotation:
         assert follower.poll() == [b"2", b"4"]
 
     def test_known_file_names_stay_bounded_over_many_rotations(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         got: list[bytes] = []
         for number in range(1200):
@@ -238,7 +237,7 @@ class TestRotation:
         assert len(follower._known) <= 1001
 
     def test_backups_of_other_logs_are_ignored(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         other = "other-2026-08-21T09-14-00.009.log", "operator-2026-08-21T09-14-00.009.txt", "operator-x.log"
         for name in other:
@@ -253,7 +252,7 @@ class TestTruncation:
     def test_an_emptied_file_is_read_from_its_start(self, log: RotatingLog) -> None:
         """As with copytruncate, where the writer appends."""
         log.path.write_bytes(b"1\n2\n")
-        follower = following(log, from_start=True)
+        follower = make_follower(log, from_start=True)
         assert follower.poll() == [b"1", b"2"]
         log.path.write_bytes(b"3\n")
         assert follower.poll() == [b"3"]
@@ -261,7 +260,7 @@ class TestTruncation:
 
     def test_truncation_is_detected_after_regrowth(self, log: RotatingLog) -> None:
         log.path.write_bytes(b"1\n")
-        follower = following(log, from_start=True)
+        follower = make_follower(log, from_start=True)
         follower.poll()
         log.path.write_bytes(b"2\n3\n4\n")
         assert follower.poll() == [b"2", b"3", b"4"]
@@ -271,7 +270,7 @@ class TestTruncation:
     def test_hole_of_zeros_after_truncation_is_no_line(self, log: RotatingLog, looks_between: bool) -> None:
         """Lumberjack does not open its file for appending."""
         log.write(b"a line of some length\n" * 10_000)
-        follower = following(log, from_start=True, most_bytes=1 << 24)
+        follower = make_follower(log, from_start=True, most_bytes=1 << 24)
         assert len(follower.poll()) == 10_000
         log.truncate()
         if looks_between:
@@ -282,7 +281,7 @@ class TestTruncation:
 
     def test_truncation_discards_the_partial_line(self, log: RotatingLog) -> None:
         log.path.write_bytes(b"1\nbeg")
-        follower = following(log, from_start=True)
+        follower = make_follower(log, from_start=True)
         follower.poll()
         log.path.write_bytes(b"2\n")
         assert follower.poll() == [b"2"]
@@ -290,7 +289,7 @@ class TestTruncation:
 
 class TestDeletion:
     def test_a_deleted_file_is_read_on_until_another_comes(self, log: RotatingLog) -> None:
-        follower = following(log)
+        follower = make_follower(log)
         follower.poll()
         log.write(b"1\n")
         follower.poll()
@@ -306,7 +305,7 @@ class TestDeletion:
 
     def test_folder_created_later_is_followed(self, tmp_path: Path) -> None:
         log = RotatingLog(tmp_path / "logs" / "operator.log")
-        follower = following(log)
+        follower = make_follower(log)
         assert follower.poll() == []
         log.path.parent.mkdir()
         log.write(b"1\n")
@@ -339,7 +338,7 @@ print(follower.poll(), follower.problem, flush=True)
 
 @pytest.fixture
 def open_folder() -> Iterator[Path]:
-    """A folder that all users may enter, which those of pytest are not."""
+    """A folder that all users may enter, unlike pytest's temporary folders."""
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         folder.chmod(0o755)
@@ -369,15 +368,15 @@ def test_an_unreadable_file_names_the_user_to_run_as(open_folder: Path) -> None:
 
 
 def test_at_most_one_file_stays_open(log: RotatingLog) -> None:
-    before = open_files()
-    follower = following(log, most_bytes=5)
+    before = count_open_files()
+    follower = make_follower(log, most_bytes=5)
     for number in range(50):
         log.write(b"%d\n" % number)
         log.rotate()
         if number % 2:
             log.compress()
         follower.poll()
-        assert open_files() <= before + 1
+        assert count_open_files() <= before + 1
     follower.close()
     log.close()
-    assert open_files() == before
+    assert count_open_files() == before

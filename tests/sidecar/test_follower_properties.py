@@ -12,7 +12,7 @@ from tests.sidecar.log_writer import RotatingLog
 
 
 class Following(RuleBasedStateMachine):
-    """A writer that does anything that happens to a log, and a follower that looks now and then."""
+    """Interleaves writes, rotations, truncations and deletions with a follower's polls."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -25,7 +25,7 @@ class Following(RuleBasedStateMachine):
 
     @initialize(most_bytes=st.sampled_from([1, 7, 40, 1000]), before=st.integers(0, 3), from_start=st.booleans())
     def begin(self, most_bytes: int, before: int, from_start: bool) -> None:
-        """Start the follower beside a log that may have lines."""
+        """Start the follower on a log that may already have lines."""
         self.append(before, 12)
         if not from_start:
             self.missed = before
@@ -33,7 +33,7 @@ class Following(RuleBasedStateMachine):
         self.got += self.follower.poll()
 
     def append(self, count: int, length: int) -> None:
-        """Write whole lines, behind a begun one."""
+        """Write whole lines, completing a partial line first."""
         for _ in range(count):
             line = b"%06d" % self.written + b"." * length + b"\n"
             self.log.write(self.rest or line)
@@ -43,7 +43,6 @@ class Following(RuleBasedStateMachine):
 
     @rule(count=st.integers(1, 5), length=st.integers(0, 60))
     def write(self, count: int, length: int) -> None:
-        """Write lines."""
         self.append(count, length)
 
     @rule(length=st.integers(1, 60))
@@ -56,7 +55,7 @@ class Following(RuleBasedStateMachine):
 
     @rule(compress=st.booleans())
     def rotate(self, compress: bool) -> None:
-        """Rename the file; lumberjack writes no line across two files."""
+        """Rotate between lines only: lumberjack never splits a line across files."""
         if self.log.path.exists() and not self.rest:
             self.log.rotate()
             if compress:
@@ -64,12 +63,12 @@ class Following(RuleBasedStateMachine):
 
     @rule()
     def look(self) -> None:
-        """Ask for lines once."""
+        """Poll once."""
         self.got += self.follower.poll()
 
     @rule()
     def look_until_nothing_is_new(self) -> None:
-        """Ask for lines until all are read."""
+        """Poll until all lines are read."""
         quiet = 0
         while quiet < 2:
             read = self.follower.bytes
@@ -80,7 +79,7 @@ class Following(RuleBasedStateMachine):
 
     @rule(appends=st.booleans())
     def truncate(self, appends: bool) -> None:
-        """Empty the file when all of it is read, whether or not the writer begins at its start again."""
+        """Truncate the fully read file; the writer restarts or keeps its offset."""
         self.look_until_nothing_is_new()
         if self.log.path.exists() and not self.rest:
             self.log.truncate()
@@ -89,7 +88,7 @@ class Following(RuleBasedStateMachine):
 
     @rule()
     def delete(self) -> None:
-        """Delete the file when all of it is read; the writer makes a new one."""
+        """Delete the fully read file; the next write creates a new one."""
         self.look_until_nothing_is_new()
         if self.log.path.exists() and not self.rest:
             self.log.path.unlink()
@@ -97,13 +96,12 @@ class Following(RuleBasedStateMachine):
 
     @invariant()
     def each_line_once_in_its_order(self) -> None:
-        """Nothing is lost, repeated or cut, up to where the follower is."""
+        """No line read so far is missing, repeated or cut."""
         numbers = [int(line[:6]) for line in self.got]
         assert numbers == list(range(self.missed, self.missed + len(numbers)))
         assert all(not line[6:].strip(b".") for line in self.got)
 
     def teardown(self) -> None:
-        """Give all files back."""
         try:
             if hasattr(self, "follower"):
                 self.look_until_nothing_is_new()

@@ -11,7 +11,7 @@ import pytest
 from advisor.sidecar.log.file_follower import FileFollower
 from tests.sidecar import log_writer
 
-# Megabytes; ADVISOR_TORTURE_MEGABYTES=2000 takes some half a minute and as much room in the folder of temporary files.
+# ADVISOR_TORTURE_MEGABYTES=2000 takes about half a minute and 2000 MB in the temporary folder.
 MEGABYTES = int(os.environ.get("ADVISOR_TORTURE_MEGABYTES", "100"))
 ROTATIONS = 20
 LINE_BYTES = 400

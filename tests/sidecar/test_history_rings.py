@@ -20,14 +20,13 @@ def line(
     identity: str = "a",
     controller: str = "raycluster",
 ) -> LogRecord:
-    """A record of one reconcile."""
     return LogRecord(
         time=time, subject=subject, controller=controller, namespace="ns", name=name, reconcile_id=identity
     )
 
 
 def totals(records: list[LogRecord]) -> dict[Key, KeyTotals]:
-    """What an analysis makes of records."""
+    """Return the totals by key that an analysis computes from the records."""
     digest = LogDigest()
     for record in records:
         digest.add(record)
@@ -36,7 +35,7 @@ def totals(records: list[LogRecord]) -> dict[Key, KeyTotals]:
 
 @st.composite
 def logs(draw: st.DrawFn) -> list[LogRecord]:
-    """A log in which reconciles of several keys run beside each other."""
+    """Draw a log with interleaved reconciles of several keys."""
     open_ids = dict.fromkeys(["one", "two", "three"], 0)
     subjects = st.sampled_from([Subject.LINE] * 6 + [Subject.POD_CREATED, Subject.ERROR, Subject.END])
     records = []

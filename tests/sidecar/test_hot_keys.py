@@ -6,34 +6,30 @@ from advisor.sidecar.views import HotKey, Reconcile
 from advisor.sources.kubernetes.kinds import ObservedObject, Writer
 
 START = 1_800_000_000.0
-NOBODY: Mapping[str, int] = {"raycluster": 0}
+NO_BACKLOG: Mapping[str, int] = {"raycluster": 0}
 
 
-def ran(keys: HotKeys, key: str, began: float, seconds: float, controller: str = "raycluster") -> None:
-    """A reconcile, with its time from the start on."""
+def add_reconcile(keys: HotKeys, key: str, began: float, seconds: float, controller: str = "raycluster") -> None:
+    """Add a finished reconcile; ``began`` is in seconds after START."""
     keys.add(Reconcile(controller=controller, key=key, began=START + began, ended=START + began + seconds))
 
 
-def look(
-    keys: HotKeys, at: float, running: Iterable[RunningReconcile] = (), waiting: Mapping[str, int] | None = NOBODY
+def list_hot_keys(
+    keys: HotKeys, at: float, running: Iterable[RunningReconcile] = (), waiting: Mapping[str, int] | None = NO_BACKLOG
 ) -> list[str]:
-    """The hot keys at a time."""
     return [hot_key.key for hot_key in keys.view(START + at, running, waiting)]
 
 
-def only(keys: HotKeys, at: float, running: Iterable[RunningReconcile] = ()) -> HotKey:
-    """The one hot key."""
-    (found,) = keys.view(START + at, running, NOBODY)
+def get_only_hot_key(keys: HotKeys, at: float, running: Iterable[RunningReconcile] = ()) -> HotKey:
+    (found,) = keys.view(START + at, running, NO_BACKLOG)
     return found
 
 
-def in_work(key: str, began: float, seen: float) -> RunningReconcile:
-    """A reconcile in progress."""
+def make_running(key: str, began: float, seen: float) -> RunningReconcile:
     return RunningReconcile("raycluster", key, START + began, START + seen)
 
 
-def written(keys: HotKeys, at: float, *writers: Writer, kind: str = "RayCluster", name: str = "hot") -> None:
-    """An update of an object."""
+def observe_update(keys: HotKeys, at: float, *writers: Writer, kind: str = "RayCluster", name: str = "hot") -> None:
     keys.observe_update(START + at, ObservedObject(kind=kind, namespace="a", name=name, writers=writers))
 
 
@@ -42,73 +38,73 @@ class TestComesOften:
         keys = HotKeys()
         named = {}
         for number in range(40 * 15):
-            ran(keys, "a/hot", number / 40, 0.0025)
+            add_reconcile(keys, "a/hot", number / 40, 0.0025)
             if number % 40 == 0:
-                named[number // 40] = look(keys, number / 40)
+                named[number // 40] = list_hot_keys(keys, number / 40)
         assert named[14] == ["a/hot"]
         assert named[3] == []
 
     def test_starting_cluster_is_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(60):
-            ran(keys, "a/new", number / 15, 0.03)
-        assert [look(keys, float(second)) for second in range(4, 60)] == [[]] * 56
+            add_reconcile(keys, "a/new", number / 15, 0.03)
+        assert [list_hot_keys(keys, float(second)) for second in range(4, 60)] == [[]] * 56
 
     def test_only_key_of_quiet_operator_is_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(60):
-            ran(keys, "a/service", 2.0 * number, 0.02)
-        assert look(keys, 120.0) == []
+            add_reconcile(keys, "a/service", 2.0 * number, 0.02)
+        assert list_hot_keys(keys, 120.0) == []
 
     def test_moderate_rate_with_costly_reconciles_is_hot(self) -> None:
         keys = HotKeys()
         for number in range(60):
-            ran(keys, "a/hot", number / 2, 0.1)
-        assert look(keys, 30.0) == ["a/hot"]
+            add_reconcile(keys, "a/hot", number / 2, 0.1)
+        assert list_hot_keys(keys, 30.0) == ["a/hot"]
 
     def test_many_equally_frequent_keys_are_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(6000):
-            ran(keys, f"a/rc-{number % 24}", number / 120, 0.007)
-        assert look(keys, 50.0) == []
+            add_reconcile(keys, f"a/rc-{number % 24}", number / 120, 0.007)
+        assert list_hot_keys(keys, 50.0) == []
 
 
 class TestTakesLong:
     def test_a_long_reconcile_counts_while_it_runs(self) -> None:
         keys = HotKeys()
-        assert look(keys, 3.0, [in_work("a/large", 0.0, 3.0)]) == []
-        assert look(keys, 8.0, [in_work("a/large", 0.0, 8.0)]) == ["a/large"]
+        assert list_hot_keys(keys, 3.0, [make_running("a/large", 0.0, 3.0)]) == []
+        assert list_hot_keys(keys, 8.0, [make_running("a/large", 0.0, 8.0)]) == ["a/large"]
 
     def test_silent_reconcile_counts_only_to_its_last_line(self) -> None:
         keys = HotKeys()
-        assert look(keys, 30.0, [in_work("a/silent", 0.0, 0.1)]) == []
+        assert list_hot_keys(keys, 30.0, [make_running("a/silent", 0.0, 0.1)]) == []
 
     def test_one_of_several_long_reconciles_is_not_hot(self) -> None:
         keys = HotKeys()
-        running = [in_work(f"a/rc-{number}", 0.0, 20.0) for number in range(4)]
-        assert look(keys, 20.0, running) == []
+        running = [make_running(f"a/rc-{number}", 0.0, 20.0) for number in range(4)]
+        assert list_hot_keys(keys, 20.0, running) == []
 
     def test_first_long_reconcile_is_not_hot_while_others_wait(self) -> None:
         keys = HotKeys()
-        running = [in_work("a/first", 0.0, 12.0)]
-        assert look(keys, 12.0, running, {"raycluster": 9}) == []
-        assert look(keys, 12.0, running, {}) == []
-        assert look(keys, 12.0, running, None) == []
-        assert look(keys, 12.0, running, {"raycluster": 0}) == ["a/first"]
+        running = [make_running("a/first", 0.0, 12.0)]
+        assert list_hot_keys(keys, 12.0, running, {"raycluster": 9}) == []
+        assert list_hot_keys(keys, 12.0, running, {}) == []
+        assert list_hot_keys(keys, 12.0, running, None) == []
+        assert list_hot_keys(keys, 12.0, running, {"raycluster": 0}) == ["a/first"]
 
     def test_recurring_dominant_key_is_hot_while_others_wait(self) -> None:
         keys = HotKeys()
         for turn in range(8):
-            ran(keys, "a/hot", 5.0 * turn, 4.0)
-            ran(keys, f"a/rc-{turn}", 5.0 * turn + 4.0, 1.0)
-        assert look(keys, 40.0, waiting={"raycluster": 5}) == ["a/hot"]
+            add_reconcile(keys, "a/hot", 5.0 * turn, 4.0)
+            add_reconcile(keys, f"a/rc-{turn}", 5.0 * turn + 4.0, 1.0)
+        assert list_hot_keys(keys, 40.0, waiting={"raycluster": 5}) == ["a/hot"]
 
     def test_last_key_of_busy_minute_is_not_hot(self) -> None:
         keys = HotKeys()
         for number in range(40):
-            ran(keys, f"a/rc-{number}", float(number), 1.0)
-        ran(keys, "a/last", 40.0, 12.0)
-        assert look(keys, 52.0) == []
+            add_reconcile(keys, f"a/rc-{number}", float(number), 1.0)
+        add_reconcile(keys, "a/last", 40.0, 12.0)
+        assert list_hot_keys(keys, 52.0) == []
 
 
 class TestHysteresis:
@@ -118,8 +114,8 @@ class TestHysteresis:
         for second in range(120):
             if second < 20 or 30 <= second < 50:
                 for number in range(20):
-                    ran(keys, "a/hot", second + number / 20, 0.005)
-            seen.append(look(keys, second + 1.0))
+                    add_reconcile(keys, "a/hot", second + number / 20, 0.005)
+            seen.append(list_hot_keys(keys, second + 1.0))
         first = seen.index(["a/hot"])
         changes = sum(before != after for before, after in pairwise(seen))
         assert first < 15
@@ -130,9 +126,9 @@ class TestHysteresis:
         keys = HotKeys()
         since = set()
         for number in range(40 * 40):
-            ran(keys, "a/hot", number / 40, 0.0025)
+            add_reconcile(keys, "a/hot", number / 40, 0.0025)
             if number % 40 == 39:
-                since |= {hot_key.since for hot_key in keys.view(START + (number + 1) / 40, (), NOBODY)}
+                since |= {hot_key.since for hot_key in keys.view(START + (number + 1) / 40, (), NO_BACKLOG)}
         assert len(since) == 1
         assert 5.0 <= since.pop() - START <= 12.0
 
@@ -141,34 +137,34 @@ class TestWhatIsTold:
     def test_busy_share_is_per_controller(self) -> None:
         keys = HotKeys()
         for number in range(200):
-            ran(keys, "a/hot", number / 10, 0.09)
-            ran(keys, f"a/job-{number % 50}", number / 10, 0.09, controller="rayjob")
+            add_reconcile(keys, "a/hot", number / 10, 0.09)
+            add_reconcile(keys, f"a/job-{number % 50}", number / 10, 0.09, controller="rayjob")
         found = keys.view(START + 20.0, (), {"raycluster": 0, "rayjob": 0})
         assert [(hot_key.controller, hot_key.key, hot_key.busy_share) for hot_key in found] == [
             ("raycluster", "a/hot", 1.0)
         ]
 
 
-def hot_and_written(keys: HotKeys) -> None:
-    """A key that is hot for twenty seconds."""
+def make_key_hot(keys: HotKeys) -> None:
+    """Make one key hot for twenty seconds."""
     for number in range(400):
-        ran(keys, "a/hot", number / 20, 0.01)
+        add_reconcile(keys, "a/hot", number / 20, 0.01)
 
 
 class TestWriters:
     def test_writer_is_the_manager_that_updates_most(self) -> None:
         keys = HotKeys()
-        hot_and_written(keys)
+        make_key_hot(keys)
         status = Writer("manager", START)
         for second in range(20):
-            written(keys, float(second), Writer("annotator", START + second), status)
-        found = only(keys, 20.0)
+            observe_update(keys, float(second), Writer("annotator", START + second), status)
+        found = get_only_hot_key(keys, 20.0)
         assert found.writer == "annotator"
 
     def test_updates_within_a_second_go_to_the_last_writers(self) -> None:
         """The times in managedFields have a resolution of one second."""
         keys = HotKeys()
-        hot_and_written(keys)
+        make_key_hot(keys)
         for number in range(400):
             second = START + number // 20
             managers = [Writer("annotator", second)]
@@ -176,31 +172,31 @@ class TestWriters:
                 managers.append(Writer("manager", second))
             else:
                 managers.append(Writer("manager", second - 1.0))
-            written(keys, number / 20, *managers)
-        found = only(keys, 20.0)
+            observe_update(keys, number / 20, *managers)
+        found = get_only_hot_key(keys, 20.0)
         assert found.writer == "annotator"
 
     def test_without_managers_the_writer_is_unknown(self) -> None:
         keys = HotKeys()
-        hot_and_written(keys)
-        written(keys, 1.0)
-        assert only(keys, 20.0).writer == ""
+        make_key_hot(keys)
+        observe_update(keys, 1.0)
+        assert get_only_hot_key(keys, 20.0).writer == ""
 
     def test_other_objects_do_not_set_the_writer(self) -> None:
         keys = HotKeys()
-        hot_and_written(keys)
-        written(keys, 1.0, Writer("x", START), name="hotter")
-        written(keys, 1.0, Writer("x", START), kind="Pod")
-        found = only(keys, 20.0)
+        make_key_hot(keys)
+        observe_update(keys, 1.0, Writer("x", START), name="hotter")
+        observe_update(keys, 1.0, Writer("x", START), kind="Pod")
+        found = get_only_hot_key(keys, 20.0)
         assert found.writer == ""
 
     def test_writer_is_found_among_many_objects_in_bounded_memory(self) -> None:
         keys = HotKeys()
-        hot_and_written(keys)
+        make_key_hot(keys)
         for number in range(5000):
-            written(keys, number / 250, Writer("other", START + number // 250), name=f"rc-{number}")
+            observe_update(keys, number / 250, Writer("other", START + number // 250), name=f"rc-{number}")
             if number % 10 == 0:
-                written(keys, number / 250, Writer("annotator", START + number // 250))
-        found = only(keys, 20.0)
+                observe_update(keys, number / 250, Writer("annotator", START + number // 250))
+        found = get_only_hot_key(keys, 20.0)
         assert found.writer == "annotator"
         assert len(keys._writers._last) <= 1024

@@ -30,7 +30,7 @@ KINDS = {kind for rules in RULES.values() for kind, _ in rules.watches}
 
 @dataclass
 class Player:
-    """The parts that a hot key's verdict needs, joined as in the sidecar."""
+    """The components of hot key detection, wired as in the sidecar."""
 
     keys: HotKeys = field(default_factory=HotKeys)
 
@@ -38,7 +38,6 @@ class Player:
         self.correlator = EventCorrelator(self.end_reconcile, KINDS)
 
     def end_reconcile(self, event: ReconcileEnded, _priority: str) -> None:
-        """Pass on a reconcile that has ended."""
         if event.late:
             return
         began = event.began
@@ -52,13 +51,12 @@ class Player:
         )
 
     def change(self, time: float, change: Change[ObservedObject]) -> None:
-        """Take in a change of an object."""
         self.correlator.change(time, change)
         if change.type is ChangeType.UPDATE and change.new is not None:
             self.keys.observe_update(time, change.new)
 
     def look(self, now: float) -> tuple[HotKey, ...]:
-        """The verdict."""
+        """Return the current hot keys."""
         running = [
             RunningReconcile(reconcile.controller, reconcile.key, reconcile.time, now if reconcile.exact else last)
             for reconcile, last in self.correlator.tracker.in_progress()
@@ -72,11 +70,11 @@ class Player:
 
 @cache
 def verdicts(folder: Path) -> tuple[tuple[float, tuple[HotKey, ...]], ...]:
-    """What is said at each second of a recording, and of the minute after it."""
-    return tuple(_played(folder))
+    """Return each second's hot keys, until a minute after the recording ends."""
+    return tuple(_play(folder))
 
 
-def _played(folder: Path) -> Iterator[tuple[float, tuple[HotKey, ...]]]:
+def _play(folder: Path) -> Iterator[tuple[float, tuple[HotKey, ...]]]:
     source = RecordingSource(folder)
     player = Player()
     store = source.series(Selection(GAUGE_NAMES, {}))
@@ -86,14 +84,14 @@ def _played(folder: Path) -> Iterator[tuple[float, tuple[HotKey, ...]]]:
     times = [*(time for time, _ in received), *(record.time for record in records)]
     begin, end = min(times), max(times) + AFTER_SECONDS
 
-    def acting(action: Callable[..., None], *arguments: object) -> Callable[[], None]:
+    def bind(action: Callable[..., None], *arguments: object) -> Callable[[], None]:
         return lambda: action(*arguments)
 
     streams: list[list[tuple[float, Callable[[], object]]]] = [
-        [(record.time, acting(player.correlator.record, record)) for record in records],
-        [(time, acting(player.change, time, change)) for time, change in received],
-        [(listed, acting(player.correlator.mark_listed, kind)) for kind in sorted(KINDS)],
-        [(time, acting(player.correlator.add_scrape, time, gauges)) for time, gauges in scrapes(store)],
+        [(record.time, bind(player.correlator.record, record)) for record in records],
+        [(time, bind(player.change, time, change)) for time, change in received],
+        [(listed, bind(player.correlator.mark_listed, kind)) for kind in sorted(KINDS)],
+        [(time, bind(player.correlator.add_scrape, time, gauges)) for time, gauges in scrapes(store)],
         [(second, lambda second=second: player.look(second)) for second in _seconds(begin, end)],
     ]
     numbers = count()
@@ -114,13 +112,13 @@ def _seconds(begin: float, end: float) -> Iterator[float]:
 
 
 def recordings(shared: Path) -> Iterator[tuple[Path, dict[str, Any]]]:
-    """All folders and what is right of them."""
+    """Yield each recording's folder and its expected.json."""
     for folder in shared_recordings(shared).values():
         yield folder, json.loads(folder.joinpath("expected.json").read_text())
 
 
 def is_hot(expected: dict[str, Any]) -> bool:
-    """Whether a hot key is the verdict, or would be right as well."""
+    """Whether hot-key is the expected verdict or an accepted alternative."""
     return "hot-key" in (expected.get("primary"), *expected.get("also_accept", ()))
 
 

@@ -36,33 +36,33 @@ def cluster(name: str = "one", **fields: object) -> ObservedObject:
 
 
 def pod(name: str, group: str = "g0", **fields: object) -> ObservedObject:
-    """A Pod of that RayCluster."""
+    """Build a Pod of the RayCluster `one`."""
     labels = {"ray.io/cluster": "one", "ray.io/group": group, "ray.io/node-type": group.removesuffix("group")}
     return ObservedObject(kind="Pod", namespace="team-a", name=name, labels=labels, **fields)
 
 
 class World:
-    """Objects and a log; a key is reconciled only after a change, or when it asked for it."""
+    """Drives a KeyState; keys are reconciled only after a change or requeue."""
 
     def __init__(self, state: KeyState | None = None) -> None:
         self.state = state or KeyState()
         self.operator = ReplayOperator(self.state)
 
     def has(self, now: float, *objects: ObservedObject) -> "World":
-        """These objects are so now."""
+        """Create or update objects, and run the reconciles that are due."""
         for obj in objects:
             self.operator.add_change(now, Change(ChangeType.UPDATE, None, obj))
         self.operator.advance(now)
         return self
 
     def lacks(self, now: float, *objects: ObservedObject) -> "World":
-        """These objects are gone."""
+        """Delete objects, and run the reconciles that are due."""
         for obj in objects:
             self.operator.add_change(now, Change(ChangeType.DELETE, obj, None))
         return self.has(now)
 
     def logs(self, time: float, subject: Subject, detail: str = "", name: str = "one") -> None:
-        """The log has a line about a RayCluster."""
+        """Add a log line about a RayCluster."""
         self.state.add_record(
             LogRecord(time=time, subject=subject, controller="raycluster", namespace="team-a", name=name, detail=detail)
         )
@@ -70,7 +70,7 @@ class World:
     def add_reconcile(
         self, began: float, key: str = KEY, controller: str = "raycluster", *, failed: bool = False
     ) -> None:
-        """A reconcile of a second has ended."""
+        """Add a finished reconcile that took one second."""
         self.state.add_reconcile(Reconcile(controller=controller, key=key, began=began, ended=began + 1, failed=failed))
 
     def view(self, now: float) -> KeyStateView:
@@ -82,13 +82,13 @@ class World:
         return list(Counter(self.view(now).blocked_keys).elements())
 
     def lag(self, now: float, controller: str = "raycluster") -> float:
-        """How a controller lags."""
+        """Return a controller's lag in seconds."""
         return self.view(now).lag_seconds[controller]
 
 
 @pytest.fixture
 def world() -> World:
-    """A ready RayCluster and two Pods, since long."""
+    """A ready RayCluster and two Pods, present since time 0."""
     return World().has(0.0, cluster(), pod("w1"), pod("w2"))
 
 

@@ -27,8 +27,8 @@ CONTENT = (
 )
 
 
-class Run:
-    """A reader in a thread, and what it has told."""
+class ReaderThread:
+    """Runs a log reader in a thread."""
 
     def __init__(self, reader: LogReader) -> None:
         self.reader = reader
@@ -37,14 +37,13 @@ class Run:
         self.thread.start()
 
     def end(self) -> None:
-        """Stop it, and wait."""
+        """Stop the reader and wait for its thread."""
         self.stop.set()
         self.thread.join(HANG_SECONDS)
         assert not self.thread.is_alive()
 
 
 def subjects(batches: Sequence[LogBatch]) -> list[Subject]:
-    """Subjects of all records told."""
     return [record.subject for batch in batches for record in batch.records]
 
 
@@ -52,7 +51,7 @@ class TestReading:
     def test_a_file_is_read_as_it_grows(self, tmp_path: Path) -> None:
         path, received = tmp_path / "operator.log", list[LogBatch]()
         path.write_bytes(line(1, "Reconciling Ingress") + b"no JSON\n")
-        run = Run(LogReader(lambda: FileFollower(path, from_start=True), [received.append], CpuBudget(4.0)))
+        run = ReaderThread(LogReader(lambda: FileFollower(path, from_start=True), [received.append], CpuBudget(4.0)))
         until(lambda: subjects(received) == [Subject.LINE])
         with path.open("ab") as file:
             file.write(line(2, "Unconditional requeue after", seconds=300) + CONTENT)
@@ -65,13 +64,13 @@ class TestReading:
         assert run.reader.problem == ""
 
     def test_missing_file_is_reported_once(self, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-        run = Run(LogReader(lambda: FileFollower(tmp_path / "no.log", from_start=True), [], CpuBudget()))
+        run = ReaderThread(LogReader(lambda: FileFollower(tmp_path / "no.log", from_start=True), [], CpuBudget()))
         until(lambda: "does not exist yet" in run.reader.problem)
         run.end()
         assert sum("does not exist yet" in line for line in caplog.messages) == 1
 
     def test_unknown_log_format_shows_a_line(self) -> None:
-        run = Run(LogReader(lambda: StreamFollower(lambda _: iter([b"one two\n"] * 3)), [], CpuBudget(4.0)))
+        run = ReaderThread(LogReader(lambda: StreamFollower(lambda _: iter([b"one two\n"] * 3)), [], CpuBudget(4.0)))
         run.thread.join(HANG_SECONDS)
         assert "one two" in run.reader.problem
         assert run.reader.lines == {"parsed": 0, "unreadable": 3, "dropped": 0}
@@ -79,7 +78,7 @@ class TestReading:
     def test_reader_ends_with_its_stream(self) -> None:
         received = list[LogBatch]()
         pieces = [line(1, "Reconciling Ingress"), line(2, "updateRayClusterStatus")]
-        run = Run(LogReader(lambda: StreamFollower(lambda _: iter(pieces)), [received.append], CpuBudget(4.0)))
+        run = ReaderThread(LogReader(lambda: StreamFollower(lambda _: iter(pieces)), [received.append], CpuBudget(4.0)))
         run.thread.join(HANG_SECONDS)
         assert not run.thread.is_alive()
         assert subjects(received) == [Subject.LINE, Subject.LAST_LINE]
@@ -102,7 +101,9 @@ class TestReading:
         path.write_bytes(line(1, "Reconciling Ingress") * 20_000)
         budget = CpuBudget(0.001, burst_seconds=0.001, longest_pause_seconds=0.2)
         received = list[LogBatch]()
-        run = Run(LogReader(lambda: FileFollower(path, from_start=True, most_bytes=10_000), [received.append], budget))
+        run = ReaderThread(
+            LogReader(lambda: FileFollower(path, from_start=True, most_bytes=10_000), [received.append], budget)
+        )
         until(lambda: budget.throttled_seconds > 0.3)
         assert run.reader.is_behind
         run.end()

@@ -16,28 +16,27 @@ from tests.sidecar.sidecar_views import KUBERAY, durations, full, key_total, pri
 from tests.support import Golden
 
 
-def text_of(view: SidecarView, max_series: int = MAX_SERIES) -> str:
-    """What a scrape gets."""
+def render_metrics(view: SidecarView, max_series: int = MAX_SERIES) -> str:
+    """Render a view in the Prometheus text format."""
     registry = CollectorRegistry()
     registry.register(SidecarCollector(lambda: view, max_series))
     return generate_latest(registry).decode()
 
 
-def series_of(view: SidecarView, max_series: int = MAX_SERIES) -> dict[str, float]:
-    """Every series by name and labels as written, none of them twice."""
-    lines = [line.rpartition(" ") for line in text_of(view, max_series).splitlines() if not line.startswith("#")]
+def collect_series(view: SidecarView, max_series: int = MAX_SERIES) -> dict[str, float]:
+    """Return values by series name and labels; assert that none repeats."""
+    lines = [line.rpartition(" ") for line in render_metrics(view, max_series).splitlines() if not line.startswith("#")]
     found = {key: float(value) for key, _, value in lines}
     assert len(found) == len(lines)
     return found
 
 
-def names_of(view: SidecarView) -> set[str]:
-    """Names of its series."""
-    return {key.partition("{")[0] for key in series_of(view)}
+def collect_names(view: SidecarView) -> set[str]:
+    return {key.partition("{")[0] for key in collect_series(view)}
 
 
 def without_watches() -> SidecarView:
-    """Log and scrapes only."""
+    """Build a view from log and scrapes only."""
     whole = full()
     assert whole.own is not None
     return SidecarView(
@@ -59,7 +58,7 @@ def without_watches() -> SidecarView:
 
 
 def on_classic_queue() -> SidecarView:
-    """An operator whose queue has no priorities."""
+    """Build a view of an operator whose queue has no priorities."""
     return SidecarView(
         shadows=(
             ShadowView(
@@ -85,7 +84,7 @@ def on_classic_queue() -> SidecarView:
     ],
 )
 def test_exposition_matches_golden(golden: Golden, name: str, view: SidecarView) -> None:
-    golden.check(f"sidecar/{name}.txt", text_of(view))
+    golden.check(f"sidecar/{name}.txt", render_metrics(view))
 
 
 def test_unknown_figures_are_absent_not_zero() -> None:
@@ -98,8 +97,8 @@ def test_unknown_figures_are_absent_not_zero() -> None:
         "kuberay_advisor_shadow_depth_error",
         "kuberay_advisor_generation_lag_seconds",
     }
-    assert names_of(without_watches()) & absent == set()
-    assert names_of(full()) >= absent
+    assert collect_names(without_watches()) & absent == set()
+    assert collect_names(full()) >= absent
 
 
 def test_unused_priority_has_only_its_depth_error() -> None:
@@ -120,7 +119,7 @@ def test_unused_priority_has_only_its_depth_error() -> None:
         queue_quality=Quality.ESTIMATED,
         time_quality=Quality.EXACT,
     )
-    found = [key for key in series_of(SidecarView(shadows=(shadow,))) if 'priority="-100"' in key]
+    found = [key for key in collect_series(SidecarView(shadows=(shadow,))) if 'priority="-100"' in key]
     assert found == ['kuberay_advisor_shadow_depth_error{controller="rayjob",priority="-100"}']
 
 
@@ -132,12 +131,12 @@ def test_no_ready_key_is_age_zero() -> None:
         queue_quality=Quality.ESTIMATED,
         time_quality=Quality.EXACT,
     )
-    ages = [value for key, value in series_of(SidecarView(shadows=(shadow,))).items() if "oldest_ready_age" in key]
+    ages = [value for key, value in collect_series(SidecarView(shadows=(shadow,))).items() if "oldest_ready_age" in key]
     assert ages == [0]
 
 
 def test_worst_case_fits_in_500_series() -> None:
-    found = series_of(worst_case())
+    found = collect_series(worst_case())
     assert len(found) <= 500
     assert found["kuberay_advisor_sidecar_series_dropped"] == 0
     busy = [key for key in found if key.startswith("kuberay_advisor_key_busy_seconds_total")]
@@ -146,8 +145,8 @@ def test_worst_case_fits_in_500_series() -> None:
 
 def test_lightest_keys_are_dropped_first() -> None:
     view = worst_case()
-    found = series_of(view, 450)
-    whole = series_of(view)
+    found = collect_series(view, 450)
+    whole = collect_series(view)
     assert len(found) <= 450
     missing = whole.keys() - found.keys()
     assert {key.partition("{")[0] for key in missing} == {
@@ -166,29 +165,29 @@ def test_lightest_keys_are_dropped_first() -> None:
 
 def test_buckets_are_dropped_after_keys() -> None:
     view = worst_case((*KUBERAY, "raycronjob", "networkpolicy", "raycluster-mtls"))
-    found = series_of(view)
+    found = collect_series(view)
     assert len(found) <= 500
     buckets = [key for key in found if "_bucket{" in key]
     assert buckets
     assert all('le="+Inf"' in key for key in buckets)
     assert [key for key in found if key.startswith("kuberay_advisor_reconcile_time_seconds_sum")]
     assert [key for key in found if key.startswith("kuberay_advisor_key_busy") and "key-19" in key]
-    wanted = len(series_of(view, 10_000))
+    wanted = len(collect_series(view, 10_000))
     assert found["kuberay_advisor_sidecar_series_dropped"] == wanted - len(found)
 
 
 @pytest.mark.parametrize("limit", [30, 60, 120, 240, 300, 400, 499])
 def test_series_limit_always_holds(limit: int) -> None:
     view = worst_case()
-    found = series_of(view, limit)
+    found = collect_series(view, limit)
     assert len(found) <= limit
-    wanted = len(series_of(view, 10_000))
+    wanted = len(collect_series(view, 10_000))
     assert found["kuberay_advisor_sidecar_series_dropped"] == wanted - len(found)
     assert "kuberay_advisor_sidecar_log_lag_seconds" in found
 
 
 def test_own_controllers_have_fewer_buckets_with_same_sums() -> None:
-    found = series_of(full())
+    found = collect_series(full())
     own = 'controller="advisor-raycluster"'
     time = "controller_runtime_reconcile_time_seconds"
     assert found[f'{time}_bucket{{{own},le="0.1"}}'] == 2
@@ -200,13 +199,13 @@ def test_own_controllers_have_fewer_buckets_with_same_sums() -> None:
 def test_slow_reconcile_counts_in_the_last_bucket() -> None:
     view = full()
     slow = replace(view.controllers[0].reconcile_time, buckets=(1, *(0 for _ in range(38)), 4, 2))
-    found = series_of(replace(view, controllers=(replace(view.controllers[0], reconcile_time=slow),)))
+    found = collect_series(replace(view, controllers=(replace(view.controllers[0], reconcile_time=slow),)))
     buckets = [value for key, value in found.items() if key.startswith("controller_runtime_reconcile_time_seconds_b")]
     assert buckets == [1, 7]
 
 
 def test_keys_of_the_embedded_operator_have_no_series() -> None:
-    assert not [key for key in series_of(full()) if "object_name" in key and "advisor-" in key]
+    assert not [key for key in collect_series(full()) if "object_name" in key and "advisor-" in key]
 
 
 def test_at_most_ten_hot_keys_are_exposed() -> None:
@@ -220,7 +219,7 @@ def test_at_most_ten_hot_keys_are_exposed() -> None:
         )
         for number in range(30)
     ]
-    found = series_of(SidecarView(hot_keys=hot))
+    found = collect_series(SidecarView(hot_keys=hot))
     names = [key for key in found if key.startswith("kuberay_advisor_hot_key")]
     assert len(names) == 10
     assert any('object_name="k29"' in key for key in names)
@@ -228,12 +227,12 @@ def test_at_most_ten_hot_keys_are_exposed() -> None:
 
 
 def test_both_parsers_read_every_series() -> None:
-    text = text_of(full())
+    text = render_metrics(full())
     parser = ExpositionParser(None, "here:1")
     parser.feed(text.encode())
     ours = parser.finish()
     assert ours.malformed == 0
-    assert len(ours.samples) == len(series_of(full()))
+    assert len(ours.samples) == len(collect_series(full()))
     samples = [sample for family in text_string_to_metric_families(text) for sample in family.samples]
     assert 'odd"na\\me' in {sample.labels.get("object_name") for sample in samples}
     assert len(samples) == len(ours.samples)
@@ -273,7 +272,7 @@ def test_each_family_is_described_once() -> None:
 
 def test_every_documented_family_is_exposed() -> None:
     view = full()
-    exposed_names = {name.removesuffix("_bucket") for name in names_of(view)}
+    exposed_names = {name.removesuffix("_bucket") for name in collect_names(view)}
     assert {family.name for family in ALL} <= exposed_names
 
 
@@ -282,7 +281,7 @@ def test_remaining_keys_are_exposed_as_other() -> None:
         keys=KeysView(totals=(), rest=(key_total("raycluster", "", 4),), error_seconds={"raycluster": 0.25})
     )
     other = '{controller="raycluster",object_name="other",object_namespace=""}'
-    assert series_of(view) == {
+    assert collect_series(view) == {
         f"kuberay_advisor_key_busy_seconds_total{other}": 2,
         f"kuberay_advisor_key_reconciles_total{other}": 40,
         f"kuberay_advisor_key_errors_total{other}": 4,

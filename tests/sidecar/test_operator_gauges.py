@@ -7,7 +7,6 @@ from advisor.sources.metrics.exposition_parser import Sample
 
 
 def sample(series: str, value: float, /, **labels: str) -> Sample:
-    """One sample."""
     return Sample(series, tuple(sorted(labels.items())), value)
 
 

@@ -28,7 +28,7 @@ GIB = 1 << 30
 
 
 def make_program(end_seconds: float = HANG_SECONDS) -> tuple[str, ...]:
-    """The command, with so much time for its parts to end after a signal, and no forced exit before that."""
+    """Build the command; components get ``end_seconds`` to stop, without forced exit."""
     code = (
         "from advisor.cli import main; from advisor.sidecar import process; import sys, advisor.cli.serving.sidecar;"
         f"process._END_SECONDS = {end_seconds};"
@@ -40,22 +40,20 @@ def make_program(end_seconds: float = HANG_SECONDS) -> tuple[str, ...]:
 PROGRAM = (sys.executable, "-c", "from advisor.cli import main; main()", "sidecar")
 
 
-class HandClock(Clock):
-    """Its time is set by hand, for all threads; pauses are short."""
+class ManualClock(Clock):
+    """A clock that the test sets for all threads; pauses are short."""
 
     now = 1000.0
 
     def monotonic(self) -> float:
-        """The time as set."""
         return self.now
 
     def pause(self, stop: threading.Event, seconds: float) -> bool:
-        """Wait a moment."""
         return stop.wait(0.01)
 
 
 def status(port: int, path: str) -> int:
-    """What the sidecar answers; 0 where it does not."""
+    """Return the HTTP status, or 0 if the sidecar is unreachable."""
     connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request("GET", path)
@@ -68,7 +66,7 @@ def status(port: int, path: str) -> int:
 
 @contextmanager
 def sidecar(*args: str, end_seconds: float = HANG_SECONDS) -> Iterator[tuple["subprocess.Popen[str]", int]]:
-    """The program as a process that serves, and its port."""
+    """Start the sidecar, wait until it serves, and yield process and port."""
     port = free_port()
     command = [*make_program(end_seconds), "--no-watch", "--listen", f"127.0.0.1:{port}", *args]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
@@ -79,7 +77,7 @@ def sidecar(*args: str, end_seconds: float = HANG_SECONDS) -> Iterator[tuple["su
             process.kill()
 
 
-def ended(process: "subprocess.Popen[str]", number: signal.Signals = signal.SIGTERM) -> tuple[int, str]:
+def stop_process(process: "subprocess.Popen[str]", number: signal.Signals = signal.SIGTERM) -> tuple[int, str]:
     """Send a signal; return the exit code and the standard error."""
     process.send_signal(number)
     code = process.wait(HANG_SECONDS)
@@ -94,16 +92,16 @@ class TestLifeOfTheProcess:
             serving(answer(b"workqueue_depth 1\n")) as target,
             sidecar("--operator-metrics", target.url) as (process, _),
         ):
-            code, said = ended(process, number)
-        assert (code, said) == (0, "")
+            code, stderr = stop_process(process, number)
+        assert (code, stderr) == (0, "")
 
     @pytest.mark.process_coverage
     def test_process_ends_while_a_scrape_hangs(self) -> None:
         with serving(hang) as target, sidecar("--operator-metrics", target.url, end_seconds=0.2) as (process, _):
             until(lambda: target.requests)
-            code, said = ended(process)
+            code, stderr = stop_process(process)
         assert code == 0
-        assert said == Mentions("scraper ... in time")
+        assert stderr == Mentions("scraper ... in time")
 
     @pytest.mark.process_coverage
     def test_unreachable_operator_is_logged_once_and_sidecar_is_ready(self) -> None:
@@ -114,11 +112,11 @@ class TestLifeOfTheProcess:
         ):
             until(lambda: re.search(r'scrapes_total{outcome="failed"} (?![012]\.)', get(own_port, "/metrics")[1]))
             assert (status(own_port, "/healthz"), status(own_port, "/readyz")) == (200, 200)
-            code, said = ended(process)
+            code, stderr = stop_process(process)
         assert code == 0
-        assert len(said.splitlines()) == 1
+        assert len(stderr.splitlines()) == 1
         expected = rf"\S+Z WARNING \S+ scraping http://127\.0\.0\.1:{port}/metrics: Connection refused\n"
-        assert re.fullmatch(expected, said)
+        assert re.fullmatch(expected, stderr)
 
     def test_missing_log_file_makes_the_sidecar_unready(self, tmp_path: Path) -> None:
         log = tmp_path / "operator.log"
@@ -131,11 +129,11 @@ class TestLifeOfTheProcess:
             until(lambda: status(port, "/readyz") == 200)
             log.unlink()
             until(lambda: status(port, "/readyz") == 503)
-            _, said = ended(process)
-        assert str(log) in said
+            _, stderr = stop_process(process)
+        assert str(log) in stderr
 
     def test_missing_log_file_is_unhealthy_after_the_grace_time(self, tmp_path: Path) -> None:
-        clock = HandClock()
+        clock = ManualClock()
         life = Lifecycle(GIB, clock)
         settings = Settings(log_file=tmp_path / "operator.log", watch=False, host="127.0.0.1", port=0)
         parts = [part for part in assemble_sidecar(settings, life) if part.name in {"log", "server"}]
@@ -178,12 +176,12 @@ class TestLifeOfTheProcess:
         command = [sys.executable, "-c", program, "sidecar", "--no-watch", "--listen", f"127.0.0.1:{port}"]
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
             until(lambda: status(port, "/healthz") == 200)
-            code, _ = ended(process)
+            code, _ = stop_process(process)
         assert code == 0
 
 
-class Part:
-    """A component that does as a test says."""
+class FakeComponent:
+    """A component that runs a given function and counts its runs."""
 
     def __init__(self, name: str, act: Callable[[threading.Event], None]) -> None:
         self.name = name
@@ -191,18 +189,15 @@ class Part:
         self.runs = 0
 
     def run(self, stop: threading.Event) -> None:
-        """Act."""
         self.runs += 1
         self._act(stop)
 
 
 def fail(_: threading.Event) -> None:
-    """Fail at once."""
     raise ValueError("out of order")
 
 
 def wait(stop: threading.Event) -> None:
-    """Work until the end."""
     stop.wait()
 
 
@@ -211,21 +206,21 @@ class TestRun:
         self, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
     ) -> None:
         monkeypatch.setattr("advisor.sidecar.process._FIRST_PAUSE_SECONDS", 0.05)
-        good, bad = Part("good", wait), Part("bad", fail)
-        asked: SimpleQueue[None] = SimpleQueue()
+        good, bad = FakeComponent("good", wait), FakeComponent("bad", fail)
+        stop_requests: SimpleQueue[None] = SimpleQueue()
         lives: list[Lifecycle] = []
 
-        def parts(_: Settings, life: Lifecycle) -> list[Part]:
+        def parts(_: Settings, life: Lifecycle) -> list[FakeComponent]:
             lives.append(life)
             return [bad, good]
 
         def end_later() -> None:
             until(lambda: bad.runs >= 4)
-            asked.put(None)
+            stop_requests.put(None)
 
         helper = threading.Thread(target=end_later)
         helper.start()
-        assert run(Settings(), asked, parts) == 0
+        assert run(Settings(), stop_requests, parts) == 0
         helper.join()
         assert good.runs == 1
         failures = lives[0].self_view().component_failures
@@ -234,7 +229,7 @@ class TestRun:
         assert Mentions("bad ... 0.2 s ... out of order") in caplog.messages
 
     def test_finished_part_is_not_restarted(self) -> None:
-        part = Part("stdin", lambda _: None)
+        part = FakeComponent("stdin", lambda _: None)
         supervisor = Supervisor(part, threading.Event())
         supervisor.start()
         assert supervisor.join(HANG_SECONDS)
@@ -252,7 +247,7 @@ class TestRun:
                 stop.set()
             raise ValueError("out of order")
 
-        supervisor = Supervisor(Part("bad", fail_four_times), stop, lambda: next(times))
+        supervisor = Supervisor(FakeComponent("bad", fail_four_times), stop, lambda: next(times))
         supervisor.start()
         assert supervisor.join(HANG_SECONDS)
         pauses = [text.split(" restarts in ")[1].split(" s:")[0] for text in caplog.messages]
@@ -262,7 +257,7 @@ class TestRun:
         for name in ("_FIRST_PAUSE_SECONDS", "_LONGEST_PAUSE_SECONDS"):
             monkeypatch.setattr(f"advisor.sidecar.process.{name}", 3600.0)
         stop = threading.Event()
-        supervisor = Supervisor(Part("bad", fail), stop)
+        supervisor = Supervisor(FakeComponent("bad", fail), stop)
         supervisor.start()
         until(lambda: supervisor.failures)
         stop.set()

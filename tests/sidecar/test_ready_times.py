@@ -14,7 +14,7 @@ from tests.sidecar.test_key_state import World, cluster, pod
 
 @pytest.fixture
 def world() -> World:
-    """A ready RayCluster, since long."""
+    """A RayCluster that has been ready since time 0."""
     return World().has(0.0, cluster())
 
 
@@ -26,7 +26,7 @@ def test_new_cluster_time_is_divided_by_pods_including_head() -> None:
     done = replace(new, observed_generation=1, desired_workers=3, ready_workers=3, state="ready")
     world.has(108.25, done)
     assert world.view(109.0).ready_seconds_per_pod == {"raycluster": 2.0}
-    # Once ready, further changes are no new time.
+    # Changes after the cluster is ready add no measurement.
     world.has(110.0, replace(done, ready_workers=2)).has(120.0, done)
     assert world.view(120.0).ready_seconds_per_pod == {"raycluster": 2.0}
 

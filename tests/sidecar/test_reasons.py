@@ -191,7 +191,7 @@ def test_events_of_every_page_are_counted(tmp_path):
 
 def test_workloads_are_watched_in_older_api_version(tmp_path, capfd):
     api = ApiServer()
-    api.refuse = lambda asked: 404 if "v1beta2" in asked.path else None
+    api.refuse = lambda request: 404 if "v1beta2" in request.path else None
     api.put(raw("RayJob", "job", generation=1, creationTimestamp=stamp(1800)))
     condition = {"type": "QuotaReserved", "status": "False", "reason": "Pending", "lastTransitionTime": stamp(1800)}
     condition["message"] = "couldn't assign flavors to pod set head: insufficient unused quota for cpu"
@@ -235,4 +235,4 @@ def test_crash_is_counted_without_previous_log_or_watches(tmp_path):
     metrics = f"http://127.0.0.1:{free_port()}/metrics"
     with watching(api, tmp_path, metrics, "--no-watch", "--log-pod", SELECTOR) as address:
         until(lambda: list_blocked(address) == {("Operator", "operator-crashes"): 1})
-    assert all("/namespaces/kuberay/" in asked.path for asked in api.asked)
+    assert all("/namespaces/kuberay/" in request.path for request in api.asked)

@@ -8,7 +8,7 @@ from advisor.sidecar.shadow.reconcile_tracker import Gauges, ReconcileEnded, Rec
 
 
 def span(seconds: float, *, late: bool = False) -> ReconcileEnded:
-    """A reconcile whose lines span so long."""
+    """Build a reconcile whose log lines span ``seconds``."""
     return ReconcileEnded(
         ReconcileStarted(10.0, "raycluster", "ns/a", exact=False),
         10.0 + seconds,
@@ -19,7 +19,7 @@ def span(seconds: float, *, late: bool = False) -> ReconcileEnded:
 
 
 def scrape(seconds: float | None) -> Gauges:
-    """A scrape of the operator's own sum."""
+    """Build gauges with the operator's total reconcile time."""
     return Gauges(reconcile_seconds=seconds)
 
 

@@ -41,14 +41,14 @@ def line(
 
 @dataclass
 class World:
-    """A tracker and what it gave."""
+    """A tracker and the starts and ends that it reported."""
 
     tracker: ReconcileTracker = field(default_factory=ReconcileTracker)
     began: list[ReconcileStarted] = field(default_factory=list)
     ended: list[ReconcileEnded] = field(default_factory=list)
 
     def take(self, *records: LogRecord) -> list[ReconcileEnded]:
-        """Feed it records; what they ended."""
+        """Add log records; return the reconciles that they ended."""
         number = len(self.ended)
         for record in records:
             for event in self.tracker.take(record):
@@ -59,17 +59,17 @@ class World:
         return self.ended[number:]
 
     def active(self, controller: str) -> int:
-        """How many reconciles of a controller are in progress."""
+        """Count a controller's reconciles in progress."""
         return sum(began.controller == controller for began, _ in self.tracker.in_progress())
 
     def add_scrape(self, time: float, active: float, controller: str = CLUSTERS) -> list[ReconcileEnded]:
-        """Show it how many workers are busy; what that ended."""
+        """Report the number of busy workers; return the reconciles that ended."""
         found = list(self.tracker.add_scrape(time, controller, active))
         self.ended += found
         return found
 
     def tick(self, now: float) -> list[ReconcileEnded]:
-        """Let time pass; what that ended."""
+        """Advance the time; return the reconciles that ended."""
         found = list(self.tracker.tick(now))
         self.ended += found
         return found
@@ -77,22 +77,21 @@ class World:
 
 @pytest.fixture
 def world() -> World:
-    """An empty one."""
     return World()
 
 
 def start(time: float, name: str, identity: str) -> LogRecord:
-    """A verbose start."""
+    """Build the verbose log's start marker."""
     return line(time, name, identity, Subject.START, exact=True)
 
 
 def end(time: float, name: str, identity: str, *, delay: float | None = None, detail: str = "") -> LogRecord:
-    """A verbose end."""
+    """Build the verbose log's end marker."""
     return line(time, name, identity, Subject.END, delay=delay, detail=detail, exact=True)
 
 
 def last_line(time: float, name: str, identity: str, delay: float | None = 2.0) -> LogRecord:
-    """The line that usually is the last at info level."""
+    """Build a reconcile's usual last line at info level."""
     return line(time, name, identity, Subject.LAST_LINE, delay=delay)
 
 

@@ -17,8 +17,8 @@ from advisor.sources.logs.operator_log import LogParser
 from tests.sidecar.replay import DepthRow, Replay, WaitRow, replay
 from tests.support import ROOT, shared_recordings
 
-ISSUE: Final = ("restart-resync", "saturated-one-worker", "verbose-log")
-"""Recordings for which the bars are promised."""
+REFERENCE: Final = ("restart-resync", "saturated-one-worker", "verbose-log")
+"""Recordings that must meet the promised tolerances."""
 OTHERS: Final = (
     "after-ten-workers",
     "api-server-overloaded-429",
@@ -50,39 +50,39 @@ SMALL: Final = (
     ROOT / "tests" / "data" / "recordings" / "hot-key-big-scale-up",
     ROOT / "tests" / "data" / "recordings" / "verbose-log",
 )
-"""Recordings that come with the tests."""
-COUNT_BAR: Final = 0.05
-DEPTH_BAR: Final = 0.1
-WAIT_BAR: Final = 0.1
-OTHERS_WAIT_BAR: Final = 0.15
-QUEUE: Final = 10
-"""Ready keys from which on there is a queue whose depth is worth a comparison."""
-WAIT_SECONDS: Final = 0.5
-"""The mean wait from which on it is worth one."""
+"""Recordings that are in the repository."""
+COUNT_TOLERANCE: Final = 0.05
+DEPTH_TOLERANCE: Final = 0.1
+WAIT_TOLERANCE: Final = 0.1
+OTHERS_WAIT_TOLERANCE: Final = 0.15
+MIN_PEAK_DEPTH: Final = 10
+"""Minimum peak of ready keys for a comparison of depths."""
+MIN_WAIT_SECONDS: Final = 0.5
+"""Minimum mean wait for a comparison of waits."""
 NEAR_SECONDS: Final = 0.05
-"""How far apart two tell the same thing, each with its own delay."""
+"""Allowed time offset between two sources that report the same event."""
 TICK_SECONDS: Final = 0.001
 """The log's times are cut to milliseconds."""
 
 replayed: Final = cache(replay)
 
 
-def depth_errors(seen: Replay) -> dict[tuple[str, str], tuple[float, float]]:
-    """By controller and priority with a queue: the largest depth, and the mean of how far the shadow is off."""
+def depth_errors(result: Replay) -> dict[tuple[str, str], tuple[float, float]]:
+    """Return peak depth and mean shadow error by backlogged controller and priority."""
     rows: defaultdict[tuple[str, str], list[DepthRow]] = defaultdict(list)
-    for row in seen.depths:
+    for row in result.depths:
         rows[row.controller, row.priority].append(row)
     found = {
         which: (max(pair.own for pair in depths), sum(abs(pair.own - pair.shadow) for pair in depths) / len(depths))
         for which, depths in rows.items()
     }
-    return {which: (peak, error) for which, (peak, error) in found.items() if peak >= QUEUE}
+    return {which: (peak, error) for which, (peak, error) in found.items() if peak >= MIN_PEAK_DEPTH}
 
 
-def wait_totals(seen: Replay) -> dict[str, WaitRow]:
-    """What was counted between the first and the last scrape, by controller that did anything."""
+def wait_totals(result: Replay) -> dict[str, WaitRow]:
+    """Return each active controller's counter increases from first to last scrape."""
     rows: defaultdict[str, list[WaitRow]] = defaultdict(list)
-    for row in seen.waits:
+    for row in result.waits:
         rows[row.controller].append(row)
     totals = {
         name: WaitRow(
@@ -98,28 +98,28 @@ def wait_totals(seen: Replay) -> dict[str, WaitRow]:
     return {name: row for name, row in totals.items() if row.own_reconciles or row.reconciles}
 
 
-def check_counts(seen: Replay) -> None:
-    """The shadow has seen as many reconciles begin as the operator has counted."""
-    totals = wait_totals(seen)
+def check_counts(result: Replay) -> None:
+    """Assert that the shadow's reconcile count matches the operator's."""
+    totals = wait_totals(result)
     assert totals
     for name, row in totals.items():
-        assert row.reconciles == pytest.approx(row.own_reconciles, rel=COUNT_BAR), name
+        assert row.reconciles == pytest.approx(row.own_reconciles, rel=COUNT_TOLERANCE), name
 
 
-def check_depths(seen: Replay, *, has_queue: bool) -> None:
-    """The shadow's depth at scrapes is that of the gauge, by priority."""
-    found = depth_errors(seen)
+def check_depths(result: Replay, *, has_queue: bool) -> None:
+    """Assert that the shadow's depth by priority matches the operator's gauge."""
+    found = depth_errors(result)
     assert bool(found) is has_queue
     for which, (peak, error) in found.items():
-        assert error <= DEPTH_BAR * peak, which
+        assert error <= DEPTH_TOLERANCE * peak, which
 
 
-def check_waits(seen: Replay, bar: float) -> None:
-    """Waits of all priorities together give the operator's own mean, where it is worth a comparison."""
-    for name, row in wait_totals(seen).items():
+def check_waits(result: Replay, tolerance: float) -> None:
+    """Assert that the shadow's mean wait matches the operator's, unless negligible."""
+    for name, row in wait_totals(result).items():
         own = row.own_seconds / max(row.own_reconciles, 1)
-        if own > WAIT_SECONDS:
-            assert row.seconds / row.reconciles == pytest.approx(own, rel=bar), name
+        if own > MIN_WAIT_SECONDS:
+            assert row.seconds / row.reconciles == pytest.approx(own, rel=tolerance), name
 
 
 QUEUELESS: Final = frozenset(
@@ -137,53 +137,52 @@ class TestRecordings:
         with_log = {
             name for name, recording in shared_recordings(shared).items() if (recording / "operator.log.gz").is_file()
         }
-        assert with_log == {*ISSUE, *OTHERS}
+        assert with_log == {*REFERENCE, *OTHERS}
 
-    @pytest.mark.parametrize("name", ISSUE + OTHERS)
+    @pytest.mark.parametrize("name", REFERENCE + OTHERS)
     def test_reconcile_count_matches_the_operator(self, shared: Path, name: str) -> None:
         check_counts(replayed(shared_recordings(shared)[name]))
 
-    @pytest.mark.parametrize("name", ISSUE + OTHERS)
+    @pytest.mark.parametrize("name", REFERENCE + OTHERS)
     def test_depth_by_priority_matches_the_operator(self, shared: Path, name: str) -> None:
         check_depths(replayed(shared_recordings(shared)[name]), has_queue=name.removesuffix("-1.8.0") not in QUEUELESS)
 
-    @pytest.mark.parametrize("name", ISSUE)
+    @pytest.mark.parametrize("name", REFERENCE)
     def test_mean_wait_is_within_10_percent(self, shared: Path, name: str) -> None:
-        seen = replayed(shared_recordings(shared)[name])
-        (row,) = wait_totals(seen).values()
-        assert row.own_seconds / row.own_reconciles > WAIT_SECONDS
-        check_waits(seen, WAIT_BAR)
+        result = replayed(shared_recordings(shared)[name])
+        (row,) = wait_totals(result).values()
+        assert row.own_seconds / row.own_reconciles > MIN_WAIT_SECONDS
+        check_waits(result, WAIT_TOLERANCE)
 
     @pytest.mark.parametrize("name", OTHERS)
     def test_mean_wait_of_other_recordings_is_within_15_percent(self, shared: Path, name: str) -> None:
-        check_waits(replayed(shared_recordings(shared)[name]), OTHERS_WAIT_BAR)
+        check_waits(replayed(shared_recordings(shared)[name]), OTHERS_WAIT_TOLERANCE)
 
 
 class TestSmallRecordings:
-    """The same where nothing but the repository is there."""
+    """The same checks on the recordings in the repository."""
 
     @pytest.mark.parametrize("folder", SMALL, ids=lambda path: path.name)
     def test_counts_depths_and_waits_match_the_operator(self, folder: Path) -> None:
-        seen = replayed(folder)
-        check_counts(seen)
-        check_depths(seen, has_queue=folder.name.removesuffix("-1.8.0") not in QUEUELESS)
-        check_waits(seen, WAIT_BAR)
+        result = replayed(folder)
+        check_counts(result)
+        check_depths(result, has_queue=folder.name.removesuffix("-1.8.0") not in QUEUELESS)
+        check_waits(result, WAIT_TOLERANCE)
 
     def test_depth_is_not_compared_before_the_first_list(self) -> None:
-        seen = replayed(ROOT / "tests" / "data" / "recordings" / "hot-key-big-scale-up")
-        first = min(row.time for row in seen.waits)
-        assert first not in {row.time for row in seen.depths}
-        assert first + 5 > min(row.time for row in seen.depths)
+        result = replayed(ROOT / "tests" / "data" / "recordings" / "hot-key-big-scale-up")
+        first = min(row.time for row in result.waits)
+        assert first not in {row.time for row in result.depths}
+        assert first + 5 > min(row.time for row in result.depths)
 
 
 def verbose_lines(folder: Path) -> list[bytes]:
-    """Lines of the verbose stream."""
     with gzip.open(folder / "operator.stdout.log.gz") as file:
         return file.read().splitlines()
 
 
 def info_records(folder: Path) -> list[LogRecord]:
-    """Records of the log file, or of what it would hold: the verbose stream's lines of the usual levels."""
+    """Parse the log file, or else the verbose stream without debug levels."""
     path = folder / "operator.log.gz"
     if path.is_file():
         with gzip.open(path) as file:
@@ -195,10 +194,10 @@ def info_records(folder: Path) -> list[LogRecord]:
     return list(LogParser().records(lines))
 
 
-def by_key(seen: Replay) -> tuple[Counter[str], Counter[str]]:
-    """Reconciles of RayClusters, and milliseconds that they took, by key."""
+def sum_by_key(result: Replay) -> tuple[Counter[str], Counter[str]]:
+    """Return reconcile counts and total milliseconds by RayCluster key."""
     counts, milliseconds = Counter[str](), Counter[str]()
-    for event, _ in seen.ended:
+    for event, _ in result.ended:
         assert event.began.controller == "raycluster"
         counts[event.began.key] += 1
         milliseconds[event.began.key] += round((event.time - event.began.time) * 1000)
@@ -207,25 +206,25 @@ def by_key(seen: Replay) -> tuple[Counter[str], Counter[str]]:
 
 @pytest.fixture(params=["small", "shared"])
 def verbose(request: pytest.FixtureRequest, data: Path) -> Path:
-    """The recording with a verbose log: what comes with the tests of it, and the whole."""
+    """The recording with a verbose log: the repository's excerpt, then the whole."""
     root: Path = data if request.param == "small" else request.getfixturevalue("shared")
     return root / "recordings" / "verbose-log"
 
 
 @pytest.fixture
 def exact(verbose: Path) -> Replay:
-    """The verbose stream, played."""
+    """A replay of the verbose stream."""
     return replayed(verbose)
 
 
 @pytest.fixture
 def bounded(verbose: Path) -> Replay:
-    """The log file, played."""
+    """A replay of the info-level log."""
     return replay(verbose, log=info_records(verbose))
 
 
 class TestInfoLevel:
-    """What the log file tells of each key, against the exact markers of the verbose stream."""
+    """Per-key figures from the info-level log, against the verbose stream's markers."""
 
     def test_only_the_verbose_stream_is_exact(self, exact: Replay, bounded: Replay) -> None:
         assert {event.exact for event, _ in exact.ended} == {True}
@@ -233,13 +232,13 @@ class TestInfoLevel:
         assert len(exact.ended) > 100
 
     def test_reconciles_by_key_match_the_verbose_log(self, exact: Replay, bounded: Replay) -> None:
-        (wanted, _), (found, _) = by_key(exact), by_key(bounded)
+        (wanted, _), (found, _) = sum_by_key(exact), sum_by_key(bounded)
         assert found.keys() == wanted.keys()
         for key, number in wanted.items():
-            assert found[key] == pytest.approx(number, rel=COUNT_BAR), key
+            assert found[key] == pytest.approx(number, rel=COUNT_TOLERANCE), key
 
     def test_busy_time_by_key_is_within_its_bounds(self, exact: Replay, bounded: Replay) -> None:
-        (counts, wanted), (_, found) = by_key(exact), by_key(bounded)
+        (counts, wanted), (_, found) = sum_by_key(exact), sum_by_key(bounded)
         unattributed = bounded.accounting["raycluster"].unattributed_seconds
         assert unattributed is not None
         assert unattributed > 0.0
@@ -251,26 +250,25 @@ class TestInfoLevel:
         assert sum(found.values()) < sum(wanted.values())
 
     def test_exact_times_leave_nothing_unattributed(self, exact: Replay) -> None:
-        (counts, _), unattributed = by_key(exact), exact.accounting["raycluster"].unattributed_seconds
+        (counts, _), unattributed = sum_by_key(exact), exact.accounting["raycluster"].unattributed_seconds
         assert unattributed is not None
         assert unattributed <= sum(counts.values()) * TICK_SECONDS
 
     def test_log_file_alone_gives_depths_and_waits(self, bounded: Replay) -> None:
         check_counts(bounded)
         check_depths(bounded, has_queue=True)
-        check_waits(bounded, WAIT_BAR)
+        check_waits(bounded, WAIT_TOLERANCE)
 
 
 Ready = dict[str, int]
 
 
 def ready_keys(correlator: EventCorrelator, controller: str) -> Ready:
-    """Ready keys and their priorities."""
     return {record.key: record.priority for record in correlator.controller(controller)._queue.ready()}
 
 
-def contents(folder: Path) -> Iterator[QueueContent]:
-    """What the verbose stream says that queues hold."""
+def read_queue_dumps(folder: Path) -> Iterator[QueueContent]:
+    """Yield the queue dumps of the verbose stream."""
     for line in verbose_lines(folder):
         if is_queue_content(line):
             found = queue_content(line)
@@ -279,10 +277,10 @@ def contents(folder: Path) -> Iterator[QueueContent]:
 
 
 class TestQueueContent:
-    """The shadow's ready keys against those that the operator wrote into its verbose log."""
+    """The shadow's keys, against the queue dumps of the verbose log."""
 
     def test_ready_keys_match_the_queue_dump(self, verbose: Path) -> None:
-        received = list(contents(verbose))
+        received = list(read_queue_dumps(verbose))
         around: defaultdict[int, list[Ready]] = defaultdict(list)
 
         def look(number: int, correlator: EventCorrelator) -> None:
@@ -301,13 +299,13 @@ class TestQueueContent:
                 assert wanted.get(key) in [ready.get(key) for ready in around[number]], key
 
     def test_waiting_keys_match_the_queue_dump(self, verbose: Path) -> None:
-        received = list(contents(verbose))
+        received = list(read_queue_dumps(verbose))
         found = 0
 
-        def look(one: QueueContent, correlator: EventCorrelator) -> None:
+        def look(content: QueueContent, correlator: EventCorrelator) -> None:
             nonlocal found
-            queue = correlator.controller(one.controller)._queue
-            for item in one.items:
+            queue = correlator.controller(content.controller)._queue
+            for item in content.items:
                 if item.ready_at is not None:
                     found += 1
                     due_ns = queue.waits_until_ns(item.key)
@@ -321,11 +319,11 @@ class TestQueueContent:
     def test_shadow_equals_the_dump_after_taking_it_over(self, verbose: Path) -> None:
         found: list[tuple[Ready, Ready]] = []
 
-        def take_over(one: QueueContent, correlator: EventCorrelator) -> None:
-            correlator.content(one)
-            wanted = {item.key: item.priority for item in one.items if item.ready_at is None}
-            found.append((ready_keys(correlator, one.controller), wanted))
+        def take_over(dump: QueueContent, correlator: EventCorrelator) -> None:
+            correlator.content(dump)
+            wanted = {item.key: item.priority for item in dump.items if item.ready_at is None}
+            found.append((ready_keys(correlator, dump.controller), wanted))
 
-        replay(verbose, looks=[(content.time, partial(take_over, content)) for content in contents(verbose)])
+        replay(verbose, looks=[(content.time, partial(take_over, content)) for content in read_queue_dumps(verbose)])
         assert found
         assert all(mine == wanted for mine, wanted in found)

@@ -10,19 +10,18 @@ from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
 
 def exposition(*samples: tuple[str, dict[str, str], float]) -> Exposition:
-    """One answer with some samples."""
     return Exposition(
         [Sample(name, tuple(sorted(labels.items())), value) for name, labels, value in samples], {}, 0, ended=True
     )
 
 
 def gauges(**values: float) -> Exposition:
-    """One answer with samples without labels."""
+    """Build an exposition of unlabelled samples."""
     return exposition(*((name, {}, value) for name, value in values.items()))
 
 
-def held(ring: Ring) -> dict[str, list[tuple[float, float]]]:
-    """Times and values by name."""
+def read_samples(ring: Ring) -> dict[str, list[tuple[float, float]]]:
+    """Return the ring's times and values by series name."""
     return {series.name: list(zip(series.times, series.values, strict=True)) for series in ring.series()}
 
 
@@ -32,7 +31,7 @@ class TestRing:
         ring.take(10.0, gauges(a=1.0, b=2.0))
         ring.take(15.0, gauges(a=3.0))
         ring.take(20.0, gauges(b=4.0, a=5.0))
-        assert held(ring) == {"a": [(10.0, 1.0), (15.0, 3.0), (20.0, 5.0)], "b": [(10.0, 2.0), (20.0, 4.0)]}
+        assert read_samples(ring) == {"a": [(10.0, 1.0), (15.0, 3.0), (20.0, 5.0)], "b": [(10.0, 2.0), (20.0, 4.0)]}
         assert (ring.span(), ring.sample_count, ring.refused) == ((10.0, 20.0), 5, 0)
 
     def test_labels_distinguish_series(self) -> None:
@@ -63,12 +62,12 @@ class TestRing:
     def test_last_scrape_is_always_kept(self) -> None:
         ring = Ring(RingBounds(most_samples=1))
         ring.take(1.0, gauges(a=1.0, b=2.0))
-        assert held(ring) == {"a": [(1.0, 1.0)], "b": [(1.0, 2.0)]}
+        assert read_samples(ring) == {"a": [(1.0, 1.0)], "b": [(1.0, 2.0)]}
 
     def test_a_scrape_with_too_many_series_is_cut(self) -> None:
         ring = Ring(RingBounds(most_series=3))
         ring.take(1.0, gauges(a=1.0, b=1.0, c=1.0, d=1.0, e=1.0))
-        assert set(held(ring)) == {"a", "b", "c"}
+        assert set(read_samples(ring)) == {"a", "b", "c"}
         assert ring.refused == 2
 
     def test_changing_labels_stay_within_the_byte_bound(self) -> None:
@@ -82,7 +81,7 @@ class TestRing:
         ring = Ring()
         for time in (100.0, 105.0, 110.0, 102.0, 107.0):
             ring.take(time, gauges(a=time))
-        assert held(ring) == {"a": [(100.0, 100.0), (102.0, 102.0), (107.0, 107.0)]}
+        assert read_samples(ring) == {"a": [(100.0, 100.0), (102.0, 102.0), (107.0, 107.0)]}
 
     def test_resize_shrinks_and_regrows_the_ring(self) -> None:
         ring = Ring(RingBounds(seconds=100.0))
@@ -124,7 +123,7 @@ class TestRing:
         writer = threading.Thread(target=write)
         writer.start()
         while not done.is_set():
-            found = held(ring)
+            found = read_samples(ring)
             assert found.get("a") == found.get("b")
         writer.join()
 

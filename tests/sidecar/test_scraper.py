@@ -29,13 +29,13 @@ from tests.support import HANG_SECONDS, until
 
 
 def process(start: float, cpu: float, depth: float = 1.0) -> bytes:
-    """What an operator answers, as far as a restart goes."""
+    """Build a metrics response with the series that reveal a restart."""
     text = f"process_start_time_seconds {start}\nprocess_cpu_seconds_total {cpu}\nworkqueue_depth {depth}\n"
     return text.encode()
 
 
 class SharedClock(Clock):
-    """Moves only when a server's thread says so."""
+    """A clock that only the server's thread advances."""
 
     now = 1000.0
 
@@ -43,24 +43,22 @@ class SharedClock(Clock):
         return self.now
 
 
-class Listening:
-    """Remembers what it is told, and ends the scraping after a number of scrapes."""
+class Listener:
+    """Records scrapes and restarts; stops the scraper after ``max_scrapes``."""
 
-    def __init__(self, most: int = 1) -> None:
+    def __init__(self, max_scrapes: int = 1) -> None:
         self.stop = threading.Event()
         self.scrapes: list[tuple[float, Exposition]] = []
         self.events: list[str] = []
-        self._most = most
+        self._max_scrapes = max_scrapes
 
     def take(self, time: float, exposition: Exposition) -> None:
-        """One scrape."""
         self.scrapes.append((time, exposition))
         self.events.append("scrape")
-        if len(self.scrapes) == self._most:
+        if len(self.scrapes) == self._max_scrapes:
             self.stop.set()
 
     def add_restart(self, time: float) -> None:
-        """A new process."""
         self.events.append(f"restarted {time:g}")
 
     def names(self) -> list[set[str]]:
@@ -68,21 +66,21 @@ class Listening:
         return [{sample.name for sample in exposition.samples} for _, exposition in self.scrapes]
 
 
-def scraped(
+def run_scraper(
     behave: Behaviour, count: int, clock: Clock | None = None, selection: Selection = SELECTION
-) -> tuple[Listening, Scraper]:
-    """Whoever listened, and the scraper, after so many scrapes that succeeded."""
-    listening = Listening(count)
+) -> tuple[Listener, Scraper]:
+    """Run ``count`` successful scrapes; return the listener and the scraper."""
+    listener = Listener(count)
     with serving(behave) as server:
         scraper = Scraper(
             server.endpoint,
             selection,
-            on_scrape=[listening.take],
-            on_restart=[listening.add_restart],
+            on_scrape=[listener.take],
+            on_restart=[listener.add_restart],
             clock=clock or FastClock(),
         )
-        scraper.run(listening.stop)
-    return listening, scraper
+        scraper.run(listener.stop)
+    return listener, scraper
 
 
 class TestRestartWatch:
@@ -106,22 +104,22 @@ class TestRestartWatch:
 
 class TestScraper:
     def test_each_scrape_is_delivered_with_its_start_time(self) -> None:
-        listening, scraper = scraped(sequence(snapshots()), 4)
-        times = [time for time, _ in listening.scrapes]
+        listener, scraper = run_scraper(sequence(snapshots()), 4)
+        times = [time for time, _ in listener.scrapes]
         assert [round(time - times[0], 3) for time in times] == [0.0, 5.0, 10.0, 15.0]
         assert times[0] == 1_795_980_685.564
-        assert all("process_start_time_seconds" in names for names in listening.names())
+        assert all("process_start_time_seconds" in names for names in listener.names())
         assert (scraper.ok, scraper.failed, scraper.error) == (4, 0, "")
 
     def test_interval_counts_from_start_to_start(self) -> None:
         class Slow(FastClock):
             def monotonic(self) -> float:
-                """Each look takes 4 ms."""
+                """Advance by 4 ms on each call."""
                 self.move(0.004)
                 return self.now
 
-        listening, scraper = scraped(answer(process(1.0, 1.0)), 5, Slow())
-        times = [time for time, _ in listening.scrapes]
+        listener, scraper = run_scraper(answer(process(1.0, 1.0)), 5, Slow())
+        times = [time for time, _ in listener.scrapes]
         gaps = {round(later - before, 1) for before, later in pairwise(times)}
         assert gaps <= {5.0, 6.0}
         assert scraper.seconds > 0.0
@@ -133,10 +131,10 @@ class TestScraper:
             clock.now += 0.25
             send(handler, process(1.0, 1.0))
 
-        listening = Listening(2)
+        listener = Listener(2)
         with serving(slow) as server:
             scraper = Scraper(
-                server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), on_scrape=[listening.take], clock=clock
+                server.endpoint, SELECTION, rules=PacingRules(cpu_share=0.02), on_scrape=[listener.take], clock=clock
             )
             scraper.once()
             assert scraper.interval_seconds == 5.0
@@ -146,24 +144,24 @@ class TestScraper:
     def test_restart_is_reported_before_its_scrape(self) -> None:
         now = FastClock().wall()
         bodies = [process(now - 100.0, 9.0), process(now - 100.0, 9.5), process(now + 7.0, 0.1)]
-        listening, _ = scraped(sequence(bodies), 4)
-        assert listening.events == ["scrape", "scrape", f"restarted {now + 7.0:g}", "scrape", "scrape"]
+        listener, _ = run_scraper(sequence(bodies), 4)
+        assert listener.events == ["scrape", "scrape", f"restarted {now + 7.0:g}", "scrape", "scrape"]
 
     def test_no_start_time_gives_no_restart_events(self) -> None:
-        listening, _ = scraped(answer(b"workqueue_depth 1\n"), 3)
-        assert listening.events == ["scrape"] * 3
+        listener, _ = run_scraper(answer(b"workqueue_depth 1\n"), 3)
+        assert listener.events == ["scrape"] * 3
 
     def test_many_object_series_are_read_less_often(self) -> None:
         objects = b"".join(
             b'kuberay_cluster_info{name="rc-%d",owner_kind="None"} 1\n' % number for number in range(9000)
         )
-        listening, _ = scraped(answer(process(1.0, 1.0) + objects), 60)
-        wide = ["kuberay_cluster_info" in names for names in listening.names()]
+        listener, _ = run_scraper(answer(process(1.0, 1.0) + objects), 60)
+        wide = ["kuberay_cluster_info" in names for names in listener.names()]
         assert wide[:4] == [False, False, True, False]
         assert 1 < sum(wide) < 40
-        assert all("workqueue_depth" in names for names in listening.names())
+        assert all("workqueue_depth" in names for names in listener.names())
         counts = {
-            s.value for _, received in listening.scrapes for s in received.samples if s.name == "kuberay_cluster_info"
+            s.value for _, received in listener.scrapes for s in received.samples if s.name == "kuberay_cluster_info"
         }
         assert counts == {9000.0}
 
@@ -183,9 +181,9 @@ class TestScraper:
 
     def test_few_object_series_are_read_every_time(self) -> None:
         body = b'workqueue_depth 1\nkuberay_cluster_info{name="rc"} 1\n'
-        listening, _ = scraped(answer(body), 10)
+        listener, _ = run_scraper(answer(body), 10)
         narrow, wide = {"workqueue_depth"}, {"workqueue_depth", "kuberay_cluster_info"}
-        assert listening.names() == [narrow] * 2 + [wide] * 8
+        assert listener.names() == [narrow] * 2 + [wide] * 8
 
 
 class TestFailures:
@@ -203,11 +201,11 @@ class TestFailures:
         ],
     )
     def test_bad_response_is_counted_and_not_delivered(self, behave: Behaviour, error: str) -> None:
-        listening = Listening()
+        listener = Listener()
         with serving(behave) as server:
-            scraper = Scraper(server.endpoint, SELECTION, on_scrape=[listening.take])
+            scraper = Scraper(server.endpoint, SELECTION, on_scrape=[listener.take])
             scraper.once()
-        assert listening.scrapes == []
+        assert listener.scrapes == []
         assert (scraper.error, scraper.failed) == (Mentions(error), 1)
 
     def test_refused_connection_is_logged_once_at_default_interval(self, caplog: pytest.LogCaptureFixture) -> None:
@@ -227,8 +225,8 @@ class TestFailures:
             send(handler, process(1.0, 1.0), status=200 if len(handler.server.requests) > 1 else 500)
 
         with caplog.at_level(logging.WARNING):
-            listening, scraper = scraped(second, 1)
-        assert len(listening.scrapes) == 1
+            listener, scraper = run_scraper(second, 1)
+        assert len(listener.scrapes) == 1
         assert scraper.error == ""
         assert caplog.records[-1].message.endswith(": succeeds again")
 
@@ -242,20 +240,20 @@ class TestFailures:
         assert scraper.interval_seconds > 20.0
 
     def test_failing_listener_affects_neither_others_nor_interval(self) -> None:
-        listening = Listening(3)
+        listener = Listener(3)
         clock = FastClock()
 
         def fail(*_: object) -> None:
             raise RuntimeError("no")
 
         with serving(answer(process(1.0, 1.0))) as server:
-            scraper = Scraper(server.endpoint, SELECTION, on_scrape=[fail, listening.take], clock=clock)
-            _again_until(listening.stop, lambda: scraper.run(listening.stop))
-        times = [time for time, _ in listening.scrapes]
+            scraper = Scraper(server.endpoint, SELECTION, on_scrape=[fail, listener.take], clock=clock)
+            _repeat_until(listener.stop, lambda: scraper.run(listener.stop))
+        times = [time for time, _ in listener.scrapes]
         assert [round(time - times[0], 3) for time in times] == [0.0, 5.0, 10.0]
 
     def test_failing_restart_listener_does_not_lose_the_scrape(self) -> None:
-        listening = Listening(2)
+        listener = Listener(2)
 
         def fail(_: float) -> None:
             raise RuntimeError("no")
@@ -263,16 +261,16 @@ class TestFailures:
         now = FastClock().wall()
         with serving(sequence([process(now - 9.0, 5.0), process(now + 1.0, 0.0)])) as server:
             scraper = Scraper(
-                server.endpoint, SELECTION, on_scrape=[listening.take], on_restart=[fail], clock=FastClock()
+                server.endpoint, SELECTION, on_scrape=[listener.take], on_restart=[fail], clock=FastClock()
             )
             scraper.once()
             with pytest.raises(RuntimeError):
                 scraper.once()
-        assert len(listening.scrapes) == 2
+        assert len(listener.scrapes) == 2
 
 
-def _again_until(stop: threading.Event, act: Callable[[], object]) -> None:
-    """Do it again and again, as whoever supervises does."""
+def _repeat_until(stop: threading.Event, act: Callable[[], object]) -> None:
+    """Call ``act`` until stopped, ignoring RuntimeError as a supervisor would."""
     while not stop.is_set():
         with suppress(RuntimeError):
             act()

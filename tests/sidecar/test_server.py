@@ -30,33 +30,31 @@ CHANGE = ObjectChange(t=1.5, event="ADDED", kind="Pod", namespace="a", name="b",
 
 
 @dataclass
-class Answer:
-    """What a server answered."""
-
+class Response:
     status: int
     headers: dict[str, str]
     body: bytes
 
     @property
     def text(self) -> str:
-        """The body, unpacked."""
+        """The body, decompressed and decoded."""
         packed = self.headers.get("Content-Encoding") == "gzip"
         return (gzip.decompress(self.body) if packed else self.body).decode()
 
 
-def ask(port: int, path: str, method: str = "GET", **headers: str) -> Answer:
-    """One request; keywords are headers, with _ for -."""
+def send_request(port: int, path: str, method: str = "GET", **headers: str) -> Response:
+    """Send one request; keywords are headers, with _ for -."""
     connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     try:
         connection.request(method, path, headers={name.replace("_", "-"): value for name, value in headers.items()})
         response = connection.getresponse()
-        return Answer(response.status, dict(response.headers), response.read())
+        return Response(response.status, dict(response.headers), response.read())
     finally:
         connection.close()
 
 
-def raw(port: int, data: bytes, seconds: float = HANG_SECONDS) -> bytes:
-    """All that comes back for some bytes."""
+def send_raw(port: int, data: bytes, seconds: float = HANG_SECONDS) -> bytes:
+    """Send raw bytes; return everything received until the connection closes."""
     with socket.create_connection(("127.0.0.1", port), timeout=seconds) as connection:
         connection.sendall(data)
         found = b""
@@ -67,7 +65,7 @@ def raw(port: int, data: bytes, seconds: float = HANG_SECONDS) -> bytes:
 
 @dataclass
 class State:
-    """What the server under test is told by the rest of the process."""
+    """The process state and data that the server exposes."""
 
     alive: bool = True
     ready: bool = False
@@ -78,7 +76,7 @@ class State:
 
 @contextmanager
 def running(run: Callable[[threading.Event], None]) -> Iterator[None]:
-    """Something that serves, while the block lasts."""
+    """Run a server loop in a thread."""
     stop = threading.Event()
     thread = threading.Thread(target=run, args=(stop,))
     thread.start()
@@ -92,33 +90,33 @@ def running(run: Callable[[threading.Event], None]) -> Iterator[None]:
 
 @contextmanager
 def serving(state: State) -> Iterator[Server]:
-    """The sidecar's server, while the block lasts."""
-    telling = ServedData(
+    """Run the sidecar's server on a free port."""
+    served_data = ServedData(
         registry=state.registry,
         held=state.held,
         is_alive=lambda: state.alive,
         is_ready=lambda: state.ready,
         problem=lambda: state.problem,
     )
-    server = Server("127.0.0.1", 0, telling)
+    server = Server("127.0.0.1", 0, served_data)
     with running(server.run):
         yield server
 
 
 @contextmanager
 def answering(answer: Callable[[Request], None]) -> Iterator[BoundedServer]:
-    """A server that has one answer, at /a."""
+    """Run a server whose only route is /a."""
     server = BoundedServer("127.0.0.1", 0, {"/a": answer})
     with running(server.serve):
         yield server
 
 
-def registry() -> CollectorRegistry:
-    """A counter and a gauge."""
-    made = CollectorRegistry()
-    Counter("things", "Things.", registry=made).inc(3)
-    Gauge("depth", "Depth.", ["controller"], registry=made).labels("raycluster").set(7)
-    return made
+def make_registry() -> CollectorRegistry:
+    """Build a registry with a counter and a gauge."""
+    registry = CollectorRegistry()
+    Counter("things", "Things.", registry=registry).inc(3)
+    Gauge("depth", "Depth.", ["controller"], registry=registry).labels("raycluster").set(7)
+    return registry
 
 
 class TestHealth:
@@ -127,55 +125,68 @@ class TestHealth:
         with serving(state) as server:
             found = []
             for state.alive, state.ready in ((True, False), (True, True), (False, True)):
-                found.append((ask(server.port, "/healthz").status, ask(server.port, "/readyz").status))
+                found.append(
+                    (send_request(server.port, "/healthz").status, send_request(server.port, "/readyz").status)
+                )
             state.ready, state.problem = False, "the log is missing"
-            reasons = {ask(server.port, path).text for path in ("/healthz", "/readyz")}
+            reasons = {send_request(server.port, path).text for path in ("/healthz", "/readyz")}
         assert found == [(200, 503), (200, 200), (503, 200)]
         assert reasons == {"the log is missing\n"}
 
     def test_index_lists_working_paths(self) -> None:
         with serving(State()) as server:
-            answer = ask(server.port, "/")
+            answer = send_request(server.port, "/")
             paths = answer.text.split()[2:]
-            assert [ask(server.port, path).status for path in paths] == [200, 200, 200, 503, 200, 200, 200, 200, 200]
+            assert [send_request(server.port, path).status for path in paths] == [
+                200,
+                200,
+                200,
+                503,
+                200,
+                200,
+                200,
+                200,
+                200,
+            ]
         assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
 
 
 class TestMetrics:
     def test_metrics_default_to_the_text_format(self) -> None:
-        with serving(State(registry=registry())) as server:
-            answer = ask(server.port, "/metrics")
+        with serving(State(registry=make_registry())) as server:
+            answer = send_request(server.port, "/metrics")
         assert answer.headers["Content-Type"] == "text/plain; version=0.0.4; charset=utf-8"
         assert "things_total 3.0\n" in answer.text
         assert 'depth{controller="raycluster"} 7.0\n' in answer.text
 
     def test_accept_header_selects_openmetrics(self) -> None:
-        with serving(State(registry=registry())) as server:
-            answer = ask(server.port, "/metrics", Accept="application/openmetrics-text;version=1.0.0,text/plain;q=0.5")
+        with serving(State(registry=make_registry())) as server:
+            answer = send_request(
+                server.port, "/metrics", Accept="application/openmetrics-text;version=1.0.0,text/plain;q=0.5"
+            )
         assert answer.headers["Content-Type"].startswith("application/openmetrics-text; version=1.0.0")
         assert answer.text.endswith("# EOF\n")
 
     def test_metrics_are_gzipped_on_request(self) -> None:
-        with serving(State(registry=registry())) as server:
-            packed = ask(server.port, "/metrics", Accept_Encoding="gzip, deflate")
-            plain = ask(server.port, "/metrics")
+        with serving(State(registry=make_registry())) as server:
+            packed = send_request(server.port, "/metrics", Accept_Encoding="gzip, deflate")
+            plain = send_request(server.port, "/metrics")
         assert packed.headers["Content-Encoding"] == "gzip"
         lines = [line for line in plain.text.splitlines() if "_created" not in line]
         assert [line for line in packed.text.splitlines() if "_created" not in line] == lines
 
     def test_query_string_is_ignored(self) -> None:
-        with serving(State(registry=registry())) as server:
-            assert "depth" in ask(server.port, "/metrics?name[]=things_total").text
+        with serving(State(registry=make_registry())) as server:
+            assert "depth" in send_request(server.port, "/metrics?name[]=things_total").text
 
     def test_failing_collector_is_logged_and_server_continues(self, caplog: pytest.LogCaptureFixture) -> None:
         class Failing(Collector):
             def collect(self) -> Iterator[Metric]:
-                """Raise."""
                 raise RuntimeError("no")
 
         with serving(State(registry=Failing())) as server, caplog.at_level(logging.ERROR):
-            assert raw(server.port, b"GET /metrics HTTP/1.0\r\n\r\n") == b""
-            assert ask(server.port, "/healthz").status == 200
+            assert send_raw(server.port, b"GET /metrics HTTP/1.0\r\n\r\n") == b""
+            assert send_request(server.port, "/healthz").status == 200
             assert server._server.failed == 1
         assert "a request failed" in caplog.text
 
@@ -194,7 +205,7 @@ class TestRecording:
         )
         with serving(State(held=held)) as server:
             metrics, log, objects, setup = (
-                ask(server.port, f"/v1/recording/{name}")
+                send_request(server.port, f"/v1/recording/{name}")
                 for name in ("metrics.om", "log.jsonl", "objects.jsonl", "setup.json")
             )
         assert metrics.text.splitlines() == [
@@ -224,13 +235,13 @@ class TestRecording:
 
     def test_empty_sidecar_serves_empty_files(self) -> None:
         with serving(State()) as server:
-            assert ask(server.port, "/v1/recording/metrics.om").text == "# EOF\n"
-            assert ask(server.port, "/v1/recording/log.jsonl").text == ""
-            assert json.loads(ask(server.port, "/v1/recording/setup.json").text)["start"] is None
+            assert send_request(server.port, "/v1/recording/metrics.om").text == "# EOF\n"
+            assert send_request(server.port, "/v1/recording/log.jsonl").text == ""
+            assert json.loads(send_request(server.port, "/v1/recording/setup.json").text)["start"] is None
 
     def test_long_file_is_streamed_with_gzip(self) -> None:
         with serving(State(held=HeldData(log=lambda: [RECORD] * 20_000))) as server:
-            answer = ask(server.port, "/v1/recording/log.jsonl", Accept_Encoding="gzip")
+            answer = send_request(server.port, "/v1/recording/log.jsonl", Accept_Encoding="gzip")
         assert answer.text.count("\n") == 20_000
         assert len(answer.body) < 100_000
         assert "Content-Length" not in answer.headers
@@ -241,7 +252,7 @@ class TestRecording:
             raise RuntimeError("no")
 
         with serving(State(held=HeldData(log=log))) as server:
-            answer = ask(server.port, "/v1/recording/log.jsonl", Accept_Encoding="gzip")
+            answer = send_request(server.port, "/v1/recording/log.jsonl", Accept_Encoding="gzip")
             with pytest.raises(EOFError):
                 assert answer.text
             assert server._server.failed == 1
@@ -257,29 +268,29 @@ class TestRecording:
 
         with serving(State(held=HeldData(log=log))) as server:
             path = "/v1/recording/log.jsonl"
-            first = [threading.Thread(target=ask, args=(server.port, path)) for _ in range(2)]
+            first = [threading.Thread(target=send_request, args=(server.port, path)) for _ in range(2)]
             for connection in first:
                 connection.start()
                 began.acquire()
-            assert ask(server.port, path).status == 503
-            assert ask(server.port, "/healthz").status == 200
+            assert send_request(server.port, path).status == 503
+            assert send_request(server.port, "/healthz").status == 200
             go_on.set()
             for connection in first:
                 connection.join()
-            assert ask(server.port, path).status == 200
+            assert send_request(server.port, path).status == 200
 
 
 class TestRequests:
     @pytest.mark.parametrize("method", ["POST", "PUT", "DELETE", "OPTIONS", "PATCH", "NONSENSE"])
     def test_other_methods_are_refused(self, method: str) -> None:
         with serving(State()) as server:
-            answer = ask(server.port, "/healthz", method)
+            answer = send_request(server.port, "/healthz", method)
         assert (answer.status, answer.headers["Allow"]) == (405, "GET, HEAD")
 
     @pytest.mark.parametrize("path", ["/", "/metrics", "/v1/recording/metrics.om"])
     def test_head_has_the_headers_of_get_and_no_body(self, path: str) -> None:
-        with serving(State(registry=registry())) as server:
-            headed, got = ask(server.port, path, "HEAD"), ask(server.port, path)
+        with serving(State(registry=make_registry())) as server:
+            headed, got = send_request(server.port, path, "HEAD"), send_request(server.port, path)
         assert headed.body == b""
         assert {**headed.headers, "Date": ""} == {**got.headers, "Date": ""}
 
@@ -288,7 +299,7 @@ class TestRequests:
     )
     def test_unknown_path_is_404(self, path: str) -> None:
         with serving(State()) as server:
-            assert ask(server.port, path).status == 404
+            assert send_request(server.port, path).status == 404
 
     @pytest.mark.parametrize(
         ("request_bytes", "status"),
@@ -302,9 +313,9 @@ class TestRequests:
     def test_malformed_request_is_refused_without_echo(self, request_bytes: bytes, status: bytes) -> None:
         with serving(State()) as server:
             try:
-                answer = raw(server.port, request_bytes)
+                answer = send_raw(server.port, request_bytes)
             except ConnectionResetError:
-                # What was sent and not read resets the connection; the answer may be lost then.
+                # Closing with unread input resets the connection, which may discard the response.
                 return
         head, _, body = answer.partition(b"\r\n\r\n")
         assert head.startswith(b"HTTP/1.0 " + status)
@@ -312,13 +323,13 @@ class TestRequests:
 
     def test_request_without_http_version_is_answered(self) -> None:
         with serving(State()) as server:
-            answer = raw(server.port, b"GET /healthz\r\n\r\n")
+            answer = send_raw(server.port, b"GET /healthz\r\n\r\n")
         assert answer.startswith(b"HTTP/1.0 200 OK\r\n")
         assert answer.endswith(b"\r\n\r\nok\n")
 
     def test_connection_is_closed_after_one_request(self) -> None:
         with serving(State()) as server:
-            answer = raw(server.port, b"GET /healthz HTTP/1.1\r\nConnection: keep-alive\r\n\r\n")
+            answer = send_raw(server.port, b"GET /healthz HTTP/1.1\r\nConnection: keep-alive\r\n\r\n")
         assert answer.startswith(b"HTTP/1.0 200 OK\r\n")
         assert b"keep-alive" not in answer
 
@@ -362,7 +373,7 @@ class TestBounds:
             address = ("127.0.0.1", server.port)
             with socket.create_connection(address), socket.create_connection(address):
                 until(lambda: server._server._slots._value == 0)
-                assert raw(server.port, b"").startswith(b"HTTP/1.0 503 Service Unavailable\r\nRetry-After: 1\r\n")
+                assert send_raw(server.port, b"").startswith(b"HTTP/1.0 503 Service Unavailable\r\nRetry-After: 1\r\n")
             until(lambda: get(server.port, "/healthz")[0] == 200)
 
     def test_client_disconnect_is_not_a_failure(self) -> None:
@@ -380,10 +391,9 @@ class TestBounds:
 
     def test_accept_pauses_when_out_of_file_descriptors(self) -> None:
         class Exhausted:
-            """A listening socket of a process that has no file left."""
+            """A listening socket of a process that is out of file descriptors."""
 
             def accept(self) -> None:
-                """Fail as the system does."""
                 raise OSError(errno.EMFILE, "Too many open files")
 
         server = BoundedServer("127.0.0.1", 0, {})
@@ -402,16 +412,16 @@ class TestBounds:
         with serving(State()) as server:
             with monkeypatch.context() as patch:
                 patch.setattr("socketserver.ThreadingMixIn.process_request", refuse)
-                assert raw(server.port, b"") == b""
-            assert ask(server.port, "/healthz").status == 200
+                assert send_raw(server.port, b"") == b""
+            assert send_request(server.port, "/healthz").status == 200
 
 
 class TestAddress:
     def test_address_in_use_names_the_listen_option(self) -> None:
         with serving(State()) as server:
-            telling = ServedData(registry=CollectorRegistry(), held=HeldData(), is_alive=bool, is_ready=bool)
+            served_data = ServedData(registry=CollectorRegistry(), held=HeldData(), is_alive=bool, is_ready=bool)
             with pytest.raises(OutputError) as caught:
-                Server("127.0.0.1", server.port, telling)
+                Server("127.0.0.1", server.port, served_data)
         assert str(caught.value) == Mentions(f"127.0.0.1:{server.port} ... Address already in use ... --listen ADDRESS")
 
     def test_server_listens_on_ipv6(self) -> None:

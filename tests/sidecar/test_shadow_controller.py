@@ -18,33 +18,32 @@ LOW = AddOptions(priority=LOW_PRIORITY)
 
 @dataclass
 class World:
-    """A shadow, told in seconds."""
+    """Drives a shadow controller, with times in seconds."""
 
     shadow: ShadowController = field(default_factory=lambda: ShadowController("raycluster"))
     running: dict[str, ReconcileStarted] = field(default_factory=dict)
 
     def add(self, time: float, *keys: str, options: AddOptions = IMMEDIATE) -> None:
-        """Let events add keys."""
+        """Enqueue keys, as watch events do."""
         self.shadow.add(as_ns(time), options, *keys)
 
     def begin(self, time: float, *keys: str) -> None:
-        """Let reconciles begin."""
+        """Start a reconcile of each key."""
         for key in keys:
             self.running[key] = ReconcileStarted(time, "raycluster", key, exact=True)
             self.shadow.start_reconcile(self.running[key])
 
     def end(self, time: float, key: str, *, requeue: float | None = None, failed: bool = False) -> str:
-        """Let a reconcile end; the label of its priority."""
+        """End a reconcile; return its priority label."""
         began = self.running.pop(key)
         ended = ReconcileEnded(began, time, time, exact=True, failed=failed, backoff=failed, requeue_seconds=requeue)
         return self.shadow.end_reconcile(ended)
 
     def is_draining(self) -> bool:
-        """Whether the initial list is not known to have been worked off."""
+        """Whether keys of the initial list may still be queued."""
         return self.shadow.is_draining
 
     def view(self, now: float, label: str = "0") -> PriorityView:
-        """What is known of one priority."""
         return self.shadow.views(now)[label]
 
     def wait(self, now: float, label: str = "0") -> tuple[int, float]:

@@ -51,7 +51,7 @@ def line(message: str, identity: str, **fields: object) -> str:
 
 @contextmanager
 def operator(is_busy: Callable[[], bool] = lambda: False) -> Iterator[str]:
-    """A stand-in operator's metrics; their address."""
+    """Serve a fake operator's metrics; yield their URL."""
     busy = METRICS.replace('active_workers{controller="raycluster"} 0', 'active_workers{controller="raycluster"} 1')
 
     def behave(handler: Handler) -> None:
@@ -63,7 +63,7 @@ def operator(is_busy: Callable[[], bool] = lambda: False) -> Iterator[str]:
 
 @contextmanager
 def sidecar(*options: str, stdin: int | None = None) -> Iterator[tuple[str, "subprocess.Popen[bytes]"]]:
-    """The program; the address that it serves at, and the process."""
+    """Start the sidecar; yield its URL and its process."""
     port = free_port()
     command = [*PROGRAM, "--listen", f"127.0.0.1:{port}", "--cpu-budget", "2", "--scrape-interval", "1s", *options]
     with subprocess.Popen(command, stdin=stdin, stderr=sys.stderr) as process:
@@ -74,7 +74,7 @@ def sidecar(*options: str, stdin: int | None = None) -> Iterator[tuple[str, "sub
 
 
 def samples(address: str) -> dict[str, list[tuple[dict[str, str], float]]]:
-    """What it tells, by name; nothing where it does not answer."""
+    """Return the sidecar's samples by name; empty if it is unreachable."""
     try:
         with urlopen(f"{address}/metrics", timeout=HANG_SECONDS) as answered:
             text = answered.read().decode()
@@ -88,7 +88,7 @@ def samples(address: str) -> dict[str, list[tuple[dict[str, str], float]]]:
 
 
 def value(address: str, name: str, **labels: str) -> float | None:
-    """The first sample of a name that has these labels."""
+    """Return the value of the first sample with this name and labels."""
     rows = samples(address).get(name, [])
     return next((number for own, number in rows if labels.items() <= own.items()), None)
 
@@ -197,7 +197,7 @@ class TestBesideAnOperator:
             kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", server)
             options = ("--operator-metrics", metrics, "--log-pod", pod, "--kubeconfig", str(kubeconfig), "--no-watch")
             with sidecar(*options) as (address, process):
-                until(lambda: any(asked.path.endswith("/log") for asked in api.asked))
+                until(lambda: any(request.path.endswith("/log") for request in api.asked))
                 for message in ("Reconciling Ingress", "Unconditional requeue after"):
                     text = line(message, "a", seconds=300).strip()
                     api.say("team-a/operator-0", json.loads(text)["ts"], text)
@@ -231,7 +231,7 @@ class TestBesideAnOperator:
 
 def test_check_names_unreadable_inputs_until_operator_appears(tmp_path):
     api = ApiServer()
-    api.refuse = lambda asked: 404 if asked.path.endswith("/rayjobs") else None
+    api.refuse = lambda request: 404 if request.path.endswith("/rayjobs") else None
     with operator() as metrics, served(api) as server:
         kubeconfig = write_kubeconfig(tmp_path / "kubeconfig", server)
         options = ("--operator-metrics", metrics, "--log-pod", "team-a/app=operator", "--kubeconfig", str(kubeconfig))

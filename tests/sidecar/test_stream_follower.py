@@ -12,13 +12,12 @@ from tests.support import HANG_SECONDS
 Chunks = Callable[[Stop], Iterator[bytes | None]]
 
 
-def giving(*pieces: bytes | None) -> Chunks:
-    """A stream of these pieces."""
+def make_stream(*pieces: bytes | None) -> Chunks:
     return lambda _stop: iter(pieces)
 
 
-def drained(follower: StreamFollower, seconds: float = HANG_SECONDS) -> list[bytes]:
-    """All lines until the stream has ended."""
+def drain(follower: StreamFollower, seconds: float = HANG_SECONDS) -> list[bytes]:
+    """Read all lines until the stream ends."""
     lines: list[bytes] = []
     until = time.monotonic() + seconds
     while not follower.ended:
@@ -30,32 +29,32 @@ def drained(follower: StreamFollower, seconds: float = HANG_SECONDS) -> list[byt
 
 class TestLines:
     def test_chunks_are_joined_into_lines(self) -> None:
-        follower = StreamFollower(giving(b"on", b"e\ntwo\nth", b"ree\nfour"))
-        assert drained(follower) == [b"one", b"two", b"three", b"four"]
+        follower = StreamFollower(make_stream(b"on", b"e\ntwo\nth", b"ree\nfour"))
+        assert drain(follower) == [b"one", b"two", b"three", b"four"]
         assert (follower.lines, follower.bytes, follower.problem) == (4, 18, None)
 
     def test_reconnect_discards_the_partial_line(self) -> None:
-        follower = StreamFollower(giving(b"one\ntw", None, b"two\n"))
-        assert drained(follower) == [b"one", b"two"]
+        follower = StreamFollower(make_stream(b"one\ntw", None, b"two\n"))
+        assert drain(follower) == [b"one", b"two"]
 
     def test_a_line_that_is_too_long_is_dropped_and_counted(self) -> None:
-        follower = StreamFollower(giving(b"x" * 11, b"x\none\n"), longest_line_bytes=10)
-        assert drained(follower) == [b"one"]
+        follower = StreamFollower(make_stream(b"x" * 11, b"x\none\n"), longest_line_bytes=10)
+        assert drain(follower) == [b"one"]
         assert follower.dropped_long_lines == 1
 
     def test_poll_is_limited_and_reports_the_backlog(self) -> None:
-        follower = StreamFollower(giving(*[b"12345\n"] * 100), most_bytes=60)
+        follower = StreamFollower(make_stream(*[b"12345\n"] * 100), most_bytes=60)
         while follower.behind_bytes < 600:
             time.sleep(0.001)
         assert len(follower.poll()) == 10
         assert follower.behind_bytes == 540
         assert not follower.ended
-        assert len(drained(follower)) == 90
+        assert len(drain(follower)) == 90
 
 
 class TestEnd:
     def test_an_empty_stream_ends(self) -> None:
-        assert drained(StreamFollower(giving())) == []
+        assert drain(StreamFollower(make_stream())) == []
 
     def test_stream_failure_is_reported_and_keeps_earlier_lines(self) -> None:
         def failing(_stop: Stop) -> Iterator[bytes]:
@@ -63,7 +62,7 @@ class TestEnd:
             raise ConnectionResetError("the peer went away")
 
         follower = StreamFollower(failing)
-        assert drained(follower) == [b"one"]
+        assert drain(follower) == [b"one"]
         assert follower.problem == "ConnectionResetError: the peer went away"
 
     def test_closing_ends_a_reader_that_waits_for_room(self) -> None:
@@ -97,7 +96,7 @@ def test_reading_stops_while_the_buffer_is_full() -> None:
         time.sleep(0.001)
     time.sleep(0.05)
     assert taken <= 11
-    assert len(drained(follower)) == 1000
+    assert len(drain(follower)) == 1000
     assert follower.behind_bytes == 0
 
 
@@ -113,14 +112,14 @@ class TestStandardInput:
         assert got == [b"one"]
         assert not follower.ended
         os.close(writer)
-        assert drained(follower) == [b"two"]
+        assert drain(follower) == [b"two"]
         os.close(reader)
 
     def test_a_silent_pipe_can_be_closed(self) -> None:
         reader, writer = os.pipe()
         follower = StreamFollower(partial(stdin_chunks, descriptor=reader))
         follower.close()
-        assert drained(follower) == []
+        assert drain(follower) == []
         os.close(writer)
         os.close(reader)
 
@@ -137,7 +136,7 @@ class TestStandardInput:
         thread = threading.Thread(target=write)
         thread.start()
         follower = StreamFollower(partial(stdin_chunks, descriptor=reader), most_bytes=5000, waiting_bytes=5000)
-        lines = drained(follower)
+        lines = drain(follower)
         thread.join()
         os.close(reader)
         assert lines == data[: 2000 if size == 1 else None].rstrip(b"\n").split(b"\n")

@@ -15,7 +15,6 @@ MEASURES = ("busy_seconds", "reconciles", "errors", "conflicts")
 def reconcile(
     key: str, began: float, seconds: float = 1.0, *, controller: str = "raycluster", failed: bool = False, pods: int = 0
 ) -> Reconcile:
-    """One that has ended."""
     return Reconcile(
         controller=controller,
         key=key,
@@ -27,14 +26,13 @@ def reconcile(
     )
 
 
-def whole(view: KeysView, controller: str) -> tuple[float, ...]:
-    """Sums of all measures over a controller's keys and its rest."""
+def sum_measures(view: KeysView, controller: str) -> tuple[float, ...]:
+    """Sum each measure over a controller's top keys and the remainder."""
     parts = [totals for totals in (*view.totals, *view.rest) if totals.controller == controller]
     return tuple(sum(getattr(part, measure) for part in parts) for measure in MEASURES)
 
 
-def shown(view: KeysView) -> dict[tuple[str, str], KeyTotal]:
-    """Totals by key."""
+def index_by_key(view: KeysView) -> dict[tuple[str, str], KeyTotal]:
     return {(total.controller, total.key): total for total in view.totals}
 
 
@@ -66,7 +64,7 @@ class TestFewKeys:
         tracker = TopKeyTracker()
         tracker.add(reconcile("a/one", 1.0))
         tracker.add(reconcile("a/one", 1.0, controller="networkpolicy"))
-        assert set(shown(tracker.view(5.0))) == {("raycluster", "a/one"), ("networkpolicy", "a/one")}
+        assert set(index_by_key(tracker.view(5.0))) == {("raycluster", "a/one"), ("networkpolicy", "a/one")}
 
     def test_negative_duration_counts_as_zero(self) -> None:
         tracker = TopKeyTracker()
@@ -86,11 +84,11 @@ class TestPlaces:
         for number in range(10):
             tracker.add(reconcile("a/new", 60.0 + number, 5.0))
         view = tracker.view(120.0)
-        assert {key for _, key in shown(view)} == {"a/heavy", "a/new"}
-        assert shown(view)["raycluster", "a/new"].busy_seconds == 0.0
+        assert {key for _, key in index_by_key(view)} == {"a/heavy", "a/new"}
+        assert index_by_key(view)["raycluster", "a/new"].busy_seconds == 0.0
         assert view.rest[0].busy_seconds == 51.0
         tracker.add(reconcile("a/new", 130.0, 5.0))
-        assert shown(tracker.view(140.0))["raycluster", "a/new"].busy_seconds == 5.0
+        assert index_by_key(tracker.view(140.0))["raycluster", "a/new"].busy_seconds == 5.0
 
     @pytest.mark.parametrize("measure", ["errors", "pods_created", "reconciles"])
     def test_a_key_that_leads_in_another_measure_gets_a_place(self, measure: str) -> None:
@@ -100,7 +98,7 @@ class TestPlaces:
         for number in range(30):
             failed, pods = measure == "errors", 5 if measure == "pods_created" else 0
             tracker.add(reconcile("a/odd", 20.0 + number, 0.001, failed=failed, pods=pods))
-        assert ("raycluster", "a/odd") in shown(tracker.view(60.0))
+        assert ("raycluster", "a/odd") in index_by_key(tracker.view(60.0))
 
     def test_equal_keys_do_not_churn_places(self) -> None:
         tracker = TopKeyTracker()
@@ -108,7 +106,7 @@ class TestPlaces:
         for number in range(20_000):
             tracker.add(reconcile(f"a/rc-{number % 10_000}", number * 0.1, 0.1))
             if number % 150 == 0:
-                series |= set(shown(tracker.view(number * 0.1)))
+                series |= set(index_by_key(tracker.view(number * 0.1)))
         assert len(series) == 20
 
     def test_a_key_that_was_heavy_long_ago_makes_room(self) -> None:
@@ -117,7 +115,7 @@ class TestPlaces:
         for minute in range(60):
             tracker.add(reconcile("a/now", 600.0 + 60.0 * minute, 1.0))
             tracker.view(600.0 + 60.0 * minute)
-        assert set(shown(tracker.view(4200.0))) == {("raycluster", "a/now")}
+        assert set(index_by_key(tracker.view(4200.0))) == {("raycluster", "a/now")}
 
     def test_a_heavy_key_is_found_among_very_many(self) -> None:
         tracker = TopKeyTracker()
@@ -127,7 +125,7 @@ class TestPlaces:
                 tracker.add(reconcile("a/heavy", number * 0.1, 0.05))
             if number % 200 == 0:
                 tracker.view(number * 0.1)
-        assert ("raycluster", "a/heavy") in shown(tracker.view(2000.0))
+        assert ("raycluster", "a/heavy") in index_by_key(tracker.view(2000.0))
 
 
 _EVENTS = st.lists(
@@ -161,15 +159,15 @@ def test_totals_are_conserved_and_never_fall(
         sums.setdefault(controller, Counter()).update(added)
         view = tracker.view(now)
         assert len(view.totals) <= places
-        after = {**shown(view), **{(totals.controller, ""): totals for totals in view.rest}}
+        after = {**index_by_key(view), **{(totals.controller, ""): totals for totals in view.rest}}
         for identity in before.keys() & after.keys():
             for measure in MEASURES:
                 assert getattr(after[identity], measure) >= getattr(before[identity], measure)
         before = after
         for name, expected in sums.items():
-            assert whole(view, name) == pytest.approx(tuple(expected[measure] for measure in MEASURES), abs=1e-6)
+            assert sum_measures(view, name) == pytest.approx(tuple(expected[measure] for measure in MEASURES), abs=1e-6)
         for identity, had_ns in busy.items():
-            if identity not in shown(view):
+            if identity not in index_by_key(view):
                 assert had_ns / 1e9 <= view.error_seconds[identity[0]] + 1e-6
 
 

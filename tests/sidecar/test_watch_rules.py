@@ -10,8 +10,8 @@ from advisor.simulator.queueing.types import AddOptions
 from advisor.sources.kubernetes.kinds import ObservedObject
 
 
-class Added:
-    """A queue with priorities that only notes what is added."""
+class RecordingQueue:
+    """A fake priority queue that only records adds."""
 
     has_priorities = True
 
@@ -19,13 +19,12 @@ class Added:
         self.keys: list[tuple[str, int | None]] = []
 
     def add(self, now_ns: int, options: AddOptions, *keys: str) -> None:
-        """Note the keys and their priority."""
         self.keys += [(key, options.priority) for key in keys]
 
 
-def added(controller: str, kind: str, change: Change[ObservedObject]) -> list[tuple[str, int | None]]:
-    """What a controller's queue gets of one change of one kind."""
-    queue = Added()
+def list_enqueued(controller: str, kind: str, change: Change[ObservedObject]) -> list[tuple[str, int | None]]:
+    """Return the keys and priorities that one change enqueues for a controller."""
+    queue = RecordingQueue()
     for watched, watch in RULES[controller].watches:
         if watched == kind:
             watch.handle(0, change, queue)
@@ -61,13 +60,13 @@ def test_each_controller_watches_its_own_kind_first_and_then_what_it_owns(contro
 def test_an_owned_object_wakes_the_owner_that_manages_it(controller: str, kind: str) -> None:
     owner = RULES[controller].kind
     one, newer = owned(kind, owner), owned(kind, owner, version=2)
-    assert added(controller, kind, Change(ChangeType.UPDATE, one, newer)) == [("team-a/one", None)]
-    assert added(controller, kind, Change(ChangeType.CREATE, None, one, is_initial_list=True)) == [
+    assert list_enqueued(controller, kind, Change(ChangeType.UPDATE, one, newer)) == [("team-a/one", None)]
+    assert list_enqueued(controller, kind, Change(ChangeType.CREATE, None, one, is_initial_list=True)) == [
         ("team-a/one", LOW_PRIORITY)
     ]
-    assert added(controller, kind, Change(ChangeType.DELETE, one, None)) == [("team-a/one", None)]
+    assert list_enqueued(controller, kind, Change(ChangeType.DELETE, one, None)) == [("team-a/one", None)]
     other = owned(kind, owner, controller=False)
-    assert added(controller, kind, Change(ChangeType.CREATE, None, other)) == []
+    assert list_enqueued(controller, kind, Change(ChangeType.CREATE, None, other)) == []
 
 
 @pytest.mark.parametrize(("controller", "is_woken"), [("raycluster", False), ("rayjob", True), ("rayservice", False)])
@@ -76,4 +75,6 @@ def test_a_status_write_wakes_only_the_rayjob_controller(controller: str, *, is_
     kind = RULES[controller].kind
     old = ObservedObject(kind=kind, namespace="team-a", name="one", resource_version=1, generation=1)
     new = ObservedObject(kind=kind, namespace="team-a", name="one", resource_version=2, generation=1)
-    assert added(controller, kind, Change(ChangeType.UPDATE, old, new)) == ([("team-a/one", None)] if is_woken else [])
+    assert list_enqueued(controller, kind, Change(ChangeType.UPDATE, old, new)) == (
+        [("team-a/one", None)] if is_woken else []
+    )

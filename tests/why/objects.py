@@ -63,7 +63,7 @@ def warning(*arguments, **more):
 
 
 def started_pod(created, scheduled, started, ready, **more):
-    """Return a ready Pod with the ages of its steps."""
+    """Return a ready Pod; the arguments are its steps' ages in seconds."""
     steps = {"PodScheduled": scheduled, "PodReadyToStartContainers": scheduled, "Ready": ready}
     conditions = [condition(name, "True", age) for name, age in steps.items()]
     return pod(container(running(started)), age=created, status={"conditions": conditions}, **more)
@@ -93,7 +93,7 @@ class Namespace:
         return self
 
     def forbid(self, *plurals):
-        self.api.refuse = lambda asked: 403 if set(asked.path.split("/")) & set(plurals) else None
+        self.api.refuse = lambda request: 403 if set(request.path.split("/")) & set(plurals) else None
         return self
 
     def read(self, text=""):

@@ -78,10 +78,10 @@ def test_name_of_two_kinds_explains_both(namespace):
 
 def test_named_object_needs_few_selected_requests_in_its_namespace(namespace):
     namespace.explain(*BROKEN)
-    asked = namespace.api.asked
-    assert len(asked) == 6
-    assert all("/namespaces/team-a/" in request.path for request in asked)
-    assert all({"labelSelector", "fieldSelector"} & set(request.query) for request in asked if request.query)
+    requests = namespace.api.asked
+    assert len(requests) == 6
+    assert all("/namespaces/team-a/" in request.path for request in requests)
+    assert all({"labelSelector", "fieldSelector"} & set(request.query) for request in requests if request.query)
 
 
 def test_events_beyond_first_page_are_requested_by_name(namespace):
