@@ -21,13 +21,13 @@ CLASSIC = WORKLOAD.replace("queue: priority", "queue: classic").replace(", netwo
 
 
 def run_both(folder: Path, *args: str | Path) -> list[dict[str, bytes]]:
-    """What a command prints and writes: plain, then compiled."""
+    """Return a command's output and files: plain wheel first, then compiled."""
     results = []
     for name, flags in (("plain", ["-I"]), ("compiled", [])):
-        (own := folder / name).mkdir()
+        (work_dir := folder / name).mkdir()
         command = [sys.executable, *flags, "-c", "from advisor.cli import main; main()", *args]
-        printed = subprocess.check_output(command, cwd=own)
-        results.append({"printed": printed} | {path.name: path.read_bytes() for path in own.glob("out/*")})
+        stdout = subprocess.check_output(command, cwd=work_dir)
+        results.append({"printed": stdout} | {path.name: path.read_bytes() for path in work_dir.glob("out/*")})
     return results
 
 

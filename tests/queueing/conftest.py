@@ -9,16 +9,16 @@ from tests.queueing.rigs import Recorder, Rig
 
 @pytest.fixture(params=[PriorityQueue, ClassicQueue], ids=["priority", "classic"])
 def rig(request: pytest.FixtureRequest) -> Rig:
-    """A loop with one worker that has lined up, on either queue."""
-    made = Rig(Recorder(request.param()))
-    made.start()
-    return made
+    """A loop with one idle worker, on each kind of queue."""
+    rig = Rig(Recorder(request.param()))
+    rig.start()
+    return rig
 
 
 @pytest.fixture
 def urgent() -> Rig:
     """A loop on the priority queue, with a key at priority 10."""
-    made = Rig(Recorder(PriorityQueue()))
-    made.start()
-    made.add("k", priority=10)
-    return made
+    rig = Rig(Recorder(PriorityQueue()))
+    rig.start()
+    rig.add("k", priority=10)
+    return rig

@@ -19,17 +19,16 @@ MILLISECOND: Final = 1_000_000
 
 
 def nanoseconds(seconds: float) -> int:
-    """Seconds as the queue counts them."""
     return round(seconds * SECOND)
 
 
 class Driver:
-    """Does one operation after the other at a time of its own, and checks the queue after each.
+    """Runs queue operations in virtual time and checks invariants after each.
+
+    Methods that return a list return the resulting hand-offs as (key, priority).
 
     Attributes:
-        queue: the queue.
-        now_ns: the time.
-        armed_ns: how long a timer for the next deadline would have run, whenever that deadline changed.
+        armed_ns: the timer duration for the next deadline, recorded whenever that deadline changed.
         is_checking: whether the whole structure is checked after each operation, which takes O(n).
     """
 
@@ -43,41 +42,39 @@ class Driver:
     def add(
         self, *keys: str, after: float = 0.0, priority: int | None = None, rate_limited: bool = False
     ) -> list[tuple[str | None, int]]:
-        """Add keys; what waiters received."""
         options = AddOptions(after_ns=nanoseconds(after), rate_limited=rate_limited, priority=priority)
         self.queue.add(self.now_ns, options, *keys)
         return self.answers()
 
     def get(self, waiter: Hashable = "worker") -> tuple[str | None, int] | None:
-        """Line up; the key and its priority if there is an answer at once."""
+        """Register a waiter; return (key, priority) if it is served immediately."""
         self.queue.get(self.now_ns, waiter)
         found = self.answers()
         assert len(found) <= 1
         return found[0] if found else None
 
     def done(self, key: str) -> list[tuple[str | None, int]]:
-        """Give a key back; what waiters received."""
         self.queue.done(self.now_ns, key)
         return self.answers()
 
     def run(self) -> tuple[str | None, int] | None:
-        """Get a key and give it back."""
+        """Get a key and mark it done."""
         found = self.get()
         if found is not None and found[0] is not None:
             assert self.done(found[0]) == []
         return found
 
     def drain(self) -> list[tuple[str | None, int]]:
-        """Get what may be handed out, key by key, and give it back."""
+        """Get and finish each available key in turn."""
         found = []
         while len(self.queue) > self.queue.blocked:
-            one = self.run()
-            assert one is not None
-            found.append(one)
+            handoff = self.run()
+            assert handoff is not None
+            found.append(handoff)
         return found
 
     def pass_time(self, seconds: float) -> list[tuple[str | None, int]]:
-        """Let time pass, with a tick at each deadline; what waiters received."""
+        """Advance the clock, with a tick at each deadline."""
         end_ns = self.now_ns + nanoseconds(seconds)
         found = []
         while (due_ns := self.queue.next_deadline_ns()) is not None and due_ns <= end_ns:
@@ -89,18 +86,17 @@ class Driver:
         return found
 
     def jump(self, seconds: float) -> list[tuple[str | None, int]]:
-        """Move the clock on at once, with one tick afterwards; what waiters received."""
+        """Advance the clock in one step, then tick once."""
         self.now_ns += nanoseconds(seconds)
         self.queue.tick(self.now_ns)
         return self.answers()
 
     def shut_down(self) -> list[tuple[str | None, int]]:
-        """Shut down; what waiters received."""
         self.queue.shut_down(self.now_ns)
         return self.answers()
 
     def answers(self) -> list[tuple[str | None, int]]:
-        """Key and priority of the hand-offs since the last call."""
+        """Return (key, priority) of each hand-off since the last call."""
         found = [(handoff.key, handoff.priority) for handoff in self.queue.handoffs]
         self.queue.handoffs.clear()
         self._watch_deadline()
@@ -127,28 +123,23 @@ class Driver:
 
 
 class FixedLimiter:
-    """A limiter with one delay for all."""
-
     def __init__(self, delay_ns: int) -> None:
         self.delay_ns = delay_ns
-        self.asked: list[tuple[int, str]] = []
+        self.calls: list[tuple[int, str]] = []
 
     def when_ns(self, now_ns: int, key: str) -> int:
-        """The delay."""
-        self.asked.append((now_ns, key))
+        self.calls.append((now_ns, key))
         return self.delay_ns
 
     def forget(self, key: str) -> None:
-        """Forget the key's questions."""
-        self.asked = [request for request in self.asked if request[1] != key]
+        self.calls = [request for request in self.calls if request[1] != key]
 
     def num_requeues(self, key: str) -> int:
-        """How often the key was asked for."""
-        return sum(1 for _, asked in self.asked if asked == key)
+        return sum(1 for _, called_key in self.calls if called_key == key)
 
 
 def check_structure(queue: PriorityQueue) -> None:
-    """Each pending record stands exactly once where it belongs, and all counts agree with that."""
+    """Assert that each pending record is stored once and counts agree."""
     places: dict[int, list[Record]] = {PLACE_READY: [], PLACE_WAITING: [], PLACE_BLOCKED: []}
     for record in queue.pending():
         places[record.place].append(record)
@@ -192,6 +183,6 @@ def _check_waiting(order: WaitingOrder, waiting: list[Record]) -> None:
 
 
 def entries(queue: PriorityQueue) -> int:
-    """Entries of all orders, those left behind by records that moved included."""
+    """Count ready and waiting entries, including stale ones of moved records."""
     lanes = queue._ready._lanes.values()
     return sum(len(lane.line) + len(lane.early) for lane in lanes) + len(queue._waiting._heap)

@@ -24,7 +24,7 @@ class Item:
 
 @dataclass
 class NaiveMetrics:
-    """What was counted, with every duration kept."""
+    """Reference metrics that keep every duration."""
 
     depth: dict[int | str, int] = field(default_factory=dict)
     adds: dict[int | str, int] = field(default_factory=dict)
@@ -37,20 +37,20 @@ class NaiveMetrics:
     discarded: int = 0
 
     def label(self, priority: int) -> int | str:
-        """The series of a priority; 25 have their own until there is a 26th."""
+        """Return a priority's series label; a 26th priority triggers the cap."""
         if _OTHERS in self.depth or (priority not in self.depth and len(self.depth) == 25):
             return _OTHERS
         return priority
 
     def move(self, priority: int, change: int) -> int | str:
-        """Change the depth of a priority."""
+        """Change a priority's depth and return its label."""
         label = self.label(priority)
         self.depth[label] = self.depth.get(label, 0) + change
         return label
 
 
 class NaiveQueue:
-    """A priority queue without any thought of cost."""
+    """A priority queue written for clarity, not speed."""
 
     def __init__(self) -> None:
         self.items: list[Item] = []
@@ -63,12 +63,10 @@ class NaiveQueue:
         self.ended = False
 
     def add(self, now: int, options: AddOptions, *keys: str) -> None:
-        """Add keys."""
         if not self.ended:
             self.settle(now, (options, keys))
 
     def get(self, now: int, waiter: object) -> None:
-        """Wait for a key."""
         if self.ended:
             self.handed_out.append((waiter, None, 0))
         else:
@@ -76,41 +74,36 @@ class NaiveQueue:
             self.settle(now)
 
     def done(self, now: int, key: str) -> None:
-        """Unlock a key."""
         self.metrics.work_durations += [now - began for locked, began in self.locked if locked == key]
         self.locked = [entry for entry in self.locked if entry[0] != key]
         if not self.ended:
             self.settle(now)
 
     def tick(self, now: int) -> None:
-        """Do what is due."""
         if not self.ended:
             self.settle(now)
 
     def forget(self, key: str) -> None:
-        """Forget a key's failures."""
         self.failures = [failed_key for failed_key in self.failures if failed_key != key]
 
     def shut_down(self) -> None:
-        """Tell all waiters to stop."""
         self.ended = True
         self.handed_out += [(waiter, None, 0) for waiter in self.waiters]
         self.waiters = []
 
     def deadline(self) -> int | None:
-        """When the first delay ends."""
+        """Return the time at which the earliest delay ends."""
         return None if self.ended else min((i.ready_at for i in self.items if i.ready_at is not None), default=None)
 
     def is_locked(self, key: str) -> bool:
-        """Whether a worker has the key."""
         return any(locked == key for locked, _ in self.locked)
 
     def ready(self) -> list[Item]:
-        """Ready items in their order, those whose key is locked included."""
+        """Return ready items in hand-off order, including those with locked keys."""
         return sorted((i for i in self.items if i.ready_at is None), key=lambda i: (-i.priority, i.number))
 
     def settle(self, now: int, *adds: tuple[AddOptions, tuple[str, ...]]) -> None:
-        """Let delays end, apply adds, hand out."""
+        """Expire delays, apply adds, then hand out keys."""
         waiting = [(i.ready_at, -i.priority, i.number, i) for i in self.items if i.ready_at is not None]
         for ready_at, _, _, item in sorted(waiting, key=lambda entry: entry[:3]):
             if ready_at - now <= 0:
@@ -122,12 +115,10 @@ class NaiveQueue:
         self.hand_out(now)
 
     def next_number(self) -> int:
-        """A fresh sequence number."""
         self.numbers += 1
         return self.numbers
 
     def delay(self, options: AddOptions, key: str) -> int:
-        """How long an add is delayed."""
         if not options.rate_limited:
             return options.after_ns
         backoff = min(5_000_000 << self.failures.count(key), 1_000_000_000_000)
@@ -162,13 +153,12 @@ class NaiveQueue:
             item.ready_at, item.why = now + delay, why
 
     def become_ready(self, now: int, item: Item) -> None:
-        """Make an item ready and count it."""
         item.ready_at, item.ready_since = None, now
         label = self.metrics.move(item.priority, 1)
         self.metrics.adds[label] = self.metrics.adds.get(label, 0) + 1
 
     def hand_out(self, now: int) -> None:
-        """Give the first items whose keys are not locked to the first waiters."""
+        """Give the first unlocked ready items to the first waiters."""
         for item in self.ready():
             if not self.waiters:
                 return

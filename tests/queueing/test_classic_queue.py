@@ -14,24 +14,23 @@ RATE_LIMITED = AddOptions(rate_limited=True)
 
 
 def after(seconds: float) -> AddOptions:
-    """An add with a delay."""
     return AddOptions(after_ns=round(seconds * SECOND))
 
 
-def keys(queue: ClassicQueue) -> list[str | None]:
-    """Take out what has been handed out, without the waiters."""
+def take_keys(queue: ClassicQueue) -> list[str | None]:
+    """Return the keys of all hand-offs and clear them."""
     found = [handoff.key for handoff in queue.handoffs]
     queue.handoffs.clear()
     return found
 
 
-def all_ready(queue: ClassicQueue, now_ns: int) -> list[str | None]:
-    """Hand out and give back whatever is queued, one by one; what was handed out before is taken as read."""
+def drain(queue: ClassicQueue, now_ns: int) -> list[str | None]:
+    """Discard earlier hand-offs, then get and finish each queued key."""
     queue.handoffs.clear()
     found: list[str | None] = []
     while len(queue):
         queue.get(now_ns, "worker")
-        (key,) = keys(queue)
+        (key,) = take_keys(queue)
         assert key is not None
         queue.done(now_ns, key)
         found.append(key)
@@ -43,10 +42,10 @@ class TestDifferencesFromPriorityQueue:
         queue = ClassicQueue()
         queue.add(0, after(10), "k")
         queue.add(SECOND, IMMEDIATE, "k")
-        assert all_ready(queue, SECOND) == ["k"]
+        assert drain(queue, SECOND) == ["k"]
         assert queue.next_deadline_ns() == 10 * SECOND
         queue.tick(10 * SECOND)
-        assert all_ready(queue, 10 * SECOND) == ["k"]
+        assert drain(queue, 10 * SECOND) == ["k"]
         assert (queue.metrics.adds, queue.metrics.retries) == (2, 1)
 
     def test_classic_1_8_immediate_add_still_queued_when_the_delay_ends_runs_once(self) -> None:
@@ -54,7 +53,7 @@ class TestDifferencesFromPriorityQueue:
         queue.add(0, after(10), "k")
         queue.add(SECOND, IMMEDIATE, "k")
         queue.tick(10 * SECOND)
-        assert all_ready(queue, 10 * SECOND) == ["k"]
+        assert drain(queue, 10 * SECOND) == ["k"]
         assert (queue.metrics.adds, queue.metrics.deduplicated_adds) == (1, 1)
         assert queue.metrics.queue_duration.sum_ns == 9 * SECOND
 
@@ -65,7 +64,7 @@ class TestDifferencesFromPriorityQueue:
         queue.add(0, after(second), "k")
         assert queue.next_deadline_ns() == 10 * SECOND
         queue.tick(10 * SECOND)
-        assert all_ready(queue, 10 * SECOND) == ["k"]
+        assert drain(queue, 10 * SECOND) == ["k"]
         assert queue.next_deadline_ns() is None
         assert (queue.metrics.adds, queue.metrics.retries) == (1, 2)
 
@@ -87,9 +86,9 @@ class TestDifferencesFromPriorityQueue:
         queue.add(SECOND, IMMEDIATE, "k")
         queue.add(2 * SECOND, after(5), "k")
         queue.done(2 * SECOND, "k")
-        assert all_ready(queue, 2 * SECOND) == ["k"]
+        assert drain(queue, 2 * SECOND) == ["k"]
         queue.tick(7 * SECOND)
-        assert all_ready(queue, 7 * SECOND) == ["k"]
+        assert drain(queue, 7 * SECOND) == ["k"]
         assert queue.metrics.adds == 3
 
     def test_classic_1_8_rate_limited_adds_go_through_the_overall_bucket(self) -> None:
@@ -119,7 +118,7 @@ class TestDifferencesFromPriorityQueue:
         queue.add(0, AddOptions(priority=-100), "a")
         queue.add(0, AddOptions(priority=5), "b")
         assert queue.metrics.depth == {"": 2}
-        assert all_ready(queue, 0) == ["a", "b"]
+        assert drain(queue, 0) == ["a", "b"]
         assert queue.metrics.depth == {"": 0}
 
     def test_classic_1_8_locked_key_added_again_goes_to_the_end_at_done(self) -> None:
@@ -132,7 +131,7 @@ class TestDifferencesFromPriorityQueue:
         assert (len(queue), queue.blocked) == (1, 1)
         queue.done(4 * SECOND, "k")
         assert (len(queue), queue.blocked) == (2, 0)
-        assert all_ready(queue, 4 * SECOND) == ["other", "k"]
+        assert drain(queue, 4 * SECOND) == ["other", "k"]
         # k: 0 s and 3 s, the other: 2 s.
         assert queue.metrics.queue_duration.sum_ns == 5 * SECOND
 
@@ -179,7 +178,7 @@ class TestQueue:
         queue = ClassicQueue()
         queue.add(0, IMMEDIATE, "a", "b")
         queue.add(SECOND, IMMEDIATE, "a")
-        assert all_ready(queue, 2 * SECOND) == ["a", "b"]
+        assert drain(queue, 2 * SECOND) == ["a", "b"]
         assert (queue.metrics.adds, queue.metrics.deduplicated_adds) == (2, 1)
         assert queue.metrics.queue_duration.sum_ns == 4 * SECOND
 
@@ -190,7 +189,7 @@ class TestQueue:
         queue.get(0, "first")
         queue.get(0, "second")
         queue.add(0, IMMEDIATE, "k", "k")
-        assert keys(queue) == ["a", "k"]
+        assert take_keys(queue) == ["a", "k"]
         assert (queue.metrics.adds, queue.blocked) == (3, 1)
 
     def test_locked_key_is_not_handed_out_until_done(self) -> None:
@@ -211,7 +210,7 @@ class TestQueue:
         queue.add(0, IMMEDIATE, "k")
         queue.done(0, "k")
         queue.done(0, "unknown")
-        assert all_ready(queue, 0) == ["k"]
+        assert drain(queue, 0) == ["k"]
         assert queue.metrics.work_duration.count == 1
 
     def test_delayed_key_is_ready_exactly_at_its_deadline(self) -> None:
@@ -250,7 +249,7 @@ class TestQueue:
             assert deadline_ns == now_ns + expected * MILLISECOND
             now_ns = deadline_ns
             queue.tick(now_ns)
-            assert all_ready(queue, now_ns) == ["k"]
+            assert drain(queue, now_ns) == ["k"]
         assert queue.num_requeues("k") == 3
         queue.forget("k")
         assert queue.num_requeues("k") == 0
@@ -321,7 +320,7 @@ class TestShutdown:
         queue.shut_down(SECOND)
         assert (queue.delayed, queue.next_deadline_ns()) == (0, None)
         queue.tick(3 * SECOND)
-        assert all_ready(queue, 3 * SECOND) == ["due"]
+        assert drain(queue, 3 * SECOND) == ["due"]
 
     def test_second_shutdown_does_nothing(self) -> None:
         queue = ClassicQueue()
@@ -343,7 +342,7 @@ class TestDelays:
         found = {}
         while (due_ns := queue.next_deadline_ns() or 0) > 0:
             queue.tick(due_ns)
-            found.update({str(key): due_ns for key in all_ready(queue, due_ns)})
+            found.update({str(key): due_ns for key in drain(queue, due_ns)})
         assert found == earliest
         assert sorted(found.values()) == list(found.values())
         assert queue.delayed == 0
@@ -353,7 +352,7 @@ class TestDelays:
         queue = ClassicQueue()
         queue.add(0, after(1), "a", "b", "c", "d", "e")
         queue.tick(SECOND)
-        assert all_ready(queue, SECOND) == ["a", "e", "d", "c", "b"]
+        assert drain(queue, SECOND) == ["a", "e", "d", "c", "b"]
 
     def test_shortened_delay_leaves_no_stale_entry(self) -> None:
         queue = ClassicQueue()

@@ -16,24 +16,21 @@ from advisor.simulator.queueing.types import AddOptions
 FILE: Final = "classic-queue.jsonl.gz"
 
 
-class Noting:
-    """The default limiter, with notes of what it said."""
+class RecordingLimiter:
+    """The default limiter, recording each delay that it returns."""
 
     def __init__(self) -> None:
         self.limiter = default_classic_limiter()
         self.delays_ns: list[int] = []
 
     def when_ns(self, now_ns: int, key: str) -> int:
-        """Note the delay."""
         self.delays_ns.append(self.limiter.when_ns(now_ns, key))
         return self.delays_ns[-1]
 
     def forget(self, key: str) -> None:
-        """Pass it on."""
         self.limiter.forget(key)
 
     def num_requeues(self, key: str) -> int:
-        """Pass it on."""
         return self.limiter.num_requeues(key)
 
 
@@ -41,12 +38,11 @@ class Player:
     """Plays one trace; time passes only in its sleeps."""
 
     def __init__(self) -> None:
-        self.limiter = Noting()
+        self.limiter = RecordingLimiter()
         self.queue = ClassicQueue(self.limiter)
         self.now_ns = 0
 
     def play(self, op: dict[str, Any]) -> None:
-        """Apply one operation."""
         queue, now_ns, keys = self.queue, self.now_ns, op.get("keys", ())
         self.limiter.delays_ns.clear()
         match op["op"]:
@@ -70,13 +66,13 @@ class Player:
                 pytest.fail(f"unknown operation {other}")
 
     def sleep(self, until_ns: int) -> None:
-        """Let time pass, with a tick whenever one is due."""
+        """Advance the clock, with a tick at each deadline."""
         while (deadline_ns := self.queue.next_deadline_ns()) is not None and deadline_ns <= until_ns:
             self.queue.tick(deadline_ns)
         self.now_ns = until_ns
 
     def handed_out(self) -> list[str]:
-        """What waiters were told since last asked, in the words of the traces."""
+        """Return hand-offs since the last call, in the trace format."""
         found = [
             "shut_down" if handoff.key is None else f"{handoff.key}@{handoff.priority}"
             for handoff in self.queue.handoffs
@@ -85,7 +81,7 @@ class Player:
         return found
 
     def metrics(self) -> dict[str, float]:
-        """The metrics under the names of the traces."""
+        """Return the metrics under the names that traces use."""
         metrics = self.queue.metrics
         return {
             "adds_total": metrics.adds,
@@ -99,14 +95,13 @@ class Player:
 
 
 def traces(data: Path) -> Iterator[dict[str, Any]]:
-    """All traces."""
     with gzip.open(data / "conformance" / FILE, "rt") as file:
         for line in file:
             yield json.loads(line)
 
 
 def differences(trace: dict[str, Any]) -> Iterator[str]:
-    """Where the queue behaves otherwise than the real one did."""
+    """Yield the first difference from the recorded client-go behaviour, if any."""
     player = Player()
     for number, op in enumerate(trace["ops"]):
         player.play(op)

@@ -229,7 +229,7 @@ def test_random_steps_keep_locks_and_counters_consistent(
         assert len(keys) == len(set(keys)) == metrics.active_workers <= workers
         assert set(keys) == set(queue.started_ns)
         assert queue.waiters == workers - metrics.active_workers
-        # At rest no idle worker stands beside a key that could go out.
+        # Once the queue has settled, no worker is idle while a key is available.
         assert not queue.waiters or len(queue) - (queue.blocked if kind is PriorityQueue else 0) == 0
         assert metrics.reconcile_time.count == sum(metrics.reconciles.values()) == queue.metrics.work_duration.count
         assert metrics.reconciles[Result.ERROR] == metrics.errors >= metrics.terminal_errors + metrics.panics

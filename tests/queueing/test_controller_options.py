@@ -18,21 +18,22 @@ from advisor.simulator.queueing.types import AddOptions
 
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000
-NOBODY = ManagerDefaults()
+NO_DEFAULTS = ManagerDefaults()
 
 
-def resolved(manager: ManagerDefaults = NOBODY, /, **options: object) -> ResolvedOptions:
-    """The options in effect of a controller named x."""
+def resolve_options(manager: ManagerDefaults = NO_DEFAULTS, /, **options: object) -> ResolvedOptions:
+    """Return the effective options of a controller named x."""
     return resolve(ControllerOptions("x", **options), manager)
 
 
 def test_cf_01_empty_name_is_rejected() -> None:
     with pytest.raises(StartupError, match="name"):
-        resolve(ControllerOptions(""), NOBODY)
+        resolve(ControllerOptions(""), NO_DEFAULTS)
 
 
 @pytest.mark.parametrize(
-    ("manager", "own"), [pytest.param(NOBODY, None, id="cf_03"), pytest.param(ManagerDefaults(), False, id="cf_04")]
+    ("manager", "own"),
+    [pytest.param(NO_DEFAULTS, None, id="cf_03"), pytest.param(ManagerDefaults(), False, id="cf_04")],
 )
 def test_cf_03_04_duplicate_name_is_rejected(manager: ManagerDefaults, own: bool | None) -> None:
     """Names are metric labels."""
@@ -44,7 +45,7 @@ def test_cf_03_04_duplicate_name_is_rejected(manager: ManagerDefaults, own: bool
     ("manager", "own"),
     [
         pytest.param(ManagerDefaults(skip_name_validation=True), None, id="cf_05"),
-        pytest.param(NOBODY, True, id="cf_06"),
+        pytest.param(NO_DEFAULTS, True, id="cf_06"),
     ],
 )
 def test_cf_05_06_duplicate_name_is_accepted_without_validation(manager: ManagerDefaults, own: bool | None) -> None:
@@ -57,11 +58,11 @@ def test_cf_06_controller_validation_overrides_manager() -> None:
 
 
 def test_cf_07_unused_name_is_accepted() -> None:
-    assert resolve(ControllerOptions("x"), NOBODY, taken_names=["y", "z"]).name == "x"
+    assert resolve(ControllerOptions("x"), NO_DEFAULTS, taken_names=["y", "z"]).name == "x"
 
 
 def test_cf_10_unset_options_have_upstream_defaults() -> None:
-    assert resolved() == ResolvedOptions(
+    assert resolve_options() == ResolvedOptions(
         name="x",
         max_concurrent_reconciles=1,
         cache_sync_timeout_ns=120 * SECOND,
@@ -76,7 +77,7 @@ def test_cf_10_unset_options_have_upstream_defaults() -> None:
 
 @pytest.mark.parametrize("use_priority_queue", [True, False])
 def test_cf_11_custom_limiter_replaces_default(use_priority_queue: bool) -> None:
-    queue = make_queue(resolved(use_priority_queue=use_priority_queue), ExponentialLimiter(base_ns=3 * SECOND))
+    queue = make_queue(resolve_options(use_priority_queue=use_priority_queue), ExponentialLimiter(base_ns=3 * SECOND))
     queue.add(0, AddOptions(rate_limited=True), "k")
     assert queue.next_deadline_ns() == 3 * SECOND
 
@@ -97,10 +98,10 @@ def test_cf_12_to_24_controller_overrides_manager_overrides_default(
     name: str, managers: object, own: object, default: object
 ) -> None:
     manager = ManagerDefaults(**{name: managers})
-    assert getattr(resolved(), name) == default
-    assert getattr(resolved(manager), name) == managers
-    assert getattr(resolved(manager, **{name: own}), name) == own
-    assert getattr(resolved(**{name: own}), name) == own
+    assert getattr(resolve_options(), name) == default
+    assert getattr(resolve_options(manager), name) == managers
+    assert getattr(resolve_options(manager, **{name: own}), name) == own
+    assert getattr(resolve_options(**{name: own}), name) == own
 
 
 @pytest.mark.parametrize("name", ["max_concurrent_reconciles", "cache_sync_timeout_ns", "reconciliation_timeout_ns"])
@@ -108,20 +109,22 @@ def test_cf_12_to_24_controller_overrides_manager_overrides_default(
 def test_cf_18_to_24_non_positive_number_is_unset(name: str, unset: int | None) -> None:
     """Zero is Go's value for an unset number."""
     manager = ManagerDefaults(**{name: 3})
-    assert getattr(resolved(manager, **{name: unset}), name) == 3
-    nothing = ManagerDefaults(**{name: unset})
-    assert getattr(resolved(nothing, **{name: unset}), name) == getattr(resolved(), name)
+    assert getattr(resolve_options(manager, **{name: unset}), name) == 3
+    unset_manager = ManagerDefaults(**{name: unset})
+    assert getattr(resolve_options(unset_manager, **{name: unset}), name) == getattr(resolve_options(), name)
 
 
 def test_cf_18_19_concurrency_by_kind_overrides_only_manager() -> None:
     manager = ManagerDefaults(max_concurrent_reconciles=2, concurrency_by_kind={"RayCluster.ray.io": 8})
-    assert resolved(manager, kind="RayCluster.ray.io").max_concurrent_reconciles == 8
-    assert resolved(manager, kind="RayJob.ray.io").max_concurrent_reconciles == 2
-    assert resolved(manager, kind="RayCluster.ray.io", max_concurrent_reconciles=3).max_concurrent_reconciles == 3
+    assert resolve_options(manager, kind="RayCluster.ray.io").max_concurrent_reconciles == 8
+    assert resolve_options(manager, kind="RayJob.ray.io").max_concurrent_reconciles == 2
+    assert (
+        resolve_options(manager, kind="RayCluster.ray.io", max_concurrent_reconciles=3).max_concurrent_reconciles == 3
+    )
 
 
 def test_cf_21_default_is_priority_queue_without_overall_bucket() -> None:
-    queue = make_queue(resolved())
+    queue = make_queue(resolve_options())
     assert isinstance(queue, PriorityQueue)
     for number in range(1000):
         queue.add(0, AddOptions(rate_limited=True), f"k{number}")
@@ -130,7 +133,7 @@ def test_cf_21_default_is_priority_queue_without_overall_bucket() -> None:
 
 
 def test_cf_22_classic_queue_has_overall_bucket() -> None:
-    queue = make_queue(resolved(use_priority_queue=False))
+    queue = make_queue(resolve_options(use_priority_queue=False))
     assert isinstance(queue, ClassicQueue)
     for number in range(1000):
         queue.add(0, AddOptions(rate_limited=True), f"k{number}")

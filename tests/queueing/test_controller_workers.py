@@ -22,10 +22,10 @@ class TestWorkers:
         work = rig.begin()
         rig.loop.stop(0)
         assert rig.begin_all() == []
-        assert sorted(map(str, rig.home)) == ["1", "2"]
+        assert sorted(map(str, rig.stopped_workers)) == ["1", "2"]
         rig.end(work, ERROR)
         assert rig.begin_all() == []
-        assert sorted(map(str, rig.home)) == ["0", "1", "2"]
+        assert sorted(map(str, rig.stopped_workers)) == ["0", "1", "2"]
         assert (rig.loop.in_work, rig.loop.metrics.active_workers, rig.queue.next_deadline_ns()) == ({}, 0, None)
 
     def test_ct_48_priority_queue_is_not_drained_at_shutdown(self) -> None:
@@ -36,7 +36,7 @@ class TestWorkers:
         rig.loop.stop(0)
         rig.end(work, SUCCESS)
         assert rig.begin_all() == []
-        assert rig.home == [0]
+        assert rig.stopped_workers == [0]
         assert len(rig.queue) == 1
 
     def test_ct_48_classic_queue_is_drained_at_shutdown(self) -> None:
@@ -45,7 +45,7 @@ class TestWorkers:
         rig.add("a", "b", "c")
         rig.loop.stop(0)
         ran = []
-        while not rig.home:
+        while not rig.stopped_workers:
             for work in rig.begin_all():
                 ran.append(work.key)
                 rig.end(work, SUCCESS)
@@ -67,7 +67,7 @@ class TestWorkers:
         assert sources.is_synced
         fresh.start()
         assert fresh.begin().key == "k0"
-        # The time of the sync is in the queue duration of everything that waited for it.
+        # Queue wait includes the time spent waiting for the cache sync.
         assert fresh.queue.metrics.queue_duration.sum_ns == SECOND
 
     @pytest.mark.parametrize("kind", [PriorityQueue, ClassicQueue])
@@ -114,7 +114,7 @@ class TestWorkers:
                         ran[name].append(work.key)
                         rig.end(work, SUCCESS)
         assert working == {"two"}
-        # It renewed last at 8 s, failed from 10 s to 20 s, and 15 s after the renewal the lease is over.
+        # The leader last renews at 8 s and fails from 10 s to 20 s. The lease expires 15 s after the renewal.
         assert ran["one"] == [f"k{second}" for second in range(20)]
         # A standby without warmup would have no queue at all; here it was filled, so all keys are run late.
         assert sorted(ran["two"]) == sorted(f"k{second}" for second in range(40))

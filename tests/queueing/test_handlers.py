@@ -31,30 +31,28 @@ LOW: Final = AddOptions(priority=LOW_PRIORITY)
 
 
 class Recorder:
-    """A queue that only notes what is added."""
+    """A queue that only records adds."""
 
     def __init__(self, *, has_priorities: bool = True) -> None:
         self.has_priorities = has_priorities
         self.added: list[tuple[int, AddOptions, tuple[str, ...]]] = []
 
     def add(self, now_ns: int, options: AddOptions, *keys: str) -> None:
-        """Note one call."""
         self.added.append((now_ns, options, keys))
 
     @property
     def keys(self) -> list[str]:
-        """All keys added, in order."""
         return [key for _, _, keys in self.added for key in keys]
 
 
 @dataclasses.dataclass(frozen=True)
-class Adds:
-    """A hand-written handler that adds the object's key with these options, without a thought for priorities."""
+class AddHandler:
+    """A custom handler that adds the object's key with fixed options."""
 
     options: AddOptions = IMMEDIATE
 
     def handle(self, now_ns: int, change: AnyChange, queue: HandlerQueue) -> None:
-        """Add the key; a queue without priorities is not given one."""
+        """Add the key, omitting the priority if the queue has none."""
         one = change.new if change.new is not None else change.old
         assert one is not None
         options = self.options if queue.has_priorities else dataclasses.replace(self.options, priority=None)
@@ -65,21 +63,21 @@ AFTER: Final = AddOptions(after_ns=SECOND)
 RATE_LIMITED: Final = AddOptions(rate_limited=True)
 EXPLICIT: Final = AddOptions(priority=100)
 KINDS: Final[list[tuple[str, EventHandler, AddOptions]]] = [
-    ("wrapper around a custom handler", with_low_priority_when_unchanged(Adds()), IMMEDIATE),
+    ("wrapper around a custom handler", with_low_priority_when_unchanged(AddHandler()), IMMEDIATE),
     ("object", ObjectHandler(), IMMEDIATE),
-    # Typed and untyped differ in Go's types only; what is left to vary is which owners count.
+    # Typed and untyped differ in Go's types only, so these cases vary which owners count.
     ("owner", OwnerHandler("Pod", controller_only=False), IMMEDIATE),
     ("controlling owner", OwnerHandler("Pod"), IMMEDIATE),
-    ("function set", FunctionHandler(create=Adds().handle, update=Adds().handle), IMMEDIATE),
+    ("function set", FunctionHandler(create=AddHandler().handle, update=AddHandler().handle), IMMEDIATE),
     ("map function", MapHandler(lambda obj: [obj.key]), IMMEDIATE),
     (
         "wrapper around a function set",
-        with_low_priority_when_unchanged(FunctionHandler(create=Adds().handle, update=Adds().handle)),
+        with_low_priority_when_unchanged(FunctionHandler(create=AddHandler().handle, update=AddHandler().handle)),
         IMMEDIATE,
     ),
-    ("wrapper, add after a delay", with_low_priority_when_unchanged(Adds(AFTER)), AFTER),
-    ("wrapper, rate-limited add", with_low_priority_when_unchanged(Adds(RATE_LIMITED)), RATE_LIMITED),
-    ("wrapper, explicit priority", with_low_priority_when_unchanged(Adds(EXPLICIT)), EXPLICIT),
+    ("wrapper, add after a delay", with_low_priority_when_unchanged(AddHandler(AFTER)), AFTER),
+    ("wrapper, rate-limited add", with_low_priority_when_unchanged(AddHandler(RATE_LIMITED)), RATE_LIMITED),
+    ("wrapper, explicit priority", with_low_priority_when_unchanged(AddHandler(EXPLICIT)), EXPLICIT),
 ]
 each_handler = pytest.mark.parametrize(
     ("handler", "given"), [(handler, given) for _, handler, given in KINDS], ids=[name for name, _, _ in KINDS]
@@ -93,27 +91,23 @@ NEWER: Final = dataclasses.replace(POD, resource_version=4)
 
 
 def create(one: KubeObject = POD, *, is_initial_list: bool = False) -> AnyChange:
-    """A create."""
     return Change(ChangeType.CREATE, None, one, is_initial_list)
 
 
 def update(new: KubeObject, old: KubeObject = POD) -> AnyChange:
-    """An update."""
     return Change(ChangeType.UPDATE, old, new)
 
 
 def delete(one: KubeObject = POD) -> AnyChange:
-    """A delete."""
     return Change(ChangeType.DELETE, one, None)
 
 
 def generic(one: KubeObject = POD) -> AnyChange:
-    """A generic event."""
     return Change(ChangeType.GENERIC, None, one)
 
 
 def added(handler: EventHandler, change: AnyChange, *, has_priorities: bool = True) -> AddOptions:
-    """With which options the handler adds the one key that it has to add."""
+    """Assert that the handler adds only KEY, and return its options."""
     queue = Recorder(has_priorities=has_priorities)
     handler.handle(NOW, change, queue)
     ((now_ns, options, keys),) = queue.added
@@ -121,15 +115,15 @@ def added(handler: EventHandler, change: AnyChange, *, has_priorities: bool = Tr
     return options
 
 
-def lowered(given: AddOptions) -> AddOptions:
-    """The options with the low priority, unless they have one."""
+def default_to_low_priority(given: AddOptions) -> AddOptions:
+    """Return the options with low priority, unless they already have one."""
     return given if given.priority is not None else dataclasses.replace(given, priority=LOW_PRIORITY)
 
 
 class TestPriorities:
     @each_handler
     def test_hd_01_create_of_the_initial_list_is_lowered(self, handler: EventHandler, given: AddOptions) -> None:
-        assert added(handler, create(is_initial_list=True)) == lowered(given)
+        assert added(handler, create(is_initial_list=True)) == default_to_low_priority(given)
 
     @each_handler
     def test_hd_02_other_creates_have_no_priority(self, handler: EventHandler, given: AddOptions) -> None:
@@ -137,7 +131,7 @@ class TestPriorities:
 
     @each_handler
     def test_hd_03_update_with_equal_versions_is_lowered(self, handler: EventHandler, given: AddOptions) -> None:
-        assert added(handler, update(POD)) == lowered(given)
+        assert added(handler, update(POD)) == default_to_low_priority(given)
 
     @each_handler
     def test_hd_04_update_with_different_versions_has_no_priority(
@@ -164,7 +158,7 @@ class TestPriorities:
             ObjectHandler(),
             OwnerHandler("Pod"),
             MapHandler(lambda obj: [obj.key]),
-            with_low_priority_when_unchanged(Adds()),
+            with_low_priority_when_unchanged(AddHandler()),
         ],
         ids=["object", "owner", "map function", "wrapper"],
     )
@@ -172,14 +166,14 @@ class TestPriorities:
         assert added(handler, change) == IMMEDIATE
 
     def test_a_custom_handler_without_the_wrapper_is_never_lowered(self) -> None:
-        assert added(Adds(), create(is_initial_list=True)) == IMMEDIATE
+        assert added(AddHandler(), create(is_initial_list=True)) == IMMEDIATE
 
     def test_explicit_priority_zero_is_kept(self) -> None:
         zero = AddOptions(priority=0)
-        assert added(with_low_priority_when_unchanged(Adds(zero)), create(is_initial_list=True)) == zero
+        assert added(with_low_priority_when_unchanged(AddHandler(zero)), create(is_initial_list=True)) == zero
 
     def test_nested_wrappers_keep_explicit_priority(self) -> None:
-        inner = with_low_priority_when_unchanged(Adds(EXPLICIT))
+        inner = with_low_priority_when_unchanged(AddHandler(EXPLICIT))
         assert added(with_low_priority_when_unchanged(inner), update(POD)) == EXPLICIT
 
 
@@ -205,13 +199,12 @@ class TestObjects:
 
 
 def with_owners(*owners: tuple[str, str, bool]) -> KubeObject:
-    """A Pod of these owners: kind, name, whether it is the controller."""
+    """Build a Pod with owners given as (kind, name, is controller)."""
     references = tuple(OwnerReference(kind, name, f"uid-{name}", controller) for kind, name, controller in owners)
     return dataclasses.replace(NEWER, owners=references)
 
 
-def keys_of(handler: EventHandler, change: AnyChange) -> list[str]:
-    """The keys that a handler adds."""
+def collect_keys(handler: EventHandler, change: AnyChange) -> list[str]:
     queue = Recorder()
     handler.handle(NOW, change, queue)
     return queue.keys
@@ -221,58 +214,58 @@ class TestOwners:
     MANY: Final = with_owners(("RayJob", "j", False), ("RayCluster", "a", False), ("RayCluster", "b", True))
 
     def test_only_controlling_owner_of_the_kind_is_added(self) -> None:
-        assert keys_of(OwnerHandler("RayCluster"), create(self.MANY)) == ["ns/b"]
-        assert keys_of(OwnerHandler("RayJob"), create(self.MANY)) == []
+        assert collect_keys(OwnerHandler("RayCluster"), create(self.MANY)) == ["ns/b"]
+        assert collect_keys(OwnerHandler("RayJob"), create(self.MANY)) == []
 
     def test_first_of_two_controlling_owners_is_added(self) -> None:
         one = with_owners(("RayCluster", "a", True), ("RayCluster", "b", True))
-        assert keys_of(OwnerHandler("RayCluster"), create(one)) == ["ns/a"]
+        assert collect_keys(OwnerHandler("RayCluster"), create(one)) == ["ns/a"]
 
     def test_all_owners_of_the_kind_are_added_without_controller_only(self) -> None:
-        assert keys_of(OwnerHandler("RayCluster", controller_only=False), create(self.MANY)) == ["ns/a", "ns/b"]
+        assert collect_keys(OwnerHandler("RayCluster", controller_only=False), create(self.MANY)) == ["ns/a", "ns/b"]
 
     @pytest.mark.parametrize("controller_only", [True, False])
     def test_object_without_owners_adds_nothing(self, *, controller_only: bool) -> None:
-        assert keys_of(OwnerHandler("RayCluster", controller_only=controller_only), create(with_owners())) == []
+        assert collect_keys(OwnerHandler("RayCluster", controller_only=controller_only), create(with_owners())) == []
 
     def test_an_update_adds_old_and_new_owners_once(self) -> None:
         old, new = with_owners(("RayCluster", "a", True)), with_owners(("RayCluster", "b", True))
-        assert keys_of(OwnerHandler("RayCluster"), update(new, old)) == ["ns/a", "ns/b"]
-        assert keys_of(OwnerHandler("RayCluster"), update(new, new)) == ["ns/b"]
+        assert collect_keys(OwnerHandler("RayCluster"), update(new, old)) == ["ns/a", "ns/b"]
+        assert collect_keys(OwnerHandler("RayCluster"), update(new, new)) == ["ns/b"]
 
     def test_deletes_and_generic_events_add_the_owner(self) -> None:
-        assert keys_of(OwnerHandler("RayCluster"), delete(self.MANY)) == ["ns/b"]
-        assert keys_of(OwnerHandler("RayCluster"), generic(self.MANY)) == ["ns/b"]
+        assert collect_keys(OwnerHandler("RayCluster"), delete(self.MANY)) == ["ns/b"]
+        assert collect_keys(OwnerHandler("RayCluster"), generic(self.MANY)) == ["ns/b"]
 
 
 class TestMapFunctions:
     @staticmethod
     def keys(one: ObjectMeta) -> Iterator[str]:
-        """One fixed key twice, and one by version."""
+        """Yield a fixed key twice, then one with the resource version."""
         yield from ("ns/fixed", "ns/fixed", f"ns/{one.resource_version}")
 
     def test_each_key_is_added_once(self) -> None:
-        assert keys_of(MapHandler(self.keys), create()) == ["ns/fixed", "ns/3"]
-        assert keys_of(MapHandler(self.keys), update(NEWER)) == ["ns/fixed", "ns/3", "ns/4"]
+        assert collect_keys(MapHandler(self.keys), create()) == ["ns/fixed", "ns/3"]
+        assert collect_keys(MapHandler(self.keys), update(NEWER)) == ["ns/fixed", "ns/3", "ns/4"]
 
     def test_deletes_and_generic_events_are_mapped(self) -> None:
-        assert keys_of(MapHandler(self.keys), delete()) == ["ns/fixed", "ns/3"]
-        assert keys_of(MapHandler(self.keys), generic(NEWER)) == ["ns/fixed", "ns/4"]
+        assert collect_keys(MapHandler(self.keys), delete()) == ["ns/fixed", "ns/3"]
+        assert collect_keys(MapHandler(self.keys), generic(NEWER)) == ["ns/fixed", "ns/4"]
 
 
 class TestFunctionSets:
     @pytest.mark.parametrize("change", [create(), update(NEWER), delete(), generic()], ids=lambda change: change.type)
     def test_only_function_for_the_change_type_is_called(self, change: AnyChange) -> None:
-        mine = FunctionHandler(**{change.type.value: Adds().handle})
-        others = FunctionHandler(**{kind.value: Adds().handle for kind in ChangeType if kind is not change.type})
-        assert keys_of(mine, change) == [KEY]
-        assert keys_of(others, change) == []
+        mine = FunctionHandler(**{change.type.value: AddHandler().handle})
+        others = FunctionHandler(**{kind.value: AddHandler().handle for kind in ChangeType if kind is not change.type})
+        assert collect_keys(mine, change) == [KEY]
+        assert collect_keys(others, change) == []
 
 
 RESPECCED: Final = dataclasses.replace(NEWER, generation=1)
 RELABELLED: Final = dataclasses.replace(NEWER, labels={"a": "b"})
 ANNOTATED: Final = dataclasses.replace(NEWER, annotations={"a": "b"})
-# A status write changes nothing that the predicates look at but the version.
+# Of the fields that predicates read, a status write changes only the version.
 CHANGED: Final = {"generation": RESPECCED, "labels": RELABELLED, "annotations": ANNOTATED, "status": NEWER}
 
 
@@ -306,10 +299,10 @@ class TestPredicates:
     @pytest.mark.parametrize("kind", ["RayCluster", "RayService"])
     def test_rayclusters_and_rayservices_ignore_status_and_resync(self, kind: str) -> None:
         watch = Watch(ObjectHandler(), KUBERAY_PREDICATES[kind])
-        woken = [name for name, new in CHANGED.items() if keys_of(watch, update(new)) == [KEY]]
+        woken = [name for name, new in CHANGED.items() if collect_keys(watch, update(new)) == [KEY]]
         assert woken == ["generation", "labels", "annotations"]
-        assert keys_of(watch, update(POD)) == []
-        assert keys_of(watch, create(is_initial_list=True)) == keys_of(watch, delete()) == [KEY]
+        assert collect_keys(watch, update(POD)) == []
+        assert collect_keys(watch, create(is_initial_list=True)) == collect_keys(watch, delete()) == [KEY]
 
     def test_rayjobs_are_queued_on_status_change_and_resync(self) -> None:
         watch = Watch(ObjectHandler(), KUBERAY_PREDICATES["RayJob"])

@@ -59,7 +59,7 @@ def test_lost_leader_never_leads_again() -> None:
 def test_standby_times_lease_expiry_by_its_own_clock() -> None:
     lease, two = Lease("one", 10**18, 3), Elector("two")
     seconds = [second for second in range(100, 130) if two.tick(second * SECOND, lease) is Role.LEADER]
-    # Seen first at 100 s; tries are at even seconds.
+    # The standby first sees the lease at 100 s and retries at even seconds.
     assert seconds[0] == 116
     assert (lease.holder, lease.transitions) == ("two", 4)
 

@@ -10,20 +10,18 @@ from advisor.simulator.queueing.object_store import EventType, OwnerReference, W
 SECOND: Final = 1_000_000_000
 
 
-def made(answer: Answer) -> KubeObject:
-    """The object of a write that must have been accepted."""
+def expect_ok(answer: Answer) -> KubeObject:
+    """Assert that a write succeeded and return its object."""
     assert answer.outcome is ApiOutcome.OK
     assert answer.object is not None
     return answer.object
 
 
-def cluster(store: ObjectStore, name: str = "a", *, finalizers: tuple[str, ...] = ()) -> KubeObject:
-    """A RayCluster that was just created."""
-    return made(store.create(0, KubeObject("RayCluster", "ns", name, spec=1, finalizers=finalizers)))
+def create_cluster(store: ObjectStore, name: str = "a", *, finalizers: tuple[str, ...] = ()) -> KubeObject:
+    return expect_ok(store.create(0, KubeObject("RayCluster", "ns", name, spec=1, finalizers=finalizers)))
 
 
-def owned(store: ObjectStore, name: str, *owners: KubeObject) -> Answer:
-    """The answer to the create of a Pod of these owners."""
+def create_owned_pod(store: ObjectStore, name: str, *owners: KubeObject) -> Answer:
     references = tuple(OwnerReference(owner.kind, owner.name, owner.uid) for owner in owners)
     return store.create(0, KubeObject("Pod", "ns", name, owners=references))
 
@@ -42,7 +40,7 @@ class TestCreate:
             deleted_ns=3,
         )
         answer = store.create(5 * SECOND, draft)
-        created = made(answer)
+        created = expect_ok(answer)
         assert created == KubeObject(
             "RayCluster", "ns", "a", spec=1, uid="uid-1", resource_version=1, generation=1, created_ns=5 * SECOND
         )
@@ -51,7 +49,7 @@ class TestCreate:
 
     def test_duplicate_name_is_rejected(self) -> None:
         store = ObjectStore()
-        first = cluster(store)
+        first = create_cluster(store)
         answer = store.create(0, KubeObject("RayCluster", "ns", "a", spec=2))
         assert answer == Answer(ApiOutcome.ALREADY_EXISTS)
         assert not answer.ok
@@ -60,7 +58,7 @@ class TestCreate:
     def test_kinds_and_namespaces_do_not_share_names(self) -> None:
         store = ObjectStore()
         found = [
-            made(store.create(0, KubeObject(kind, namespace, "a")))
+            expect_ok(store.create(0, KubeObject(kind, namespace, "a")))
             for kind, namespace in [("RayCluster", "x"), ("RayCluster", "y"), ("RayJob", "x")]
         ]
         assert [obj.resource_version for obj in found] == [1, 2, 3]
@@ -71,14 +69,14 @@ class TestCreate:
 
     def test_recreated_object_has_new_uid(self) -> None:
         store = ObjectStore()
-        first = cluster(store)
+        first = create_cluster(store)
         store.delete(0, "RayCluster", "ns/a")
-        assert cluster(store).uid != first.uid
+        assert create_cluster(store).uid != first.uid
 
     def test_labels_are_copied(self) -> None:
         store = ObjectStore()
         labels = {"a": "1"}
-        created = made(store.create(0, KubeObject("Pod", "ns", "p", labels=labels)))
+        created = expect_ok(store.create(0, KubeObject("Pod", "ns", "p", labels=labels)))
         labels["a"] = "2"
         assert created.labels == {"a": "1"}
 
@@ -86,24 +84,24 @@ class TestCreate:
 class TestGeneration:
     def test_spec_change_increments_generation(self) -> None:
         store = ObjectStore()
-        changed = made(store.update(dataclasses.replace(cluster(store), spec=2)))
+        changed = expect_ok(store.update(dataclasses.replace(create_cluster(store), spec=2)))
         assert (changed.spec, changed.generation, changed.resource_version) == (2, 2, 2)
 
     @pytest.mark.parametrize("field", ["labels", "annotations"])
     def test_metadata_change_keeps_generation(self, field: str) -> None:
         store = ObjectStore()
-        changed = made(store.patch("RayCluster", cluster(store).key, lambda obj: relabelled(obj, field)))
+        changed = expect_ok(store.patch("RayCluster", create_cluster(store).key, lambda obj: relabelled(obj, field)))
         assert getattr(changed, field) == {"a": "b"}
         assert (changed.generation, changed.resource_version) == (1, 2)
 
     def test_deletion_timestamp_increments_generation(self) -> None:
         store = ObjectStore()
-        one = cluster(store, finalizers=("f",))
-        assert made(store.delete(0, "RayCluster", one.key)).generation == 2
+        one = create_cluster(store, finalizers=("f",))
+        assert expect_ok(store.delete(0, "RayCluster", one.key)).generation == 2
 
 
 def relabelled(one: KubeObject, field: str) -> KubeObject:
-    """The object with one label or annotation."""
+    """Return the object with one label or annotation."""
     if field == "labels":
         return dataclasses.replace(one, labels={"a": "b"})
     return dataclasses.replace(one, annotations={"a": "b"})
@@ -112,7 +110,7 @@ def relabelled(one: KubeObject, field: str) -> KubeObject:
 class TestWrites:
     def test_stale_version_is_a_conflict(self) -> None:
         store = ObjectStore()
-        old = cluster(store)
+        old = create_cluster(store)
         store.update(dataclasses.replace(old, spec=2))
         current = store.get("RayCluster", old.key)
         assert current is not None
@@ -122,9 +120,9 @@ class TestWrites:
 
     def test_an_update_of_a_recreated_object_is_a_conflict(self) -> None:
         store = ObjectStore()
-        old = cluster(store)
+        old = create_cluster(store)
         store.delete(0, "RayCluster", old.key)
-        cluster(store)
+        create_cluster(store)
         assert store.update(dataclasses.replace(old, spec=2)).outcome is ApiOutcome.CONFLICT
 
     @pytest.mark.parametrize(
@@ -138,7 +136,7 @@ class TestWrites:
     )
     def test_write_to_deleted_object_is_not_found(self, write: Callable[[ObjectStore, KubeObject], Answer]) -> None:
         store = ObjectStore()
-        gone = cluster(store)
+        gone = create_cluster(store)
         store.delete(0, "RayCluster", gone.key)
         assert write(store, gone) == Answer(ApiOutcome.NOT_FOUND)
         assert store.version == 2
@@ -155,30 +153,30 @@ class TestWrites:
         self, write: Callable[[ObjectStore, KubeObject], Answer]
     ) -> None:
         store = ObjectStore()
-        one = cluster(store)
+        one = create_cluster(store)
         assert write(store, one) == Answer(ApiOutcome.OK, one)
         assert store.version == 1
 
     def test_patch_applies_to_latest_version(self) -> None:
         store = ObjectStore()
-        store.update(dataclasses.replace(cluster(store), spec=2))
+        store.update(dataclasses.replace(create_cluster(store), spec=2))
         old = store.get("RayCluster", "ns/a")
         answer = store.patch("RayCluster", "ns/a", lambda obj: dataclasses.replace(obj, labels={"a": "b"}))
-        assert (made(answer).spec, made(answer).labels) == (2, {"a": "b"})
+        assert (expect_ok(answer).spec, expect_ok(answer).labels) == (2, {"a": "b"})
         assert answer.event == WatchEvent(EventType.MODIFIED, old, answer.object)
 
     def test_patch_cannot_change_server_owned_fields(self) -> None:
         store = ObjectStore()
-        one = cluster(store)
+        one = create_cluster(store)
         wanted = dataclasses.replace(
             one, name="b", uid="mine", generation=5, created_ns=6, deleted_ns=7, resource_version=9
         )
-        assert made(store.patch("RayCluster", one.key, lambda _: wanted)) == one
+        assert expect_ok(store.patch("RayCluster", one.key, lambda _: wanted)) == one
 
     def test_objects_are_immutable_and_hashable(self) -> None:
         store = ObjectStore()
-        before = cluster(store)
-        after = made(store.update(dataclasses.replace(before, spec=["not", "hashable"])))
+        before = create_cluster(store)
+        after = expect_ok(store.update(dataclasses.replace(before, spec=["not", "hashable"])))
         assert before.spec == 1
         assert len({before, after}) == 2
 
@@ -186,7 +184,7 @@ class TestWrites:
 class TestDelete:
     def test_object_without_finalizers_is_deleted_immediately(self) -> None:
         store = ObjectStore()
-        one = cluster(store)
+        one = create_cluster(store)
         answer = store.delete(0, "RayCluster", one.key)
         gone = dataclasses.replace(one, resource_version=2)
         assert answer == Answer(ApiOutcome.OK, gone, WatchEvent(EventType.DELETED, gone, None))
@@ -194,27 +192,27 @@ class TestDelete:
 
     def test_finalizers_delay_deletion_until_all_are_removed(self) -> None:
         store = ObjectStore()
-        one = cluster(store, finalizers=("f", "g"))
-        marked = made(answer := store.delete(3 * SECOND, "RayCluster", one.key))
+        one = create_cluster(store, finalizers=("f", "g"))
+        marked = expect_ok(answer := store.delete(3 * SECOND, "RayCluster", one.key))
         assert marked.deleted_ns == 3 * SECOND
         assert answer.event == WatchEvent(EventType.MODIFIED, one, marked)
         assert store.delete(4 * SECOND, "RayCluster", one.key) == Answer(ApiOutcome.OK, marked)
-        half = made(store.update(dataclasses.replace(marked, finalizers=("g",))))
+        half = expect_ok(store.update(dataclasses.replace(marked, finalizers=("g",))))
         answer = store.update(dataclasses.replace(half, finalizers=(), spec=2))
-        gone = made(answer)
+        gone = expect_ok(answer)
         assert answer.event == WatchEvent(EventType.DELETED, gone, None)
         assert (gone.finalizers, gone.spec, gone.resource_version) == ((), 2, 4)
         assert store.get("RayCluster", one.key) is None
 
     def test_finalizer_cannot_be_added_during_deletion(self) -> None:
         store = ObjectStore()
-        one = made(store.delete(0, "RayCluster", cluster(store, finalizers=("f",)).key))
+        one = expect_ok(store.delete(0, "RayCluster", create_cluster(store, finalizers=("f",)).key))
         assert store.update(dataclasses.replace(one, finalizers=("f", "g"))) == Answer(ApiOutcome.INVALID)
 
     def test_removing_finalizers_does_not_delete(self) -> None:
         store = ObjectStore()
-        one = cluster(store, finalizers=("f",))
-        assert made(store.update(dataclasses.replace(one, finalizers=()))).deleted_ns is None
+        one = create_cluster(store, finalizers=("f",))
+        assert expect_ok(store.update(dataclasses.replace(one, finalizers=()))).deleted_ns is None
         assert store.get("RayCluster", one.key) is not None
 
     @pytest.mark.parametrize(
@@ -230,16 +228,16 @@ class TestDelete:
         self, uid: str | None, resource_version: int | None, outcome: ApiOutcome
     ) -> None:
         store = ObjectStore()
-        one = cluster(store)
+        one = create_cluster(store)
         assert store.delete(0, "RayCluster", one.key, uid=uid, resource_version=resource_version).outcome is outcome
 
 
 class TestOwners:
     def test_deleting_owner_reports_its_orphans(self) -> None:
         store = ObjectStore()
-        owner = cluster(store)
-        pods = [made(owned(store, name, owner)) for name in ("p", "q")]
-        owned(store, "other", cluster(store, "b"))
+        owner = create_cluster(store)
+        pods = [expect_ok(create_owned_pod(store, name, owner)) for name in ("p", "q")]
+        create_owned_pod(store, "other", create_cluster(store, "b"))
         assert store.owned_by(owner.uid) == tuple(pods)
         answer = store.delete(0, "RayCluster", owner.key)
         assert answer.orphans == tuple(pods)
@@ -250,32 +248,32 @@ class TestOwners:
 
     def test_an_owner_with_finalizers_orphans_nothing_yet(self) -> None:
         store = ObjectStore()
-        owner = cluster(store, finalizers=("f",))
-        pod = made(owned(store, "p", owner))
-        marked = made(answer := store.delete(0, "RayCluster", owner.key))
+        owner = create_cluster(store, finalizers=("f",))
+        pod = expect_ok(create_owned_pod(store, "p", owner))
+        marked = expect_ok(answer := store.delete(0, "RayCluster", owner.key))
         assert answer.orphans == ()
         assert store.update(dataclasses.replace(marked, finalizers=())).orphans == (pod,)
 
     def test_object_is_orphaned_only_when_all_owners_are_gone(self) -> None:
         store = ObjectStore()
-        first, second = cluster(store), cluster(store, "b")
-        pod = made(owned(store, "p", first, second))
+        first, second = create_cluster(store), create_cluster(store, "b")
+        pod = expect_ok(create_owned_pod(store, "p", first, second))
         assert store.delete(0, "RayCluster", first.key).orphans == ()
         assert store.delete(0, "RayCluster", second.key).orphans == (pod,)
 
     def test_object_created_for_deleted_owner_is_an_orphan(self) -> None:
         store = ObjectStore()
-        owner = cluster(store)
+        owner = create_cluster(store)
         store.delete(0, "RayCluster", owner.key)
-        cluster(store)
-        answer = owned(store, "p", owner)
-        assert answer.orphans == (made(answer),)
+        create_cluster(store)
+        answer = create_owned_pod(store, "p", owner)
+        assert answer.orphans == (expect_ok(answer),)
 
     def test_adopted_object_belongs_only_to_new_owner(self) -> None:
         store = ObjectStore()
-        first, second = cluster(store), cluster(store, "b")
-        pod = made(owned(store, "p", first))
+        first, second = create_cluster(store), create_cluster(store, "b")
+        pod = expect_ok(create_owned_pod(store, "p", first))
         reference = OwnerReference("RayCluster", "b", second.uid)
-        pod = made(store.update(dataclasses.replace(pod, owners=(reference,))))
+        pod = expect_ok(store.update(dataclasses.replace(pod, owners=(reference,))))
         assert (store.owned_by(first.uid), store.owned_by(second.uid)) == ((), (pod,))
         assert store.delete(0, "RayCluster", first.key).orphans == ()

@@ -261,20 +261,20 @@ class TestWaitersAndShutdown:
 class TestRandomOrders:
     @pytest.mark.parametrize("seed", range(20))
     def test_pq_13_every_key_is_handed_out_once(self, seed: int) -> None:
-        chance = random.Random(seed)
+        rng = random.Random(seed)
         queue = Driver(is_checking=False)
         turns = [("add", number) for number in range(1000)] + [("get", number % 100) for number in range(1000)]
-        chance.shuffle(turns)
+        rng.shuffle(turns)
         found: list[str | None] = []
         for turn, number in turns:
-            if turn == "add" and chance.random() < 0.5:
-                received = queue.add(f"k{number}", after=chance.randrange(50) / 1000)
+            if turn == "add" and rng.random() < 0.5:
+                received = queue.add(f"k{number}", after=rng.randrange(50) / 1000)
             elif turn == "add":
-                received = queue.add(f"k{number}", priority=chance.randrange(10))
+                received = queue.add(f"k{number}", priority=rng.randrange(10))
             else:
                 one = queue.get(number)
                 received = [] if one is None else [one]
-            received += queue.pass_time(0.001 * (chance.random() < 0.1))
+            received += queue.pass_time(0.001 * (rng.random() < 0.1))
             for key, _ in received:
                 assert key is not None
                 assert queue.done(key) == []
@@ -285,22 +285,22 @@ class TestRandomOrders:
 
     @pytest.mark.parametrize("seed", range(3))
     def test_pq_17_priority_lock_and_depth_invariants_hold(self, seed: int) -> None:
-        chance = random.Random(seed)
+        rng = random.Random(seed)
         queue = Driver(is_checking=False)
         highest: dict[str, int] = {}
         in_work: list[str] = []
         waiting = adds = 0
         while adds < 10_000 or in_work or highest:
             received: list[tuple[str | None, int]] = []
-            if adds < 10_000 and chance.random() < 0.5:
+            if adds < 10_000 and rng.random() < 0.5:
                 adds += 1
-                key, priority = f"k{chance.randrange(300)}", chance.randrange(-10, 11)
+                key, priority = f"k{rng.randrange(300)}", rng.randrange(-10, 11)
                 highest[key] = max(highest.get(key, -100), priority)
-                # Delays above 100 ms are made 10 ms.
-                delay = min(chance.randrange(-50, 200), 101)
+                # Delays above 100 ms become 10 ms.
+                delay = min(rng.randrange(-50, 200), 101)
                 received += queue.add(key, after=0.010 if delay > 100 else delay / 1000, priority=priority)
-            if in_work and chance.random() < 0.4:
-                received += queue.done(in_work.pop(chance.randrange(len(in_work))))
+            if in_work and rng.random() < 0.4:
+                received += queue.done(in_work.pop(rng.randrange(len(in_work))))
             if waiting + len(in_work) < 100:
                 waiting += 1
                 one = queue.get()
@@ -318,16 +318,16 @@ class TestRandomOrders:
 
     @pytest.mark.parametrize("seed", range(50))
     def test_pq_28_all_loops_end_at_shutdown(self, seed: int) -> None:
-        chance = random.Random(seed)
+        rng = random.Random(seed)
         queue = PriorityQueue()
         idle = list(range(20))
         in_work: list[tuple[int, str]] = []
-        for _ in range(chance.randrange(1, 200)):
-            queue.add(0, AddOptions(priority=chance.randrange(-5, 6)), f"k{chance.randrange(10)}")
-            if idle and chance.random() < 0.5:
-                queue.get(0, idle.pop(chance.randrange(len(idle))))
+        for _ in range(rng.randrange(1, 200)):
+            queue.add(0, AddOptions(priority=rng.randrange(-5, 6)), f"k{rng.randrange(10)}")
+            if idle and rng.random() < 0.5:
+                queue.get(0, idle.pop(rng.randrange(len(idle))))
             elif in_work:
-                loop, key = in_work.pop(chance.randrange(len(in_work)))
+                loop, key = in_work.pop(rng.randrange(len(in_work)))
                 queue.done(0, key)
                 idle.append(loop)
             for handoff in queue.handoffs:

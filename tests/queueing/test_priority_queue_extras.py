@@ -35,7 +35,7 @@ class TestShutdown:
         queue.shut_down()
         queue.add("c", rate_limited=True)
         queue.jump(1)
-        assert limiter.asked == []
+        assert limiter.calls == []
         assert queue.counted == (0, 0)
         assert queue.queue.pending() == ()
 

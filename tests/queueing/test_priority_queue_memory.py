@@ -12,19 +12,18 @@ HOUR = 3600 * SECOND
 LOW = AddOptions(priority=-100)
 
 
-def bound(queue: PriorityQueue) -> int:
-    """As many entries as there may be: twice the records of each order, and a little."""
+def max_entries(queue: PriorityQueue) -> int:
+    """Return the entry limit: twice the pending records, plus 33 per order."""
     orders = len(queue._ready._lanes) + 1
     return 2 * len(queue.pending()) + 33 * orders
 
 
 def check_bound(queue: PriorityQueue) -> None:
-    """The orders are no larger than what is pending allows."""
-    assert entries(queue) <= bound(queue)
+    assert entries(queue) <= max_entries(queue)
 
 
 def run_one(queue: PriorityQueue, now_ns: int) -> str:
-    """Get the next key and give it back."""
+    """Get the next key and mark it done."""
     queue.get(now_ns, "worker")
     key = queue.handoffs.popleft().key
     assert key is not None

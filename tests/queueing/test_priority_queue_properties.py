@@ -21,7 +21,7 @@ DELAYS_MS: Final = (0, 0, 1, 2, 3, 5, 8, 40, -1)
 
 
 def options(priorities: st.SearchStrategy[int | None]) -> st.SearchStrategy[AddOptions]:
-    """Options of an add, with delays that often end together."""
+    """Generate add options whose delays often end at the same time."""
     delays = st.sampled_from(DELAYS_MS).map(lambda milliseconds: milliseconds * MILLISECOND)
     return st.builds(AddOptions, after_ns=delays, rate_limited=st.booleans(), priority=priorities)
 
@@ -33,13 +33,12 @@ def histogram(durations: list[int]) -> tuple[list[int], int]:
     return buckets, sum(durations)
 
 
-def content(found: DurationHistogram) -> tuple[list[int], int]:
-    """The same of a histogram."""
+def buckets_and_sum(found: DurationHistogram) -> tuple[list[int], int]:
     return found.buckets, found.sum_ns
 
 
 class Comparison(RuleBasedStateMachine):
-    """Both queues do the same, and what was added and handed out is noted apart from them."""
+    """Runs both queues and independently tracks adds and hand-offs."""
 
     priorities: st.SearchStrategy[int | None] = st.sampled_from(FEW_PRIORITIES)
 
@@ -53,24 +52,22 @@ class Comparison(RuleBasedStateMachine):
         self.in_work: list[str] = []
         self.highest: dict[str, int] = {}
 
-    def note(self, added: AddOptions, keys: list[str]) -> None:
-        """Keep the highest priority of each key since its last hand-off."""
+    def record_priority(self, added: AddOptions, keys: list[str]) -> None:
+        """Record each key's highest priority since its last hand-off."""
         if not self.queue.is_shut_down:
             for key in keys:
                 self.highest[key] = max(self.highest.get(key, -1000), added.priority or 0)
 
     @rule(added=st.data(), keys=KEYS)
     def add(self, added: st.DataObject, keys: list[str]) -> None:
-        """Add keys."""
         chosen = added.draw(options(self.priorities))
-        self.note(chosen, keys)
+        self.record_priority(chosen, keys)
         self.queue.add(self.now_ns, chosen, *keys)
         self.naive.add(self.now_ns, chosen, *keys)
 
     @precondition(lambda self: self.queue.waiters < 4)
     @rule(number=st.integers(1, 2))
     def get(self, number: int) -> None:
-        """Let one or two more wait."""
         for _ in range(number):
             self.waiters += 1
             self.queue.get(self.now_ns, self.waiters)
@@ -79,28 +76,26 @@ class Comparison(RuleBasedStateMachine):
     @precondition(lambda self: self.in_work)
     @rule(which=st.integers(0, 100))
     def done(self, which: int) -> None:
-        """Give back a key in work."""
         key = self.in_work.pop(which % len(self.in_work))
         self.queue.done(self.now_ns, key)
         self.naive.done(self.now_ns, key)
 
     @rule(key=st.sampled_from("abxy"))
     def done_of_any(self, key: str) -> None:
-        """Give back a key that may not be in work."""
+        """Mark a key done, even if no worker has it."""
         self.in_work = [busy_key for busy_key in self.in_work if busy_key != key]
         self.queue.done(self.now_ns, key)
         self.naive.done(self.now_ns, key)
 
     @rule(key=st.sampled_from("abcdefg"))
     def forget(self, key: str) -> None:
-        """Forget a key's failures."""
         assert self.queue.num_requeues(key) == self.naive.failures.count(key)
         self.queue.forget(key)
         self.naive.forget(key)
 
     @rule(milliseconds=st.sampled_from((0, 1, 2, 3, 5, 20)), is_late=st.booleans())
     def pass_time(self, milliseconds: int, is_late: bool) -> None:
-        """Let time pass, with a tick at each deadline or none at all."""
+        """Advance the clock, with a tick at each deadline unless `is_late`."""
         end_ns = self.now_ns + milliseconds * MILLISECOND
         while not is_late and (due_ns := self.queue.next_deadline_ns()) is not None and due_ns <= end_ns:
             self.now_ns = max(due_ns, self.now_ns)
@@ -109,21 +104,20 @@ class Comparison(RuleBasedStateMachine):
 
     @rule()
     def tick(self) -> None:
-        """Do what is due."""
         self.queue.tick(self.now_ns)
         self.naive.tick(self.now_ns)
 
     @precondition(lambda self: self.steps > 35)
     @rule()
     def shut_down(self) -> None:
-        """End both."""
         self.queue.shut_down(self.now_ns)
         self.naive.shut_down()
 
     @invariant()
-    def hands_out_the_same(self) -> None:
-        """Both give the same keys to the same waiters in the same order, each at the highest priority it was added at,
-        and no key to two workers.
+    def same_handoffs(self) -> None:
+        """Both queues give the same keys to the same waiters, in order.
+
+        Each key has the highest priority that it was added with, and no key goes to two workers.
         """
         self.steps += 1
         assert list(self.queue.handoffs) == self.naive.handed_out
@@ -136,8 +130,8 @@ class Comparison(RuleBasedStateMachine):
         self.naive.handed_out.clear()
 
     @invariant()
-    def holds_the_same(self) -> None:
-        """Both have the same keys pending in the same places, and nothing that was added is lost before shutdown."""
+    def same_pending_keys(self) -> None:
+        """Pending keys match, and no added key is lost before shutdown."""
         found = {
             record.key: (record.priority, record.ready_at_ns, record.reason.name)
             if record.place == PLACE_WAITING
@@ -156,8 +150,8 @@ class Comparison(RuleBasedStateMachine):
             assert self.highest.keys() == found.keys()
 
     @invariant()
-    def counts_the_same(self) -> None:
-        """All metrics are equal, and below the cap no depth is negative and each is what is ready at its priority."""
+    def same_metrics(self) -> None:
+        """Metrics match; below the cap, depths equal ready keys per priority."""
         found, wanted = self.queue.metrics, self.naive.metrics
         assert found.depth == wanted.depth
         assert {label: level.adds for label, level in found.by_priority.items() if level.adds} == wanted.adds
@@ -165,8 +159,8 @@ class Comparison(RuleBasedStateMachine):
         assert {label: level.queue_ns for label, level in found.by_priority.items() if level.gets} == wanted.waited
         assert (found.adds, found.gets) == (sum(wanted.adds.values()), sum(wanted.gets.values()))
         assert found.retries == wanted.retries
-        assert content(found.queue_duration) == histogram(wanted.queue_durations)
-        assert content(found.work_duration) == histogram(wanted.work_durations)
+        assert buckets_and_sum(found.queue_duration) == histogram(wanted.queue_durations)
+        assert buckets_and_sum(found.work_duration) == histogram(wanted.work_durations)
         assert (found.deduplicated_adds, found.discarded_delays) == (wanted.deduplicated, wanted.discarded)
         assert sum(found.depth.values()) == len(self.queue)
         if EXCEEDED_CARDINALITY_LIMIT not in found.depth:
@@ -174,13 +168,12 @@ class Comparison(RuleBasedStateMachine):
             assert min(found.depth.values(), default=0) >= 0
 
     @invariant()
-    def stands_in_order(self) -> None:
-        """Each record stands once where it belongs, and nobody waits while an unlocked key is ready."""
+    def structure_is_valid(self) -> None:
         check_structure(self.queue)
 
 
 class ComparisonBeyondTheCap(Comparison):
-    """The same with more priorities than have a series of their own."""
+    """Uses more priorities than the cap on metric series allows."""
 
     priorities: st.SearchStrategy[int | None] = st.integers(-20, 20)
 
@@ -195,8 +188,8 @@ ADDS: Final = st.lists(st.tuples(options(st.sampled_from(FEW_PRIORITIES)), KEYS,
 Adds = list[tuple[AddOptions, list[str], int]]
 
 
-def filled(adds: Adds) -> Driver:
-    """A queue with some adds and some milliseconds after each."""
+def fill_queue(adds: Adds) -> Driver:
+    """Build a queue from adds, each followed by a pause in milliseconds."""
     driver = Driver()
     for added, keys, milliseconds in adds:
         driver.queue.add(driver.now_ns, added, *keys)
@@ -205,7 +198,7 @@ def filled(adds: Adds) -> Driver:
 
 
 def counts(driver: Driver) -> tuple[object, ...]:
-    """What was counted without regard to time."""
+    """Return the metrics that do not measure time."""
     metrics = driver.queue.metrics
     return metrics.depth, metrics.adds, metrics.gets, metrics.retries, metrics.deduplicated_adds
 
@@ -215,7 +208,7 @@ class TestSimultaneous:
     def test_tick_before_add_changes_nothing_without_waiters(
         self, adds: Adds, then: AddOptions, keys: list[str]
     ) -> None:
-        drivers = [filled(adds) for _ in range(2)]
+        drivers = [fill_queue(adds) for _ in range(2)]
         for driver in drivers:
             driver.now_ns = driver.queue.next_deadline_ns() or driver.now_ns
         drivers[0].queue.tick(drivers[0].now_ns)
@@ -227,7 +220,7 @@ class TestSimultaneous:
 
     @given(adds=ADDS)
     def test_late_tick_gives_same_order_as_timely_ticks(self, adds: Adds) -> None:
-        in_time, late = filled(adds), filled(adds)
+        in_time, late = fill_queue(adds), fill_queue(adds)
         in_time.pass_time(1)
         late.jump(1)
         assert counts(in_time) == counts(late)
@@ -235,7 +228,7 @@ class TestSimultaneous:
 
     @given(adds=ADDS)
     def test_late_tick_gives_waiters_the_same_keys(self, adds: Adds) -> None:
-        in_time, late = filled(adds), filled(adds)
+        in_time, late = fill_queue(adds), fill_queue(adds)
         for driver in (in_time, late):
             for waiter in range(10):
                 driver.queue.get(driver.now_ns, waiter)

@@ -9,14 +9,14 @@ from advisor.simulator.queueing.types import IMMEDIATE, AddOptions, Handoff
 from tests.queueing.driving import MILLISECOND, SECOND, Driver, FixedLimiter
 
 
-def one_at_each(number: int, placeholder: int) -> dict[int | str, int]:
-    """Depth 1 at the first priorities, and something behind the cap."""
+def expected_depths(number: int, placeholder: int) -> dict[int | str, int]:
+    """Return depth 1 for `number` priorities, and `placeholder` for the overflow series."""
     depth: dict[int | str, int] = dict.fromkeys(range(number), 1)
     return depth | {EXCEEDED_CARDINALITY_LIMIT: placeholder}
 
 
-def depth_of(priorities: Iterable[int]) -> dict[int | str, int]:
-    """Depth after one key at each of these priorities became ready."""
+def count_depths(priorities: Iterable[int]) -> dict[int | str, int]:
+    """Return the depths after one key becomes ready at each priority."""
     metrics = QueueMetrics()
     for priority in priorities:
         metrics.count_ready(priority)
@@ -25,19 +25,19 @@ def depth_of(priorities: Iterable[int]) -> dict[int | str, int]:
 
 class TestPriorityLabels:
     def test_ml_01_ten_priorities_have_ten_series(self) -> None:
-        assert depth_of(range(10)) == dict.fromkeys(range(10), 1)
+        assert count_depths(range(10)) == dict.fromkeys(range(10), 1)
 
     def test_ml_02_priorities_up_to_the_cap_have_own_series(self) -> None:
-        assert depth_of(range(25)) == dict.fromkeys(range(25), 1)
+        assert count_depths(range(25)) == dict.fromkeys(range(25), 1)
 
     def test_ml_03_priority_beyond_cap_goes_to_placeholder(self) -> None:
-        assert depth_of(range(26)) == one_at_each(25, 1)
+        assert count_depths(range(26)) == expected_depths(25, 1)
 
     def test_ml_04_priorities_beyond_cap_share_placeholder(self) -> None:
-        assert depth_of(range(30)) == one_at_each(25, 5)
+        assert count_depths(range(30)) == expected_depths(25, 5)
 
     def test_ml_05_one_priority_is_one_series(self) -> None:
-        assert depth_of([-100] * 200) == {-100: 200}
+        assert count_depths([-100] * 200) == {-100: 200}
 
     def test_exceeded_cap_applies_to_known_priorities_too(self) -> None:
         metrics = QueueMetrics()
@@ -46,7 +46,7 @@ class TestPriorityLabels:
         metrics.count_ready(0)
         metrics.raise_priority(0, 1)
         metrics.count_handoff(1, 0)
-        assert metrics.depth == one_at_each(MAX_PRIORITIES, 1)
+        assert metrics.depth == expected_depths(MAX_PRIORITIES, 1)
 
     def test_raise_that_exceeds_cap_decrements_old_series_first(self) -> None:
         metrics = QueueMetrics()
@@ -164,7 +164,7 @@ class TestRules:
         for priority in range(26):
             queue.add(f"k{priority}", priority=priority)
         assert len(queue.drain()) == 26
-        assert queue.depth == one_at_each(25, -25)
+        assert queue.depth == expected_depths(25, -25)
         assert queue.queue.metrics.adds == queue.queue.metrics.gets == 26
 
     def test_xt_10_gauges_freeze_after_shutdown(self) -> None:

@@ -10,7 +10,7 @@ FILE = Path("conformance") / "priority-queue.jsonl.gz"
 
 
 def difference(trace: Trace, *, ordered: bool = True) -> str | None:
-    """The first difference of a trace to a new queue with the limiter a controller gives it."""
+    """Replay a trace on a default queue; return the first difference."""
     return first_difference(PriorityQueue(), trace, ordered=ordered)
 
 

@@ -1,4 +1,4 @@
-"""The shadow queue, which is told which keys the operator's workers took."""
+"""The shadow queue, which follows the keys that the operator's workers take."""
 
 import pytest
 
@@ -15,7 +15,6 @@ LATER = AddOptions(after_ns=5 * SECOND)
 
 @pytest.fixture
 def queue() -> ShadowQueue:
-    """An empty one."""
     return ShadowQueue()
 
 

@@ -17,16 +17,15 @@ KEYS: Final = st.lists(st.sampled_from("abcdefg"), min_size=1, max_size=3)
 DELAYS_MS: Final = (0, 0, 1, 2, 3, 5, 8, 40, -1)
 
 
-def held(queue: PriorityQueue) -> dict[str, tuple[int, int, int]]:
-    """Pending keys: where each stands, its priority, and since or until when."""
+def describe_pending(queue: PriorityQueue) -> dict[str, tuple[int, int, int]]:
+    """Return each pending key's place, priority and ready time."""
     return {
         item.key: (item.place, item.priority, item.ready_at_ns if item.place == PLACE_WAITING else item.ready_since_ns)
         for item in queue.pending()
     }
 
 
-def counted(metrics: QueueMetrics) -> dict[str, object]:
-    """All that is counted."""
+def describe_metrics(metrics: QueueMetrics) -> dict[str, object]:
     waits, works = metrics.queue_duration, metrics.work_duration
     return {
         "priorities": {
@@ -40,7 +39,7 @@ def counted(metrics: QueueMetrics) -> dict[str, object]:
 
 
 class Shadowing(RuleBasedStateMachine):
-    """The real queue hands out as it decides; the shadow is told adds, ends, and what went out."""
+    """The real queue picks keys; the shadow receives adds, hand-offs and completions."""
 
     priorities: st.SearchStrategy[int | None] = st.sampled_from((None, -100, 0, 5))
 
@@ -51,8 +50,8 @@ class Shadowing(RuleBasedStateMachine):
         self.now_ns = 0
         self.in_work: list[str] = []
 
-    def tell(self) -> None:
-        """Let the shadow take what was handed out."""
+    def mirror_handoffs(self) -> None:
+        """Take each key from the shadow that the real queue handed out."""
         while self.queue.handoffs:
             _, key, priority = self.queue.handoffs.popleft()
             assert key is not None
@@ -63,7 +62,6 @@ class Shadowing(RuleBasedStateMachine):
 
     @rule(chosen=st.data(), keys=KEYS)
     def add(self, chosen: st.DataObject, keys: list[str]) -> None:
-        """Add keys, with or without delay, back-off and priority."""
         options = AddOptions(
             after_ns=chosen.draw(st.sampled_from(DELAYS_MS)) * MILLISECOND,
             rate_limited=chosen.draw(st.booleans()),
@@ -71,76 +69,72 @@ class Shadowing(RuleBasedStateMachine):
         )
         self.queue.add(self.now_ns, options, *keys)
         self.shadow.add(self.now_ns, options, *keys)
-        self.tell()
+        self.mirror_handoffs()
 
     @precondition(lambda self: self.queue.waiters < 3)
     @rule()
     def get(self) -> None:
-        """Let a worker of the real queue line up."""
         self.queue.get(self.now_ns, "worker")
         self.shadow.tick(self.now_ns)
-        self.tell()
+        self.mirror_handoffs()
 
     @precondition(lambda self: self.in_work)
     @rule(which=st.integers(0, 100), is_success=st.booleans())
     def done(self, which: int, is_success: bool) -> None:
-        """Give back a key."""
         key = self.in_work.pop(which % len(self.in_work))
         for queue in (self.queue, self.shadow):
             if is_success:
                 queue.forget(key)
             queue.done(self.now_ns, key)
-        self.tell()
+        self.mirror_handoffs()
 
     @rule(milliseconds=st.sampled_from((0, 1, 2, 5, 20)))
     def pass_time(self, milliseconds: int) -> None:
-        """Let time pass and delays end."""
         self.now_ns += milliseconds * MILLISECOND
         self.queue.tick(self.now_ns)
         self.shadow.tick(self.now_ns)
-        self.tell()
+        self.mirror_handoffs()
 
     @invariant()
-    def holds_the_same(self) -> None:
-        """The same keys are pending in the same places, and the same are in work."""
-        assert held(self.shadow) == held(self.queue)
+    def pending_keys_are_consistent(self) -> None:
+        assert describe_pending(self.shadow) == describe_pending(self.queue)
         assert self.shadow.started_ns == self.queue.started_ns
         assert (len(self.shadow), self.shadow.blocked) == (len(self.queue), self.queue.blocked)
         assert self.shadow.next_deadline_ns() == self.queue.next_deadline_ns()
 
     @invariant()
-    def counts_the_same(self) -> None:
-        """Depths, adds, hand-offs and waits by priority are equal, and all other metrics."""
-        assert counted(self.shadow.metrics) == counted(self.queue.metrics)
+    def metrics_are_consistent(self) -> None:
+        assert describe_metrics(self.shadow.metrics) == describe_metrics(self.queue.metrics)
 
     @invariant()
-    def tells_what_it_holds(self) -> None:
-        """What is ready, and what waits until when, is told as it is."""
+    def lookups_are_consistent(self) -> None:
         ready = {item.key: item.priority for item in self.shadow.ready()}
         for key in "abcdefg":
-            place, priority, time_ns = held(self.queue).get(key, (None, None, None))
+            place, priority, time_ns = describe_pending(self.queue).get(key, (None, None, None))
             assert self.shadow.pending_priority(key) == priority
             assert self.shadow.ready_priority(key) == (None if place == PLACE_WAITING else priority)
             assert self.shadow.ready_priority(key) == ready.get(key)
             assert self.shadow.waits_until_ns(key) == (time_ns if place == PLACE_WAITING else None)
 
     @invariant()
-    def stands_in_order(self) -> None:
-        """Each record of the shadow stands once where it belongs."""
+    def structure_is_valid(self) -> None:
         check_structure(self.shadow)
 
 
 class ShadowingBeyondTheCap(Shadowing):
-    """The same with more priorities than have a series of their own."""
+    """Uses more priorities than the cap on metric series allows."""
 
     priorities: st.SearchStrategy[int | None] = st.integers(-20, 20)
 
 
 class Losing(Shadowing):
-    """The shadow loses records and starts over, as it does where both do not fit: it stays in order all the same."""
+    """The shadow stays consistent when it drops records or restarts.
 
-    def tell(self) -> None:
-        """Take out what may not be there any more."""
+    It does both when it disagrees with the real queue.
+    """
+
+    def mirror_handoffs(self) -> None:
+        """Take each handed-out key from the shadow, which may have dropped it."""
         while self.queue.handoffs:
             _, key, _ = self.queue.handoffs.popleft()
             assert key is not None
@@ -150,19 +144,17 @@ class Losing(Shadowing):
 
     @rule(which=st.integers(0, 100))
     def drop(self, which: int) -> None:
-        """Drop any pending record."""
         if records := self.shadow.pending():
             self.shadow.drop(records[which % len(records)])
 
     @precondition(lambda self: self.in_work)
     @rule()
     def restart(self) -> None:
-        """Start over."""
         self.shadow.restart(default_priority_limiter())
 
     @invariant()
-    def holds_the_same(self) -> None:
-        """Depths are those of what is ready, whatever was lost."""
+    def pending_keys_are_consistent(self) -> None:
+        """Depths match the ready keys, even after records are lost."""
         ready: dict[int | str, int] = {}
         for record in self.shadow.ready():
             ready[record.priority] = ready.get(record.priority, 0) + 1
@@ -170,13 +162,13 @@ class Losing(Shadowing):
         assert sum(ready.values()) == len(self.shadow)
 
     @invariant()
-    def counts_the_same(self) -> None:
-        """What became ready was handed out, dropped, or is ready still."""
+    def metrics_are_consistent(self) -> None:
+        """Each key that became ready was handed out, dropped or remains ready."""
         assert self.shadow.metrics.adds >= self.shadow.metrics.gets + len(self.shadow)
 
     @invariant()
-    def tells_what_it_holds(self) -> None:
-        """No key is ready that is not pending."""
+    def lookups_are_consistent(self) -> None:
+        """Every ready key is also pending."""
         assert {item.key for item in self.shadow.ready()} <= {item.key for item in self.shadow.pending()}
 
 

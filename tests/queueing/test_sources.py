@@ -13,24 +13,24 @@ SECOND = 1_000_000_000
 class Started(list[str]):
     """Names of the sources whose start was called."""
 
-    def by(self, name: str, sources: Sources) -> None:
-        """Have the start of a source noted here."""
+    def register(self, name: str, sources: Sources) -> None:
+        """Register a source that records its name here when started."""
         sources.watch(name, lambda: self.append(name))
 
 
 @pytest.fixture
 def sources() -> Sources:
-    """Of a controller that gives each 10 s."""
+    """The sources of a controller with a 10 s sync timeout."""
     return Sources("raycluster", 10 * SECOND)
 
 
 @pytest.fixture
 def started(sources: Sources) -> Started:
-    """Two sources."""
-    made = Started()
-    made.by("RayCluster", sources)
-    made.by("Pod", sources)
-    return made
+    """Register two sources and record their starts."""
+    names = Started()
+    names.register("RayCluster", sources)
+    names.register("Pod", sources)
+    return names
 
 
 def test_ct_13_sync_timeout_names_the_source(sources: Sources, started: Started) -> None:
@@ -123,7 +123,7 @@ def test_ct_32_wu_16_each_source_starts_once(sources: Sources, started: Started,
         sources.warm_up(0)
     sources.start(5 * SECOND)
     assert started == ["RayCluster", "Pod"]
-    # The time counts from when they were started.
+    # The timeout counts from the first start.
     assert sources.next_deadline_ns() == 10 * SECOND
 
 
@@ -134,7 +134,7 @@ def test_ct_34_wu_17_later_watches_start_immediately(sources: Sources, started: 
     assert sources.held == 0
     sources.synced("RayCluster")
     sources.synced("Pod")
-    started.by("Service", sources)
+    started.register("Service", sources)
     assert started == ["RayCluster", "Pod", "Service"]
     assert (sources.is_synced, sources.next_deadline_ns(), sources.held) == (True, None, 0)
     sources.started("Service")
@@ -151,9 +151,9 @@ def test_duplicate_source_name_is_rejected(sources: Sources, started: Started, w
         sources.start(0)
     if when == "after":
         name = "Service"
-        started.by(name, sources)
+        started.register(name, sources)
     with pytest.raises(StartupError, match=f"raycluster: a source named {name} exists already"):
-        started.by(name, sources)
+        started.register(name, sources)
 
 
 def test_late_start_return_keeps_source_synced(sources: Sources, started: Started) -> None:

@@ -10,8 +10,8 @@ SECOND = 1_000_000_000
 MILLISECOND = 1_000_000
 
 
-def drained(qps: float, burst: int, now_ns: int = 0) -> TokenBucket:
-    """A bucket that has given all its tokens away at one moment."""
+def make_empty_bucket(qps: float, burst: int, now_ns: int = 0) -> TokenBucket:
+    """Build a bucket whose whole burst was spent at `now_ns`."""
     bucket = TokenBucket(qps, burst)
     for _ in range(burst):
         assert bucket.reserve(now_ns) == now_ns
@@ -24,35 +24,35 @@ class TestReserve:
         assert [bucket.reserve(0) for _ in range(4)] == [0, 0, 0, 100 * MILLISECOND]
 
     def test_balance_goes_negative(self) -> None:
-        bucket = drained(20.0, 1)
+        bucket = make_empty_bucket(20.0, 1)
         assert [bucket.reserve(0) for _ in range(3)] == [50 * MILLISECOND, 100 * MILLISECOND, 150 * MILLISECOND]
         assert bucket.tokens(0) == -3.0
 
     def test_bucket_refills_continuously(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         assert bucket.tokens(50 * MILLISECOND) == 0.5
         assert bucket.reserve(50 * MILLISECOND) == 100 * MILLISECOND
 
     def test_bucket_holds_at_most_its_burst(self) -> None:
-        bucket = drained(10.0, 2)
+        bucket = make_empty_bucket(10.0, 2)
         assert bucket.tokens(3600 * SECOND) == 2.0
         assert [bucket.reserve(3600 * SECOND) - 3600 * SECOND for _ in range(3)] == [0, 0, 100 * MILLISECOND]
 
     def test_reading_tokens_does_not_change_them(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         assert [bucket.tokens(SECOND), bucket.tokens(0), bucket.tokens(SECOND)] == [1.0, 0.0, 1.0]
 
     def test_waits_are_truncated_to_nanoseconds_as_in_go(self) -> None:
-        assert drained(3.0, 1).reserve(0) == 333_333_333
+        assert make_empty_bucket(3.0, 1).reserve(0) == 333_333_333
 
     def test_a_clock_that_steps_back_credits_nothing(self) -> None:
-        bucket = drained(1.0, 1, now_ns=10 * SECOND)
+        bucket = make_empty_bucket(1.0, 1, now_ns=10 * SECOND)
         assert bucket.tokens(5 * SECOND) == 0.0
         assert bucket.reserve(5 * SECOND) == 6 * SECOND
         assert bucket.tokens(10 * SECOND) == 1.0
 
     def test_closed_loop_of_one_worker_waits_at_most_one_interval(self) -> None:
-        bucket = drained(100.0, 200)
+        bucket = make_empty_bucket(100.0, 200)
         now_ns = 0
         for _ in range(50):
             ready_ns = bucket.reserve(now_ns)
@@ -60,7 +60,7 @@ class TestReserve:
             now_ns = ready_ns + 3 * MILLISECOND
 
     def test_wait_is_capped_at_go_max_duration(self) -> None:
-        bucket = drained(1e-12, 1)
+        bucket = make_empty_bucket(1e-12, 1)
         assert bucket.reserve(0) == 2**63 - 1
         assert bucket.reserve_until(0, 2**63) == 2**63 - 1
 
@@ -76,12 +76,12 @@ class TestReserve:
 
 class TestDeadline:
     def test_a_wait_past_the_deadline_is_refused_and_takes_no_token(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         assert bucket.reserve_until(0, 100 * MILLISECOND - 1) is None
         assert bucket.reserve(0) == 100 * MILLISECOND
 
     def test_a_wait_that_ends_at_the_deadline_is_granted(self) -> None:
-        assert drained(10.0, 1).reserve_until(0, 100 * MILLISECOND) == 100 * MILLISECOND
+        assert make_empty_bucket(10.0, 1).reserve_until(0, 100 * MILLISECOND) == 100 * MILLISECOND
 
     @pytest.mark.parametrize("deadline_ns", [SECOND, SECOND - 1])
     def test_reached_deadline_is_refused_even_with_full_bucket(self, deadline_ns: int) -> None:
@@ -92,33 +92,33 @@ class TestDeadline:
 
 class TestCancel:
     def test_cancelling_last_reservation_returns_its_token(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         ready_ns = bucket.reserve(0)
         bucket.cancel(ready_ns, 20 * MILLISECOND)
         assert bucket.tokens(20 * MILLISECOND) == pytest.approx(0.2)
         assert bucket.reserve(20 * MILLISECOND) == ready_ns
 
     def test_cancelling_earlier_reservation_returns_nothing(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         first_ns, second_ns = bucket.reserve(0), bucket.reserve(0)
         bucket.cancel(first_ns, 0)
         assert bucket.tokens(0) == -2.0
         assert bucket.reserve(0) == second_ns + 100 * MILLISECOND
 
     def test_cancelling_in_reverse_order_returns_all_tokens(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         for ready_ns in reversed([bucket.reserve(0) for _ in range(5)]):
             bucket.cancel(ready_ns, 0)
         assert bucket.tokens(0) == 0.0
 
     def test_cancelling_in_arrival_order_leaves_a_debt(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         for ready_ns in [bucket.reserve(0) for _ in range(100)]:
             bucket.cancel(ready_ns, 0)
         assert bucket.reserve(0) == 10 * SECOND
 
     def test_past_reservation_cannot_be_cancelled(self) -> None:
-        bucket = drained(10.0, 1)
+        bucket = make_empty_bucket(10.0, 1)
         bucket.cancel(bucket.reserve(0), 100 * MILLISECOND + 1)
         assert bucket.tokens(100 * MILLISECOND) == pytest.approx(0.0)
 
@@ -295,7 +295,7 @@ class TestProperties:
             passed.append(bucket.reserve(now_ns))
         for first in range(len(passed)):
             for last in range(first, len(passed)):
-                # Ready times are cut, each by less than a nanosecond.
+                # Ready times are truncated, each by less than a nanosecond.
                 seconds = (passed[last] - passed[first] + 1) / SECOND
                 assert last - first + 1 <= burst + qps * seconds + 1e-6
 

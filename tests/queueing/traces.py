@@ -10,18 +10,17 @@ from typing import Any, Final, NotRequired, Protocol, TypedDict, runtime_checkab
 from advisor.simulator.queueing.metrics import QueueMetrics
 from advisor.simulator.queueing.types import NANOSECONDS_PER_SECOND, AddOptions, RetryLimiter, WorkQueue
 
-TOLD_TO_STOP: Final = "shut_down"
-"""What a waiter that is told of the shutdown receives, as traces spell it."""
+SHUT_DOWN: Final = "shut_down"
+"""How traces write the hand-off that a waiter receives at shutdown."""
 
 
 class Trace(TypedDict):
-    """One sequence; `ops` hold what was done and what was seen once the queue had settled.
+    """A sequence of operations, each with the state seen after settling.
 
     Attributes:
-        profile: what kind of sequence it is; absent in older traces.
-        seed: what it was drawn with, which names it within its file.
-        ops: operations in order.
-        metrics: values at the end by name, with the priority in braces.
+        profile: the kind of sequence; absent in older traces.
+        seed: the random seed, which also identifies the trace within its file.
+        metrics: final values by name, with the priority in braces.
     """
 
     profile: NotRequired[str]
@@ -32,40 +31,36 @@ class Trace(TypedDict):
 
 @runtime_checkable
 class _HasAddAfter(Protocol):
-    """A queue whose delayed add is not an add with a delay."""
+    """A queue with a separate method for delayed adds."""
 
     def add_after(self, now_ns: int, delay_ns: int, key: str) -> None: ...
 
 
 class RecordingLimiter:
-    """Passes every question on and keeps the answers."""
+    """A limiter wrapper that records each delay."""
 
     def __init__(self, limiter: RetryLimiter) -> None:
         self._delays_ns: list[int] = []
         self._limiter = limiter
 
     def when_ns(self, now_ns: int, key: str) -> int:
-        """Ask, and keep the answer."""
         delay_ns = self._limiter.when_ns(now_ns, key)
         self._delays_ns.append(delay_ns)
         return delay_ns
 
     def take(self) -> list[int]:
-        """The answers since the last call."""
+        """Return the delays since the last call."""
         taken, self._delays_ns = self._delays_ns, []
         return taken
 
     def forget(self, key: str) -> None:
-        """Pass on."""
         self._limiter.forget(key)
 
     def num_requeues(self, key: str) -> int:
-        """Pass on."""
         return self._limiter.num_requeues(key)
 
 
 def read_traces(path: Path) -> Iterator[Trace]:
-    """The sequences of one file."""
     with gzip.open(path, "rt", encoding="utf-8") as lines:
         for line in lines:
             yield json.loads(line)
@@ -79,14 +74,14 @@ def first_difference(
     key_by_key: bool = False,
     ordered: bool = True,
 ) -> str | None:
-    """Play a trace; where the queue first did something else, or None.
+    """Replay a trace and describe the first difference, or return None.
 
     Args:
         queue: a new queue.
-        trace: the sequence.
-        limiter: what the queue asks for delays, where the trace tells the answers of the real one.
+        trace: the trace to replay.
+        limiter: the queue's limiter, if the trace records the real limiter's delays.
         key_by_key: the real queue had settled after each key of an add, not only after the last.
-        ordered: the trace tells the order of hand-offs after one operation; otherwise it has them sorted.
+        ordered: the trace keeps the order of one operation's hand-offs; otherwise they are sorted.
     """
     player = _Player(queue, key_by_key=key_by_key)
     for number, op in enumerate(trace["ops"]):
@@ -104,7 +99,7 @@ def first_difference(
 
 
 class _Player:
-    """Does the operations of one trace, in its own time."""
+    """Replays one trace in virtual time."""
 
     def __init__(self, queue: WorkQueue, *, key_by_key: bool) -> None:
         self.now_ns = 0
@@ -113,7 +108,7 @@ class _Player:
         self._waiters = 0
 
     def do(self, op: dict[str, Any]) -> int | None:
-        """Do one operation; the answer to a question for the number of requeues."""
+        """Apply one operation; only `num_requeues` returns a value."""
         match op["op"]:
             case "add":
                 self._add(op)
@@ -137,9 +132,9 @@ class _Player:
         return None
 
     def take(self) -> list[str]:
-        """What has been handed out since the last call."""
+        """Return the hand-offs since the last call."""
         handoffs = self._queue.handoffs
-        taken = [TOLD_TO_STOP if out.key is None else f"{out.key}@{out.priority}" for out in handoffs]
+        taken = [SHUT_DOWN if out.key is None else f"{out.key}@{out.priority}" for out in handoffs]
         handoffs.clear()
         return taken
 
@@ -163,7 +158,7 @@ class _Player:
 
 
 def _metrics_difference(metrics: QueueMetrics, trace: Trace) -> str | None:
-    """All values at the end; sums of seconds are floating-point numbers in the real queue."""
+    """Compare final metrics with a tolerance: the real queue sums floating-point seconds."""
     found: dict[str, float] = {
         "adds_total": metrics.adds,
         "retries_total": metrics.retries,

@@ -14,11 +14,14 @@ from advisor.simulator.queueing.types import AddOptions
 from tests.support import until
 
 LONG = 30.0
-"""Only a test that fails waits for so long."""
+"""Timeout in seconds; only a failing test reaches it."""
 
 
 class Script:
-    """A reconciler that returns, raises or waits for its steps, and then succeeds."""
+    """A reconciler that follows scripted steps, then succeeds.
+
+    It returns a number, raises an exception and waits for an event.
+    """
 
     def __init__(self, *steps: float | Exception | threading.Event) -> None:
         self.steps = list(steps)

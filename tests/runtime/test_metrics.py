@@ -46,104 +46,96 @@ class Controller:
         self.loop.start_workers(0)
 
     def add(self, *keys: str, **options: int) -> None:
-        """Add keys."""
         self.queue.add(self.now_ns, AddOptions(**options), *keys)
 
     def begin(self) -> Work:
-        """Begin the next hand-off."""
         work = self.loop.begin(self.now_ns, self.queue.handoffs.popleft())
         assert work is not None
         return work
 
     def end(self, work: Work, outcome: ReconcileOutcome = SUCCESS) -> None:
-        """End a reconcile."""
         self.loop.finish(self.now_ns, work, outcome)
 
     def run(self, *, took_ns: int, outcome: ReconcileOutcome = SUCCESS) -> None:
-        """Take the next hand-off through a reconcile."""
         work = self.begin()
         self.now_ns += took_ns
         self.end(work, outcome)
 
     def snapshot(self) -> ControllerSnapshot:
-        """What it stands at."""
         return ControllerSnapshot.take(self.loop)
 
 
-def busy() -> Controller:
-    """A controller on the priority queue, in the middle of everything that it can be in."""
-    made = Controller("advisor-raycluster", PriorityQueue())
-    made.add("ns/a", "ns/b", priority=-100)
-    made.run(took_ns=30 * MILLISECOND)
-    made.run(took_ns=700 * MILLISECOND, outcome=ReconcileOutcome(failure=Failure.RETRIABLE))
-    made.add("ns/c")
-    made.run(took_ns=2 * SECOND, outcome=ReconcileOutcome(requeue_after_ns=300 * SECOND, timed_out=True))
+def make_busy_controller() -> Controller:
+    """Build a priority-queue controller with varied outcomes and keys in every state."""
+    controller = Controller("advisor-raycluster", PriorityQueue())
+    controller.add("ns/a", "ns/b", priority=-100)
+    controller.run(took_ns=30 * MILLISECOND)
+    controller.run(took_ns=700 * MILLISECOND, outcome=ReconcileOutcome(failure=Failure.RETRIABLE))
+    controller.add("ns/c")
+    controller.run(took_ns=2 * SECOND, outcome=ReconcileOutcome(requeue_after_ns=300 * SECOND, timed_out=True))
     # The retry of ns/b was due meanwhile.
-    made.run(took_ns=MILLISECOND, outcome=ReconcileOutcome(failure=Failure.TERMINAL))
-    made.add("ns/d", "ns/e", "ns/f", "ns/g")
-    made.run(took_ns=5 * MILLISECOND, outcome=ReconcileOutcome(failure=Failure.PANIC))
-    made.begin()
-    made.begin()
-    made.now_ns += 50 * MILLISECOND
-    made.add("ns/e", "ns/h")
-    made.add("ns/g", after_ns=SECOND)
-    made.add("ns/i", after_ns=20 * SECOND)
-    made.queue.refresh_unfinished(made.now_ns)
-    made.now_ns += 250 * MILLISECOND
-    made.queue.tick(made.now_ns)
-    return made
+    controller.run(took_ns=MILLISECOND, outcome=ReconcileOutcome(failure=Failure.TERMINAL))
+    controller.add("ns/d", "ns/e", "ns/f", "ns/g")
+    controller.run(took_ns=5 * MILLISECOND, outcome=ReconcileOutcome(failure=Failure.PANIC))
+    controller.begin()
+    controller.begin()
+    controller.now_ns += 50 * MILLISECOND
+    controller.add("ns/e", "ns/h")
+    controller.add("ns/g", after_ns=SECOND)
+    controller.add("ns/i", after_ns=20 * SECOND)
+    controller.queue.refresh_unfinished(controller.now_ns)
+    controller.now_ns += 250 * MILLISECOND
+    controller.queue.tick(controller.now_ns)
+    return controller
 
 
-def classic() -> Controller:
-    """A controller on the classic queue."""
-    made = Controller("advisor-rayjob", ClassicQueue(), workers=1)
-    made.add("ns/a", "ns/b", "cluster-scoped")
-    made.run(took_ns=123_456_789)
-    made.begin()
-    made.add("ns/b")
-    made.add("ns/x", after_ns=7 * SECOND)
-    made.now_ns += SECOND
-    return made
+def make_classic_controller() -> Controller:
+    controller = Controller("advisor-rayjob", ClassicQueue(), workers=1)
+    controller.add("ns/a", "ns/b", "cluster-scoped")
+    controller.run(took_ns=123_456_789)
+    controller.begin()
+    controller.add("ns/b")
+    controller.add("ns/x", after_ns=7 * SECOND)
+    controller.now_ns += SECOND
+    return controller
 
 
 class Exposition(Collector):
-    """Metrics of controllers, one snapshot of each."""
+    """Collects metrics from one snapshot of each controller."""
 
     def __init__(self, *controllers: Controller | Driver) -> None:
         self.controllers = controllers
 
     def collect(self) -> Iterator[Metric]:
-        """All families that have samples."""
         families = Families(ALL)
         for controller in self.controllers:
             add_controller(families, controller.snapshot())
         return iter(families)
 
 
-def exposed(*controllers: Controller | Driver) -> str:
-    """What a scrape gets."""
+def scrape_metrics(*controllers: Controller | Driver) -> str:
     registry = CollectorRegistry()
     registry.register(Exposition(*controllers))
     return generate_latest(registry).decode()
 
 
 def values(text: str) -> dict[str, float]:
-    """Every sample of an answer, by name and labels as written."""
+    """Parse a scrape into values keyed by sample name and labels."""
     lines = (line.rpartition(" ") for line in text.splitlines() if not line.startswith("#"))
     return {key: float(value) for key, _, value in lines}
 
 
 def test_busy_controller_matches_golden_exposition(golden: Golden) -> None:
-    golden.check("runtime/metrics.txt", exposed(busy(), classic()))
+    golden.check("runtime/metrics.txt", scrape_metrics(make_busy_controller(), make_classic_controller()))
 
 
 def test_idle_controller_matches_golden_exposition(golden: Golden) -> None:
     idle = [Controller("advisor-raycluster", PriorityQueue()), Controller("advisor-rayjob", ClassicQueue())]
-    golden.check("runtime/idle.txt", exposed(*idle))
+    golden.check("runtime/idle.txt", scrape_metrics(*idle))
 
 
 def series_shapes(lines: Iterable[str]) -> dict[str, set[tuple[str, ...]]]:
-    """Names of the labels of each series by its name, with the value of le, and without those of a scrape."""
+    """Return label names and `le` values per series, omitting scrape target labels."""
     scrape = {"instance", "job", "namespace", "pod"}
     shapes: dict[str, set[tuple[str, ...]]] = {}
     for line in lines:
@@ -159,11 +151,11 @@ def test_series_match_recorded_kuberay_1_7(shared: Path) -> None:
         recorded = series_shapes(file)
     for name in [name for name in recorded if "webhook" in name]:
         del recorded[name]
-    assert series_shapes(exposed(busy()).splitlines()) == recorded
+    assert series_shapes(scrape_metrics(make_busy_controller()).splitlines()) == recorded
 
 
 def test_depth_and_error_counters_are_consistent() -> None:
-    found = values(exposed(busy()))
+    found = values(scrape_metrics(make_busy_controller()))
     queue, own = 'controller="advisor-raycluster",name="advisor-raycluster"', 'controller="advisor-raycluster"'
     depth = sum(value for key, value in found.items() if key.startswith("workqueue_depth"))
     handed_out = found[f"workqueue_queue_duration_seconds_count{{{queue}}}"]
@@ -173,7 +165,7 @@ def test_depth_and_error_counters_are_consistent() -> None:
 
 
 def test_bucket_bounds_are_formatted_as_in_go() -> None:
-    text = exposed(busy())
+    text = scrape_metrics(make_busy_controller())
     bounds = re.findall(r'workqueue_work_duration_seconds_bucket\{.*le="([^"]*)"', text)
     assert bounds == [
         *("1e-08", "1e-07", "1e-06", "9.999999999999999e-06", "9.999999999999999e-05", "0.001", "0.01", "0.1"),
@@ -192,7 +184,7 @@ def test_scrape_during_reconciles_is_consistent() -> None:
     with running(Driver("x", lambda _: 1e-6, workers=2)) as driver:
         driver.add(*(f"k{number}" for number in range(10)))
         for _ in range(20):
-            found = values(exposed(driver))
+            found = values(scrape_metrics(driver))
             adds = found['workqueue_adds_total{controller="x",name="x"}']
             gets = found['workqueue_queue_duration_seconds_count{controller="x",name="x"}']
             depth = sum(value for key, value in found.items() if key.startswith("workqueue_depth"))

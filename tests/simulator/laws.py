@@ -16,12 +16,12 @@ from advisor.simulator.world.api_client import MAX_ATTEMPTS, RequestCounts
 from advisor.simulator.world.controller import SimulatedController
 
 _CFS_PERIOD_NS = 100_000_000
-# Of requests that no worker waits for.
+# Kinds of request that no worker waits for.
 _BACKGROUND = frozenset({"Event", "Lease"})
 
 
 class DepthWatcher:
-    """Advances a run from event to event, and integrates the depth of each queue over time."""
+    """Steps through a run's events and integrates each queue's depth over time."""
 
     def __init__(self, simulation: Simulation) -> None:
         self._simulation = simulation
@@ -29,7 +29,10 @@ class DepthWatcher:
         simulation.advance(0.0)
 
     def advance(self, seconds: float) -> None:
-        """Run up to a time, and check Little's law: depth over time is the wait of all keys, also the waiting ones."""
+        """Run until `seconds` and check Little's law.
+
+        The integral of the depth equals the total wait of all keys, including those still queued.
+        """
         simulation, engine, until_ns = self._simulation, self._simulation.engine, round(seconds * 1e9)
         while engine.now_ns < until_ns:
             next_ns = min(engine.heap()[0][0], until_ns)
@@ -42,7 +45,7 @@ class DepthWatcher:
 
 
 def check_laws(simulation: Simulation) -> None:
-    """Fail where a law does not hold now."""
+    """Assert all conservation laws at the current simulated time."""
     now_ns = simulation.engine.now_ns
     result = simulation.result()
     if simulation.operator.is_up:
@@ -63,7 +66,7 @@ def check_laws(simulation: Simulation) -> None:
 
 
 def _check_queue(controller: SimulatedController) -> None:
-    """Keys that became ready have been handed out or are ready, and none has waited for less than nothing."""
+    """Adds equal hand-offs plus depth, and no wait is negative."""
     metrics = controller.queue.metrics
     depth = sum(metrics.depth.values())
     assert metrics.adds - metrics.gets == depth == len(_ready_since_ns(controller))
@@ -74,7 +77,7 @@ def _check_queue(controller: SimulatedController) -> None:
 
 
 def _check_workers(controller: SimulatedController, now_ns: int) -> None:
-    """Hand-offs are reconciles that have ended or are in progress, and worker time is all of its parts."""
+    """Hand-offs equal finished plus active reconciles; worker time equals its parts."""
     loop, queue = controller.loop, controller.queue
     metrics = loop.metrics
     in_work_ns = [now_ns - work.began_ns for work in loop.in_work.values()]
@@ -99,56 +102,56 @@ def _check_samples(controller: SimulatedController, samples: list[DepthSample], 
     """Little's law from samples: each change of the depth is seen at most one sample late."""
     if len(samples) > 1:
         metrics = controller.queue.metrics
-        pace_ns = round((samples[1].at_seconds - samples[0].at_seconds) * 1e9)
-        sampled_ns = pace_ns * sum(sum(sample.depth_by_priority.values()) for sample in samples)
+        interval_ns = round((samples[1].at_seconds - samples[0].at_seconds) * 1e9)
+        sampled_ns = interval_ns * sum(sum(sample.depth_by_priority.values()) for sample in samples)
         # The last sample may reach beyond now.
-        tolerance_ns = pace_ns * (metrics.adds + metrics.gets + sum(metrics.depth.values()) + 1)
+        tolerance_ns = interval_ns * (metrics.adds + metrics.gets + sum(metrics.depth.values()) + 1)
         assert abs(sampled_ns - _waits_ns(controller, now_ns)) <= tolerance_ns
 
 
 def _check_requests(simulation: Simulation) -> None:
-    """Every time that a request was sent it is on the way, was answered for good, or was answered with 429."""
+    """Every attempt is in flight, finally answered, or rejected with 429."""
     counts = [request.counts for request in simulation.client.requests]
-    to_arrive, to_be_answered, to_be_sent_again = _under_way(simulation)
-    throttled = _sum_of(counts, "attempts") - to_arrive - to_be_answered - _sum_of(counts, "requests")
+    to_arrive, to_be_answered, to_be_sent_again = _count_in_flight(simulation)
+    throttled = _sum_field(counts, "attempts") - to_arrive - to_be_answered - _sum_field(counts, "requests")
     if not simulation.workload.restarts:
         assert throttled >= to_be_sent_again
         if not simulation.world.faults.throttled_ratio:
             assert throttled == 0
-        under_way = to_arrive + to_be_answered + to_be_sent_again
-        assert all(count.attempts <= MAX_ATTEMPTS * (count.requests + under_way) for count in counts)
+        in_flight = to_arrive + to_be_answered + to_be_sent_again
+        assert all(count.attempts <= MAX_ATTEMPTS * (count.requests + in_flight) for count in counts)
     assert all(count.requests <= count.attempts for count in counts)
     assert all(count.limiter_ns >= 0 for count in counts)
     assert all(count.api_ns >= 0 for count in counts)
 
 
 def _check_buckets(simulation: Simulation) -> None:
-    """A bucket gives no more tokens than burst and rate allow; below zero are those of waiting requests."""
+    """Buckets respect burst and rate; waiting requests make the balance negative."""
     requests = simulation.client.requests
     assert not any(request.counts.limiter_ns for request in requests if request.bucket is None)
     now_ns = simulation.engine.now_ns
     for bucket in {id(request.bucket): request.bucket for request in requests if request.bucket is not None}.values():
-        taken = _sum_of([request.counts for request in requests if request.bucket is bucket], "attempts")
+        taken = _sum_field([request.counts for request in requests if request.bucket is bucket], "attempts")
         assert taken + bucket.tokens(now_ns) <= bucket.burst + bucket.qps * now_ns / 1e9 + 1e-6
 
 
 def _check_waiting_for_requests(simulation: Simulation) -> None:
-    """Where no reconcile is in progress, workers waited for their requests as long as these took."""
+    """With no active reconcile, workers' request waits equal the requests' durations."""
     controllers = simulation.controllers.values()
     if any(controller.loop.in_work for controller in controllers):
         return
     counts = [request.counts for request in simulation.client.requests if request.kind not in _BACKGROUND]
-    assert sum(controller.limiter_ns for controller in controllers) == _sum_of(counts, "limiter_ns")
+    assert sum(controller.limiter_ns for controller in controllers) == _sum_field(counts, "limiter_ns")
     api_ns = sum(controller.api_ns for controller in controllers)
-    assert api_ns <= _sum_of(counts, "api_ns")
+    assert api_ns <= _sum_field(counts, "api_ns")
     if not simulation.client.cpu_ns:
-        assert api_ns == _sum_of(counts, "api_ns")
+        assert api_ns == _sum_field(counts, "api_ns")
 
 
 def _check_server(simulation: Simulation, now_ns: int) -> None:
-    """The API server takes each request of the operator once, besides those of others, and works on one at a time."""
+    """The API server handles requests serially, and each operator request once."""
     attempts = sum(request.counts.attempts for request in simulation.client.requests)
-    others = simulation.line.served - (attempts - _under_way(simulation)[0])
+    others = simulation.line.served - (attempts - _count_in_flight(simulation)[0])
     writes = simulation.clusters.pods.writes
     if not simulation.workload.restarts:
         assert others >= writes
@@ -158,7 +161,7 @@ def _check_server(simulation: Simulation, now_ns: int) -> None:
 
 
 def _check_cpu(simulation: Simulation, now_ns: int) -> None:
-    """CPU time is at least that of the reconciles, and never more than the quota grants."""
+    """CPU time covers the reconciles and never exceeds the quota."""
     cpu, cores = simulation.cpu, simulation.settings.cpu_limit_cores
     begun = sum(controller.queue.metrics.gets for controller in simulation.controllers.values())
     assert cpu.used_ns >= begun * round(simulation.world.reconcile_seconds * 1e9)
@@ -170,7 +173,7 @@ def _check_cpu(simulation: Simulation, now_ns: int) -> None:
 
 
 def _check_pods(simulation: Simulation) -> None:
-    """Each Pod was asked for once, and no group has more of them than it should."""
+    """Each Pod was requested once, and no group exceeds its desired size."""
     faults = simulation.world.faults
     if not _is_plain(simulation):
         return
@@ -181,12 +184,12 @@ def _check_pods(simulation: Simulation) -> None:
         posts = [
             request.counts for request in simulation.client.requests if (request.verb, request.kind) == ("POST", "Pod")
         ]
-        assert _sum_of(posts, "requests") == sum(len(group.pods) for group in groups)
+        assert _sum_field(posts, "requests") == sum(len(group.pods) for group in groups)
     assert simulation.clusters.pods.started * 2 <= simulation.clusters.pods.writes
 
 
 def _check_result(result: RunResult) -> None:
-    """Nothing in a result is negative or longer than the run."""
+    """No time in a result is negative or longer than the run."""
     times = [*result.ready_seconds, *result.scaled_seconds]
     assert all(0.0 <= time <= result.run_seconds for time in times)
     if result.makespan_seconds is not None:
@@ -201,15 +204,15 @@ def _check_result(result: RunResult) -> None:
 
 
 def _is_plain(simulation: Simulation) -> bool:
-    """Whether nothing but new RayClusters happens in a run, and only one operator looks on."""
+    """Return whether the run has only new RayClusters and one operator replica."""
     workload = simulation.workload
     more = (workload.existing, workload.scalings, workload.deletions, workload.writers, workload.restarts)
     only_clusters = all(arrival.kind == "RayCluster" for arrival in workload.arrivals)
     return not any(more) and only_clusters and simulation.settings.replicas == 1
 
 
-def _under_way(simulation: Simulation) -> tuple[int, int, int]:
-    """Requests of the operator that are to arrive, to be answered, and to be sent again."""
+def _count_in_flight(simulation: Simulation) -> tuple[int, int, int]:
+    """Count operator requests awaiting arrival, a response, and a retry."""
     found: Counter[str] = Counter()
     for _, _, callback, _ in simulation.engine._heap:
         if getattr(callback, "__self__", None) is simulation.client:
@@ -225,7 +228,7 @@ def _waits_ns(controller: SimulatedController, now_ns: int) -> int:
 
 
 def _ready_since_ns(controller: SimulatedController) -> list[int]:
-    """Since when each ready key is, those behind their own run included."""
+    """Return when each ready key became ready, including blocked keys."""
     queue = controller.queue
     if isinstance(queue, ClassicQueue):
         return list(queue._ready_since_ns.values())
@@ -234,5 +237,5 @@ def _ready_since_ns(controller: SimulatedController) -> list[int]:
     return [record.ready_since_ns for record in queue._pending.values() if record.place in places]
 
 
-def _sum_of(counts: Iterable[RequestCounts], name: str) -> int:
+def _sum_field(counts: Iterable[RequestCounts], name: str) -> int:
     return sum(int(getattr(count, name)) for count in counts)

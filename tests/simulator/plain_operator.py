@@ -14,13 +14,11 @@ class PlainOperator:
     """One controller with one kind of request.
 
     Attributes:
-        workers: of the controller.
-        reconcile_seconds: of one reconcile with its calls, without the client's limiter.
-        calls: of one reconcile, one after another.
-        call_seconds: of one call, without the limiter.
-        qps: of the limiter; negative for none.
-        burst: of the limiter.
-        passes: reconciles that one item of a burst needs.
+        reconcile_seconds: duration of a reconcile, including its calls but not the limiter wait.
+        calls: sequential API calls per reconcile.
+        call_seconds: duration of a call, without the limiter wait.
+        qps: the limiter's rate; negative disables the limiter.
+        passes: reconciles needed per item of a burst.
     """
 
     workers: int
@@ -32,15 +30,15 @@ class PlainOperator:
     passes: float = 1.0
 
     @classmethod
-    def of_facts(cls, facts: dict[str, Any]) -> "PlainOperator":
-        """The operator of a facts file, with the slower controller where there are several."""
+    def from_facts(cls, facts: dict[str, Any]) -> "PlainOperator":
+        """Build an operator from the slowest controller in a facts file."""
         controller = max(
             facts["controllers"].values(), key=lambda controller: controller.get("reconcile_seconds_mean", 0.0)
         )
         client = facts.get("client", {})
         limited = client.get("limiter_wait_seconds_mean", 0.0)
         calls = round(controller.get("api_calls_per_reconcile", 0))
-        of_item = facts.get("demand", {}).get("api_calls_per_item")
+        calls_per_item = facts.get("demand", {}).get("api_calls_per_item")
         return cls(
             workers=controller["max_concurrent_reconciles"],
             reconcile_seconds=max(0.0, controller["reconcile_seconds_mean"] - calls * limited),
@@ -48,11 +46,11 @@ class PlainOperator:
             call_seconds=max(0.0, client.get("request_seconds_mean", limited) - limited),
             qps=client.get("qps", -1.0),
             burst=client.get("burst", 1),
-            passes=of_item / calls if of_item and calls else 1.0,
+            passes=calls_per_item / calls if calls_per_item and calls else 1.0,
         )
 
     def drain_seconds(self, items: int) -> float:
-        """How long it takes for so many items that all come at once; a second pass counts as one more item."""
+        """Return the time to drain a burst; extra passes count as items."""
         parts, controller = self._build(SUCCESS)
         items = round(items * self.passes)
         for number in range(items):
@@ -63,12 +61,12 @@ class PlainOperator:
         return parts.engine.now_ns / SECOND_NS
 
     def steady(self, seconds: float, *, keys: int = 0, every_seconds: float = 0.0) -> "Steady":
-        """How it goes on with keys that all come again and again, once a start has been left behind.
+        """Measure the steady state with keys that requeue forever.
 
         Args:
-            seconds: how long to look, after half as long a start.
-            keys: how many; as many as workers if not given, which keeps all of them busy.
-            every_seconds: from the end of a reconcile of a key to the next one.
+            seconds: how long to measure, after a warm-up of half that time.
+            keys: the number of keys; by default one per worker, which keeps all workers busy.
+            every_seconds: time from the end of a key's reconcile to its next one.
         """
         again = ReconcileOutcome(requeue_after_ns=round(every_seconds * SECOND_NS)) if every_seconds else AGAIN
         parts, controller = self._build(again)
@@ -100,13 +98,11 @@ class PlainOperator:
 
 @dataclass(frozen=True)
 class Steady:
-    """How an operator goes on.
+    """Steady-state rates of finished reconciles and calls, and means.
 
     Attributes:
-        reconciles_per_second: ended ones.
-        calls_per_second: answered ones.
-        limiter_wait_seconds: mean of a call.
-        busy_workers: mean number.
+        limiter_wait_seconds: mean wait per call.
+        busy_workers: mean number of busy workers.
     """
 
     reconciles_per_second: float

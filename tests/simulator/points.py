@@ -22,12 +22,11 @@ BURST = Workload(arrivals=tuple(Arrival(0.02 * index, f"team/rc-{index:02d}", 6)
 
 
 def result_of(settings: OperatorSettings, workload: Workload = BURST, world: WorldParameters = TRUTH) -> RunResult:
-    """The simulated figures of a load."""
     return simulate(workload, settings, world, random.Random(11))
 
 
 def measured(result: RunResult) -> MeasuredFigures:
-    """What a perfect observer would have measured of a run."""
+    """Return the figures that a perfect observer would measure."""
     main = result.controller("raycluster")
     assert main is not None
     by_verb: dict[str, list[float]] = {}
@@ -53,7 +52,6 @@ def measured(result: RunResult) -> MeasuredFigures:
 
 
 def point(settings: OperatorSettings, workload: Workload = BURST, name: str = "") -> OperatingPoint:
-    """A simulated operating point with given settings."""
     result = result_of(settings, workload)
     return OperatingPoint(
         name=name or f"c{settings.concurrency}-q{settings.qps:g}",

@@ -13,7 +13,10 @@ BUSY_REQUEST, BUSY_BINDING = QUIET_REQUEST + QUEUE, QUIET_BINDING + QUEUE
 
 
 def find(request: float, binding: float, *, start: float = QUIET_BINDING) -> BurstContention | None:
-    """A burst of 100 Pods in one second with these times in seconds, then one Pod a second."""
+    """Estimate contention from 100 Pods in one second, then one per second.
+
+    The arguments are the times during the burst, in seconds.
+    """
     started = [(index / 100, index / 100 + binding, index / 100 + binding + start) for index in range(100)]
     started += [(second, second + QUIET_BINDING, second + QUIET_BINDING + start) for second in range(100, 120)]
     pods = PodTimes(len(started), None, None, 0.0, None, started=tuple(started), status_seconds=QUIET_REQUEST)
@@ -29,7 +32,10 @@ def find_in_arrivals(
     early: int = 50,
     seed: int = 1,
 ) -> BurstContention | None:
-    """One worker creates Pods with random times; the early ones wait longer, while clusters still arrive."""
+    """Estimate contention from Pods that one worker creates with random times.
+
+    The early Pods wait longer, because clusters are still arriving.
+    """
     draw, now, started = random.Random(seed).uniform, 0.0, []
     for index in range(pods):
         is_early = index < early

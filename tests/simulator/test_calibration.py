@@ -14,7 +14,7 @@ MANY = OperatorSettings(concurrency=16)
 
 @pytest.fixture(scope="module")
 def two_points() -> Calibration:
-    """A calibration on one worker and on sixteen."""
+    """A calibration from runs with 1 and 16 workers."""
     return calibrate([point(MANY), point(ONE)], random.Random)
 
 

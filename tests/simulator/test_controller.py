@@ -21,7 +21,7 @@ QUEUES = pytest.mark.parametrize("queue", list(QueueKind))
 
 
 class Bench:
-    """One controller whose reconciles do what `outcomes` say, with one request each."""
+    """A controller whose reconciles send one request and return the next of `outcomes`."""
 
     def __init__(
         self, settings: OperatorSettings = SETTINGS, *, cores: float | None = None, reconcile_ms: int = 1
@@ -33,22 +33,20 @@ class Bench:
         self.request: Request | int = self.client.request("POST", "Pod")
         self.outcomes: Iterator[ReconcileOutcome] = iter(())
         self.runs: list[tuple[int, str]] = []
-        shop = ControllerResources(self.engine, self.client, cpu, settings, reconcile_ms * MS)
-        self.controller = SimulatedController("bench", shop, self.program)
+        resources = ControllerResources(self.engine, self.client, cpu, settings, reconcile_ms * MS)
+        self.controller = SimulatedController("bench", resources, self.program)
 
     def program(self, key: str) -> Reconcile:
-        """One request, then the next outcome."""
         self.runs.append((self.engine.now_ns // MS, key))
         yield self.request
         return next(self.outcomes, GONE)
 
     def wake(self, *keys: str) -> None:
-        """Something happens to keys."""
         for key in keys:
             self.controller.wake(key)
 
     def run(self, until_ms: int) -> list[tuple[int, str]]:
-        """The runs so far, by the millisecond at which their cache was read."""
+        """Run until `until_ms`; return (millisecond of cache read, key) per reconcile."""
         self.engine.run(until_ms * MS)
         return self.runs
 
@@ -155,8 +153,8 @@ def test_delayed_keys_run_at_their_deadlines() -> None:
 
 
 class TestReading:
-    def shop(self) -> ControllerResources:
-        """Reconciles of ten milliseconds that read the cache after the first."""
+    def make_resources(self) -> ControllerResources:
+        """Build resources for 10 ms reconciles that read the cache after 1 ms."""
         engine, cpu = EventLoop(), CpuQuota(None)
         client = Client(engine, ServerQueue(), cpu, world(), Random(1))
         client.start(ClientBuckets(SETTINGS.qps, SETTINGS.burst))
@@ -164,31 +162,31 @@ class TestReading:
 
     def test_cache_is_read_before_the_cpu_time_ends(self) -> None:
         seen: list[tuple[int, str]] = []
-        shop, cache = self.shop(), ["old"]
+        resources, cache = self.make_resources(), ["old"]
 
         def program(key: str) -> Reconcile:
-            seen.append((shop.engine.now_ns, cache[-1]))
+            seen.append((resources.engine.now_ns, cache[-1]))
             yield 5 * MS
-            seen.append((shop.engine.now_ns, key))
+            seen.append((resources.engine.now_ns, key))
             return GONE
 
-        controller = SimulatedController("a", shop, program)
+        controller = SimulatedController("a", resources, program)
         controller.start()
         controller.wake("k")
-        shop.engine.at(2 * MS, cache.append, "new")
-        shop.engine.run(1000 * MS)
+        resources.engine.at(2 * MS, cache.append, "new")
+        resources.engine.run(1000 * MS)
         assert seen == [(1 * MS, "old"), (15 * MS, "k")]
         assert (controller.cpu_ns, controller.external_ns) == (10 * MS, 5 * MS)
 
     def test_reconcile_without_steps_takes_its_cpu_time(self) -> None:
-        shop = self.shop()
+        resources = self.make_resources()
 
         def program(_key: str) -> Reconcile:
             yield from ()
             return GONE
 
-        controller = SimulatedController("a", shop, program)
+        controller = SimulatedController("a", resources, program)
         controller.start()
         controller.wake("k")
-        shop.engine.run(1000 * MS)
+        resources.engine.run(1000 * MS)
         assert controller.loop.metrics.reconcile_time.sum_ns == 10 * MS

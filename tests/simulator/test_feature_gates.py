@@ -15,15 +15,14 @@ from advisor.sources.recordings.recording import RecordingSource
 from tests.simulator.worlds import SETTINGS, arrivals, controller, existing, requests, run, started, world
 
 
-def on(*gates: str, settings: OperatorSettings = SETTINGS) -> OperatorSettings:
-    """Settings with some gates."""
+def with_gates(*gates: str, settings: OperatorSettings = SETTINGS) -> OperatorSettings:
     return replace(settings, gates=frozenset(gates))
 
 
 def cron(*, workers: int = 1, makes_job: bool = False, is_shut_down: bool = False) -> Workload:
-    """A RayCronJob that is due three times in a minute."""
-    one = CronJob("a/cron", 20.0, 5.0, workers, run_seconds=2.0, makes_job=makes_job, is_shut_down=is_shut_down)
-    return Workload(cron_jobs=(one,), duration_seconds=60.0)
+    """Build a workload whose RayCronJob runs three times in a minute."""
+    cron_job = CronJob("a/cron", 20.0, 5.0, workers, run_seconds=2.0, makes_job=makes_job, is_shut_down=is_shut_down)
+    return Workload(cron_jobs=(cron_job,), duration_seconds=60.0)
 
 
 def test_cron_job_without_gate_changes_nothing() -> None:
@@ -34,23 +33,25 @@ def test_cron_job_without_gate_changes_nothing() -> None:
 
 @pytest.mark.parametrize("gate", GATES)
 def test_each_gate_adds_its_controller(gate: str) -> None:
-    result = run(Workload(arrivals=arrivals(3, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0), on(gate))
+    result = run(Workload(arrivals=arrivals(3, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0), with_gates(gate))
     assert gate in [totals.controller for totals in result.controllers]
     assert len(result.ready_seconds) == 3
-    assert result == run(Workload(arrivals=arrivals(3, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0), on(gate))
+    assert result == run(
+        Workload(arrivals=arrivals(3, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0), with_gates(gate)
+    )
 
 
 class TestRayCronJob:
     def test_each_run_creates_one_job_and_one_status_write(self) -> None:
-        result = run(cron(), on("raycronjob"))
+        result = run(cron(), with_gates("raycronjob"))
         assert (requests(result, "POST", "RayJob"), requests(result, "PUT", "RayCronJob")) == (3, 3)
         assert requests(result, "POST", "RayCluster") == 3
-        # Each run by its timer, and once more by the own status write.
+        # Each run causes two reconciles: one from its timer and one from its status write.
         counts = controller(result, "raycronjob").reconciles
         assert (counts["requeue_after"], counts["success"], counts["error"]) == (6, 0, 0)
 
     def test_jobs_follow_the_cron_job_template(self) -> None:
-        simulation = started(cron(workers=4, makes_job=True, is_shut_down=True), on("raycronjob"))
+        simulation = started(cron(workers=4, makes_job=True, is_shut_down=True), with_gates("raycronjob"))
         simulation.advance(None)
         result = simulation.result()
         assert sorted(simulation.jobs.by_key) == ["a/cron-0", "a/cron-1", "a/cron-2"]
@@ -58,29 +59,29 @@ class TestRayCronJob:
         assert requests(result, "DELETE", "RayCluster") == 3
 
     def test_runs_missed_during_restart_are_created_once(self) -> None:
-        result = run(replace(cron(), restarts=(Restart(10.0, 40.0),)), on("raycronjob"))
+        result = run(replace(cron(), restarts=(Restart(10.0, 40.0),)), with_gates("raycronjob"))
         assert (requests(result, "POST", "RayJob"), requests(result, "PUT", "RayCronJob")) == (3, 3)
         assert controller(result, "raycronjob").reconciles["success"] == 1
 
     def test_failed_status_write_creates_no_duplicate_job(self) -> None:
         faults = Faults(throttled_ratio=1.0, retry_after_seconds=0.1, throttled_kinds=("RayCronJob",), to_seconds=8.0)
-        simulation = started(cron(), on("raycronjob"), world(faults=faults))
+        simulation = started(cron(), with_gates("raycronjob"), world(faults=faults))
         simulation.advance(None)
         result = simulation.result()
         assert controller(result, "raycronjob").reconciles["error"] > 0
         assert requests(result, "POST", "RayJob") > len(simulation.jobs.by_key) == 3
 
     @pytest.mark.parametrize(
-        ("one", "message"),
+        ("cron_job", "message"),
         [
             (CronJob("cron", 20.0), r'cron_jobs\[0\].key must be "namespace/name"'),
             (CronJob("a/cron", 0.0), r"cron_jobs\[0\].period_seconds .*above 0.* 0$"),
             (CronJob("a/cron", 20.0, from_seconds=-1.0), r"cron_jobs\[0\].from_seconds .*least 0.* -1$"),
         ],
     )
-    def test_invalid_cron_job_is_rejected_with_field_name(self, one: CronJob, message: str) -> None:
+    def test_invalid_cron_job_is_rejected_with_field_name(self, cron_job: CronJob, message: str) -> None:
         with pytest.raises(WorkloadError, match=message):
-            check_workload(Workload(cron_jobs=(one,), duration_seconds=60.0))
+            check_workload(Workload(cron_jobs=(cron_job,), duration_seconds=60.0))
 
     def test_duplicate_cron_job_is_rejected(self) -> None:
         with pytest.raises(WorkloadError, match="RayCronJob a/cron"):
@@ -89,7 +90,7 @@ class TestRayCronJob:
 
 class TestNetworkPolicy:
     def test_every_reconcile_posts_both_policies_without_error(self) -> None:
-        result = run(Workload(arrivals=arrivals(5, 2), duration_seconds=20.0), on("networkpolicy"))
+        result = run(Workload(arrivals=arrivals(5, 2), duration_seconds=20.0), with_gates("networkpolicy"))
         passes = controller(result, "networkpolicy").reconciles
         assert (passes["error"], passes["requeue_after"]) == (0, 0)
         # The policies that it owns wake it again.
@@ -99,8 +100,8 @@ class TestNetworkPolicy:
 
     def test_only_spec_change_triggers_reconcile(self) -> None:
         workload = Workload(existing=existing(1, 2), duration_seconds=20.0)
-        assert controller(run(workload, on("networkpolicy")), "networkpolicy").reconciles["success"] == 0
-        scaled = run(replace(workload, scalings=(Scaling(5.0, "old/000", 6),)), on("networkpolicy"))
+        assert controller(run(workload, with_gates("networkpolicy")), "networkpolicy").reconciles["success"] == 0
+        scaled = run(replace(workload, scalings=(Scaling(5.0, "old/000", 6),)), with_gates("networkpolicy"))
         assert controller(scaled, "networkpolicy").reconciles["success"] == 1
         assert requests(scaled, "POST", "NetworkPolicy") == 2
 
@@ -108,7 +109,7 @@ class TestNetworkPolicy:
         workload = Workload(
             arrivals=(Arrival(0.0, "a/one", 1),), deletions=(Deletion(10.0, "a/one"),), duration_seconds=20.0
         )
-        simulation = started(workload, on("networkpolicy"))
+        simulation = started(workload, with_gates("networkpolicy"))
         policies = simulation._gated["networkpolicy"]
         assert isinstance(policies, NetworkPolicies)
         simulation.advance(5.0)
@@ -118,7 +119,7 @@ class TestNetworkPolicy:
         assert requests(simulation.result(), "DELETE", "NetworkPolicy") == 0
 
     def test_concurrency_flag_applies_to_network_policies_but_not_to_mtls(self) -> None:
-        settings = on("networkpolicy", "raycluster-mtls", settings=replace(SETTINGS, concurrency=4))
+        settings = with_gates("networkpolicy", "raycluster-mtls", settings=replace(SETTINGS, concurrency=4))
         simulation = started(Workload(arrivals=arrivals(2, 1)), settings)
         simulation.advance(1.0)
         workers = {
@@ -130,26 +131,27 @@ class TestNetworkPolicy:
 class TestMtls:
     def test_pods_wait_for_certificates(self) -> None:
         workload = Workload(arrivals=arrivals(1, 2), duration_seconds=10.0)
-        plain, held = run(workload), run(workload, on("raycluster-mtls"))
+        plain, held = run(workload), run(workload, with_gates("raycluster-mtls"))
         assert controller(plain).reconciles["error"] <= plain.conflicts
         assert controller(held).reconciles["error"] >= 5
         assert (requests(held, "POST", "Issuer"), requests(held, "POST", "Certificate")) == (2, 3)
         assert plain.ready_seconds[0] < 0.5
         assert 1.0 < held.ready_seconds[0] < 3.0
         assert requests(held, "POST", "Pod") == requests(plain, "POST", "Pod") == 3
-        # Head and workers have new addresses once: both certificates are asked for again.
+        # Head and workers get new addresses once, so both certificates are requested again.
         assert requests(held, "PUT", "Certificate") == 2
 
     def test_slow_certificates_delay_ready_time(self) -> None:
         workload = Workload(arrivals=arrivals(1, 2), duration_seconds=60.0)
-        slow = run(workload, on("raycluster-mtls"), replace(world(), certificate_seconds=10.0))
+        slow = run(workload, with_gates("raycluster-mtls"), replace(world(), certificate_seconds=10.0))
         assert 10.0 < slow.ready_seconds[0] < 25.0
 
     def test_certificates_queue_at_any_concurrency(self) -> None:
         workload = Workload(arrivals=arrivals(40, 1), duration_seconds=60.0)
         few, many = (
             controller(
-                run(workload, on("raycluster-mtls", settings=replace(SETTINGS, concurrency=workers))), "raycluster-mtls"
+                run(workload, with_gates("raycluster-mtls", settings=replace(SETTINGS, concurrency=workers))),
+                "raycluster-mtls",
             )
             for workers in (1, 8)
         )
@@ -158,7 +160,7 @@ class TestMtls:
             assert result.queue_wait_seconds_mean > 0.3
 
     def test_idle_clusters_requeue_every_minute_without_certificate_writes(self) -> None:
-        result = run(Workload(existing=existing(6, 2), duration_seconds=120.0), on("raycluster-mtls"))
+        result = run(Workload(existing=existing(6, 2), duration_seconds=120.0), with_gates("raycluster-mtls"))
         assert controller(result, "raycluster-mtls").reconciles == {
             "success": 0,
             "error": 0,
@@ -170,7 +172,7 @@ class TestMtls:
     def test_scale_up_updates_one_certificate(self) -> None:
         """The workers' certificate lists their addresses."""
         workload = Workload(existing=existing(1, 2), scalings=(Scaling(5.0, "old/000", 4),), duration_seconds=20.0)
-        result = run(workload, on("raycluster-mtls"))
+        result = run(workload, with_gates("raycluster-mtls"))
         assert requests(result, "PUT", "Certificate") == 1
         assert controller(result).reconciles["error"] == result.conflicts
         assert len(result.scaled_seconds) == 1
@@ -183,7 +185,7 @@ class TestMtls:
                 restarts=restarts,
                 duration_seconds=20.0,
             )
-            result = run(workload, on("raycluster-mtls"))
+            result = run(workload, with_gates("raycluster-mtls"))
             assert (requests(result, "DELETE", "Secret"), requests(result, "PUT", "RayCluster")) == (3, 1)
 
     def test_requests_refused_with_429_are_retried(self) -> None:
@@ -194,7 +196,7 @@ class TestMtls:
             to_seconds=8.0,
         )
         workload = Workload(arrivals=arrivals(2, 1), cron_jobs=cron().cron_jobs, duration_seconds=60.0)
-        result = run(workload, on(*GATES), world(faults=faults))
+        result = run(workload, with_gates(*GATES), world(faults=faults))
         assert controller(result, "raycluster-mtls").reconciles["error"] > 0
         assert controller(result, "networkpolicy").reconciles["error"] > 0
         assert controller(result, "raycronjob").reconciles["error"] > 0
@@ -203,8 +205,8 @@ class TestMtls:
 
 def test_restart_creates_no_duplicates() -> None:
     workload = Workload(arrivals=arrivals(5, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0)
-    once = run(workload, on(*GATES))
-    again = run(replace(workload, restarts=(Restart(15.0, 2.0),)), on(*GATES))
+    once = run(workload, with_gates(*GATES))
+    again = run(replace(workload, restarts=(Restart(15.0, 2.0),)), with_gates(*GATES))
     for verb, kind in (("POST", "Certificate"), ("POST", "Issuer"), ("POST", "RayJob"), ("POST", "Pod")):
         assert requests(again, verb, kind) == requests(once, verb, kind)
     assert requests(again, "POST", "NetworkPolicy") > requests(once, "POST", "NetworkPolicy")
@@ -213,7 +215,7 @@ def test_restart_creates_no_duplicates() -> None:
 def test_recording_shows_gated_controllers_and_post_409_is_no_conflict(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> None:
-    settings = on(*GATES, settings=replace(SETTINGS, concurrency=2, qps=100.0, burst=200))
+    settings = with_gates(*GATES, settings=replace(SETTINGS, concurrency=2, qps=100.0, burst=200))
     workload = Workload(arrivals=arrivals(5, 2), cron_jobs=cron().cron_jobs, duration_seconds=60.0)
     file = WorkloadFile(workload, world(), settings, 1)
     assert make_arguments(settings)[-1] == (
@@ -230,7 +232,7 @@ def test_recording_shows_gated_controllers_and_post_409_is_no_conflict(
     main = signals.controller("raycluster")
     assert main is not None
     assert main.error_ratio.or_else(0.0) > 0.3
-    # Control flow, as its text in the log tells: no failures.
+    # The log text identifies these errors as control flow, not failures.
     assert signals.log.control_flow_errors.or_else(0.0) > 0.0
     assert main.error_ratio_net.or_else(1.0) < 0.2
     refused = signals.client.requests_per_second_by_code["409"].or_else(0.0)

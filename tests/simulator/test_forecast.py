@@ -14,24 +14,23 @@ MANY = OperatorSettings(concurrency=16)
 
 @pytest.fixture(scope="module")
 def two_points() -> Calibration:
-    """A calibration on one worker and on sixteen."""
+    """A calibration from runs with 1 and 16 workers."""
     return calibrate([point(ONE), point(MANY)], random.Random)
 
 
 @pytest.fixture(scope="module")
 def one_point() -> Calibration:
-    """A calibration on one worker."""
+    """A calibration from a run with 1 worker."""
     return calibrate([point(ONE)], random.Random)
 
 
-def made(calibration: Calibration, settings: OperatorSettings, draws: int = 8) -> Forecast:
-    """A forecast for the burst under other settings."""
+def forecast_burst(calibration: Calibration, settings: OperatorSettings, draws: int = 8) -> Forecast:
     return forecast(ForecastTask(BURST, settings, calibration, draws=draws), random.Random)
 
 
-def estimate(of: Forecast, quantity: str) -> Estimate:
-    """A quantity that did occur."""
-    found = of.estimate(quantity)
+def estimate(prediction: Forecast, quantity: str) -> Estimate:
+    """Return a quantity's estimate, which must exist."""
+    found = prediction.estimate(quantity)
     assert found is not None
     return found
 
@@ -48,19 +47,21 @@ def estimate(of: Forecast, quantity: str) -> Estimate:
 def test_forecast_near_calibrated_points_is_within_15_percent(
     two_points: Calibration, settings: OperatorSettings
 ) -> None:
-    truth, guess = result_of(settings), made(two_points, settings)
+    truth, guess = result_of(settings), forecast_burst(two_points, settings)
     for quantity in ("makespan_seconds", "ready_seconds_mean"):
         assert estimate(guess, quantity).value == pytest.approx(getattr(truth, quantity), rel=0.15)
 
 
 def test_interval_contains_the_value(two_points: Calibration) -> None:
-    for estimated in made(two_points, replace(ONE, concurrency=4)).estimates:
+    for estimated in forecast_burst(two_points, replace(ONE, concurrency=4)).estimates:
         assert estimated.quantity in QUANTITIES
         assert estimated.low <= estimated.value <= estimated.high
 
 
 def test_one_point_gives_wider_interval_for_more_workers(one_point: Calibration, two_points: Calibration) -> None:
-    narrow, wide = (estimate(made(fitted, MANY, draws=16), "makespan_seconds") for fitted in (two_points, one_point))
+    narrow, wide = (
+        estimate(forecast_burst(fitted, MANY, draws=16), "makespan_seconds") for fitted in (two_points, one_point)
+    )
     assert wide.high - wide.low > 1.5 * (narrow.high - narrow.low)
     assert wide.low <= (result_of(MANY).makespan_seconds or 0.0) <= wide.high
 
@@ -68,24 +69,25 @@ def test_one_point_gives_wider_interval_for_more_workers(one_point: Calibration,
 def test_interval_is_narrow_when_limiter_sets_the_pace(two_points: Calibration) -> None:
     """Response times differ between runs; a token bucket does not."""
     limited, free = (
-        estimate(made(two_points, settings), "makespan_seconds") for settings in (replace(MANY, qps=5.0, burst=5), ONE)
+        estimate(forecast_burst(two_points, settings), "makespan_seconds")
+        for settings in (replace(MANY, qps=5.0, burst=5), ONE)
     )
     assert limited.high / limited.low < 1.06 < 1.12 < free.high / free.low
 
 
 def test_over_four_times_the_workers_is_marked_as_extrapolated(one_point: Calibration, two_points: Calibration) -> None:
-    assert not made(one_point, replace(ONE, concurrency=4), draws=0).is_beyond
-    assert made(one_point, replace(ONE, concurrency=5), draws=0).is_beyond
-    assert not made(two_points, replace(ONE, concurrency=64), draws=0).is_beyond
+    assert not forecast_burst(one_point, replace(ONE, concurrency=4), draws=0).is_beyond
+    assert forecast_burst(one_point, replace(ONE, concurrency=5), draws=0).is_beyond
+    assert not forecast_burst(two_points, replace(ONE, concurrency=64), draws=0).is_beyond
 
 
 def test_without_draws_there_is_no_interval(two_points: Calibration) -> None:
-    one = estimate(made(two_points, ONE, draws=0), "makespan_seconds")
+    one = estimate(forecast_burst(two_points, ONE, draws=0), "makespan_seconds")
     assert one.low == one.value == one.high
 
 
 def test_limiter_wait_is_not_estimated_without_limiter(two_points: Calibration) -> None:
-    assert made(two_points, replace(ONE, qps=-1.0), draws=0).estimate("limiter_wait_seconds_mean") is None
+    assert forecast_burst(two_points, replace(ONE, qps=-1.0), draws=0).estimate("limiter_wait_seconds_mean") is None
 
 
 def test_seed_determines_the_forecast(two_points: Calibration) -> None:

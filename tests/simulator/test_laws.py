@@ -19,7 +19,7 @@ SECONDS = st.sampled_from([0.0, 0.001, 0.0137, 0.2])
 
 @st.composite
 def workloads(draw: st.DrawFn) -> Workload:
-    """A few objects of all kinds, made, changed and deleted, under an operator that may end in between."""
+    """Generate small workloads with creations, changes, deletions and optional restarts."""
     times = st.sampled_from([0.0, 0.0, 0.5, 1.9, 3.7])
     kinds = st.sampled_from(KINDS) if draw(st.booleans()) else st.just("RayCluster")
     workers, groups = st.integers(0, 5), st.integers(1, 3)
@@ -49,7 +49,7 @@ def workloads(draw: st.DrawFn) -> Workload:
 
 
 def operators() -> st.SearchStrategy[OperatorSettings]:
-    """Settings, the unreasonable ones too."""
+    """Generate operator settings, including unreasonable ones."""
     return st.builds(
         OperatorSettings,
         concurrency=st.integers(1, 6),
@@ -64,7 +64,7 @@ def operators() -> st.SearchStrategy[OperatorSettings]:
 
 
 def worlds() -> st.SearchStrategy[WorldParameters]:
-    """Times around the operator, some of them zero."""
+    """Generate world parameters, including zero durations."""
     return st.builds(
         WorldParameters,
         request_seconds=st.builds(lambda seconds: {"POST": seconds, "PUT": 2 * seconds}, SECONDS),
@@ -119,7 +119,7 @@ def test_same_seed_gives_same_result_whole_or_in_steps(
 
 
 def run(workers: int, operator: OperatorSettings, world: WorldParameters) -> RunResult:
-    """One cluster alone."""
+    """Simulate a single cluster."""
     return simulate(Workload(arrivals=(Arrival(0.0, "ns/c", workers),)), operator, world, Random(1))
 
 

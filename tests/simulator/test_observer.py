@@ -35,25 +35,25 @@ SETTINGS = OperatorSettings()
 THROTTLED = OperatorSettings(concurrency=8, qps=5.0, burst=5)
 
 
-def started(
+def make_operator(
     workload: Workload = WORKLOAD, settings: OperatorSettings = SETTINGS, world: WorldParameters = WORLD
 ) -> SimulatedOperator:
-    """A looked-at operator that has not begun."""
+    """Build a recorded operator that has not run yet."""
     return SimulatedOperator(Simulation(workload, settings, world, random.Random(1)), RunRecorder(START_MS))
 
 
 def run(
     workload: Workload = WORKLOAD, settings: OperatorSettings = SETTINGS, world: WorldParameters = WORLD
 ) -> tuple[SimulatedOperator, RunResult]:
-    """A looked-at run, to its end."""
-    operator = started(workload, settings, world)
+    """Run a recorded operator to the end."""
+    operator = make_operator(workload, settings, world)
     for _ in operator.looks(SECOND_NS):
         pass
     return operator, operator.simulation.result()
 
 
 def values(families: Iterable[Family], sample_name: str, /, **labels: str) -> list[float]:
-    """Values of the samples of a name that have these labels."""
+    """Return the values of samples with this name and these labels."""
     return [
         sample.value
         for family in families
@@ -63,12 +63,12 @@ def values(families: Iterable[Family], sample_name: str, /, **labels: str) -> li
 
 
 def total(operator: SimulatedOperator, name: str, /, **labels: str) -> float:
-    """Their sum over what the operator exposes."""
+    """Sum the operator's samples with this name and these labels."""
     return sum(values(operator_families(operator), name, **labels))
 
 
 def records(operator: SimulatedOperator) -> list[LogRecord]:
-    """The log as an analysis reads it; every line of it can be read."""
+    """Parse the log as an analysis does, asserting every line is readable."""
     parser = LogParser()
     found = list(parser.records(line.encode() for line in operator.watcher.log.lines))
     assert parser.unreadable == 0
@@ -76,7 +76,7 @@ def records(operator: SimulatedOperator) -> list[LogRecord]:
 
 
 def messages(operator: SimulatedOperator) -> Counter[str]:
-    """How often each message was written."""
+    """Count the log lines by message."""
     return Counter(json.loads(line)["msg"] for line in operator.watcher.log.lines)
 
 
@@ -173,9 +173,9 @@ class TestSeries:
 
     def test_depth_has_priority_label_only_with_priority_queue(self) -> None:
         name = "workqueue_depth"
-        operator = started(settings=replace(SETTINGS, queue=QueueKind.CLASSIC))
+        operator = make_operator(settings=replace(SETTINGS, queue=QueueKind.CLASSIC))
         assert values(operator_families(operator), name, priority="") == [0.0] * 3
-        operator = started()
+        operator = make_operator()
         assert values(operator_families(operator), name) == []
         operator.advance(2 * SECOND_NS)
         depth = float(len(operator.simulation.controllers["raycluster"].queue))
@@ -183,7 +183,7 @@ class TestSeries:
         assert values(operator_families(operator), name, priority="0", controller="raycluster") == [depth]
 
     def test_unfinished_work_changes_only_on_its_timer(self) -> None:
-        operator = started(world=replace(WORLD, request_seconds={"POST": 5.0}))
+        operator = make_operator(world=replace(WORLD, request_seconds={"POST": 5.0}))
         operator.advance(1_500_000_000)
         first = total(operator, "workqueue_longest_running_processor_seconds")
         operator.advance(1_900_000_000)
@@ -194,7 +194,9 @@ class TestSeries:
 
     def test_container_series_show_cpu_quota_and_throttling(self) -> None:
         settings = OperatorSettings(concurrency=8, cpu_limit_cores=0.1)
-        operator = started(settings=settings, world=replace(WORLD, reconcile_seconds=0.02, request_cpu_seconds=0.002))
+        operator = make_operator(
+            settings=settings, world=replace(WORLD, reconcile_seconds=0.02, request_cpu_seconds=0.002)
+        )
         before = now = 0.0
         for _ in operator.looks(SECOND_NS):
             now = operator.simulation.engine.now_ns / SECOND_NS
@@ -204,7 +206,7 @@ class TestSeries:
         shown = {family.name: family.samples[0].value for family in container_families(operator)}
         assert shown["kube_pod_container_resource_limits"] == 0.1
         assert 0.8 < shown["container_cpu_cfs_throttled_periods_total"] / shown["container_cpu_cfs_periods_total"] <= 1
-        # Work that has been taken is counted up to its end, which may be a little ahead.
+        # Accepted work is counted up to its end, which may be slightly in the future.
         assert shown["container_cpu_cfs_periods_total"] <= now * 10 + 20
         assert shown["container_cpu_cfs_throttled_seconds_total"] <= now + 2.0
         assert total(operator, "process_cpu_seconds_total") == before
@@ -230,7 +232,7 @@ class TestLog:
         assert START <= times[0] <= times[-1] <= START + seen.run_seconds
 
     def test_leader_logs_lease_sources_and_workers(self) -> None:
-        operator = started()
+        operator = make_operator()
         operator.watcher.leads(0, {"raycluster": 4})
         first, *_, last = (json.loads(line) for line in operator.watcher.log.lines)
         assert first["msg"] == "Successfully acquired lease"
@@ -305,7 +307,7 @@ class TestLog:
         assert operator.watcher.objects.pods == 3
 
     def test_unmet_expectation_is_logged_with_its_group(self) -> None:
-        operator = started(Workload(arrivals=(Arrival(0.0, "a/b", 3),)))
+        operator = make_operator(Workload(arrivals=(Arrival(0.0, "a/b", 3),)))
         watcher = operator.watcher
         watcher.on_reconcile_started(0, "raycluster", Work(0, "a/b", 0, 0))
         watcher.on_group_held_back(0, "a/b")
@@ -313,7 +315,7 @@ class TestLog:
 
     @pytest.mark.parametrize("controller", ["rayjob", "rayservice"])
     def test_other_controllers_log_start_and_end(self, controller: str) -> None:
-        operator = started()
+        operator = make_operator()
         watcher = operator.watcher
         watcher.on_reconcile_started(0, controller, Work(0, "a/b", 0, 0))
         watcher.on_reconcile_ended(
@@ -336,7 +338,7 @@ class TestLog:
 
     @pytest.mark.parametrize("kind", ["RayJob", "RayService"])
     def test_conflicts_of_other_kinds_appear_in_log_and_as_409(self, kind: str) -> None:
-        operator = started()
+        operator = make_operator()
         watcher = operator.watcher
         work, call = Work(0, "a/b", 0, 0), object()
         watcher.on_reconcile_started(0, kind.lower(), work)
@@ -362,7 +364,7 @@ class TestRestart:
 
     def test_no_metrics_while_down_and_counters_reset_after(self) -> None:
         settings = replace(SETTINGS, cpu_limit_cores=0.5)
-        operator = started(self.WORKLOAD, settings)
+        operator = make_operator(self.WORKLOAD, settings)
         starts, cpu = [], []
         for _ in operator.looks(SECOND_NS):
             families = list(operator_families(operator))
@@ -374,7 +376,7 @@ class TestRestart:
         assert cpu[4] > cpu[5] < cpu[-1]
 
     def test_restart_queues_all_keys_at_low_priority_and_logs_lease(self) -> None:
-        operator = started(self.WORKLOAD)
+        operator = make_operator(self.WORKLOAD)
         operator.advance(8_010_000_000)
         assert values(operator_families(operator), "workqueue_depth", priority="-100")[0] > 40.0
         for _ in operator.looks(SECOND_NS):
@@ -441,7 +443,7 @@ class TestObjects:
             deletions=(Deletion(5.0, "a/b"),),
             duration_seconds=10.0,
         )
-        operator = started(workload)
+        operator = make_operator(workload)
         changes = [msgspec.json.decode(line, type=ObjectChange) for line in operator.watcher.objects.lines]
         assert {(change.event, change.t) for change in changes} == {("EXISTING", START)}
         assert Counter(change.kind for change in changes) == {"RayCluster": 2, "Pod": 5, "RayJob": 1}
@@ -461,7 +463,7 @@ class TestObjects:
         assert operator.watcher.objects.pods == 2
 
     def test_deleted_objects_leave_the_series(self) -> None:
-        operator = started()
+        operator = make_operator()
         watcher, pod = operator.watcher, object()
         look = ClusterView("a/b", 1, 1, 1, 1, was_ready=True)
         watcher.objects.write_cluster(0, "EXISTING", look)
@@ -474,7 +476,7 @@ class TestObjects:
         watcher.objects.write_cluster(2, "DELETED", look)
         watcher.objects.write_owner(3, "DELETED", "RayJob", "a/job", "Complete")
         assert total(operator, "process_resident_memory_bytes") < memory
-        # Watches lag: what is told of an object after its end is about nothing.
+        # Watches lag, so events for an already deleted object must be ignored.
         watcher.on_pod_changed(4, "MODIFIED", PodView(pod, "a/b", is_head=True, is_running=True))
         watcher.objects.write_cluster(4, "MODIFIED", look)
         watcher.objects.write_owner(4, "MODIFIED", "RayJob", "a/job", "Complete")

@@ -8,7 +8,7 @@ PODS = PodTimes(pods=10, bound_seconds_mean=0.01, running_seconds_mean=0.02, pen
 
 
 def trace(*clusters: ClusterTrace, jobs: tuple[tuple[float, str], ...] = ()) -> DemandTrace:
-    """A load of a hundred seconds."""
+    """Build a demand trace of 100 seconds."""
     return DemandTrace(start=1000.0, seconds=100.0, clusters=clusters, pods=PODS, jobs=jobs)
 
 

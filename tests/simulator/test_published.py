@@ -16,8 +16,8 @@ from tests.simulator.plain_operator import PlainOperator
 
 NEAR = 0.15
 
-# Cases with a time for a burst that the facts do not carry into a model of the operator alone.
-DRAIN_NOT_CARRIED = {
+# Cases whose published drain time an operator-only model cannot reproduce from the facts.
+DRAIN_NOT_REPRODUCIBLE = {
     "c013": "no number of items",
     "c015": "no number of items",
     "c037": "workers are nearly idle: the time is that of something else",
@@ -31,14 +31,14 @@ DRAIN_NOT_CARRIED = {
 
 
 def cases(shared: Path) -> Iterator[tuple[str, dict[str, Any]]]:
-    """All cases with their ids."""
+    """Yield the id and facts of each case."""
     for path in sorted((shared / "cases").glob("*.facts.yaml")):
         yield path.name[:4], yaml.safe_load(path.read_text(encoding="utf-8"))
 
 
 def figure(name: str, facts: dict[str, Any]) -> float:
-    """One figure of a case, from a simulated run with its facts."""
-    operator = PlainOperator.of_facts(facts)
+    """Simulate a case from its facts and return the named figure."""
+    operator = PlainOperator.from_facts(facts)
     demand = facts.get("demand", {})
     [controller] = facts["controllers"].values()
     long_enough = max(60.0, 4 * operator.workers * operator.calls / operator.qps)
@@ -66,32 +66,32 @@ def figure(name: str, facts: dict[str, Any]) -> float:
 class TestCases:
     def test_simulator_reproduces_figures_of_the_cases(self, shared: Path) -> None:
         wrong, number = [], 0
-        for identity, case in cases(shared):
+        for case_id, case in cases(shared):
             for wanted in case["expected"].get("figures", ()):
                 number += 1
                 found = figure(wanted["name"], case)
                 if abs(found - wanted["value"]) > NEAR * wanted["value"]:
-                    wrong.append((identity, wanted["name"], found, wanted["value"]))
+                    wrong.append((case_id, wanted["name"], found, wanted["value"]))
         assert wrong == []
         assert number >= 6
 
     def test_burst_drain_time_matches_the_cases(self, shared: Path) -> None:
-        told = {identity: case for identity, case in cases(shared) if "drain_seconds" in case.get("demand", {})}
-        assert told.keys() >= DRAIN_NOT_CARRIED.keys()
+        drain_cases = {case_id: case for case_id, case in cases(shared) if "drain_seconds" in case.get("demand", {})}
+        assert drain_cases.keys() >= DRAIN_NOT_REPRODUCIBLE.keys()
         wrong = []
-        for identity in sorted(told.keys() - DRAIN_NOT_CARRIED.keys()):
-            demand = told[identity]["demand"]
-            found = PlainOperator.of_facts(told[identity]).drain_seconds(demand["items_in_burst"])
+        for case_id in sorted(drain_cases.keys() - DRAIN_NOT_REPRODUCIBLE.keys()):
+            demand = drain_cases[case_id]["demand"]
+            found = PlainOperator.from_facts(drain_cases[case_id]).drain_seconds(demand["items_in_burst"])
             if found != pytest.approx(demand["drain_seconds"], rel=NEAR):
-                wrong.append((identity, found, demand["drain_seconds"]))
+                wrong.append((case_id, found, demand["drain_seconds"]))
         assert wrong == []
 
     def test_classic_queue_retry_drain_time_matches_case_c071(self, shared: Path) -> None:
-        [case] = [case for identity, case in cases(shared) if identity == "c071"]
-        items, [told] = case["demand"]["items_in_burst"], case["controllers"].values()
-        workers = told["max_concurrent_reconciles"]
+        [case] = [case for case_id, case in cases(shared) if case_id == "c071"]
+        items, [controller_facts] = case["demand"]["items_in_burst"], case["controllers"].values()
+        workers = controller_facts["max_concurrent_reconciles"]
         parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0, queue=QueueKind.CLASSIC))
-        controller = parts.controller(serve(lambda: round(told["reconcile_seconds_mean"] * SECOND_NS)))
+        controller = parts.controller(serve(lambda: round(controller_facts["reconcile_seconds_mean"] * SECOND_NS)))
         for number in range(items):
             controller.queue.add(0, AddOptions(rate_limited=True), str(number))
         controller.wake("one that comes at once")
@@ -101,7 +101,10 @@ class TestCases:
 
 
 class TestShipwright:
-    """shipwright-io/build#649: 1150 objects. One call for each and a default limiter of 20/30 are assumed."""
+    """shipwright-io/build#649: 1150 objects.
+
+    Assumes one call per object and a default limiter of 20 QPS, burst 30.
+    """
 
     OBJECTS = 1150
     # Time of an object, from the row with one worker.
@@ -119,16 +122,19 @@ class TestShipwright:
 
 
 class TestKratix:
-    """syntasso/kratix#782: 100 objects. Calls per reconcile are not published, and reconciles per object rise from 11
-    to 18 with the workers. Two rows with a high limit also had a filter enabled.
+    """syntasso/kratix#782: 100 objects.
+
+    Calls per reconcile are not published, and reconciles per object rise from 11 to 18 with the workers. Two rows
+    with a high limit also had a filter enabled.
     """
 
     OBJECTS = 100
     ROWS = ((1, 20.0, 30, 11, 179.0), (1, 200.0, 400, 11, 125.0), (20, 20.0, 30, 18, 100.0), (20, 200.0, 400, 18, 40.0))
 
     def test_one_bucket_does_not_explain_the_table(self, capsys: pytest.CaptureFixture[str]) -> None:
-        """Fitted to the rows with one worker, the limited row with twenty takes far longer than published. Calls must
-        go to several kinds, each with its own bucket, or be fewer.
+        """A fit to the one-worker rows overestimates the rate-limited 20-worker row.
+
+        It takes far longer than published, so calls must be fewer or go to several kinds, each with its own bucket.
         """
         seconds = 125.0 / (self.OBJECTS * 11)
         calls = round((179.0 * 20.0 + 30) / (self.OBJECTS * 11))

@@ -87,7 +87,7 @@ class TestScaling:
         simulation = started(workload, parameters=stuck)
         simulation.advance(190.0)
         assert requests(simulation.result(), "POST", "Pod") == 0
-        # All errors are writes that came too late.
+        # All errors are write conflicts.
         assert controller(simulation.result()).reconciles["error"] == simulation.result().conflicts
         simulation.advance(None)
         assert requests(simulation.result(), "POST", "Pod") == 16
@@ -97,7 +97,7 @@ class TestScaling:
         scalings = (Scaling(1.0, "a/x", 3), Scaling(10.0, "a/x", 8))
         workload = Workload(existing=(Existing("a/x", 4, groups=2),), scalings=scalings, duration_seconds=100.0)
         result = run(workload, parameters=world(faults=Faults(pod_stuck_ratio=1.0)))
-        # Two and two, then two and one, then four and four: the second group lost a Pod that hangs.
+        # Desired sizes go 2+2, 2+1, 4+4. The second group's deleted Pod is stuck terminating.
         assert requests(result, "DELETE", "Pod") == 1
         assert requests(result, "POST", "Pod") == 2
 
@@ -175,7 +175,7 @@ class TestRefusals:
 
     @pytest.mark.parametrize(("queue", "tried"), [(QueueKind.PRIORITY, 3), (QueueKind.CLASSIC, 1)])
     def test_refused_pod_ends_reconcile_or_only_its_group_by_release(self, queue: QueueKind, tried: int) -> None:
-        """Up to KubeRay 1.7 it ends the reconcile; from 1.8 on, only its group's turn."""
+        """Up to KubeRay 1.7 the reconcile ends; 1.8 skips only that group."""
         workload = Workload(
             existing=(Existing("a/x", workers=0, groups=3),),
             scalings=(Scaling(1.0, "a/x", workers=6),),

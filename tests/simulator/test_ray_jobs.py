@@ -9,7 +9,6 @@ from tests.simulator.worlds import SETTINGS, arrivals, controller, existing, req
 
 
 def job(*, run_seconds: float = 10.0, makes_job: bool = False, is_shut_down: bool = False) -> Workload:
-    """One RayJob."""
     arrival = Arrival(
         0.0, "a/job", 2, kind="RayJob", run_seconds=run_seconds, makes_job=makes_job, is_shut_down=is_shut_down
     )

@@ -133,8 +133,8 @@ def test_queue_is_empty_during_downtime() -> None:
 
 
 def test_restart_changes_only_concurrency_qps_and_burst() -> None:
-    asked = replace(SETTINGS, concurrency=5, qps=7.0, burst=9, resync_seconds=1.0)
-    workload = Workload(existing=existing(5, 1), restarts=(Restart(10.0, 4.0, asked),), duration_seconds=30.0)
+    new_settings = replace(SETTINGS, concurrency=5, qps=7.0, burst=9, resync_seconds=1.0)
+    workload = Workload(existing=existing(5, 1), restarts=(Restart(10.0, 4.0, new_settings),), duration_seconds=30.0)
     simulation = started(workload)
     simulation.advance(9.0)
     assert simulation.controllers["raycluster"].loop.metrics.max_concurrent_reconciles == SETTINGS.concurrency
@@ -164,9 +164,9 @@ def test_slowdown_multiplies_request_time_during_its_period() -> None:
     simulation = started(slow, parameters=world(request_seconds=0.02))
 
     def mean_until(seconds: float) -> float:
-        before = _posted(simulation)
+        before = _count_service_posts(simulation)
         simulation.advance(seconds)
-        count, spent = (now - then for now, then in zip(_posted(simulation), before, strict=True))
+        count, spent = (now - then for now, then in zip(_count_service_posts(simulation), before, strict=True))
         return spent / count
 
     assert mean_until(20.0) == pytest.approx(0.02, rel=0.2)
@@ -174,8 +174,8 @@ def test_slowdown_multiplies_request_time_during_its_period() -> None:
     assert mean_until(60.0) == pytest.approx(0.02, rel=0.2)
 
 
-def _posted(simulation: Simulation) -> tuple[float, float]:
-    """Service requests that were answered, of whichever controller, and the seconds that they took."""
+def _count_service_posts(simulation: Simulation) -> tuple[float, float]:
+    """Return the count and total seconds of answered Service POSTs, all controllers."""
     counts = [
         request.counts for request in simulation.client.requests if (request.verb, request.kind) == ("POST", "Service")
     ]

@@ -15,8 +15,8 @@ NOW = OperatorSettings(concurrency=1, qps=100.0, burst=200)
 WAIT, READY = "queue_wait_seconds_mean", "ready_seconds_mean"
 
 
-def made(settings: OperatorSettings, wait: float, *, high: float | None = None, **other: object) -> Forecast:
-    """A forecast with a queue wait, and the ready time that goes with it."""
+def make_forecast(settings: OperatorSettings, wait: float, *, high: float | None = None, **other: object) -> Forecast:
+    """Build a forecast with this queue wait and twice that ready time."""
     ready = other.get("ready", (1.0,) * 4)
     assert isinstance(ready, tuple)
     result = RunResult(
@@ -40,15 +40,15 @@ def made(settings: OperatorSettings, wait: float, *, high: float | None = None, 
 
 
 def grid(forecasts: Sequence[Forecast], workload: Workload | None = None) -> Grid:
-    """A grid whose first forecast is of the settings in force."""
+    """Build a grid; the first forecast is for the current settings."""
     load = burst() if workload is None else workload
     tasks = [ForecastTask(load, forecast.settings, CALIBRATION) for forecast in forecasts]
     return Grid.from_forecasts(tasks, dict(enumerate(forecasts)))
 
 
 def by_workers(*waits: float) -> list[Forecast]:
-    """Forecasts of 1, 2, 4, ... workers."""
-    return [made(replace(NOW, concurrency=2**power), wait) for power, wait in enumerate(waits)]
+    """Build forecasts for 1, 2, 4, ... workers."""
+    return [make_forecast(replace(NOW, concurrency=2**power), wait) for power, wait in enumerate(waits)]
 
 
 def test_each_combination_is_tried_once_in_ascending_order() -> None:
@@ -119,11 +119,11 @@ def test_partial_grid_has_the_finished_cells() -> None:
 
 def test_smallest_cell_whose_upper_bound_meets_target_is_chosen() -> None:
     cells = [
-        made(NOW, 30.0),
-        made(replace(NOW, concurrency=2), 4.0, high=6.0),
-        made(replace(NOW, concurrency=4, qps=OFF), 3.0),
-        made(replace(NOW, concurrency=4, qps=20.0), 4.0, high=5.0),
-        made(replace(NOW, concurrency=8, qps=1.0), 1.0),
+        make_forecast(NOW, 30.0),
+        make_forecast(replace(NOW, concurrency=2), 4.0, high=6.0),
+        make_forecast(replace(NOW, concurrency=4, qps=OFF), 3.0),
+        make_forecast(replace(NOW, concurrency=4, qps=20.0), 4.0, high=5.0),
+        make_forecast(replace(NOW, concurrency=8, qps=1.0), 1.0),
     ]
     chosen = grid(cells).smallest(5.0)
     assert chosen is not None
@@ -132,29 +132,32 @@ def test_smallest_cell_whose_upper_bound_meets_target_is_chosen() -> None:
 
 
 def test_guesses_and_unfinished_runs_are_chosen_last_or_never() -> None:
-    undone = made(replace(NOW, concurrency=2), 0.1, ready=(1.0,))
-    guess = made(replace(NOW, concurrency=4), 1.0, beyond=True)
-    sure = made(replace(NOW, concurrency=8), 2.0)
-    assert [cell.is_complete for cell in grid([undone, guess, sure]).cells] == [False, True, True]
-    for chosen in (grid([undone, guess, sure]).smallest(5.0), grid([undone, guess, sure]).best(WAIT)):
+    incomplete = make_forecast(replace(NOW, concurrency=2), 0.1, ready=(1.0,))
+    extrapolated = make_forecast(replace(NOW, concurrency=4), 1.0, beyond=True)
+    reliable = make_forecast(replace(NOW, concurrency=8), 2.0)
+    assert [cell.is_complete for cell in grid([incomplete, extrapolated, reliable]).cells] == [False, True, True]
+    for chosen in (
+        grid([incomplete, extrapolated, reliable]).smallest(5.0),
+        grid([incomplete, extrapolated, reliable]).best(WAIT),
+    ):
         assert chosen is not None
         assert chosen.settings.concurrency == 8
-    only = grid([undone, guess]).smallest(5.0)
+    only = grid([incomplete, extrapolated]).smallest(5.0)
     assert only is not None
     assert only.is_beyond
-    assert grid([undone]).smallest(5.0) is None
-    assert grid([undone]).best(WAIT) is None
+    assert grid([incomplete]).smallest(5.0) is None
+    assert grid([incomplete]).best(WAIT) is None
 
 
 @pytest.mark.parametrize(("created_seconds", "is_chosen"), [(9.5, True), (5.0, False)])
 def test_a_cluster_created_just_before_the_end_is_not_waited_for(created_seconds: float, is_chosen: bool) -> None:
     workload = Workload(arrivals=(Arrival(0.0, "a/b", 1), Arrival(created_seconds, "a/c", 1)), duration_seconds=10.0)
-    assert (grid([made(NOW, 1.0, ready=(1.0,))], workload).smallest(5.0) is not None) == is_chosen
+    assert (grid([make_forecast(NOW, 1.0, ready=(1.0,))], workload).smallest(5.0) is not None) == is_chosen
 
 
 def test_deleted_cluster_is_not_waited_for() -> None:
     workload = Workload(arrivals=(Arrival(0.0, "a/b", 1), Arrival(0.0, "a/c", 1)), deletions=(Deletion(1.0, "a/c"),))
-    assert [cell.is_complete for cell in grid([made(NOW, 1.0, ready=(1.0,))], workload).cells] == [True]
+    assert [cell.is_complete for cell in grid([make_forecast(NOW, 1.0, ready=(1.0,))], workload).cells] == [True]
 
 
 def test_best_is_smallest_within_five_percent() -> None:
@@ -168,11 +171,11 @@ def test_a_raise_that_gains_nothing_is_flagged() -> None:
     flags = [cell.no_gain for cell in grid(by_workers(30.0, 29.0, 20.0, 19.5)).cells]
     assert flags == [(), ("concurrency",), (), ("concurrency",)]
     paced = [
-        made(replace(NOW, qps=20.0, burst=40), 30.0),
-        made(replace(NOW, qps=50.0, burst=100), 29.9),
-        made(replace(NOW, qps=OFF), 5.0),
-        made(replace(NOW, qps=20.0, burst=80), 29.9),
-        made(replace(NOW, qps=20.0, burst=40, cpu_limit_cores=1.0), 30.1),
+        make_forecast(replace(NOW, qps=20.0, burst=40), 30.0),
+        make_forecast(replace(NOW, qps=50.0, burst=100), 29.9),
+        make_forecast(replace(NOW, qps=OFF), 5.0),
+        make_forecast(replace(NOW, qps=20.0, burst=80), 29.9),
+        make_forecast(replace(NOW, qps=20.0, burst=40, cpu_limit_cores=1.0), 30.1),
     ]
     found = {
         (cell.settings.qps, cell.settings.burst, cell.settings.cpu_limit_cores): cell for cell in grid(paced).cells

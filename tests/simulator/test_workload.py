@@ -22,7 +22,7 @@ GOOD = Workload(
 
 
 def with_first(name: str, **fields: object) -> Workload:
-    """The good workload with the first of one part changed."""
+    """Return GOOD with fields changed in the first item of `name`."""
     first, *others = getattr(GOOD, name)
     parts = {field.name: getattr(GOOD, field.name) for field in dataclasses.fields(GOOD)}
     return Workload(**{**parts, name: (replace(first, **fields), *others)})

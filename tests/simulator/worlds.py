@@ -19,7 +19,7 @@ def world(
     reconcile_seconds: float = 0.001,
     faults: Faults | None = None,
 ) -> WorldParameters:
-    """A quick world without contention; every request takes the same time."""
+    """Build a fast world without contention, with constant request times."""
     put = request_seconds if put_seconds is None else put_seconds
     return WorldParameters(
         request_seconds={"POST": request_seconds, "PUT": put, "PATCH": request_seconds, "DELETE": request_seconds},
@@ -31,7 +31,7 @@ def world(
 
 
 def arrivals(number: int, workers: int, *, kind: str = "RayCluster", every_seconds: float = 0.0) -> tuple[Arrival, ...]:
-    """Clusters or what brings them, in three namespaces in turn."""
+    """Build arrivals of one kind, spread round-robin over three namespaces."""
     return tuple(
         Arrival(place * every_seconds, f"team-{'abc'[place % 3]}/{place:03d}", workers, kind=kind)
         for place in range(number)
@@ -39,36 +39,35 @@ def arrivals(number: int, workers: int, *, kind: str = "RayCluster", every_secon
 
 
 def existing(number: int, workers: int, *, kind: str = "RayCluster") -> tuple[Existing, ...]:
-    """Objects that are there before the run, in one namespace."""
+    """Build objects that exist before the run, in one namespace."""
     return tuple(Existing(f"old/{place:03d}", workers, kind=kind) for place in range(number))
 
 
 def run(
     workload: Workload, settings: OperatorSettings = SETTINGS, parameters: WorldParameters | None = None, seed: int = 1
 ) -> RunResult:
-    """One run to its end."""
     return simulate(workload, settings, parameters or world(), Random(seed))
 
 
 def started(
     workload: Workload, settings: OperatorSettings = SETTINGS, parameters: WorldParameters | None = None
 ) -> Simulation:
-    """A run that can be advanced step by step."""
+    """Build a simulation that can be advanced step by step."""
     return Simulation(workload, settings, parameters or world(), Random(1))
 
 
 def controller(result: RunResult, name: str = "raycluster") -> ControllerResult:
-    """The result of one controller, which must have run."""
-    one = result.controller(name)
-    assert one is not None
-    return one
+    """Return the result of one controller, which must have run."""
+    controller_result = result.controller(name)
+    assert controller_result is not None
+    return controller_result
 
 
 def requests(result: RunResult, verb: str, kind: str) -> int:
-    """How many requests of a verb on a kind were answered."""
+    """Count the answered requests with this verb and kind."""
     return sum(request.requests for request in result.requests if (request.verb, request.kind) == (verb, kind))
 
 
 def attempts(result: RunResult, verb: str, kind: str) -> int:
-    """How often requests of a verb on a kind were sent."""
+    """Count the attempts with this verb and kind, including retries."""
     return sum(request.attempts for request in result.requests if (request.verb, request.kind) == (verb, kind))

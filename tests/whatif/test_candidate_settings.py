@@ -16,15 +16,15 @@ NOW = OperatorSettings(concurrency=2, qps=100.0, burst=200, cpu_limit_cores=0.5)
 
 
 def test_missing_or_empty_fields_keep_current_settings() -> None:
-    asked = parse_candidate({"concurrency": " 8 ", "qps": "", "other": "x"}, NOW)
-    assert asked == CandidateSettings(concurrency=8, qps=100.0, burst=200, cpu_limit_cores=0.5)
+    candidate = parse_candidate({"concurrency": " 8 ", "qps": "", "other": "x"}, NOW)
+    assert candidate == CandidateSettings(concurrency=8, qps=100.0, burst=200, cpu_limit_cores=0.5)
     assert parse_candidate({}, NOW) == CandidateSettings.from_settings(NOW)
 
 
 def test_off_disables_limiter_and_cpu_limit() -> None:
-    asked = parse_candidate({"qps": "OFF", "burst": "7", "cpu": "off"}, NOW)
-    assert asked == CandidateSettings(concurrency=2, qps=-1.0, burst=200, cpu_limit_cores=None)
-    assert parse_candidate({"qps": "-1", "cpu": "off"}, NOW) == asked
+    candidate = parse_candidate({"qps": "OFF", "burst": "7", "cpu": "off"}, NOW)
+    assert candidate == CandidateSettings(concurrency=2, qps=-1.0, burst=200, cpu_limit_cores=None)
+    assert parse_candidate({"qps": "-1", "cpu": "off"}, NOW) == candidate
 
 
 @pytest.mark.parametrize(
@@ -51,21 +51,21 @@ def test_invalid_value_is_rejected_with_allowed_range(field: str, text: str) -> 
 )
 def test_settings_round_trip_through_url_texts(workers: int, qps: float, burst: int, limit: float | None) -> None:
     texts = CandidateSettings(concurrency=workers, qps=qps, burst=burst, cpu_limit_cores=limit).texts()
-    asked = parse_candidate(texts, NOW)
-    assert parse_candidate(asked.texts(), NOW) == asked
-    assert make_run_id("x", 1.0, asked) == make_run_id("x", 1.0, parse_candidate(asked.texts(), NOW))
+    candidate = parse_candidate(texts, NOW)
+    assert parse_candidate(candidate.texts(), NOW) == candidate
+    assert make_run_id("x", 1.0, candidate) == make_run_id("x", 1.0, parse_candidate(candidate.texts(), NOW))
 
 
 def test_run_id_depends_on_operator_load_and_settings() -> None:
-    asked = CandidateSettings.from_settings(NOW)
-    names = {make_run_id("a", 1.0, asked), make_run_id("b", 1.0, asked), make_run_id("a", 2.0, asked)}
+    candidate = CandidateSettings.from_settings(NOW)
+    names = {make_run_id("a", 1.0, candidate), make_run_id("b", 1.0, candidate), make_run_id("a", 2.0, candidate)}
     names.add(make_run_id("a", 1.0, parse_candidate({"burst": "1"}, NOW)))
     assert len(names) == 4
 
 
 def test_grid_surrounds_current_candidate_and_advised_values() -> None:
-    asked = parse_candidate({"concurrency": "8", "cpu": "2"}, NOW)
-    axes = make_axes_around(NOW, asked, (4.0, 50.0), workers=5, qps_values=3)
+    candidate = parse_candidate({"concurrency": "8", "cpu": "2"}, NOW)
+    axes = make_axes_around(NOW, candidate, (4.0, 50.0), workers=5, qps_values=3)
     assert axes.concurrency == (1, 2, 4, 8, 16)
     assert axes.qps == (50.0, 100.0, 200.0)
     assert axes.cpu_limit_cores == (2.0,)

@@ -8,19 +8,18 @@ from advisor.model.results.whatif import Interval
 
 
 def interval(value: float, low: float | None = None, high: float | None = None) -> Interval:
-    """Seconds with bounds."""
     return Interval(quantity="x", unit="seconds", value=value, low=low, high=high)
 
 
-def drawn(*curves: Curve) -> ET.Element:
-    """A picture over three places, which is well-formed."""
+def draw_and_parse(*curves: Curve) -> ET.Element:
+    """Draw curves over three settings and parse the result as XML."""
     picture = draw_curves(Curves("Queue <wait>", "seconds", "workers", ("1", "2 now", "4"), curves), "c")
     return ET.fromstring(picture)
 
 
 def test_chart_has_dots_line_and_interval_bars_within_bounds() -> None:
     values = [interval(8.0, 6.0, 14.0), interval(4.0, 4.0, 4.0), interval(2.0)]
-    root = drawn(Curve("QPS 100", "first", values))
+    root = draw_and_parse(Curve("QPS 100", "first", values))
     dots = [element for element in root if element.tag == "circle"]
     assert [float(dot.attrib["cx"]) for dot in dots] == [121.0, 251.0, 381.0]
     heights = [float(dot.attrib["cy"]) for dot in dots]
@@ -36,7 +35,7 @@ def test_chart_has_dots_line_and_interval_bars_within_bounds() -> None:
 
 
 def test_missing_value_breaks_the_line_and_curves_are_offset() -> None:
-    root = drawn(
+    root = draw_and_parse(
         Curve("a", "first", [interval(1.0), None, interval(3.0)]),
         Curve("b", "second", [interval(1.0), interval(1.0), None]),
     )
@@ -47,12 +46,12 @@ def test_missing_value_breaks_the_line_and_curves_are_offset() -> None:
 
 
 def test_chart_has_escaped_title_and_text_description() -> None:
-    root = drawn(Curve("QPS <1>", "first", [interval(8.0), None, interval(2.0)]))
+    root = draw_and_parse(Curve("QPS <1>", "first", [interval(8.0), None, interval(2.0)]))
     title, words = root[0], root[1]
     assert title.text == "Queue <wait> by workers"
     assert words.text == "QPS <1>, by workers, 1: 8 s, 4: 2 s."
 
 
 def test_chart_without_values_has_no_dots() -> None:
-    root = drawn(Curve("a", "first", [None, None, None]))
+    root = draw_and_parse(Curve("a", "first", [None, None, None]))
     assert not [element for element in root if element.tag == "circle"]

@@ -7,115 +7,115 @@ from advisor.analysis.whatif.job_queue import JobQueue, JobQueueRules, Phase
 RULES = JobQueueRules(at_a_time=1, most_waiting=2, lease_seconds=15.0, limit_seconds=35.0, most_kept=4)
 
 
-def line(*asked: str, rules: JobQueueRules = RULES) -> JobQueue:
-    """A line in which some have been asked for at 0 s."""
-    made = JobQueue(rules)
-    for request_id in asked:
-        assert made.submit(request_id, 0.0)
-    return made
+def make_queue(*request_ids: str, rules: JobQueueRules = RULES) -> JobQueue:
+    """Build a queue with these requests submitted at 0 s."""
+    queue = JobQueue(rules)
+    for request_id in request_ids:
+        assert queue.submit(request_id, 0.0)
+    return queue
 
 
 def test_jobs_run_in_submission_order() -> None:
-    made = line("a", "b")
-    assert made.start_waiting(0.0) == ["a"]
-    assert (made.renew("a", 1.0), made.renew("b", 1.0), made.count_ahead("b")) == (Phase.RUNNING, Phase.WAITING, 0)
-    assert made.start_waiting(1.0) == []
-    assert made.ended("a", is_ok=True) is Phase.DONE
-    assert made.start_waiting(2.0) == ["b"]
-    assert made.ended("b", is_ok=False) is Phase.FAILED
+    queue = make_queue("a", "b")
+    assert queue.start_waiting(0.0) == ["a"]
+    assert (queue.renew("a", 1.0), queue.renew("b", 1.0), queue.count_ahead("b")) == (Phase.RUNNING, Phase.WAITING, 0)
+    assert queue.start_waiting(1.0) == []
+    assert queue.ended("a", is_ok=True) is Phase.DONE
+    assert queue.start_waiting(2.0) == ["b"]
+    assert queue.ended("b", is_ok=False) is Phase.FAILED
 
 
 def test_concurrent_jobs_are_limited() -> None:
-    made = line("a", "b", "c", "d", rules=JobQueueRules(at_a_time=2))
-    assert made.start_waiting(0.0) == ["a", "b"]
-    assert [made.count_ahead(request_id) for request_id in ("a", "c", "d")] == [0, 0, 1]
+    queue = make_queue("a", "b", "c", "d", rules=JobQueueRules(at_a_time=2))
+    assert queue.start_waiting(0.0) == ["a", "b"]
+    assert [queue.count_ahead(request_id) for request_id in ("a", "c", "d")] == [0, 0, 1]
 
 
 def test_full_queue_rejects_only_new_jobs() -> None:
-    made = line("a", "b", "c")
-    assert made.is_full
-    assert not made.submit("d", 0.0)
-    assert made.start_waiting(0.0) == ["a"]
-    assert not made.submit("d", 0.0)
-    assert made.submit("b", 0.0)
-    made.ended("a", is_ok=True)
-    assert made.start_waiting(0.0) == ["b"]
-    assert made.submit("d", 0.0)
-    assert made.renew("never", 0.0) is None
+    queue = make_queue("a", "b", "c")
+    assert queue.is_full
+    assert not queue.submit("d", 0.0)
+    assert queue.start_waiting(0.0) == ["a"]
+    assert not queue.submit("d", 0.0)
+    assert queue.submit("b", 0.0)
+    queue.ended("a", is_ok=True)
+    assert queue.start_waiting(0.0) == ["b"]
+    assert queue.submit("d", 0.0)
+    assert queue.renew("never", 0.0) is None
 
 
 def test_finished_job_is_reused_and_cancelled_one_requeued() -> None:
-    made = line("a", "b")
-    made.start_waiting(0.0)
-    made.ended("a", is_ok=True)
-    assert made.submit("a", 1.0)
-    assert made.renew("a", 1.0) is Phase.DONE
-    made.cancel("b")
-    assert made.submit("c", 1.0)
-    assert made.submit("b", 1.0)
-    assert made.start_waiting(1.0) == ["c"]
-    assert made.count_ahead("b") == 0
+    queue = make_queue("a", "b")
+    queue.start_waiting(0.0)
+    queue.ended("a", is_ok=True)
+    assert queue.submit("a", 1.0)
+    assert queue.renew("a", 1.0) is Phase.DONE
+    queue.cancel("b")
+    assert queue.submit("c", 1.0)
+    assert queue.submit("b", 1.0)
+    assert queue.start_waiting(1.0) == ["c"]
+    assert queue.count_ahead("b") == 0
 
 
 def test_job_is_abandoned_when_its_lease_expires() -> None:
-    made = line("a", "b")
-    made.start_waiting(0.0)
-    assert made.next_deadline() == 15.0
-    made.renew("a", 10.0)
-    assert made.end_overdue(15.0) == []
-    assert made.renew("b", 15.0) is Phase.ABANDONED
-    assert made.end_overdue(24.9) == []
-    assert made.end_overdue(25.0) == ["a"]
-    assert made.ended("a", is_ok=True) is Phase.ABANDONED
-    assert made.next_deadline() is None
+    queue = make_queue("a", "b")
+    queue.start_waiting(0.0)
+    assert queue.next_deadline() == 15.0
+    queue.renew("a", 10.0)
+    assert queue.end_overdue(15.0) == []
+    assert queue.renew("b", 15.0) is Phase.ABANDONED
+    assert queue.end_overdue(24.9) == []
+    assert queue.end_overdue(25.0) == ["a"]
+    assert queue.ended("a", is_ok=True) is Phase.ABANDONED
+    assert queue.next_deadline() is None
 
 
 def test_job_times_out_despite_renewals() -> None:
-    made = line("a")
-    made.start_waiting(5.0)
-    made.renew("a", 39.0)
-    assert made.next_deadline() == 40.0
-    assert made.end_overdue(40.0) == ["a"]
-    assert made.end_overdue(41.0) == []
-    assert made.renew("a", 41.0) is Phase.TIMED_OUT
+    queue = make_queue("a")
+    queue.start_waiting(5.0)
+    queue.renew("a", 39.0)
+    assert queue.next_deadline() == 40.0
+    assert queue.end_overdue(40.0) == ["a"]
+    assert queue.end_overdue(41.0) == []
+    assert queue.renew("a", 41.0) is Phase.TIMED_OUT
 
 
 def test_cancelled_job_frees_its_slot_when_its_process_ends() -> None:
-    made = line("a", "b", "c")
-    made.start_waiting(0.0)
-    assert not made.cancel("b")
-    assert made.is_running("a")
-    assert made.cancel("a")
-    assert not made.cancel("a")
-    assert not made.cancel("unknown")
-    assert made.start_waiting(1.0) == []
-    assert made.ended("a", is_ok=True) is Phase.CANCELLED
-    assert made.start_waiting(1.0) == ["c"]
+    queue = make_queue("a", "b", "c")
+    queue.start_waiting(0.0)
+    assert not queue.cancel("b")
+    assert queue.is_running("a")
+    assert queue.cancel("a")
+    assert not queue.cancel("a")
+    assert not queue.cancel("unknown")
+    assert queue.start_waiting(1.0) == []
+    assert queue.ended("a", is_ok=True) is Phase.CANCELLED
+    assert queue.start_waiting(1.0) == ["c"]
 
 
 def test_resubmitted_job_waits_for_its_old_process() -> None:
-    made = line("a", rules=JobQueueRules(at_a_time=2))
-    made.start_waiting(0.0)
-    made.cancel("a")
-    assert made.submit("a", 1.0)
-    assert made.start_waiting(1.0) == []
-    assert made.ended("a", is_ok=True) is Phase.WAITING
-    assert made.start_waiting(2.0) == ["a"]
+    queue = make_queue("a", rules=JobQueueRules(at_a_time=2))
+    queue.start_waiting(0.0)
+    queue.cancel("a")
+    assert queue.submit("a", 1.0)
+    assert queue.start_waiting(1.0) == []
+    assert queue.ended("a", is_ok=True) is Phase.WAITING
+    assert queue.start_waiting(2.0) == ["a"]
 
 
 def test_least_recently_used_finished_job_is_forgotten() -> None:
-    made = JobQueue(RULES)
+    queue = JobQueue(RULES)
     for index in range(4):
-        made.submit(f"r{index}", float(index))
-        made.start_waiting(float(index))
-        made.ended(f"r{index}", is_ok=True)
-    made.renew("r0", 50.0)
-    made.submit("new", 51.0)
-    made.start_waiting(51.0)
-    assert made.forget() == ["r1"]
-    assert made.forget() == []
-    assert made.renew("r1", 52.0) is None
-    assert made.renew("new", 52.0) is Phase.RUNNING
+        queue.submit(f"r{index}", float(index))
+        queue.start_waiting(float(index))
+        queue.ended(f"r{index}", is_ok=True)
+    queue.renew("r0", 50.0)
+    queue.submit("new", 51.0)
+    queue.start_waiting(51.0)
+    assert queue.forget() == ["r1"]
+    assert queue.forget() == []
+    assert queue.renew("r1", 52.0) is None
+    assert queue.renew("new", 52.0) is Phase.RUNNING
 
 
 @pytest.mark.parametrize(
@@ -129,25 +129,25 @@ def test_invalid_rules_are_rejected(wrong: dict[str, float]) -> None:
 @given(st.lists(st.tuples(st.sampled_from(["ask", "cancel", "ended", "look", "pass"]), st.integers(0, 7)), max_size=60))
 def test_limits_hold_under_random_operations(steps: list[tuple[str, int]]) -> None:
     rules = JobQueueRules(at_a_time=2, most_waiting=3, lease_seconds=5.0, limit_seconds=9.0, most_kept=6)
-    made, alive, now = JobQueue(rules), set[str](), 0.0
+    queue, alive, now = JobQueue(rules), set[str](), 0.0
     for what, number in steps:
         name = f"r{number}"
         if what == "ask":
-            made.submit(name, now)
+            queue.submit(name, now)
         elif what == "cancel":
-            made.cancel(name)
+            queue.cancel(name)
         elif what == "ended" and name in alive:
             alive.remove(name)
-            made.ended(name, is_ok=number % 2 == 0)
+            queue.ended(name, is_ok=number % 2 == 0)
         elif what == "look":
-            made.renew(name, now)
+            queue.renew(name, now)
         now += 1.0
-        assert set(made.end_overdue(now)) <= alive
-        taken = made.start_waiting(now)
+        assert set(queue.end_overdue(now)) <= alive
+        taken = queue.start_waiting(now)
         assert not set(taken) & alive
         alive |= set(taken)
-        made.forget()
+        queue.forget()
         assert len(alive) <= rules.at_a_time
-    phases = [made.renew(f"r{index}", now) for index in range(8)]
+    phases = [queue.renew(f"r{index}", now) for index in range(8)]
     assert phases.count(Phase.WAITING) <= rules.most_waiting
     assert len(phases) - phases.count(None) <= rules.most_kept

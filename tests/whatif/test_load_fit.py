@@ -22,18 +22,16 @@ BUSY = ControllerFacts(
 CLIENT = ClientFacts(qps=-1.0, request_seconds_mean=0.05)
 
 
-def told(controller: ControllerFacts = BUSY, client: ClientFacts = CLIENT, **demand: object) -> Facts:
-    """A facts file about one controller."""
+def make_facts(controller: ControllerFacts = BUSY, client: ClientFacts = CLIENT, **demand: object) -> Facts:
     return Facts(controllers={"raycluster": controller}, client=client, demand=msgspec.convert(demand, DemandFacts))
 
 
-def made(facts: Facts) -> OperatingPoint:
-    """The point of a facts file."""
+def fit_point(facts: Facts) -> OperatingPoint:
     return fit_point_to_input("some.facts.yaml", load_facts(facts)).loaded.point
 
 
-def samples(name: str, qps: int = 100) -> LoadedInput:
-    """A recording's metrics alone, with the arguments that go with it."""
+def load_metrics(name: str, qps: int = 100) -> LoadedInput:
+    """Load only a recording's metrics, with matching operator arguments."""
     setup = Setup(version="1.7.0", args=(f"--qps={qps}", f"--burst={2 * qps}"))
     return load_source(RecordingSource(RECORDINGS / name / "metrics.om.gz"), overrides=setup)
 
@@ -48,17 +46,18 @@ def samples(name: str, qps: int = 100) -> LoadedInput:
     ],
 )
 def test_cluster_count_and_size_are_estimated_from_samples(name: str, clusters: int, pods: int, within: float) -> None:
-    """Pod counts follow from busy time. Conflicts use some of it, and a throttled client waits longer for Pods than on
-    average, so some tolerances are wide.
+    """Pod counts are estimated from busy time, so some tolerances are wide.
+
+    Conflicts use some of that time, and a throttled client waits longer for Pods than on average.
     """
-    found = fit_point_to_input(name, samples(name)).loaded.point
+    found = fit_point_to_input(name, load_metrics(name)).loaded.point
     assert len(found.workload.arrivals) == clusters
     assert sum(1 + arrival.workers for arrival in found.workload.arrivals) == pytest.approx(pods, rel=within)
     assert found.workload.existing == ()
 
 
 def test_scaled_cluster_is_estimated_as_one_large_cluster() -> None:
-    found = fit_point_to_input("hot", samples("hot-key-big-scale-up"))
+    found = fit_point_to_input("hot", load_metrics("hot-key-big-scale-up"))
     (one,) = found.loaded.point.workload.arrivals
     assert one.workers == pytest.approx(500, rel=0.05)
     assert "1 cluster with" in found.note
@@ -66,12 +65,12 @@ def test_scaled_cluster_is_estimated_as_one_large_cluster() -> None:
 
 
 def test_write_time_comes_from_busy_time_without_histograms() -> None:
-    full = samples("grid-c1-q100")
+    full = load_metrics("grid-c1-q100")
     signals = full.observed.signals
     gone = {"api_seconds_mean", "write_api_seconds_mean", "request_seconds_mean", "limiter_wait_seconds_mean"}
 
-    class Old:
-        """The same operator without the histograms of requests."""
+    class WithoutHistograms:
+        """The same operator without request histograms."""
 
         def __getattr__(self, name: str) -> object:
             return getattr(full.observed, name)
@@ -82,7 +81,7 @@ def test_write_time_comes_from_busy_time_without_histograms() -> None:
             client = msgspec.structs.replace(found.client, verbs=(), **absent)
             return msgspec.structs.replace(found, client=client)
 
-    loaded = LoadedInput(full.operator, Old(), full.args, full.info)
+    loaded = LoadedInput(full.operator, WithoutHistograms(), full.args, full.info)
     measured = fit_point_to_input("old", loaded).loaded.point.measured
     assert measured.api_seconds_by_verb == ()
     assert measured.write_seconds == pytest.approx(0.053, abs=0.001)
@@ -91,7 +90,7 @@ def test_write_time_comes_from_busy_time_without_histograms() -> None:
 def test_longer_queue_wait_gives_a_shorter_arrival_span() -> None:
     spans = []
     for wait in (None, 5.0, 1e6):
-        arrivals = made(told(msgspec.structs.replace(BUSY, queue_wait_seconds_mean=wait))).workload.arrivals
+        arrivals = fit_point(make_facts(msgspec.structs.replace(BUSY, queue_wait_seconds_mean=wait))).workload.arrivals
         spans.append(arrivals[-1].at_seconds)
     assert spans[0] == pytest.approx(150.0, rel=0.02)
     assert spans[0] > spans[1] > spans[2]
@@ -99,7 +98,7 @@ def test_longer_queue_wait_gives_a_shorter_arrival_span() -> None:
 
 
 def test_resync_only_load_has_no_arrivals() -> None:
-    point = made(told(msgspec.structs.replace(BUSY, reconciles_per_second=0.5), objects={"raycluster": 150}))
+    point = fit_point(make_facts(msgspec.structs.replace(BUSY, reconciles_per_second=0.5), objects={"raycluster": 150}))
     assert (point.workload.arrivals, len(point.workload.existing)) == ((), 150)
     assert point.workload.duration_seconds == 1200.0
 
@@ -107,16 +106,16 @@ def test_resync_only_load_has_no_arrivals() -> None:
 def test_share_of_429_comes_from_rates_by_code() -> None:
     codes = {"200": 3.0, "429": 1.0}
     client = msgspec.structs.replace(CLIENT, requests_per_second_by_code=codes)
-    assert made(told(client=client)).measured.throttled_ratio == 0.25
+    assert fit_point(make_facts(client=client)).measured.throttled_ratio == 0.25
 
 
 def test_configured_concurrency_replaces_unknown_workers() -> None:
     controller = msgspec.structs.replace(BUSY, max_concurrent_reconciles=None, configured_concurrency=3)
-    assert made(told(controller)).settings.concurrency == 3
+    assert fit_point(make_facts(controller)).settings.concurrency == 3
 
 
 def test_qps_is_assumed_only_for_releases_without_the_flag() -> None:
-    facts = told(client=ClientFacts(request_seconds_mean=0.05, limiter_wait_seconds_mean=0.01))
-    assert made(msgspec.structs.replace(facts, operator=OperatorFacts(version="1.3.0"))).settings.qps == 20.0
+    facts = make_facts(client=ClientFacts(request_seconds_mean=0.05, limiter_wait_seconds_mean=0.01))
+    assert fit_point(msgspec.structs.replace(facts, operator=OperatorFacts(version="1.3.0"))).settings.qps == 20.0
     with pytest.raises(NothingToAnalyseError, match=r"missing client.qps or operator.version"):
-        made(msgspec.structs.replace(facts, operator=OperatorFacts(version="1.7.0")))
+        fit_point(msgspec.structs.replace(facts, operator=OperatorFacts(version="1.7.0")))

@@ -29,12 +29,12 @@ NOBODY = (None, None)
 
 
 def workers(count: int) -> CandidateSettings:
-    """So many workers, and the rest as it is."""
+    """Build candidate settings that change only the concurrency."""
     return parse_candidate({"concurrency": str(count)}, basis().settings)
 
 
 def task(**changed: object) -> WhatIfTask:
-    """A real question that is quickly answered."""
+    """Build a real what-if task that finishes quickly."""
     around = GridAxes((1, 4), (100.0,), (), (None,))
     usual = WhatIfTask(snapshot=basis(), candidate=workers(4), around=around, draws=0, draws_around=0, seconds=60.0)
     return msgspec.structs.replace(usual, **changed)
@@ -42,16 +42,16 @@ def task(**changed: object) -> WhatIfTask:
 
 @pytest.fixture
 def clock() -> Clocked:
-    """A clock that stands."""
+    """A clock that does not advance by itself."""
     return Clocked()
 
 
 @pytest.fixture
 def stage(clock: Clocked) -> Iterator[tuple[WhatIfRunner, list[Played]]]:
-    """What-ifs that run, with processes that the test plays."""
-    whatifs, begun = played(RULES, clock)
+    """A started runner and its fake processes, which the test controls."""
+    whatifs, processes = played(RULES, clock)
     whatifs.start()
-    yield whatifs, begun
+    yield whatifs, processes
     assert whatifs.stop(HANG_SECONDS)
     assert not [thread for thread in threading.enumerate() if thread.name.startswith("what-if")]
 
@@ -59,103 +59,103 @@ def stage(clock: Clocked) -> Iterator[tuple[WhatIfRunner, list[Played]]]:
 Stage = tuple[WhatIfRunner, list[Played]]
 
 
-def ask(whatifs: WhatIfRunner, count: int, reader: str = "me") -> str:
-    """Ask for so many workers."""
+def submit(whatifs: WhatIfRunner, count: int, reader: str = "me") -> str:
+    """Submit a what-if run with `count` workers."""
     return whatifs.submit(reader, basis(), 1.0, workers(count), NOBODY)
 
 
 def phase(whatifs: WhatIfRunner, name: str) -> Phase | None:
-    """How a run stands; the look keeps it alive."""
+    """Return a run's phase; reading it also renews its lease."""
     found = whatifs.get_run(name)
     return None if found is None else found.phase
 
 
 class TestRuns:
     def test_run_reports_progress_then_results_and_is_reused(self, stage: Stage) -> None:
-        whatifs, begun = stage
-        name = ask(whatifs, 4)
-        until(lambda: begun)
-        assert begun[0].task.candidate == workers(4)
-        assert {1, 4} <= set(begun[0].task.around.concurrency)
-        begun[0].words.put(ProgressMessage(text="calibrating"))
+        whatifs, processes = stage
+        name = submit(whatifs, 4)
+        until(lambda: processes)
+        assert processes[0].task.candidate == workers(4)
+        assert {1, 4} <= set(processes[0].task.around.concurrency)
+        processes[0].words.put(ProgressMessage(text="calibrating"))
         until(lambda: (found := whatifs.get_run(name)) is not None and found.step == "calibrating")
         answer, around = results()
-        begun[0].words.put(ResultMessage(result=answer))
+        processes[0].words.put(ResultMessage(result=answer))
         until(lambda: (found := whatifs.get_run(name)) is not None and found.answer == answer)
         assert phase(whatifs, name) is Phase.RUNNING
-        begun[0].words.put(ResultMessage(result=around, is_around=True))
-        begun[0].words.put(None)
+        processes[0].words.put(ResultMessage(result=around, is_around=True))
+        processes[0].words.put(None)
         until(lambda: phase(whatifs, name) is Phase.DONE)
         found = whatifs.get_run(name)
         assert found is not None
         assert (found.around, found.error, found.operator) == (around, "", "one")
-        assert ask(whatifs, 4) == name
-        assert len(begun) == 1
+        assert submit(whatifs, 4) == name
+        assert len(processes) == 1
 
     def test_abandoned_run_is_ended_and_next_one_starts(self, stage: Stage, clock: Clocked) -> None:
-        whatifs, begun = stage
-        left = ask(whatifs, 4)
-        until(lambda: begun)
+        whatifs, processes = stage
+        left = submit(whatifs, 4)
+        until(lambda: processes)
         clock.now += 14.0
-        stays = ask(whatifs, 8)
+        stays = submit(whatifs, 8)
         clock.now += 2.0
-        until(lambda: begun[0].is_ended)
-        until(lambda: len(begun) == 2)
+        until(lambda: processes[0].is_ended)
+        until(lambda: len(processes) == 2)
         assert phase(whatifs, left) is Phase.ABANDONED
         assert phase(whatifs, stays) is Phase.RUNNING
 
     def test_polled_run_times_out_and_keeps_its_partial_result(self, stage: Stage, clock: Clocked) -> None:
-        whatifs, begun = stage
-        name = ask(whatifs, 4)
-        until(lambda: begun)
-        begun[0].words.put(ResultMessage(result=results()[0]))
+        whatifs, processes = stage
+        name = submit(whatifs, 4)
+        until(lambda: processes)
+        processes[0].words.put(ResultMessage(result=results()[0]))
         until(lambda: whatifs.get_run(name).answer)
         for _ in range(3):
             clock.now += 10.0
             assert phase(whatifs, name) is Phase.RUNNING
         clock.now += 10.0
-        until(lambda: begun[0].is_ended)
+        until(lambda: processes[0].is_ended)
         found = whatifs.get_run(name)
         assert found is not None
         assert (found.phase, found.answer) == (Phase.TIMED_OUT, results()[0])
 
     def test_cancelled_runs_stop_and_can_be_resubmitted(self, stage: Stage) -> None:
-        whatifs, begun = stage
-        name = ask(whatifs, 4)
-        until(lambda: begun)
-        waiting = ask(whatifs, 8)
+        whatifs, processes = stage
+        name = submit(whatifs, 4)
+        until(lambda: processes)
+        waiting = submit(whatifs, 8)
         whatifs.cancel(waiting)
         whatifs.cancel(name)
-        until(lambda: begun[0].is_ended)
+        until(lambda: processes[0].is_ended)
         assert (phase(whatifs, name), phase(whatifs, waiting)) == (Phase.CANCELLED, Phase.CANCELLED)
-        assert ask(whatifs, 8) == waiting
-        until(lambda: len(begun) == 2)
-        assert begun[1].task.candidate.concurrency == 8
-        begun[1].finish()
+        assert submit(whatifs, 8) == waiting
+        until(lambda: len(processes) == 2)
+        assert processes[1].task.candidate.concurrency == 8
+        processes[1].finish()
         until(lambda: phase(whatifs, waiting) is Phase.DONE)
 
     def test_full_queue_is_not_blamed_on_the_client(self, stage: Stage) -> None:
-        whatifs, begun = stage
-        ask(whatifs, 2)
-        until(lambda: begun)
-        ask(whatifs, 3)
+        whatifs, processes = stage
+        submit(whatifs, 2)
+        until(lambda: processes)
+        submit(whatifs, 3)
         with pytest.raises(BusyError, match="too many what-if runs") as caught:
-            ask(whatifs, 4)
+            submit(whatifs, 4)
         assert not caught.value.is_readers
 
     def test_failed_process_is_reported_and_next_run_starts(self, stage: Stage) -> None:
-        whatifs, begun = stage
-        name = ask(whatifs, 4)
-        until(lambda: begun)
-        begun[0].words.put(None)
+        whatifs, processes = stage
+        name = submit(whatifs, 4)
+        until(lambda: processes)
+        processes[0].words.put(None)
         until(lambda: phase(whatifs, name) is Phase.FAILED)
         found = whatifs.get_run(name)
         assert found is not None
         assert "its process ended early" in found.error
-        other = ask(whatifs, 8)
-        until(lambda: len(begun) == 2)
-        begun[1].words.put(FailureMessage(error="no load"))
-        begun[1].words.put(None)
+        other = submit(whatifs, 8)
+        until(lambda: len(processes) == 2)
+        processes[1].words.put(FailureMessage(error="no load"))
+        processes[1].words.put(None)
         until(lambda: phase(whatifs, other) is Phase.FAILED)
         found = whatifs.get_run(other)
         assert found is not None
@@ -164,26 +164,26 @@ class TestRuns:
 
 def test_rate_limit_applies_per_client_to_new_runs(clock: Clocked) -> None:
     whatifs, _ = played(JobQueueRules(), clock, per_minute=2)
-    first = ask(whatifs, 2)
-    ask(whatifs, 3)
+    first = submit(whatifs, 2)
+    submit(whatifs, 3)
     with pytest.raises(BusyError, match="too many what-if runs") as caught:
-        ask(whatifs, 4)
+        submit(whatifs, 4)
     assert caught.value.is_readers
     assert caught.value.retry_seconds == pytest.approx(30.0)
-    assert ask(whatifs, 2) == first
-    ask(whatifs, 4, "somebody else")
+    assert submit(whatifs, 2) == first
+    submit(whatifs, 4, "somebody else")
     clock.now += 30.0
-    ask(whatifs, 5)
+    submit(whatifs, 5)
 
 
 def test_oldest_result_is_forgotten(clock: Clocked) -> None:
-    whatifs, begun = played(JobQueueRules(most_waiting=1, most_kept=2), clock)
+    whatifs, processes = played(JobQueueRules(most_waiting=1, most_kept=2), clock)
     whatifs.start()
     names = []
     for count in (2, 3, 4):
-        names.append(ask(whatifs, count))
-        until(lambda: len(begun) == len(names))
-        begun[-1].finish()
+        names.append(submit(whatifs, count))
+        until(lambda: len(processes) == len(names))
+        processes[-1].finish()
         until(lambda: phase(whatifs, names[-1]) is Phase.DONE)
         clock.now += 1.0
     assert [phase(whatifs, name) for name in names] == [None, Phase.DONE, Phase.DONE]
@@ -196,7 +196,7 @@ def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
 
     whatifs = WhatIfRunner(RULES, TINY, clock=clock, begin=none)
     whatifs.start()
-    name = ask(whatifs, 4)
+    name = submit(whatifs, 4)
     until(lambda: phase(whatifs, name) is Phase.FAILED)
     found = whatifs.get_run(name)
     assert found is not None
@@ -205,7 +205,7 @@ def test_failure_to_start_process_fails_the_run(clock: Clocked) -> None:
 
 
 def test_failure_to_start_thread_frees_the_slot(clock: Clocked, monkeypatch: pytest.MonkeyPatch) -> None:
-    whatifs, begun = played(RULES, clock)
+    whatifs, processes = played(RULES, clock)
     whatifs.start()
     start = threading.Thread.start
 
@@ -216,58 +216,58 @@ def test_failure_to_start_thread_frees_the_slot(clock: Clocked, monkeypatch: pyt
 
     with monkeypatch.context() as patch:
         patch.setattr(threading.Thread, "start", refuse)
-        name = ask(whatifs, 4)
+        name = submit(whatifs, 4)
         until(lambda: phase(whatifs, name) is Phase.FAILED)
-    ask(whatifs, 8)
-    until(lambda: begun)
+    submit(whatifs, 8)
+    until(lambda: processes)
     assert whatifs.stop(HANG_SECONDS)
 
 
 def test_process_that_starts_after_cancel_is_ended(clock: Clocked) -> None:
-    begins, begun = threading.Event(), list[Played]()
+    begins, processes = threading.Event(), list[Played]()
 
     def begin(one: WhatIfTask) -> Played:
         begins.wait(HANG_SECONDS)
-        begun.append(Played(one))
-        return begun[-1]
+        processes.append(Played(one))
+        return processes[-1]
 
     whatifs = WhatIfRunner(RULES, TINY, clock=clock, begin=begin)
     whatifs.start()
-    name = ask(whatifs, 4)
+    name = submit(whatifs, 4)
     until(lambda: phase(whatifs, name) is Phase.RUNNING)
     whatifs.cancel(name)
     begins.set()
-    until(lambda: begun and begun[0].is_ended)
+    until(lambda: processes and processes[0].is_ended)
     assert phase(whatifs, name) is Phase.CANCELLED
     assert whatifs.stop(HANG_SECONDS)
 
 
 class TestTask:
     def test_task_sends_progress_then_candidate_then_grid(self) -> None:
-        told: list[WorkerMessage] = []
-        run(task(), told.append)
-        answer, around = (message for message in told if isinstance(message, ResultMessage))
+        messages: list[WorkerMessage] = []
+        run(task(), messages.append)
+        answer, around = (message for message in messages if isinstance(message, ResultMessage))
         assert [cell.concurrency for cell in answer.result.cells] == [1, 4]
         wait = [cell.estimate("queue_wait_seconds_mean") for cell in answer.result.cells]
         assert wait[0] is not None
         assert wait[1] is not None
         assert wait[1].value < 0.5 * wait[0].value
         assert (answer.is_around, around.is_around, around.result.is_complete) == (False, True, True)
-        assert isinstance(told[0], ProgressMessage)
+        assert isinstance(messages[0], ProgressMessage)
 
     def test_grid_is_partial_when_time_runs_out(self) -> None:
-        told: list[WorkerMessage] = []
+        messages: list[WorkerMessage] = []
         moments = iter([0.0, 0.0, 100.0])
-        run(task(), told.append, lambda: next(moments))
-        around = told[-1]
+        run(task(), messages.append, lambda: next(moments))
+        around = messages[-1]
         assert isinstance(around, ResultMessage)
         assert (len(around.result.cells), around.result.cells_wanted) == (1, 2)
 
     def test_empty_grid_is_reported_as_failure(self) -> None:
-        told: list[WorkerMessage] = []
-        run(task(around=GridAxes((), ())), told.append)
-        assert isinstance(told[-1], FailureMessage)
-        assert "concurrency and qps" in told[-1].error
+        messages: list[WorkerMessage] = []
+        run(task(around=GridAxes((), ())), messages.append)
+        assert isinstance(messages[-1], FailureMessage)
+        assert "concurrency and qps" in messages[-1].error
 
 
 class TestProcess:
@@ -278,11 +278,11 @@ class TestProcess:
 
     def test_ending_a_process_stops_messages_and_leaves_no_child(self) -> None:
         process = WorkerProcess(task(draws=1000))
-        told = process.read_messages()
-        assert isinstance(next(told), ProgressMessage)
+        messages = process.read_messages()
+        assert isinstance(next(messages), ProgressMessage)
         (child,) = children("whatif.process")
         process.end()
-        assert all(isinstance(message, ProgressMessage) for message in told)
+        assert all(isinstance(message, ProgressMessage) for message in messages)
         assert child not in children()
 
     @pytest.mark.process_coverage
@@ -305,7 +305,7 @@ class TestProcess:
 def test_stopping_ends_real_processes() -> None:
     whatifs = WhatIfRunner(RULES, replace(TINY, draws=1000))
     whatifs.start()
-    name = ask(whatifs, 4)
+    name = submit(whatifs, 4)
     until(lambda: (found := whatifs.get_run(name)) is not None and found.step)
     assert whatifs.stop(HANG_SECONDS)
     assert not children("whatif.process")

@@ -25,18 +25,18 @@ from advisor.sources.recordings.recording import RecordingSource
 from tests.support import ROOT
 
 
-def recorded() -> LoadedInput:
-    """A real recording with objects."""
+def load_recording() -> LoadedInput:
+    """Load a real recording that includes object changes."""
     return load_source(RecordingSource(ROOT / "advisor" / "examples" / "saturated-one-worker"))
 
 
 def without_objects() -> LoadedInput:
-    """The same as a scrape alone has it."""
-    loaded = recorded()
+    """Load the recording as if it had no object changes."""
+    loaded = load_recording()
     return replace(loaded, info=msgspec.structs.replace(loaded.info, object_changes=0))
 
 
-@pytest.mark.parametrize("load", [recorded, without_objects])
+@pytest.mark.parametrize("load", [load_recording, without_objects])
 def test_decoded_snapshot_gives_the_same_scenario(load: Callable[[], LoadedInput]) -> None:
     loaded = load()
     basis = decode_snapshot(encode_snapshot(take_snapshot("x", loaded)))
@@ -64,7 +64,7 @@ def test_snapshot_of_facts_gives_the_same_scenario() -> None:
 
 
 def test_taking_a_snapshot_does_not_change_the_report() -> None:
-    loaded = recorded()
+    loaded = load_recording()
     before = make_report(loaded, Options())
     take_snapshot("x", loaded)
     assert make_report(loaded, Options()) == before
@@ -83,13 +83,13 @@ def test_malformed_snapshot_is_rejected(document: bytes) -> None:
 
 
 def test_snapshot_of_newer_format_is_rejected() -> None:
-    document = msgspec.json.decode(encode_snapshot(take_snapshot("x", recorded())))
+    document = msgspec.json.decode(encode_snapshot(take_snapshot("x", load_recording())))
     with pytest.raises(InputError, match="of another version"):
         decode_snapshot(msgspec.json.encode(document | {"form": 2}))
 
 
 def test_settings_measured_to_miss_the_target_are_not_the_smallest() -> None:
-    scenario = scenario_from_inputs([("x", recorded())], None, lambda _: None)
+    scenario = scenario_from_inputs([("x", load_recording())], None, lambda _: None)
     now = scenario.settings
     request = ForecastRequest(GridAxes((now.concurrency, 8), (now.qps,), (now.burst,)), 0, 1, wait_target_seconds=60.0)
     missed = replace(
@@ -100,7 +100,7 @@ def test_settings_measured_to_miss_the_target_are_not_the_smallest() -> None:
 
 
 def test_analysis_and_whatif_give_the_same_forecast() -> None:
-    loaded = recorded()
+    loaded = load_recording()
     report = make_report(loaded, Options())
     advised = report.advice.concurrency.value
     assert advised is not None

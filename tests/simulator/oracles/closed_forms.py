@@ -1,7 +1,7 @@
-"""Formulas of queueing theory, with which parts of the simulator must agree.
+"""Queueing theory formulas that parts of the simulator must match.
 
-All times are seconds, all rates a second. An offered load is arrivals times service time; stations must be stable
-(offered load below the number of servers) unless said otherwise.
+Times are in seconds and rates are per second. Offered load is arrival rate times service time. Stations must be
+stable (offered load below the number of servers) unless stated otherwise.
 """
 
 from itertools import pairwise
@@ -22,7 +22,10 @@ def mmc_wait_seconds(servers: int, arrivals: float, service_seconds: float) -> f
 
 
 def mmc_wait_by_class_seconds(servers: int, arrivals: tuple[float, ...], service_seconds: float) -> tuple[float, ...]:
-    """Mean wait of each class of M/M/c, the first one served first and nobody interrupted (Cobham)."""
+    """Mean wait per class in M/M/c with non-preemptive priorities (Cobham).
+
+    The first class has the highest priority.
+    """
     offered = sum(arrivals) * service_seconds
     residual_seconds = erlang_c(servers, offered) * service_seconds / servers
     loads = [0.0]
@@ -38,11 +41,11 @@ def md1_wait_seconds(arrivals: float, service_seconds: float) -> float:
 
 
 class ClosedNetwork:
-    """What a closed network comes to.
+    """The steady state of a closed network.
 
     Attributes:
-        throughput: rounds of all customers together, a second.
-        station_seconds: time of one visit to the station, waiting included.
+        throughput: cycles per second, over all customers.
+        station_seconds: time of one visit to the station, including the wait.
     """
 
     def __init__(self, throughput: float, station_seconds: float) -> None:
@@ -51,9 +54,10 @@ class ClosedNetwork:
 
 
 def closed_network(customers: int, work_seconds: float, delay_seconds: float) -> ClosedNetwork:
-    """Mean value analysis of customers who visit one server with exponential work, and then are away for a delay.
+    """Solve a closed network by mean value analysis.
 
-    Exact, whatever the distribution of the delay.
+    Customers alternate between one server with exponential service times and a delay. The result is exact for any
+    distribution of the delay.
     """
     present = throughput = station_seconds = 0.0
     for number in range(1, customers + 1):
@@ -64,35 +68,41 @@ def closed_network(customers: int, work_seconds: float, delay_seconds: float) ->
 
 
 def most_throughput(customers: int, work_seconds: float, delay_seconds: float) -> float:
-    """The asymptotes of a closed network: nobody ever waits, or the server never rests. Reached without chance."""
+    """Upper bound: no customer waits, or the server is never idle.
+
+    A closed network with constant times reaches it.
+    """
     return min(customers / (work_seconds + delay_seconds), 1.0 / work_seconds)
 
 
 def least_throughput(customers: int, work_seconds: float, delay_seconds: float) -> float:
-    """The other bound: everybody finds all others at the server."""
+    """Lower bound: every customer finds all the others at the server."""
     return customers / (customers * work_seconds + delay_seconds)
 
 
 def bucket_throughput(callers: int, qps: float, other_seconds: float) -> float:
-    """Calls a second of callers who share a token bucket and need `other_seconds` around each call."""
+    """Calls per second through a shared token bucket.
+
+    Each caller spends `other_seconds` per call outside the bucket.
+    """
     return min(qps, callers / other_seconds)
 
 
 def bucket_wait_seconds(callers: int, qps: float, other_seconds: float) -> float:
-    """Mean wait of these callers in the bucket, once its burst is spent."""
+    """Mean wait in a shared token bucket, once its burst is spent."""
     return max(0.0, callers / qps - other_seconds)
 
 
 def quota_waits_ns(pieces: int, every_ns: int, work_ns: int, share_ns: int, period_ns: int) -> int:
-    """Total wait of steady pieces of work under a CPU quota that is too small for them.
+    """Total wait of periodic work that exceeds a CPU quota.
 
-    Each period grants a share; what a piece needs comes after what all pieces before it need.
+    Each period grants `share_ns`. Pieces of work are served in order of arrival.
     """
     total = 0
     for piece in range(pieces):
-        asked_ns, through_ns = piece * every_ns, (piece + 1) * work_ns
+        arrival_ns, through_ns = piece * every_ns, (piece + 1) * work_ns
         first, last = piece * work_ns // share_ns, -(-through_ns // share_ns) - 1
-        in_one_period = max(asked_ns, first * period_ns) + work_ns
-        over_several = max(asked_ns + work_ns, last * period_ns + through_ns - last * share_ns)
-        total += (in_one_period if first == last else over_several) - asked_ns - work_ns
+        in_one_period = max(arrival_ns, first * period_ns) + work_ns
+        over_several = max(arrival_ns + work_ns, last * period_ns + through_ns - last * share_ns)
+        total += (in_one_period if first == last else over_several) - arrival_ns - work_ns
     return total

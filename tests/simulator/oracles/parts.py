@@ -1,4 +1,4 @@
-"""Queues and controllers of the simulator without a KubeRay operator, and means with their errors."""
+"""Simulator queues and controllers without KubeRay, and means with standard errors."""
 
 import math
 from collections.abc import Callable, Generator, Sequence
@@ -13,7 +13,7 @@ from advisor.simulator.world.controller import ControllerResources, Program, Sim
 from advisor.simulator.world.virtual_time import CpuQuota, EventLoop, ServerQueue
 
 SECOND_NS = 1_000_000_000
-# A right mean is further away once in 16 000; seeds are fixed, so a test that passes goes on passing.
+# A correct mean falls outside this once in 16 000 runs. Seeds are fixed, so the tests are deterministic.
 STANDARD_ERRORS = 4.0
 # The soonest requeue: a closed loop runs the same key over and over.
 AGAIN = ReconcileOutcome(requeue_after_ns=1)
@@ -30,17 +30,17 @@ class Estimate:
 
     @classmethod
     def of(cls, samples: Sequence[float]) -> "Estimate":
-        """From at least two samples."""
+        """Estimate the mean from at least two samples."""
         number = len(samples)
         mean = sum(samples) / number
         return cls(mean, math.sqrt(sum((sample - mean) ** 2 for sample in samples) / (number - 1) / number))
 
     def agrees(self, other: "float | Estimate", *, within: float) -> bool:
-        """Whether the other is as near as chance explains.
+        """Return whether the difference from `other` is within sampling error.
 
         Args:
             other: an exact value, or another estimate.
-            within: the largest distance, as a share of the mean, that chance may explain; more would test nothing.
+            within: the largest allowed tolerance, as a fraction of the mean; a wider one would test nothing.
         """
         exact = other.mean if isinstance(other, Estimate) else other
         error = math.hypot(self.error, other.error) if isinstance(other, Estimate) else self.error
@@ -50,17 +50,16 @@ class Estimate:
 
 
 def exponential_ns(random: Random, mean_seconds: float) -> int:
-    """An exponential time in nanoseconds."""
     return round(random.expovariate(1.0 / mean_seconds) * SECOND_NS)
 
 
 class Parts:
-    """An engine, an API server, a CPU and a client, and controllers on them.
+    """An engine, API server, CPU and client to run controllers on.
 
     Args:
-        settings: of the client's buckets and the CPU; concurrency and queue of the controllers.
-        world: times; the default takes none at all.
-        seed: of the client's random numbers.
+        settings: client rate limits, CPU limit, and the controllers' concurrency and queue.
+        world: durations; by default requests take no time.
+        seed: the client's random seed.
     """
 
     def __init__(
@@ -75,29 +74,28 @@ class Parts:
         self.client.start(ClientBuckets(self.settings.qps, self.settings.burst))
 
     def controller(self, program: Program, *, reconcile_cpu_seconds: float = 0.0) -> SimulatedController:
-        """A controller whose workers have started."""
+        """Build a controller and start its workers."""
         cpu_ns = round(reconcile_cpu_seconds * SECOND_NS)
-        shop = ControllerResources(self.engine, self.client, self.cpu, self.settings, cpu_ns)
-        made = SimulatedController("test", shop, program)
-        made.start()
-        return made
+        resources = ControllerResources(self.engine, self.client, self.cpu, self.settings, cpu_ns)
+        controller = SimulatedController("test", resources, program)
+        controller.start()
+        return controller
 
     def closed_loop(self, steps: Callable[[], Steps], *, reconcile_cpu_seconds: float = 0.0) -> SimulatedController:
-        """A controller with a key for each worker; all reconcile over and over."""
-        made = self.controller(lambda _: steps(), reconcile_cpu_seconds=reconcile_cpu_seconds)
+        """Build a controller that reconciles one key per worker in a loop."""
+        controller = self.controller(lambda _: steps(), reconcile_cpu_seconds=reconcile_cpu_seconds)
         for key in range(self.settings.concurrency):
-            made.wake(f"key-{key}")
-        return made
+            controller.wake(f"key-{key}")
+        return controller
 
     def run(self, seconds: float) -> None:
-        """Go on for a time."""
         self.engine.run(self.engine.now_ns + round(seconds * SECOND_NS))
 
 
 def poisson(
     parts: Parts, controller: SimulatedController, per_second: float, random: Random, *, at_low_priority: bool = False
 ) -> None:
-    """Add distinct keys from now on, at random."""
+    """Add distinct keys as a Poisson process, starting now."""
 
     def arrive(number: int) -> None:
         if at_low_priority:
@@ -110,7 +108,7 @@ def poisson(
 
 
 def serve(next_ns: Callable[[], int]) -> Program:
-    """A reconcile that takes a time and no request."""
+    """Build a reconcile that takes `next_ns()` and sends no request."""
 
     def program(_: str) -> Steps:
         yield next_ns()
@@ -122,14 +120,14 @@ def serve(next_ns: Callable[[], int]) -> Program:
 def batches(
     parts: Parts, *totals: Callable[[], tuple[float, float]], number: int, seconds: float, warm_up: float
 ) -> list[Estimate]:
-    """Means from batches of one long run, each long enough to be nearly independent of the others.
+    """Estimate means from nearly independent batches of one long run.
 
     Args:
-        parts: what runs.
-        totals: for each mean, sum and count so far.
-        number: of batches.
-        seconds: length of each.
-        warm_up: time before the first one.
+        parts: the system to run.
+        totals: one function per mean, which returns the cumulative sum and count.
+        number: the number of batches.
+        seconds: the length of each batch, which must be long enough for independence.
+        warm_up: seconds to run before the first batch.
     """
     parts.run(warm_up)
     samples: list[list[float]] = [[] for _ in totals]

@@ -37,19 +37,13 @@ class _Cluster:
 
 
 class Mean:
-    """A sum and a count.
-
-    Attributes:
-        total: of the values.
-        count: how many.
-    """
+    """A running mean."""
 
     def __init__(self) -> None:
         self.total = 0.0
         self.count = 0
 
     def add(self, value: float) -> None:
-        """One more value."""
         self.total += value
         self.count += 1
 
@@ -60,7 +54,10 @@ class Mean:
 
 
 class _Queue:
-    """A work queue without doubles: a key in work waits aside, and goes in at the place that it had when it came."""
+    """A deduplicating work queue.
+
+    A key added during its own reconcile is held back, then queued at its original position.
+    """
 
     def __init__(self, env: simpy.Environment) -> None:
         self.wait = Mean()
@@ -70,7 +67,7 @@ class _Queue:
         self._heap: list[tuple[int, str]] = []
         self._idle: list[simpy.Event] = []
         self._pending: set[str] = set()
-        self._aside: dict[str, int] = {}
+        self._blocked: dict[str, int] = {}
         self._delayed: dict[str, tuple[float, int]] = {}
         self._in_work: set[str] = set()
 
@@ -101,8 +98,8 @@ class _Queue:
 
     def done(self, key: str) -> None:
         self._in_work.remove(key)
-        if key in self._aside:
-            self._insert(self._aside.pop(key), key)
+        if key in self._blocked:
+            self._insert(self._blocked.pop(key), key)
 
     def _wake(self, key: str, due: float) -> Steps:
         yield self._env.timeout(due - self._env.now)
@@ -114,7 +111,7 @@ class _Queue:
         self._pending.add(key)
         self._ready_at[key] = self._env.now
         if key in self._in_work:
-            self._aside[key] = place
+            self._blocked[key] = place
         else:
             self._insert(place, key)
 
@@ -125,17 +122,17 @@ class _Queue:
 
 
 class SimpyOperator:
-    """One run: clusters that are all created at the start, until all are ready and two seconds more have passed.
+    """Simulates clusters created at time 0, until 2 s after all are ready.
 
     Attributes:
-        reconciles: ended ones.
-        conflicts: status writes refused because the object had changed.
-        server_requests: what the API server has answered or is about to.
-        ready_seconds: from creation to ready, by cluster, in order of getting there.
-        queue_wait: of keys that a worker took.
-        limiter_wait: of requests in their bucket.
-        request_time: of answered requests, without the limiter.
-        reconcile_time: of ended reconciles.
+        reconciles: finished reconciles.
+        conflicts: status writes rejected because the object had changed.
+        server_requests: requests that reached the API server, answered or not.
+        ready_seconds: time from creation to ready per cluster, in the order they became ready.
+        queue_wait: mean wait of the keys that a worker took.
+        limiter_wait: mean wait of requests in their token bucket.
+        request_time: mean duration of answered requests, without the limiter wait.
+        reconcile_time: mean duration of finished reconciles.
     """
 
     def __init__(
@@ -162,13 +159,12 @@ class SimpyOperator:
         self._all_ready = env.event()
 
     def run(self) -> None:
-        """Run to the end."""
         env = self._env
         env.process(self._lease())
         for _ in range(self._settings.concurrency):
             env.process(self._worker())
         for key in self._clusters:
-            env.process(self._later(partial(self._queue.add, key)))
+            env.process(self._deliver_watch_event(partial(self._queue.add, key)))
         env.run(until=self._all_ready)
         env.run(until=env.now + 2.0)
 
@@ -188,7 +184,7 @@ class SimpyOperator:
         if not cluster.service:
             yield from self._request("POST", "Service")
             cluster.service = True
-            self._env.process(self._later(lambda: self._queue.add(cluster.key)))
+            self._env.process(self._deliver_watch_event(lambda: self._queue.add(cluster.key)))
             yield self._event(cluster, "service")
         if not cluster.created["head"]:
             yield from self._create_pod(cluster, "head")
@@ -209,11 +205,11 @@ class SimpyOperator:
         cluster.failures = 0
         cluster.version += 1
         if is_ready and cluster.ready_at is None:
-            self._is_ready(cluster)
-        self._env.process(self._later(self._show(cluster, cluster.version, status)))
+            self._mark_ready(cluster)
+        self._env.process(self._deliver_watch_event(self._show(cluster, cluster.version, status)))
         return _AFTER_STATUS_WRITE
 
-    def _is_ready(self, cluster: _Cluster) -> None:
+    def _mark_ready(self, cluster: _Cluster) -> None:
         cluster.ready_at = self._env.now
         self.ready_seconds.append(self._env.now)
         if len(self.ready_seconds) == len(self._clusters):
@@ -265,13 +261,13 @@ class SimpyOperator:
         rest = max(0.0, self._busy_until - self._env.now)
         return rest + len(self._server.queue) * self._world.server_work_seconds
 
-    def _later(self, happens: Callable[[], None]) -> Steps:
-        """What a watch brings: behind the API server's line, and a lag later."""
+    def _deliver_watch_event(self, callback: Callable[[], None]) -> Steps:
+        """Deliver a watch event after the API server's backlog and watch lag."""
         yield self._env.timeout(self._backlog() * self._world.watch_share + self._world.watch_lag_seconds)
-        happens()
+        callback()
 
     def _event(self, cluster: _Cluster, reason: str) -> simpy.Event:
-        """Write an event beside the reconcile; it is with the API server before the reconcile's next request."""
+        """Write an Event asynchronously, ahead of the reconcile's next request."""
         count = self._events[cluster.key, reason] = self._events.get((cluster.key, reason), 0) + 1
         if count <= 2:
             self._env.process(self._request("POST" if count == 1 else "PATCH", "Event"))

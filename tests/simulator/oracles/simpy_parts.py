@@ -12,12 +12,9 @@ Steps = Generator[simpy.Event, Any, None]
 
 
 class SimpyBucket:
-    """A token bucket as the generic cell rate algorithm: a request conforms if it is not ahead of its theoretical time.
+    """A token bucket implemented with the generic cell rate algorithm.
 
-    Args:
-        env: the time.
-        qps: tokens a second.
-        burst: the most tokens.
+    A request conforms if it is not ahead of its theoretical arrival time.
     """
 
     def __init__(self, env: simpy.Environment, qps: float, burst: int) -> None:
@@ -27,7 +24,7 @@ class SimpyBucket:
         self._theoretical = 0.0
 
     def take(self) -> Generator[simpy.Event, Any, float]:
-        """Wait for a token; how long it took."""
+        """Wait for a token and return the seconds waited."""
         now = self._env.now
         wait = max(0.0, self._theoretical - self._tolerance - now)
         self._theoretical = max(self._theoretical, now) + self._interval
@@ -37,7 +34,7 @@ class SimpyBucket:
 
 
 def in_batches(samples: Sequence[float], number: int) -> Estimate:
-    """The mean of samples in order of time, whose first part is left out, from batches of them."""
+    """Estimate the mean of time-ordered samples by batches, discarding the first batch."""
     size = len(samples) // (number + 1)
     return Estimate.of([sum(samples[i * size : (i + 1) * size]) / size for i in range(1, number + 1)])
 
@@ -45,7 +42,7 @@ def in_batches(samples: Sequence[float], number: int) -> Estimate:
 def priority_waits(
     servers: int, arrivals: tuple[float, ...], service_seconds: float, customers: int, seed: int
 ) -> list[list[float]]:
-    """Waits of each class at M/M/c, the first class served first, in order of arrival."""
+    """Return M/M/c waits per class, in arrival order; class 0 has priority."""
     env, random = simpy.Environment(), Random(seed)
     station = simpy.PriorityResource(env, servers)
     waits: list[list[float]] = [[] for _ in arrivals]
@@ -72,7 +69,10 @@ def priority_waits(
 def bucket_loop(
     callers: int, qps: float, burst: int, other_seconds: float, run_seconds: float, seed: int
 ) -> Sequence[float]:
-    """Waits of callers who share a bucket and do something else for an exponential time between calls."""
+    """Return the waits of callers that share a token bucket.
+
+    Each caller pauses for an exponentially distributed time between calls.
+    """
     env, random = simpy.Environment(), Random(seed)
     bucket = SimpyBucket(env, qps, burst)
     waits: list[float] = []
@@ -91,9 +91,9 @@ def bucket_loop(
 def first_pass_seconds(
     keys: int, workers: int, posts: int, work_seconds: float, delay_seconds: float, seed: int
 ) -> float:
-    """How long workers take for keys that all come at once and need posts one after another.
+    """Return the time to reconcile a burst of keys with sequential POSTs.
 
-    The API server is one line in order of arrival, and an exponential delay follows.
+    The API server is one FIFO queue, followed by an exponentially distributed delay.
     """
     env, random = simpy.Environment(), Random(seed)
     pool, server = simpy.Resource(env, workers), simpy.Resource(env, 1)

@@ -13,7 +13,7 @@ BATCHES = 20
 
 
 def ciw_waits(servers: int, arrivals: tuple[float, ...], seed: int) -> list[list[float]]:
-    """Waits at M/M/c in Ciw, by class, in order of arrival."""
+    """Return Ciw's M/M/c waits per class, in arrival order."""
     names = [f"rank {rank}" for rank in range(len(arrivals))]
     network = ciw.create_network(
         arrival_distributions={name: [ciw.dists.Exponential(rate)] for name, rate in zip(names, arrivals, strict=True)},

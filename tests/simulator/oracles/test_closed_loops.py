@@ -18,12 +18,14 @@ from tests.simulator.oracles.closed_forms import (
 )
 from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Estimate, Parts, Steps, batches, exponential_ns
 
-# Requeues take a nanosecond each, and times are cut to whole ones.
+# Requeues take a nanosecond each, and times are rounded to whole nanoseconds.
 ROUNDING = 1e-6
 
 
-def calling(settings: OperatorSettings, world: WorldParameters, seed: int = 1) -> tuple[Parts, SimulatedController]:
-    """Workers who send one request after another."""
+def make_request_loop(
+    settings: OperatorSettings, world: WorldParameters, seed: int = 1
+) -> tuple[Parts, SimulatedController]:
+    """Build a controller whose workers send requests back to back."""
     parts = Parts(settings, world, seed=seed)
     request = parts.client.request("POST", "Pod")
 
@@ -34,33 +36,33 @@ def calling(settings: OperatorSettings, world: WorldParameters, seed: int = 1) -
     return parts, parts.closed_loop(steps)
 
 
-def line_loop(
+def make_server_loop(
     customers: int, work_seconds: float, delay_seconds: float, random: Random
 ) -> tuple[EventLoop, ServerQueue]:
-    """Customers of one line with exponential work and exponential delays."""
-    engine, line = EventLoop(), ServerQueue()
+    """Build a closed single-server network with exponential service times and delays."""
+    engine, server_queue = EventLoop(), ServerQueue()
 
     def leave(_: object) -> None:
         engine.at(engine.now_ns + exponential_ns(random, delay_seconds), arrive)
 
     def arrive(_: object) -> None:
-        engine.at(line.finish_ns(engine.now_ns, exponential_ns(random, work_seconds)), leave)
+        engine.at(server_queue.finish_ns(engine.now_ns, exponential_ns(random, work_seconds)), leave)
 
     for _ in range(customers):
         leave(None)
-    return engine, line
+    return engine, server_queue
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4, 5, 8, 40])
 def test_throughput_is_bounded_by_workers_or_qps(workers: int) -> None:
     qps, api_seconds, run_seconds = 20.0, 0.2, 200.0
     world = WorldParameters(request_seconds={"POST": api_seconds}, server_work_seconds=0.0)
-    parts, controller = calling(OperatorSettings(concurrency=workers, qps=qps, burst=1), world)
+    parts, controller = make_request_loop(OperatorSettings(concurrency=workers, qps=qps, burst=1), world)
     parts.run(2 * (workers / qps + api_seconds))
     calls, waits_ns = controller.loop.metrics.reconcile_time.count, controller.limiter_ns
     parts.run(run_seconds)
     calls = controller.loop.metrics.reconcile_time.count - calls
-    # At either end of the time at most one call of each worker is cut.
+    # Each end of the interval splits at most one call per worker.
     assert abs(calls - run_seconds * bucket_throughput(workers, qps, api_seconds)) <= workers
     wait_seconds = (controller.limiter_ns - waits_ns) / SECOND_NS / calls
     assert wait_seconds == pytest.approx(bucket_wait_seconds(workers, qps, api_seconds), rel=ROUNDING, abs=1e-6)
@@ -85,19 +87,19 @@ def test_bucket_throughput_with_random_times_is_between_bounds() -> None:
 
 
 def calls_per_second(parts: Parts, controller: SimulatedController) -> tuple[float, float]:
-    """Ended reconciles and seconds."""
+    """Return the finished reconciles and the elapsed seconds."""
     return float(controller.loop.metrics.reconcile_time.count), parts.engine.now_ns / SECOND_NS
 
 
 @pytest.mark.parametrize("customers", [1, 3, 8, 20])
 def test_server_throughput_matches_mean_value_analysis(customers: int) -> None:
     work_seconds, delay_seconds, length_seconds = 0.01, 0.05, 10.0
-    engine, line = line_loop(customers, work_seconds, delay_seconds, Random(customers))
+    engine, server_queue = make_server_loop(customers, work_seconds, delay_seconds, Random(customers))
     samples = []
     for number in range(31):
-        before = line.served
+        before = server_queue.served
         engine.run(round((number + 1) * length_seconds * SECOND_NS))
-        samples.append((line.served - before) / length_seconds)
+        samples.append((server_queue.served - before) / length_seconds)
     exact = closed_network(customers, work_seconds, delay_seconds).throughput
     assert Estimate.of(samples[1:]).agrees(exact, within=0.06)
 
@@ -106,7 +108,7 @@ def test_server_throughput_matches_mean_value_analysis(customers: int) -> None:
 def test_constant_times_reach_the_throughput_asymptote(workers: int) -> None:
     work_seconds, delay_seconds, run_seconds = 0.01, 0.05, 100.0
     world = WorldParameters(request_seconds={"POST": delay_seconds}, server_work_seconds=work_seconds)
-    parts, controller = calling(OperatorSettings(concurrency=workers, qps=-1.0), world)
+    parts, controller = make_request_loop(OperatorSettings(concurrency=workers, qps=-1.0), world)
     parts.run(1.0)
     calls = controller.loop.metrics.reconcile_time.count
     api_ns = controller.api_ns
@@ -123,7 +125,7 @@ def test_random_delays_lie_between_mva_and_the_asymptote() -> None:
     world = WorldParameters(
         request_seconds={"POST": delay_seconds}, server_work_seconds=work_seconds, request_spread=spread
     )
-    parts, controller = calling(OperatorSettings(concurrency=workers, qps=-1.0), world, seed=7)
+    parts, controller = make_request_loop(OperatorSettings(concurrency=workers, qps=-1.0), world, seed=7)
     [found] = batches(parts, lambda: calls_per_second(parts, controller), number=20, seconds=10.0, warm_up=2.0)
     margin = 4.0 * found.error
     assert margin < 0.03 * found.mean

@@ -11,7 +11,7 @@ from tests.simulator.oracles.parts import AGAIN, SECOND_NS, Parts, Steps, expone
 
 PERIOD_NS = SECOND_NS // 10
 CORES = st.sampled_from([0.05, 0.5, 1.0, 4.0])
-# Milliseconds from one piece of work to the next, and of work.
+# Pairs of (gap since the previous piece, work), in milliseconds.
 STEPS = st.lists(st.tuples(st.integers(0, 95), st.integers(1, 500)), min_size=1, max_size=40)
 
 
@@ -33,26 +33,26 @@ def test_work_below_the_quota_never_waits() -> None:
 
 @given(CORES, STEPS)
 def test_no_interval_gets_more_than_the_quota(cores: float, steps: list[tuple[int, int]]) -> None:
-    pieces = pieces_of(CpuQuota(cores), steps)
+    pieces = run_pieces(CpuQuota(cores), steps)
     share_ns = round(cores * PERIOD_NS)
     for first, (start_ns, _, _) in enumerate(pieces):
         through_ns = 0
         for _, work_ns, end_ns in pieces[first:]:
             through_ns += work_ns
-            # A piece that ends with a period has had nothing of the next one.
+            # A piece that ends on a period boundary uses none of the next period.
             assert through_ns <= share_ns * ((end_ns - 1) // PERIOD_NS - start_ns // PERIOD_NS + 1)
 
 
 @given(CORES, STEPS)
 def test_work_takes_at_least_its_cpu_time(cores: float, steps: list[tuple[int, int]]) -> None:
     cpu = CpuQuota(cores)
-    waits_ns = [end_ns - start_ns - work_ns for start_ns, work_ns, end_ns in pieces_of(cpu, steps)]
+    waits_ns = [end_ns - start_ns - work_ns for start_ns, work_ns, end_ns in run_pieces(cpu, steps)]
     assert min(waits_ns) >= 0
     assert sum(waits_ns) == cpu.throttled_ns
 
 
-def pieces_of(cpu: CpuQuota, steps: list[tuple[int, int]]) -> list[tuple[int, int, int]]:
-    """When each piece of work comes, how much it is, and when it is through."""
+def run_pieces(cpu: CpuQuota, steps: list[tuple[int, int]]) -> list[tuple[int, int, int]]:
+    """Return the start, work and end of each piece, in nanoseconds."""
     now_ns = 0
     pieces = []
     for gap_ms, work_ms in steps:

@@ -10,13 +10,13 @@ from tests.simulator.oracles.parts import SECOND_NS, Estimate, Parts, batches, e
 
 SERVICE_SECONDS = 0.1
 SERVICE_NS = round(SERVICE_SECONDS * SECOND_NS)
-# A batch is some thirty times as long as the queue remembers at the loads below.
+# At the loads below, a batch lasts about thirty times the queue's correlation time.
 BATCHES = 24
 PER_BATCH = 1200
 
 
 def mmc(workers: int, load: float, queue: QueueKind = QueueKind.PRIORITY) -> tuple[Parts, SimulatedController, float]:
-    """M/M/c, and how long a batch takes."""
+    """Build an M/M/c system; also return the batch length in seconds."""
     random = Random(f"{workers} {load}")
     arrivals = load * workers / SERVICE_SECONDS
     parts = Parts(OperatorSettings(concurrency=workers, qps=-1.0, queue=queue))
@@ -25,26 +25,26 @@ def mmc(workers: int, load: float, queue: QueueKind = QueueKind.PRIORITY) -> tup
     return parts, controller, PER_BATCH / arrivals
 
 
-def waited(controller: SimulatedController) -> tuple[float, float]:
-    """Waited seconds and hand-offs so far."""
+def wait_totals(controller: SimulatedController) -> tuple[float, float]:
+    """Return the total queue wait in seconds and the number of hand-offs."""
     metrics = controller.queue.metrics
     return metrics.queue_duration.sum_ns / SECOND_NS, float(metrics.gets)
 
 
-def waited_at(controller: SimulatedController, priority: int) -> tuple[float, float]:
-    """The same at one priority."""
+def wait_totals_at(controller: SimulatedController, priority: int) -> tuple[float, float]:
+    """Return queue wait in seconds and hand-offs for one priority."""
     counters = controller.queue.metrics.at(priority)
     return counters.queue_ns / SECOND_NS, float(counters.gets)
 
 
-def had_to_wait(controller: SimulatedController) -> tuple[float, float]:
-    """Hand-offs after a wait, and all."""
+def delayed_totals(controller: SimulatedController) -> tuple[float, float]:
+    """Count the hand-offs that waited, and all hand-offs."""
     durations = controller.queue.metrics.queue_duration
     return float(durations.count - durations.buckets[0]), float(durations.count)
 
 
-def busy(parts: Parts, controller: SimulatedController) -> tuple[float, float]:
-    """Worker time in reconciles that have ended, and all worker time."""
+def busy_totals(parts: Parts, controller: SimulatedController) -> tuple[float, float]:
+    """Return worker seconds in finished reconciles, and total worker seconds."""
     worker_ns = parts.engine.now_ns * controller.loop.metrics.max_concurrent_reconciles
     return controller.loop.metrics.reconcile_time.sum_ns / SECOND_NS, worker_ns / SECOND_NS
 
@@ -55,7 +55,7 @@ def busy(parts: Parts, controller: SimulatedController) -> tuple[float, float]:
 )
 def test_queue_wait_matches_mmc(queue: QueueKind, workers: int, load: float) -> None:
     parts, controller, length = mmc(workers, load, queue)
-    [wait] = batches(parts, partial(waited, controller), number=BATCHES, seconds=length, warm_up=length)
+    [wait] = batches(parts, partial(wait_totals, controller), number=BATCHES, seconds=length, warm_up=length)
     assert wait.agrees(mmc_wait_seconds(workers, load * workers / SERVICE_SECONDS, SERVICE_SECONDS), within=0.3)
 
 
@@ -64,8 +64,8 @@ def test_share_of_waiting_keys_matches_erlang_c() -> None:
     parts, controller, length = mmc(workers, load)
     [share, utilisation] = batches(
         parts,
-        partial(had_to_wait, controller),
-        partial(busy, parts, controller),
+        partial(delayed_totals, controller),
+        partial(busy_totals, parts, controller),
         number=BATCHES,
         seconds=length,
         warm_up=length,
@@ -81,7 +81,7 @@ def test_waits_by_priority_match_cobham_formula() -> None:
     for rate, is_low in zip(arrivals, (False, True), strict=True):
         poisson(parts, controller, rate, random, at_low_priority=is_low)
     length = PER_BATCH / sum(arrivals)
-    totals = [partial(waited_at, controller, priority) for priority in (0, -100)]
+    totals = [partial(wait_totals_at, controller, priority) for priority in (0, -100)]
     waits = batches(parts, *totals, number=BATCHES, seconds=length, warm_up=length)
     expected = mmc_wait_by_class_seconds(workers, arrivals, SERVICE_SECONDS)
     assert all(found.agrees(exact, within=0.3) for found, exact in zip(waits, expected, strict=True)), (waits, expected)
@@ -94,7 +94,7 @@ def test_queue_wait_matches_md1() -> None:
     controller = parts.controller(serve(lambda: SERVICE_NS))
     poisson(parts, controller, arrivals, random)
     length = PER_BATCH / arrivals
-    [wait] = batches(parts, partial(waited, controller), number=BATCHES, seconds=length, warm_up=length)
+    [wait] = batches(parts, partial(wait_totals, controller), number=BATCHES, seconds=length, warm_up=length)
     assert wait.agrees(md1_wait_seconds(arrivals, SERVICE_SECONDS), within=0.25)
 
 

@@ -101,8 +101,8 @@ def test_first_pass_duration_matches_simpy(workers: int) -> None:
 class TestWholeOperator:
     def test_run_with_constant_times_matches_simpy(self) -> None:
         for settings in SETTINGS:
-            ours, theirs = both(settings, replace(WORLD, request_spread=(1.0,)), 1)
-            # The models differ in which of two requests of one moment goes first.
+            ours, theirs = run_both_models(settings, replace(WORLD, request_spread=(1.0,)), 1)
+            # The models differ in which of two simultaneous requests goes first.
             near = pytest.approx(theirs.ready_seconds, abs=3 * WORLD.server_work_seconds)
             assert sorted(ours.ready_seconds) == near
             assert reconciles(ours) == theirs.reconciles
@@ -110,7 +110,7 @@ class TestWholeOperator:
 
     @pytest.mark.parametrize("settings", SETTINGS, ids=["one worker", "four workers", "limited"])
     def test_run_with_random_times_matches_simpy_statistically(self, settings: OperatorSettings) -> None:
-        runs = [both(settings, WORLD, seed) for seed in range(RUNS)]
+        runs = [run_both_models(settings, WORLD, seed) for seed in range(RUNS)]
         for own, reference, within in (
             ([ours.makespan_seconds for ours, _ in runs], [max(theirs.ready_seconds) for _, theirs in runs], 0.1),
             ([ours.ready_seconds_mean for ours, _ in runs], [fmean(theirs.ready_seconds) for _, theirs in runs], 0.1),
@@ -125,8 +125,8 @@ class TestWholeOperator:
             assert len(known) == RUNS
 
 
-def both(settings: OperatorSettings, world: WorldParameters, seed: int) -> tuple[RunResult, SimpyOperator]:
-    """The same load in both models, with other random numbers."""
+def run_both_models(settings: OperatorSettings, world: WorldParameters, seed: int) -> tuple[RunResult, SimpyOperator]:
+    """Run the same load in both models, with different seeds."""
     workload = Workload(arrivals=tuple(Arrival(0.0, f"ns/c{i}", WORKERS) for i in range(CLUSTERS)))
     theirs = SimpyOperator(CLUSTERS, WORKERS, settings, world, Random(1000 + seed))
     theirs.run()
@@ -134,18 +134,15 @@ def both(settings: OperatorSettings, world: WorldParameters, seed: int) -> tuple
 
 
 def reconciles(result: RunResult) -> int:
-    """Ended reconciles of RayClusters."""
     controller = result.controller("raycluster")
     return 0 if controller is None else sum(controller.reconciles.values())
 
 
 def queue_wait(result: RunResult) -> float | None:
-    """Mean wait of a RayCluster's key."""
     controller = result.controller("raycluster")
     return None if controller is None else controller.queue_wait_seconds_mean
 
 
 def reconcile_time(result: RunResult) -> float | None:
-    """Mean time of a RayCluster's reconcile."""
     controller = result.controller("raycluster")
     return None if controller is None else controller.reconcile_seconds_mean
